@@ -18,6 +18,9 @@ const LOGIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
 const VALUE_BYTES = 20_000
 
 let cluster: BrokerCluster
+/** The records in each topic. kafkajs repeats a whole request if one of its partitions has a new leader, so this can exceed what was sent. */
+const stored = { orders: 0, secrets: 0 }
+let readCount = 0
 
 function kafkaAs(username: string): Kafka {
   const sasl = { mechanism: 'plain', username, password: username } as const
@@ -33,6 +36,9 @@ async function produceAs(user: string, topic: string, count: number): Promise<vo
     messages: Array.from({ length: count }, (_, index) => ({ partition: index % 3, value })),
   })
   await producer.disconnect()
+  const admin = kafkaAs('admin').admin()
+  stored[topic] = (await admin.fetchTopicOffsets(topic)).reduce((sum, { high }) => sum + Number(high), 0)
+  await admin.disconnect()
 }
 
 function fileWith(name: string, content: string): string {
@@ -77,15 +83,32 @@ test('usage matches the workload within 1 % across a graceful restart of all nod
   await produceAs('bob', 'orders', 30)
   await usageAs('admin')
   await produceAs('bob', 'orders', 30)
-  await readTopic(kafkaAs('admin'), 'orders', 60)
+  readCount = stored.orders
+  await readTopic(kafkaAs('admin'), 'orders', readCount)
   await Promise.all(NODES.map((node) => cluster.kill(node, 'SIGTERM')))
   await Promise.all(NODES.map((node) => cluster.startNode(node)))
   await produceAs('bob', 'orders', 30)
   await produceAs('admin', 'secrets', 15)
+  expect(stored.orders).toBeGreaterThanOrEqual(90)
   expect(JSON.parse(await usageAs('admin', '-o', 'json'))).toMatchObject([
-    { topic: 'orders', principal: 'User:admin', bytesIn: 0, bytesOut: withinOnePercent(60 * VALUE_BYTES) },
-    { topic: 'orders', principal: 'User:bob', bytesIn: withinOnePercent(90 * VALUE_BYTES), bytesOut: 0 },
-    { topic: 'secrets', principal: 'User:admin', bytesIn: withinOnePercent(15 * VALUE_BYTES), bytesOut: 0 },
+    {
+      topic: 'orders',
+      principal: 'User:admin',
+      bytesIn: 0,
+      bytesOut: withinOnePercent(readCount * VALUE_BYTES),
+    },
+    {
+      topic: 'orders',
+      principal: 'User:bob',
+      bytesIn: withinOnePercent(stored.orders * VALUE_BYTES),
+      bytesOut: 0,
+    },
+    {
+      topic: 'secrets',
+      principal: 'User:admin',
+      bytesIn: withinOnePercent(stored.secrets * VALUE_BYTES),
+      bytesOut: 0,
+    },
   ])
 })
 
@@ -98,8 +121,8 @@ test('prices apply by topic, and add up by principal', async () => {
   expect(
     JSON.parse(await usageAs('admin', '--by', 'principal', '--prices', prices, '-o', 'json')),
   ).toMatchObject([
-    { principal: 'User:admin', cost: withinOnePercent((15 * 1_000 + 60 * 500) * gib) },
-    { principal: 'User:bob', cost: withinOnePercent(90 * 2_000 * gib) },
+    { principal: 'User:admin', cost: withinOnePercent((stored.secrets * 1_000 + readCount * 500) * gib) },
+    { principal: 'User:bob', cost: withinOnePercent(stored.orders * 2_000 * gib) },
   ])
 })
 
