@@ -1,17 +1,26 @@
+import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
+
+const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta.url))
 
 /** Exhaustive simulation runs and long real-process fault runs. They are too slow for `npm test`. */
 const LONG_TESTS = 'test/**/*.long.test.ts'
+/** These files share a worker, because loading the broker takes longer than most of them run. They must not change global state. */
+const SHARED_WORKER_TESTS =
+  'test/{acls,broker,client,consumer-groups,coordination,explain,security,serde,share,simulation,storage}/**/*.test.ts'
+
+// The workers, and the processes that tests start, then strip and compile each source file only once.
+process.env.NODE_COMPILE_CACHE ??= pathOf('node_modules/.cache/node')
 
 export default defineConfig({
   // The examples import what users import.
   resolve: {
     alias: {
-      'sluice/client': new URL('./src/client/index.ts', import.meta.url).pathname,
-      'sluice/connect': new URL('./src/services/connect/api/index.ts', import.meta.url).pathname,
-      'sluice/serde': new URL('./src/serde/index.ts', import.meta.url).pathname,
-      'sluice/streams': new URL('./src/streams/index.ts', import.meta.url).pathname,
-      'sluice/testing': new URL('./src/embedded/testing.ts', import.meta.url).pathname,
+      'sluice/client': pathOf('src/client/index.ts'),
+      'sluice/connect': pathOf('src/services/connect/api/index.ts'),
+      'sluice/serde': pathOf('src/serde/index.ts'),
+      'sluice/streams': pathOf('src/streams/index.ts'),
+      'sluice/testing': pathOf('src/embedded/testing.ts'),
     },
   },
   test: {
@@ -19,6 +28,8 @@ export default defineConfig({
     hookTimeout: 60_000,
     pool: 'forks',
     maxWorkers: 2,
+    // Node.js loads the source itself. Vite's module runner makes every call between modules slower.
+    server: { deps: { external: [new RegExp(`^${RegExp.escape(pathOf('src/'))}`)] } },
     projects: [
       // `npm test` needs only Node.js.
       {
@@ -26,8 +37,12 @@ export default defineConfig({
         test: {
           name: 'unit',
           include: ['{test,examples}/**/*.test.ts'],
-          exclude: ['test/integration/**', LONG_TESTS],
+          exclude: ['test/integration/**', LONG_TESTS, SHARED_WORKER_TESTS],
         },
+      },
+      {
+        extends: true,
+        test: { name: 'unit-shared', include: [SHARED_WORKER_TESTS], exclude: [LONG_TESTS], isolate: false },
       },
       // These tests are slow, or need Docker, Java, the npm registry or another server.
       {

@@ -20,12 +20,18 @@ const STEPS = [
 const run = (seed: number) =>
   runSeed({ seed, nodes: 3, faultPhaseMs: FAULT_PHASE_MS, keepsLines: true, hostTurn: promiseTurn })
 
+/** The seed alone selects the workloads, so its start is enough to tell. */
+async function changesNodes(seed: number): Promise<boolean> {
+  const options = { seed, nodes: 3, faultPhaseMs: 1, skipsChecks: true, hostTurn: promiseTurn }
+  return (await runSeed(options)).loads.has('node changes')
+}
+
 it('covers every step across seeds, deterministically', async () => {
   const left = new Set(STEPS)
   let isRepeated = false
   for (let seed = 1; left.size > 0 && seed <= SEEDS_MAX; seed++) {
-    const { loads, lines, violations, hash } = await run(seed)
-    if (!loads.has('node changes')) continue
+    if (!(await changesNodes(seed))) continue
+    const { lines, violations, hash } = await run(seed)
     if (!isRepeated) expect((await run(seed)).hash).toBe(hash)
     isRepeated = true
     expect(violations, `seed ${seed}`).toEqual([])

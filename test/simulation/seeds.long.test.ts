@@ -1,8 +1,9 @@
-/** The full seed sweep and determinism check. */
+/** A seed sweep and a determinism check. `npm run simulate` sweeps more seeds. */
 import { expect, it } from 'vitest'
 import { expectDeterminism, expectNoViolations } from './support/seed-checks.ts'
 
 const TIMEOUT_MS = 600_000
+const DETERMINISM_SEEDS = Number(process.env.DETERMINISM_SEEDS ?? 100)
 
 /** A hundred seeds must cover every workload. `faults.long.test.ts` covers every fault. */
 const WORKLOADS = [
@@ -34,16 +35,10 @@ const WORKLOADS = [
   'transactional producer',
 ]
 
-it.each([1_000, 7_000])(
-  'keeps every invariant in 100 seeds from %i with all faults',
-  async (from) => {
-    expect(await expectNoViolations(from, 100)).toEqual(WORKLOADS)
-  },
-  TIMEOUT_MS,
-)
+it('keeps every invariant in 100 seeds with all faults', { timeout: TIMEOUT_MS }, async () => {
+  expect(await expectNoViolations(1_000, 100)).toEqual(WORKLOADS)
+})
 
-it.each([1, 501])(
-  'produces the same history twice for 500 seeds from %i',
-  (from) => expectDeterminism(from, 500),
-  TIMEOUT_MS,
+it(`produces the same history twice for ${DETERMINISM_SEEDS} seeds`, { timeout: TIMEOUT_MS }, () =>
+  expectDeterminism(1, DETERMINISM_SEEDS),
 )
