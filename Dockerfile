@@ -1,7 +1,10 @@
 FROM node:24-bookworm-slim AS build
 WORKDIR /sluice
-COPY . .
+# The dependencies come first, so that a change of the source reuses their layer.
+COPY package.json package-lock.json .npmrc ./
+COPY tools/node ./tools/node
 RUN npm ci --ignore-scripts
+COPY . .
 # The base image has Node.js, so the checkout's own copy is removed.
 RUN npm run build && npm prune --omit=dev --ignore-scripts && rm -rf node_modules/node-linux-* node_modules/.bin/node
 
