@@ -1,5 +1,6 @@
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
+import { BaseSequencer, type TestSpecification } from 'vitest/node'
 
 const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta.url))
 
@@ -8,6 +9,16 @@ const LONG_TESTS = 'test/**/*.long.test.ts'
 /** These files share a worker, because loading the broker takes longer than most of them run. They must not change global state. */
 const SHARED_WORKER_TESTS =
   'test/{acls,broker,client,consumer-groups,coordination,explain,security,serde,share,simulation,storage}/**/*.test.ts'
+
+/** Vitest starts the largest files first. These are the slowest, and would leave one worker idle at the end. */
+const SLOW_TESTS = /(install|drop-in|\.long)\.test\.ts$/
+
+class SlowFirstSequencer extends BaseSequencer {
+  override async sort(files: TestSpecification[]): Promise<TestSpecification[]> {
+    const rankOf = ({ moduleId }: TestSpecification) => (SLOW_TESTS.test(moduleId) ? 0 : 1)
+    return (await super.sort(files)).sort((a, b) => rankOf(a) - rankOf(b))
+  }
+}
 
 // The workers, and the processes that tests start, then strip and compile each source file only once.
 process.env.NODE_COMPILE_CACHE ??= pathOf('node_modules/.cache/node')
@@ -28,6 +39,7 @@ export default defineConfig({
     hookTimeout: 60_000,
     pool: 'forks',
     maxWorkers: 2,
+    sequence: { sequencer: SlowFirstSequencer },
     // Node.js loads the source itself. Vite's module runner makes every call between modules slower.
     server: { deps: { external: [new RegExp(`^${RegExp.escape(pathOf('src/'))}`)] } },
     projects: [

@@ -32,7 +32,8 @@ class Shell {
   constructor(cwd: string, nodeBin: string) {
     this.cwd = cwd
     mkdirSync(cwd, { recursive: true })
-    const fromRunner = /^(npm_(?!config_(registry|cache|userconfig))|NODE_(ENV|OPTIONS)$|GIT_|FORCE_COLOR)/
+    const fromRunner =
+      /^(npm_(?!config_(registry|cache|userconfig))|NODE_(ENV|OPTIONS|COMPILE_CACHE)$|GIT_|FORCE_COLOR)/
     const systemPath = (process.env.PATH ?? '')
       .split(delimiter)
       .filter((entry) => !entry.includes('node_modules'))
@@ -172,9 +173,11 @@ describe.each([
     expect(await shell.run('node example.mjs')).toContain('127.0.0.1:')
   }
 
-  it('installs from a git URL', async () => {
-    await expectWorkingInstall(await install('git', documented('npm install --save-dev git+')))
-  })
+  // This installs and builds a second checkout, so it runs once: on the version that cannot run the build tools itself.
+  if (nodeBin === oldestNodeBin)
+    it('installs from a git URL', async () => {
+      await expectWorkingInstall(await install('git', documented('npm install --save-dev git+')))
+    })
 
   it('installs globally', async () => {
     const shell = await install('global', `${documented('npm install --global')} --prefix prefix`)
@@ -264,13 +267,10 @@ describe.each([
     })
 
     it.each([
-      ['commonjs', 'types.ts'],
-      ['node16', 'types.cts'],
-      ['node16', 'types.mts'],
-    ])('has types for --module %s in %s', async (module, file) => {
-      shell.write(
-        file,
-        `import { Client, defineTopic, serializers } from 'sluice/client'
+      ['commonjs', ['types.ts']],
+      ['node16', ['types.cts', 'types.mts']],
+    ])('has types for --module %s in %j', async (module, files) => {
+      const program = `import { Client, defineTopic, serializers } from 'sluice/client'
         import { StreamsBuilder } from 'sluice/streams'
         import { startCluster } from 'sluice/testing'
         async function main() {
@@ -286,11 +286,13 @@ describe.each([
             stop.abort()
           })
         }
-        void main()`,
-      )
+        void main()`
+      for (const file of files) shell.write(file, program)
       const options = `--strict --target es2022 --lib es2022 --typeRoots ${tools}/node_modules/@types --types node`
-      await shell.run(`node ${tools}/node_modules/typescript/bin/tsc ${options} --module ${module} ${file}`)
-      expect(await shell.run(`node ${file.replace(/ts$/, 'js')}`)).toBe('3')
+      await shell.run(
+        `node ${tools}/node_modules/typescript/bin/tsc ${options} --module ${module} ${files.join(' ')}`,
+      )
+      for (const file of files) expect(await shell.run(`node ${file.replace(/ts$/, 'js')}`)).toBe('3')
     })
   })
 })

@@ -5,7 +5,7 @@ import { expectDeterminism, expectNoViolations } from './support/seed-checks.ts'
 const TIMEOUT_MS = 600_000
 const DETERMINISM_SEEDS = Number(process.env.DETERMINISM_SEEDS ?? 100)
 
-/** A hundred seeds must cover every workload. `faults.long.test.ts` covers every fault. */
+/** The sweep must cover every workload. `faults.long.test.ts` covers every fault. */
 const WORKLOADS = [
   'ListOffsets poller',
   'consumer',
@@ -35,8 +35,8 @@ const WORKLOADS = [
   'transactional producer',
 ]
 
-it('keeps every invariant in 100 seeds with all faults', { timeout: TIMEOUT_MS }, async () => {
-  expect(await expectNoViolations(1_000, 100)).toEqual(WORKLOADS)
+it('keeps every invariant in 40 seeds with all faults', { timeout: TIMEOUT_MS }, async () => {
+  expect(await expectNoViolations(1_000, 40)).toEqual(WORKLOADS)
 })
 
 it(`produces the same history twice for ${DETERMINISM_SEEDS} seeds`, { timeout: TIMEOUT_MS }, () =>

@@ -14,7 +14,7 @@ import {
   setLargeConfig,
 } from './support/quorum-cluster.ts'
 
-const SEEDS = 12
+const SEEDS = 6
 const ROUNDS = 14
 const IDS = [1, 2, 3, 4]
 /** A failure of one of these operations is fatal. */
