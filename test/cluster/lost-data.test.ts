@@ -94,7 +94,8 @@ async function expectVoters(id: number, expected: readonly number[]): Promise<vo
       .map(({ endpoint }) => endpoint)
       .sort()
   }
-  await expect.poll(listed, POLL).toEqual(expected.map(controllerOf).sort())
+  // Each attempt starts a process.
+  await expect.poll(listed, { ...POLL, interval: 500 }).toEqual(expected.map(controllerOf).sort())
 }
 
 function fingerprint(directory: string, matches = /./): string[] {
