@@ -14,6 +14,8 @@ import { anyBroker, type Route } from './routes.ts'
 /** How long a broker may wait for a change to complete. */
 export const TIMEOUT_MS = 30_000
 
+const ABSENT_CODES: readonly ClientErrorCode[] = ['UNKNOWN_TOPIC_OR_PARTITION', 'GROUP_ID_NOT_FOUND']
+
 /** Some or all items of an admin call failed. `code` is that of the first failure. */
 export class AdminError<Item = unknown, Value = unknown> extends ClientError {
   readonly failed: readonly { readonly item: Item; readonly error: ClientError }[]
@@ -36,6 +38,16 @@ export class AdminError<Item = unknown, Value = unknown> extends ClientError {
     this.failed = failed
     this.succeeded = succeeded
   }
+}
+
+/** Resolves without the topics or groups that do not exist, such as one that was deleted after it was listed. */
+export function existingOnly<Value>(call: Promise<Value[]>): Promise<Value[]> {
+  return call.catch((error: unknown) => {
+    if (!(error instanceof AdminError)) throw error
+    const other = error.failed.find((failure) => !ABSENT_CODES.includes(failure.error.code))
+    if (other !== undefined) throw other.error
+    return error.succeeded.map(({ value }) => value as Value)
+  })
 }
 
 export interface BatchOptions extends CallOptions {

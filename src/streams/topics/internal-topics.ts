@@ -1,6 +1,6 @@
 /** Checks an application's topics when it starts, and creates the missing ones. */
-import { AdminError } from '../../client/admin/batch.ts'
-import type { NewTopic, TopicDetails } from '../../client/admin/topics.ts'
+import { existingOnly } from '../../client/admin/batch.ts'
+import type { NewTopic } from '../../client/admin/topics.ts'
 import type { Client } from '../../client/client.ts'
 import { ClientError } from '../../client/client-error.ts'
 import { TopologyError } from '../errors.ts'
@@ -39,12 +39,7 @@ export function changelogOf(applicationId: string, store: string): string {
 
 /** Omits the topics that do not exist. */
 export async function describeExisting({ admin }: Client, names: readonly string[]): Promise<TopicCatalog> {
-  const found = await admin.describeTopics([...new Set(names)]).catch((error: unknown) => {
-    if (!(error instanceof AdminError)) throw error
-    const other = error.failed.find((failure) => failure.error.code !== 'UNKNOWN_TOPIC_OR_PARTITION')
-    if (other !== undefined) throw other.error
-    return error.succeeded.map(({ value }) => value as TopicDetails)
-  })
+  const found = await existingOnly(admin.describeTopics([...new Set(names)]))
   return new Map(
     found.map(({ name, topicId, partitions }) => [name, { id: topicId, partitionCount: partitions.length }]),
   )

@@ -4,7 +4,8 @@ import { connect } from 'node:http2'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
-import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
+import { Admin } from '../../../src/client/admin/admin.ts'
 import { Client } from '../../../src/client/client.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { connectService } from '../../../src/services/connect/connect.ts'
@@ -235,6 +236,12 @@ describe('two SQL servers', { timeout: 30_000 }, () => {
     await expect(first.rows("PRINT '_sluice-sql-default_--commands' FROM BEGINNING;")).rejects.toThrow(
       'no topic',
     )
+  })
+
+  it('list topics while a topic and a group are deleted', async () => {
+    using _topics = vi.spyOn(Admin.prototype, 'listTopics').mockResolvedValue(['deleted', 'sales'])
+    using _groups = vi.spyOn(Admin.prototype, 'listGroups').mockResolvedValue([{ groupId: 'deleted' }])
+    expect(await second.execute('SHOW TOPICS EXTENDED;')).toMatchObject([{ topics: [{ name: 'sales' }] }])
   })
 
   it('describe what exists, and report which statement failed', async () => {

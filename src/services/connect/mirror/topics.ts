@@ -4,6 +4,7 @@
  * To prevent loops, a mirror records in its target which topics each copy descends from. No mirror copies a topic to a cluster
  * that has one of its ancestors. That also holds for topics that keep their names, and for rings of any length.
  */
+import { existingOnly } from '../../../client/admin/batch.ts'
 import type { TopicDetails } from '../../../client/admin/topics.ts'
 import type { Client } from '../../../client/client.ts'
 import { ClientError } from '../../../client/client-error.ts'
@@ -61,7 +62,7 @@ function namingOf({ config, source, target }: Flow) {
 }
 
 async function topicsOf({ admin }: Client): Promise<Map<string, ClusterTopic>> {
-  const described = await admin.describeTopics(await admin.listTopics())
+  const described = await existingOnly(admin.describeTopics(await admin.listTopics()))
   const { clusterId } = await admin.describeCluster()
   const idOf = ({ name, topicId }: TopicDetails): string =>
     topicId && topicId !== ZERO_UUID ? topicId : `${clusterId}/${name}`

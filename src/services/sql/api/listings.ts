@@ -1,4 +1,5 @@
 /** SHOW, DESCRIBE and EXPLAIN. */
+import { existingOnly } from '../../../client/admin/batch.ts'
 import { type PersistentQuery, requireSource } from '../catalog/catalog.ts'
 import { SqlError } from '../errors.ts'
 import { buildTopology } from '../execution/topology.ts'
@@ -98,9 +99,9 @@ async function listTopics(
   const names = (await client.admin.listTopics({ includeInternal: true }))
     .filter((name) => showsAll || !HIDDEN_TOPICS.test(name))
     .sort()
-  const details = names.length === 0 ? [] : await client.admin.describeTopics(names)
+  const details = names.length === 0 ? [] : await existingOnly(client.admin.describeTopics(names))
   const groupIds = isExtended ? (await client.admin.listGroups()).map(({ groupId }) => groupId) : []
-  const groups = groupIds.length === 0 ? [] : await client.admin.describeGroups(groupIds)
+  const groups = groupIds.length === 0 ? [] : await existingOnly(client.admin.describeGroups(groupIds))
   const topics = details.map(({ name, partitions }) => {
     const readers = groups.map(
       ({ members }) =>

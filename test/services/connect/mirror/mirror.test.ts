@@ -6,6 +6,7 @@ import { silentLog } from '../../../../src/runtime/log.ts'
 import { startMirror } from '../../../../src/services/connect/mirror/mirror.ts'
 import { readMirrorConfig } from '../../../../src/services/connect/mirror/mirror-config.ts'
 import { mirrorStatus } from '../../../../src/services/connect/mirror/status.ts'
+import { selectTopics } from '../../../../src/services/connect/mirror/topics.ts'
 import { eventually } from '../support.ts'
 
 async function open(options) {
@@ -78,6 +79,15 @@ const configOf = async ({ admin }, name: string) =>
       ([key, { value }]) => [key, value],
     ),
   )
+
+it('selects topics while one is deleted', async () => {
+  await a.admin.createTopics([{ name: 'stays', partitions: 1 }])
+  using _listing = vi.spyOn(a.admin, 'listTopics').mockResolvedValue(['deleted', 'stays'])
+  const clusters = { source: a.connection, target: b.connection }
+  const { flows } = await readMirrorConfig({ configFile: null, overrides: [], clusters })
+  const { topics } = await selectTopics({ flow: flows[0], source: a.client, target: b.client })
+  expect(topics).toMatchObject([{ name: 'stays' }])
+})
 
 describe.concurrent('the mirror', () => {
   it('copies records, configs and read ACLs under a prefix, and follows changes', async () => {
