@@ -122,10 +122,10 @@ export async function selectTopics({
   return { topics, looping }
 }
 
-/** Rethrows an outage. Any other refusal concerns one object, and must not hold up the rest. */
+/** Rethrows an outage or a shutdown. Any other refusal concerns one object, and must not hold up the rest. */
 export function reportTo(problems: string[], what: string): (error: unknown) => void {
   return (error) => {
-    if (!(error instanceof ClientError) || error.retriable) throw error
+    if (!(error instanceof ClientError) || error.retriable || error.code === 'CLOSED') throw error
     problems.push(`${what}: ${error.message}`)
   }
 }

@@ -1,12 +1,12 @@
 /** The mirror between two clusters in this process. The source has TLS, SCRAM and ACLs; the target has other users and no TLS. */
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
-import { Client } from '../../../../src/client/index.ts'
+import { Client, ClientError } from '../../../../src/client/index.ts'
 import { startCluster } from '../../../../src/embedded/testing.ts'
 import { silentLog } from '../../../../src/runtime/log.ts'
 import { startMirror } from '../../../../src/services/connect/mirror/mirror.ts'
 import { readMirrorConfig } from '../../../../src/services/connect/mirror/mirror-config.ts'
 import { mirrorStatus } from '../../../../src/services/connect/mirror/status.ts'
-import { selectTopics } from '../../../../src/services/connect/mirror/topics.ts'
+import { reportTo, selectTopics } from '../../../../src/services/connect/mirror/topics.ts'
 import { eventually } from '../support.ts'
 
 async function open(options) {
@@ -89,6 +89,14 @@ it('selects topics while one is deleted', async () => {
   expect(topics).toMatchObject([{ name: 'stays' }])
 })
 
+it('stops at a shutdown instead of reporting it for each group', () => {
+  const problems = []
+  const report = reportTo(problems, 'group g')
+  report(new ClientError('GROUP_AUTHORIZATION_FAILED', 'denied', false))
+  expect(() => report(new ClientError('CLOSED', 'closed', false))).toThrow('closed')
+  expect(problems).toEqual(['group g: denied'])
+})
+
 describe.concurrent('the mirror', () => {
   it('copies records, configs and read ACLs under a prefix, and follows changes', async () => {
     await a.admin.createTopics([{ name: 'orders', partitions: 2, configs: { 'segment.ms': 777_000 } }])
@@ -138,56 +146,6 @@ describe.concurrent('the mirror', () => {
         await (await fetch(`${running.url}/metrics`)).text(),
       ),
     )
-  })
-
-  it('translates offsets across markers, aborted records, compaction gaps and a restart', async () => {
-    const configs = { 'cleanup.policy': 'compact', 'segment.ms': 50, 'min.cleanable.dirty.ratio': 0 }
-    await a.admin.createTopics([{ name: 'gaps', partitions: 1, configs }])
-    await a.producer.send(
-      'gaps',
-      Array.from({ length: 900 }, (_, index) => ({
-        key: index % 3 ? `k${index}` : 'same',
-        value: `v${index}`,
-      })),
-    )
-    await eventually(async () => {
-      await a.producer.send('gaps', { key: 'same', value: 'roll' })
-      return (await read(a, 'gaps'))[0].offset > 0
-    })
-    await a.admin.alterConfigs([{ type: 'topic', name: 'gaps', set: { 'cleanup.policy': 'delete' } }])
-    const transactional = a.client.producer({ transactionalId: 'gaps' })
-    const write = async (name: string) => {
-      for (const ending of ['commit', 'abort', 'commit']) {
-        const transaction = await transactional.beginTransaction()
-        await transaction.send(
-          'gaps',
-          [0, 1].map((index) => ({ key: name, value: `${name} ${ending} ${index}` })),
-        )
-        await transaction[ending]()
-      }
-    }
-    const own = { topics: 'gaps', groups: 'at-.*', 'mirror.name': 'gaps' }
-    await write('before')
-    {
-      await using first = await mirror(a, b, own)
-      await first.until({ safe: true })
-    }
-    await write('after')
-    await using running = await mirror(a, b, own)
-    const [{ offset: end }] = await a.admin.listOffsets(['gaps'], 'latest')
-    const offsets = [0, 3, 4, 550, 899, ...Array.from({ length: 20 }, (_, back) => end - back)]
-    for (const offset of offsets) await commit(a, `at-${offset}`, 'gaps', offset)
-    await running.until({ safe: true, groups: offsets.map(() => ({ state: 'exact' })) })
-    const [originals, copies] = [await read(a, 'gaps'), await read(b, 'gaps')]
-    expect(contentOf(copies)).toEqual(contentOf(originals))
-    for (const offset of offsets) {
-      const translated = await committed(b, `at-${offset}`)
-      expect([
-        offset,
-        translated.metadata,
-        copies.filter((one) => one.offset >= translated.offset).length,
-      ]).toEqual([offset, 'm', originals.filter((one) => one.offset >= offset).length])
-    }
   })
 
   it('follows a reset in the source, and leaves a group alone that has moved', async () => {
@@ -248,4 +206,55 @@ describe.concurrent('the mirror', () => {
     )
     expect(counts).toEqual([2, 2, 1, 1])
   })
+})
+
+// Runs alone and last, because every mirror and every status check inspects each of its many groups.
+it('the mirror translates offsets across markers, aborted records, compaction gaps and a restart', async () => {
+  const configs = { 'cleanup.policy': 'compact', 'segment.ms': 50, 'min.cleanable.dirty.ratio': 0 }
+  await a.admin.createTopics([{ name: 'gaps', partitions: 1, configs }])
+  await a.producer.send(
+    'gaps',
+    Array.from({ length: 900 }, (_, index) => ({
+      key: index % 3 ? `k${index}` : 'same',
+      value: `v${index}`,
+    })),
+  )
+  await eventually(async () => {
+    await a.producer.send('gaps', { key: 'same', value: 'roll' })
+    return (await read(a, 'gaps'))[0].offset > 0
+  })
+  await a.admin.alterConfigs([{ type: 'topic', name: 'gaps', set: { 'cleanup.policy': 'delete' } }])
+  const transactional = a.client.producer({ transactionalId: 'gaps' })
+  const write = async (name: string) => {
+    for (const ending of ['commit', 'abort', 'commit']) {
+      const transaction = await transactional.beginTransaction()
+      await transaction.send(
+        'gaps',
+        [0, 1].map((index) => ({ key: name, value: `${name} ${ending} ${index}` })),
+      )
+      await transaction[ending]()
+    }
+  }
+  const own = { topics: 'gaps', groups: 'at-.*', 'mirror.name': 'gaps' }
+  await write('before')
+  {
+    await using first = await mirror(a, b, own)
+    await first.until({ safe: true })
+  }
+  await write('after')
+  await using running = await mirror(a, b, own)
+  const [{ offset: end }] = await a.admin.listOffsets(['gaps'], 'latest')
+  const offsets = [0, 3, 4, 550, 899, ...Array.from({ length: 20 }, (_, back) => end - back)]
+  for (const offset of offsets) await commit(a, `at-${offset}`, 'gaps', offset)
+  await running.until({ safe: true, groups: offsets.map(() => ({ state: 'exact' })) })
+  const [originals, copies] = [await read(a, 'gaps'), await read(b, 'gaps')]
+  expect(contentOf(copies)).toEqual(contentOf(originals))
+  for (const offset of offsets) {
+    const translated = await committed(b, `at-${offset}`)
+    expect([
+      offset,
+      translated.metadata,
+      copies.filter((one) => one.offset >= translated.offset).length,
+    ]).toEqual([offset, 'm', originals.filter((one) => one.offset >= offset).length])
+  }
 })
