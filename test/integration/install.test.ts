@@ -173,7 +173,7 @@ describe.each([
     expect(await shell.run('node example.mjs')).toContain('127.0.0.1:')
   }
 
-  // This installs and builds a second checkout, so it runs once: on the version that cannot run the build tools itself.
+  // This builds a second checkout, which is slow. The oldest Node.js is the harder case, because the build tools need a newer one.
   if (nodeBin === oldestNodeBin)
     it('installs from a git URL', async () => {
       await expectWorkingInstall(await install('git', documented('npm install --save-dev git+')))

@@ -20,7 +20,7 @@ const STEPS = [
 const run = (seed: number) =>
   runSeed({ seed, nodes: 3, faultPhaseMs: FAULT_PHASE_MS, keepsLines: true, hostTurn: promiseTurn })
 
-/** The seed alone selects the workloads, so its start is enough to tell. */
+/** The seed alone selects the workloads, so a run of 1 ms shows whether node changes are among them. */
 async function changesNodes(seed: number): Promise<boolean> {
   const options = { seed, nodes: 3, faultPhaseMs: 1, skipsChecks: true, hostTurn: promiseTurn }
   return (await runSeed(options)).loads.has('node changes')

@@ -208,7 +208,7 @@ describe.concurrent('the mirror', () => {
   })
 })
 
-// Runs alone and last, because every mirror and every status check inspects each of its many groups.
+// Runs alone and last, because the other mirrors would read the offsets of its 25 groups in every round.
 it('the mirror translates offsets across markers, aborted records, compaction gaps and a restart', async () => {
   const configs = { 'cleanup.policy': 'compact', 'segment.ms': 50, 'min.cleanable.dirty.ratio': 0 }
   await a.admin.createTopics([{ name: 'gaps', partitions: 1, configs }])
