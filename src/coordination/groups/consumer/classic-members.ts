@@ -63,9 +63,12 @@ export function classicJoin(
     request.memberId || `${request.groupInstanceId ?? command.clientId}-${command.newMemberUuid}`
   if (Buffer.byteLength(memberId) > protocolLimits.stringSizeBytesMax)
     return reject(errorCode.INVALID_REQUEST)
-  const isAnonymous = request.memberId === '' && request.groupInstanceId === null
-  if (isAnonymous && apiVersion >= FIRST_VERSION_REQUIRING_MEMBER_ID)
-    return reject(errorCode.MEMBER_ID_REQUIRED, memberId)
+
+  const claimsPartitions = subscription.ownedPartitions.some(({ partitions }) => partitions.length > 0)
+  const admission = admissionCode(group, command, claimsPartitions)
+  if (admission === errorCode.MEMBER_ID_REQUIRED) return reject(admission, memberId)
+  if (admission !== errorCode.NONE) return reject(admission)
+
   const draft = consumerDraft(group, context)
   const before = joiningMember(draft, request, memberId)
   if (typeof before === 'number') return reject(before)
@@ -97,6 +100,23 @@ export function classicJoin(
     api: 'join-group',
     body: { ...joinGroupError(errorCode.NONE, apiVersion, member.id), ...joined },
   })
+}
+
+/**
+ * A consumer group does not remember the ids that it hands out, so an unknown id belongs to a new member or to a removed
+ * one. Only a removed member still claims partitions. If it were admitted, it would revoke them in order, and commit
+ * its old positions over those of their new owners.
+ */
+function admissionCode(
+  group: ConsumerGroup,
+  { request: { memberId, groupInstanceId }, apiVersion }: JoinGroupCommand,
+  claimsPartitions: boolean,
+): number {
+  if (groupInstanceId !== null || group.members.has(memberId)) return errorCode.NONE
+  if (memberId !== '') return claimsPartitions ? errorCode.UNKNOWN_MEMBER_ID : errorCode.NONE
+  // A client that drops its id but keeps its claims joins at once, because every id would be refused as above.
+  const needsId = apiVersion >= FIRST_VERSION_REQUIRING_MEMBER_ID && !claimsPartitions
+  return needsId ? errorCode.MEMBER_ID_REQUIRED : errorCode.NONE
 }
 
 function joiningMember(

@@ -4,6 +4,8 @@ import {
   encodeAssignment,
   encodeSubscription,
 } from '../../../../src/coordination/groups/consumer/classic-protocol.ts'
+import { encodeToBuffer } from '../../../../src/protocol/codec/compile.ts'
+import { consumerProtocolSubscription } from '../../../../src/protocol/consumer-protocol.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'
 import { idOf, TestCoordinator } from './coordinator.ts'
 
@@ -20,6 +22,20 @@ function classicJoin(coordinator, memberId = '', groupInstanceId = null) {
     protocolType: 'consumer',
     protocols,
     ...timeouts,
+  })
+}
+
+/** The JoinGroup of a cooperative member, which keeps its partitions while it rejoins. */
+function cooperativeJoin(coordinator, memberId, partitions) {
+  const subscription = { topics: ['orders'], ownedPartitions: [{ topic: 'orders', partitions }] }
+  const body = encodeToBuffer(consumerProtocolSubscription, 1, subscription)
+  return coordinator.request('join-group', 5, {
+    memberId,
+    groupInstanceId: null,
+    protocolType: 'consumer',
+    protocols: [{ name: 'range', metadata: Buffer.concat([Buffer.of(0, 1), body]) }],
+    sessionTimeoutMs: 30_000,
+    rebalanceTimeoutMs: 20_000,
   })
 }
 
@@ -168,6 +184,26 @@ describe('a migrating group', () => {
       errorCode.REBALANCE_IN_PROGRESS,
       errorCode.UNKNOWN_MEMBER_ID,
     ])
+  })
+
+  it('fences an expired classic member that rejoins with its partitions, and admits it without them', () => {
+    const { coordinator, member } = mixedGroup()
+    coordinator.advance(31_000)
+    expect(countOf(coordinator.heartbeat('b', coordinator.group.members.get('b').epoch))).toBe(2)
+
+    expect(cooperativeJoin(coordinator, member.memberId, [0]).errorCode).toBe(errorCode.UNKNOWN_MEMBER_ID)
+    expect([...coordinator.group.members.keys()]).toEqual(['b'])
+
+    const issued = cooperativeJoin(coordinator, '', [])
+    expect(issued.errorCode).toBe(errorCode.MEMBER_ID_REQUIRED)
+    expect(cooperativeJoin(coordinator, issued.memberId, []).errorCode).toBe(0)
+  })
+
+  it('admits a fenced classic member that drops its id but keeps claiming partitions', () => {
+    const { coordinator } = mixedGroup()
+    const { errorCode: code, memberId } = cooperativeJoin(coordinator, '', [0, 1])
+    expect(code).toBe(0)
+    expect(coordinator.group.members.get(memberId).assigned.size).toBe(0)
   })
 
   it('stays classic if the policy forbids the upgrade, or if the new member does not fit', () => {
