@@ -53,7 +53,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'group.consumer.session.timeout.ms': 'Time without a heartbeat after which such a member is removed.',
   'group.coordinator.rebalance.protocols':
     'Leaving out `consumer` or `streams` refuses clients with that `group.protocol`.',
-  'group.initial.rebalance.delay.ms': 'Time an empty group waits for more members before it rebalances.',
+  'group.initial.rebalance.delay.ms':
+    'Time an empty group waits for more members before it rebalances. With 0, it waits up to 50 ms for clients that already have a member id.',
   'group.max.session.timeout.ms': 'Longest session timeout that a member may request.',
   'group.max.size': 'Most members in one group.',
   'group.min.session.timeout.ms': 'Shortest session timeout that a member may request.',

@@ -26,6 +26,9 @@ import {
 } from './draft.ts'
 import { joinGroupError, joinGroupResponse, syncGroupError } from './responses.ts'
 
+/** Without an initial delay, the first rebalance still waits this long for clients that have just received their ids. */
+const PENDING_MEMBERS_DELAY_MS = 50
+
 /** Moves the group to PreparingRebalance, which makes every member rejoin. */
 export function prepareRebalance(draft: GroupDraft): void {
   if (draft.group.phase === 'CompletingRebalance') {
@@ -46,7 +49,8 @@ export function prepareRebalance(draft: GroupDraft): void {
 function startInitialDelay(draft: GroupDraft): void {
   const delayMs = draft.context.config.initialRebalanceDelayMs
   if (delayMs === 0) {
-    completeJoin(draft)
+    if (draft.group.pendingMembers.size === 0) completeJoin(draft)
+    else setInitialDelay(draft, PENDING_MEMBERS_DELAY_MS, 0)
     return
   }
   const remainingMs = Math.max(rebalanceTimeoutMs(draft.group) - delayMs, 0)
@@ -83,8 +87,8 @@ function waitForMembers(draft: GroupDraft): void {
 
 export function completeJoinIfAllJoined(draft: GroupDraft): void {
   const { group } = draft
-  if (group.phase !== 'PreparingRebalance' || group.isInitialRebalance) return
-  if (hasAllMembersJoined(group)) completeJoin(draft)
+  const isDelayed = group.isInitialRebalance && draft.context.config.initialRebalanceDelayMs > 0
+  if (group.phase === 'PreparingRebalance' && !isDelayed && hasAllMembersJoined(group)) completeJoin(draft)
 }
 
 /**
