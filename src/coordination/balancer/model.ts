@@ -21,7 +21,14 @@ export interface PartitionFacts {
   readonly mobility: 'none' | 'repair' | 'essential' | 'any'
 }
 
-export type MoveReason = 'lost broker' | 'rack' | 'disk' | 'replica count' | 'bytes' | 'leader'
+export type MoveReason =
+  | 'lost broker'
+  | 'rack'
+  | 'disk'
+  | 'topic spread'
+  | 'replica count'
+  | 'bytes'
+  | 'leader'
 
 export interface ModelPartition {
   readonly facts: PartitionFacts
@@ -36,6 +43,8 @@ export interface ModelBroker {
   readonly facts: BrokerFacts
   /** By size, ascending. */
   readonly partitions: ModelPartition[]
+  /** The number of replicas by topic id. */
+  readonly topicCounts: Map<string, number>
   replicaBytes: number
   usedBytes: number
 }
@@ -69,6 +78,8 @@ export class ClusterModel {
   readonly brokers: ReadonlyMap<number, ModelBroker>
   readonly available: readonly ModelBroker[]
   readonly partitions: ModelPartition[] = []
+  /** The partitions by topic id. */
+  readonly topics = new Map<string, ModelPartition[]>()
   changeCount = 0
 
   constructor(brokers: readonly BrokerFacts[], limits: BalancerLimits) {
@@ -76,7 +87,7 @@ export class ClusterModel {
     this.brokers = new Map(
       brokers.map((facts) => [
         facts.id,
-        { facts, partitions: [], replicaBytes: 0, usedBytes: facts.usedBytes },
+        { facts, partitions: [], topicCounts: new Map(), replicaBytes: 0, usedBytes: facts.usedBytes },
       ]),
     )
     this.available = [...this.brokers.values()].filter(({ facts }) => facts.state === 'available')
@@ -88,9 +99,12 @@ export class ClusterModel {
       const shuffle = Math.imul(this.partitions.length + 1, 0x9e3779b1)
       const partition = { facts, replicas: [...facts.replicas], reason: null, shuffle }
       this.partitions.push(partition)
+      if (!this.topics.has(facts.topicId)) this.topics.set(facts.topicId, [])
+      this.topics.get(facts.topicId)?.push(partition)
       for (const broker of facts.replicas.map((id) => this.broker(id))) {
         broker.partitions.push(partition)
         broker.replicaBytes += facts.sizeBytes
+        addTopicCount(broker, facts.topicId, 1)
       }
       yield
     }
@@ -134,7 +148,7 @@ export class ClusterModel {
 
   /** The new replica takes the place of the old one in the list. */
   move(partition: ModelPartition, from: ModelBroker, to: ModelBroker, reason: MoveReason): void {
-    const { sizeBytes } = partition.facts
+    const { topicId, sizeBytes } = partition.facts
     partition.replicas[partition.replicas.indexOf(from.facts.id)] = to.facts.id
     from.partitions.splice(from.partitions.indexOf(partition, firstOfSize(from, sizeBytes)), 1)
     to.partitions.splice(
@@ -142,6 +156,8 @@ export class ClusterModel {
       0,
       partition,
     )
+    addTopicCount(from, topicId, -1)
+    addTopicCount(to, topicId, 1)
     from.replicaBytes -= sizeBytes
     from.usedBytes -= sizeBytes
     to.replicaBytes += sizeBytes
@@ -163,6 +179,19 @@ export class ClusterModel {
   mean(load: (broker: ModelBroker) => number): number {
     return this.available.reduce((sum, broker) => sum + load(broker), 0) / Math.max(1, this.available.length)
   }
+}
+
+export function topicCount({ topicCounts }: ModelBroker, topicId: string): number {
+  return topicCounts.get(topicId) ?? 0
+}
+
+function addTopicCount(broker: ModelBroker, topicId: string, change: number): void {
+  broker.topicCounts.set(topicId, topicCount(broker, topicId) + change)
+}
+
+/** Whether the partition's topic is spread at least as evenly after the move. */
+export function keepsSpread({ facts }: ModelPartition, from: ModelBroker, to: ModelBroker): boolean {
+  return topicCount(to, facts.topicId) < topicCount(from, facts.topicId)
 }
 
 function firstWhere({ partitions }: ModelBroker, holds: (partition: ModelPartition) => boolean): number {

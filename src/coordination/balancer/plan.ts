@@ -1,5 +1,6 @@
 /** Plans where replicas should be. Each goal keeps what the goals before it have achieved. */
-import { evenBytes, evenLeaders, evenReplicaCounts } from './goals/load.ts'
+import { evenLeaders } from './goals/leaders.ts'
+import { evenBytes, evenReplicaCounts, spreadTopics } from './goals/load.ts'
 import { relieveDisks, replaceLostBrokers, spreadOverRacks } from './goals/placement.ts'
 import {
   type BalancerLimits,
@@ -44,11 +45,20 @@ export interface PlanInput {
   readonly onlyRepairs: boolean
 }
 
-const REASONS: readonly MoveReason[] = ['lost broker', 'rack', 'disk', 'replica count', 'bytes', 'leader']
+const REASONS: readonly MoveReason[] = [
+  'lost broker',
+  'rack',
+  'disk',
+  'topic spread',
+  'replica count',
+  'bytes',
+  'leader',
+]
 const GOALS: readonly Goal[] = [
   replaceLostBrokers,
   spreadOverRacks,
   relieveDisks,
+  spreadTopics,
   evenReplicaCounts,
   evenBytes,
   evenLeaders,

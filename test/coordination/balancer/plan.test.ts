@@ -7,6 +7,12 @@ const brokersUpTo = (count, fieldsOf = (_id) => ({})) =>
   Array.from({ length: count }, (_, index) => broker(index + 1, fieldsOf(index + 1)))
 const sum = (values) => values.reduce((total, value) => total + value, 0)
 
+/** How often each broker is among the first `positions` replicas of the topic's partitions. */
+function topicShares(partitions, topicId, brokerCount, positions) {
+  const ids = partitions.flatMap((one) => (one.topicId === topicId ? one.replicas.slice(0, positions) : []))
+  return brokersUpTo(brokerCount).map((one) => ids.filter((id) => id === one.id).length)
+}
+
 describe('a plan', () => {
   it.each([1, 2, 3, 4, 5])(
     'gives a new broker its share, and copies little more than that (seed %i)',
@@ -23,6 +29,43 @@ describe('a plan', () => {
       )
     },
   )
+
+  it("gives a new broker its share of each topic's replicas and leaders", () => {
+    const topics = { large: [3, 900e3], small: [3, 100e3], empty: [3, 0], solo: [1, 500e3] }
+    const before = Object.entries(topics)
+      .flatMap(([topicId, [factor, sizeBytes]]) => roundRobin(12, 3, factor, () => ({ topicId, sizeBytes })))
+      .map((one, partition) => ({ ...one, partition }))
+    const { partitions } = plan(brokersUpTo(4), before)
+    for (const [topicId, [factor]] of Object.entries(topics)) {
+      expect(topicShares(partitions, topicId, 4, 3), topicId).toEqual(Array(4).fill(3 * factor))
+      expect(topicShares(partitions, topicId, 4, 1), topicId).toEqual([3, 3, 3, 3])
+    }
+  })
+
+  it.each([
+    ['replicas', (id) => [id]],
+    ['leaders', (id) => [id, 3 - id]],
+  ])(
+    'spreads the %s of topics that each have their own broker, although the totals are even',
+    (_, replicasOn) => {
+      const before = roundRobin(12, 2, 1, (index) => ({
+        topicId: `t${index % 2}`,
+        replicas: replicasOn(1 + (index % 2)),
+      }))
+      const { partitions } = plan(brokersUpTo(2), before)
+      expect(['t0', 't1'].flatMap((topicId) => topicShares(partitions, topicId, 2, 1))).toEqual([3, 3, 3, 3])
+    },
+  )
+
+  it('does not gather a topic on one broker to even out the bytes', () => {
+    const before = roundRobin(8, 2, 1, (index) => ({
+      topicId: index < 4 ? 'a' : 'b',
+      sizeBytes: [20, 10, 20, 10, 5, 5, 5, 5][index] * GB,
+    }))
+    const { partitions, brokers } = plan(brokersUpTo(2), before)
+    expect(topicShares(partitions, 'a', 2, 1)).toEqual([2, 2])
+    expect(brokers.map(({ after }) => after.bytes)).toEqual([40 * GB, 40 * GB])
+  })
 
   it('leaves a small imbalance alone', () => {
     const partitions = roundRobin(400, 4, 1, (index) => (index < 8 ? { replicas: [1] } : {}))
@@ -82,10 +125,12 @@ function randomCluster(random: Random) {
     capacityBytes: random.of([Number.POSITIVE_INFINITY, 100 * GB, 400 * GB]),
   }))
   const used = brokers.slice(0, 1 + random.below(brokers.length)).map(({ id }) => id)
+  const topicCount = 1 + random.below(8)
   const partitions = roundRobin(1 + random.below(120), 1, 1, () => {
     const replicas = [...new Set(Array.from({ length: 1 + random.below(3) }, () => random.pick(used)))]
     const isShort = replicas.some((id) => brokers[id - 1].state === 'lost')
     return {
+      topicId: `t${random.below(topicCount)}`,
       replicas,
       sizeBytes: Math.floor(random.next() ** 3 * 20 * GB),
       bytesInPerSecond: random.chance(0.2) ? random.below(5e6) : 0,

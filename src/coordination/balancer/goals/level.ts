@@ -8,6 +8,8 @@ import type { ClusterModel, ModelBroker } from '../model.ts'
 
 export interface Levelling {
   loadOf(broker: ModelBroker): number
+  /** Orders brokers of equal load. The one with more gives first, and the one with less takes first. */
+  tieBreak?(broker: ModelBroker): number
   readonly startAbove: number
   readonly stopAt: number
   /** Returns false if no load can move between the two. */
@@ -16,22 +18,21 @@ export interface Levelling {
 
 export function* level(
   model: ClusterModel,
-  { loadOf, startAbove, stopAt, step }: Levelling,
+  { loadOf, tieBreak = () => 0, startAbove, stopAt, step }: Levelling,
 ): Generator<void, void> {
   const brokers = [...model.available]
   /** Trying a pair scans a broker's replicas, so one that has failed is skipped. The planner runs the goal again. */
-  const failed = new Map(brokers.map((broker) => [broker, new Set<ModelBroker>()]))
+  const failed = new Map<ModelBroker, Set<ModelBroker>>()
   function* stepOnce(threshold: number): Generator<void, boolean> {
-    brokers.sort((a, b) => loadOf(b) - loadOf(a))
+    brokers.sort((a, b) => loadOf(b) - loadOf(a) || tieBreak(b) - tieBreak(a))
     for (const from of brokers) {
-      const hopeless = failed.get(from) as Set<ModelBroker>
       for (let index = brokers.length - 1; index > 0; index--) {
         const to = brokers[index] as ModelBroker
         if (loadOf(from) - loadOf(to) <= threshold) break
-        if (hopeless.has(to)) continue
+        if (failed.get(from)?.has(to)) continue
         yield
         if (step(from, to)) return true
-        hopeless.add(to)
+        failed.set(from, (failed.get(from) ?? new Set<ModelBroker>()).add(to))
       }
     }
     return false

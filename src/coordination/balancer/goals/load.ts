@@ -1,10 +1,12 @@
-/** The goals that even out load: the number of replicas, their bytes, and the traffic of leaders. */
+/** The goals that even out load: the replicas of each topic, the number of all replicas, and their bytes. */
 import {
   type ClusterModel,
   closestInSize,
+  keepsSpread,
   type ModelBroker,
   type ModelPartition,
   TOLERANCE,
+  topicCount,
 } from '../model.ts'
 import { level } from './level.ts'
 
@@ -13,8 +15,29 @@ const bytesOf = (broker: ModelBroker): number => broker.replicaBytes
 
 /** How many of the emptier broker's smallest partitions are tried for a swap. */
 const SWAP_CANDIDATES = 8
-/** In a busy cluster, traffic makes up this many parts of a broker's leader load, and the leader count one. */
-const TRAFFIC_WEIGHT = 3
+
+/** Even totals are not enough: a topic on few brokers is limited by them, and is unavailable without them. */
+export function* spreadTopics(model: ClusterModel): Generator<void, void> {
+  for (const [topicId, partitions] of model.topics) {
+    yield
+    if (partitions.length === 1) continue
+    const loadOf = (broker: ModelBroker): number => topicCount(broker, topicId)
+    const typicalBytes = partitions.reduce((sum, { facts }) => sum + facts.sizeBytes, 0) / partitions.length
+    yield* level(model, {
+      loadOf,
+      tieBreak: countOf,
+      startAbove: TOLERANCE * model.mean(loadOf),
+      stopAt: 1,
+      step(from, to) {
+        const isMovable = (one: ModelPartition): boolean =>
+          one.facts.topicId === topicId && model.mayMove(one, from, to)
+        const partition = closestInSize(from, typicalBytes, isMovable)
+        if (partition !== null) model.move(partition, from, to, 'topic spread')
+        return partition !== null
+      },
+    })
+  }
+}
 
 /** Chooses partitions whose sizes also even out the bytes, so that they need not move again. */
 export function* evenReplicaCounts(model: ClusterModel): Generator<void, void> {
@@ -25,7 +48,11 @@ export function* evenReplicaCounts(model: ClusterModel): Generator<void, void> {
     stopAt: 1,
     step(from, to) {
       const missingBytes = Math.max(0, meanBytes - to.replicaBytes) / Math.max(1, meanCount - countOf(to))
-      const partition = closestInSize(from, missingBytes, (one) => model.mayMove(one, from, to))
+      const partition = closestInSize(
+        from,
+        missingBytes,
+        (one) => keepsSpread(one, from, to) && model.mayMove(one, from, to),
+      )
       if (partition !== null) model.move(partition, from, to, 'replica count')
       return partition !== null
     },
@@ -52,12 +79,16 @@ export function* evenBytes(model: ClusterModel): Generator<void, void> {
       let tried = 0
       for (const small of to.partitions) {
         if (!isFree(small, to, from)) continue
+        const keepsSpreads = (large: ModelPartition): boolean =>
+          large.facts.topicId === small.facts.topicId ||
+          (keepsSpread(large, from, to) && keepsSpread(small, to, from))
         const isWorthwhile = (large: ModelPartition): boolean => {
           const gain = large.facts.sizeBytes - small.facts.sizeBytes
           // The gain must be at least a fifth of what is copied, and must not merely exchange the two loads.
           return (
             5 * gain > large.facts.sizeBytes + small.facts.sizeBytes &&
             gain < 0.75 * difference &&
+            keepsSpreads(large) &&
             isFree(large, from, to)
           )
         }
@@ -72,72 +103,4 @@ export function* evenBytes(model: ClusterModel): Generator<void, void> {
       return false
     },
   })
-}
-
-/** Changes preferred leaders, which copies nothing. */
-export function* evenLeaders(model: ClusterModel): Generator<void, void> {
-  if (!model.limits.movesLeaders) return
-  const traffic = model.partitions.reduce((sum, { facts }) => sum + facts.bytesInPerSecond, 0)
-  const perByte =
-    traffic < model.limits.trafficBytesPerSecondMin ? 0 : (TRAFFIC_WEIGHT * model.partitions.length) / traffic
-  const weightOf = ({ facts }: ModelPartition): number => 1 + perByte * facts.bytesInPerSecond
-  const loads = new Map<number, number>()
-  const add = (id: number, weight: number): void => void loads.set(id, (loads.get(id) ?? 0) + weight)
-  for (const partition of model.partitions) add(partition.replicas[0] as number, weightOf(partition))
-  const loadOf = (broker: ModelBroker): number => loads.get(broker.facts.id) ?? 0
-  const meanLoad = model.mean(loadOf)
-  const transfer = (partition: ModelPartition, toId: number): void => {
-    add(partition.replicas[0] as number, -weightOf(partition))
-    add(toId, weightOf(partition))
-    model.prefer(partition, toId)
-  }
-  yield* level(model, {
-    loadOf,
-    startAbove: TOLERANCE * meanLoad,
-    stopAt: (TOLERANCE * meanLoad) / 2,
-    step(from, to) {
-      const difference = loadOf(from) - loadOf(to)
-      const error = (partition: ModelPartition): number => Math.abs(difference / 2 - weightOf(partition))
-      const candidates = from.partitions.filter(
-        (partition) =>
-          partition.replicas[0] === from.facts.id &&
-          partition.facts.mobility === 'any' &&
-          weightOf(partition) < 0.75 * difference,
-      )
-      let best: ModelPartition | null = null
-      for (const partition of candidates)
-        if (partition.replicas.includes(to.facts.id) && (best === null || error(partition) < error(best)))
-          best = partition
-      const chain = best === null ? chainOf(model, candidates, to, weightOf) : [best]
-      // The second partition's leader takes the first one.
-      for (const [index, partition] of chain.entries())
-        transfer(partition, chain[index + 1]?.replicas[0] ?? to.facts.id)
-      return chain.length > 0
-    },
-  })
-}
-
-/**
- * For two brokers that share no suitable partition: one of `candidates` that a third broker can lead, and one of the
- * same weight that this broker can pass on to `to`. Empty if there is no such pair.
- */
-function chainOf(
-  model: ClusterModel,
-  candidates: readonly ModelPartition[],
-  to: ModelBroker,
-  weightOf: (partition: ModelPartition) => number,
-): ModelPartition[] {
-  const available = new Set(model.available.map(({ facts }) => facts.id))
-  const passable = new Map<number, ModelPartition>()
-  for (const partition of to.partitions) {
-    const leaderId = partition.replicas[0] as number
-    if (leaderId !== to.facts.id && available.has(leaderId) && partition.facts.mobility === 'any')
-      passable.set(leaderId, partition)
-  }
-  for (const first of candidates)
-    for (const id of first.replicas.slice(1)) {
-      const second = passable.get(id)
-      if (second !== undefined && weightOf(second) === weightOf(first)) return [first, second]
-    }
-  return []
 }

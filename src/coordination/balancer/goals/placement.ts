@@ -3,11 +3,13 @@ import {
   type ClusterModel,
   closestInSize,
   DISK_MARGIN,
+  keepsSpread,
   type ModelBroker,
   type ModelPartition,
+  topicCount,
 } from '../model.ts'
 
-/** Prefers a rack that the partition lacks, then fewer replicas, then fewer bytes. */
+/** Prefers a rack that the partition lacks, then fewer replicas of its topic, then fewer replicas, then fewer bytes. */
 function bestDestination(
   model: ClusterModel,
   partition: ModelPartition,
@@ -21,6 +23,7 @@ function bestDestination(
     const order =
       best &&
       (sharesRack(to) - sharesRack(best) ||
+        topicCount(to, partition.facts.topicId) - topicCount(best, partition.facts.topicId) ||
         to.partitions.length - best.partitions.length ||
         to.replicaBytes - best.replicaBytes)
     if (order === undefined || order < 0) best = to
@@ -64,11 +67,11 @@ export function* relieveDisks(model: ClusterModel): Generator<void, void> {
     const excessBytes = (): number => from.usedBytes - from.facts.capacityBytes * (diskShareMax - DISK_MARGIN)
     for (const to of model.available.toSorted((a, b) => shareOf(a) - shareOf(b))) {
       while (excessBytes() > 0) {
-        const partition = closestInSize(
-          from,
-          excessBytes(),
-          (one) => one.facts.sizeBytes > 0 && model.mayMove(one, from, to),
-        )
+        const helps = (one: ModelPartition): boolean =>
+          one.facts.sizeBytes > 0 && model.mayMove(one, from, to)
+        const partition =
+          closestInSize(from, excessBytes(), (one) => keepsSpread(one, from, to) && helps(one)) ??
+          closestInSize(from, excessBytes(), helps)
         yield
         if (partition === null) break
         model.move(partition, from, to, 'disk')
