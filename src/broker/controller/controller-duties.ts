@@ -15,6 +15,7 @@ import { decideElectLeaders } from '../../coordination/metadata/decide/elect-lea
 import { decideFenceBroker } from '../../coordination/metadata/decide/fence-broker.ts'
 import { decideGrowInternalTopics } from '../../coordination/metadata/decide/grow-internal-topics.ts'
 import type { PartitionChange } from '../../coordination/metadata/image/delta.ts'
+import { hasDisplacedLeader } from '../../coordination/metadata/partitions/leader-imbalance.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import type { UserScramCredentialRecord } from '../../protocol/stored/metadata/config-records.ts'
 import type { Timer } from '../../runtime/clock.ts'
@@ -257,7 +258,7 @@ export class ControllerDuties {
   async #rebalance(): Promise<void> {
     if (!this.#quorum.isActive) return
     this.#scheduleRebalance()
-    if (!this.#settings.rebalances()) return
+    if (!this.#settings.rebalances() || !hasDisplacedLeader(this.#quorum.image)) return
     const request = { electionType: 0, topicPartitions: null, timeoutMs: 0 }
     await this.#quorum
       .submit((image) => decideElectLeaders(image, request, this.#node))

@@ -147,10 +147,14 @@ const deadLetterConfigs = {
 /** Kafka 4.3's are in alphabetical order. */
 export const topicDefinitions = definitionsOf({ ...topicJson.configs, ...deadLetterConfigs.topic }, false)
 
-/** Defaults that deliberately differ from Kafka's: a silent broker is fenced after 2.5 s instead of 9 s. */
+/**
+ * Defaults that deliberately differ from Kafka's: a silent broker is fenced after 2.5 s instead of 9 s, and leaders return
+ * to it within 10 s instead of 5 minutes.
+ */
 const ownDefaults: Readonly<Record<string, string>> = {
   'broker.heartbeat.interval.ms': '500',
   'broker.session.timeout.ms': '2500',
+  'leader.imbalance.check.interval.seconds': '10',
 }
 
 /** Broker configs that Kafka does not have. `brokerLayers` supplies other defaults for the balancer and metering. */

@@ -138,6 +138,11 @@ export class AdministrationChecks {
 
   /** `isUnclean`: an operator requested an unclean election. */
   changed(before: MetadataImage, after: MetadataImage, isUnclean: boolean): void {
+    // The controller cannot know that a broker which registers after a crash still has its records.
+    const crashed = [...this.#brokers.values()].find(
+      ({ id, cleanEpoch }) =>
+        cleanEpoch < 0n && before.brokers.get(id)?.epoch !== after.brokers.get(id)?.epoch,
+    )
     for (const topic of after.topics.values()) {
       const was = before.topics.get(topic.id)
       if (was === topic && before.brokers === after.brokers) continue
@@ -148,7 +153,7 @@ export class AdministrationChecks {
           shapeProblem(partition) ??
           leaderProblem(after, partition) ??
           (earlier && epochProblem(earlier, partition)) ??
-          this.#dataProblem(key, after, topic, earlier, partition, isUnclean)
+          this.#dataProblem(key, after, topic, earlier, partition, { isUnclean, crashedId: crashed?.id })
         if (why !== null && why !== undefined) this.problem ??= `${topic.name}-${index}: ${why}`
       }
     }
@@ -160,7 +165,7 @@ export class AdministrationChecks {
     topic: TopicImage,
     before: PartitionImage | undefined,
     after: PartitionImage,
-    isUnclean: boolean,
+    { isUnclean, crashedId }: { isUnclean: boolean; crashedId: number | undefined },
   ): string | null {
     const whole = this.#complete.get(key)
     if (before === undefined || whole === undefined) {
@@ -180,7 +185,7 @@ export class AdministrationChecks {
       isKnown(after.leader)
     ) {
       const { allowsUnclean } = topicElection(image, node, topic.name)
-      if (candidates.length > 0 && !isUnclean && !allowsUnclean)
+      if (candidates.some((id) => id !== crashedId) && !isUnclean && !allowsUnclean)
         return `${after.leader} was elected but lacks records that ${candidates.join(' ')} had`
       this.#complete.set(key, new Set(after.isr))
       return null

@@ -297,9 +297,9 @@ export class Administration {
       { ...context, nextOffset: this.#offset },
     )
     broker.epoch = decision.reply.brokerEpoch ?? -1n
-    broker.cleanEpoch = -1n
     broker.hasLost = false
     this.#commit(`register ${id}`, decision)
+    broker.cleanEpoch = -1n
   }
 
   #beat(broker: BrokerState): void {

@@ -87,7 +87,7 @@ function newPartitions(
   const factor = first === undefined ? 1 : targetReplicas(first).length
   const replicas =
     request.assignments === null
-      ? placedReplicas(image, added, factor)
+      ? placedReplicas(image, topic, added, factor)
       : assignedReplicas(image, request, added, factor)
   return isProblem(replicas) ? replicas : partitionRecords(image, topic, replicas)
 }
@@ -98,8 +98,14 @@ function invalidPartitions(errorMessage: string): Problem {
 
 type ReplicaLists = readonly (readonly number[])[]
 
-function placedReplicas(image: MetadataImage, added: number, factor: number): ReplicaLists | Problem {
-  const placement = placePartitions(placementBrokers(image), added, factor)
+function placedReplicas(
+  image: MetadataImage,
+  topic: TopicImage,
+  added: number,
+  factor: number,
+): ReplicaLists | Problem {
+  const existing = [...topic.partitions.values()].map(targetReplicas)
+  const placement = placePartitions(placementBrokers(image), added, factor, existing)
   return placement.ok ? placement.assignments : placement.problem
 }
 

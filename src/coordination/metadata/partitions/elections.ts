@@ -14,6 +14,7 @@ import { automaticElection, topicElection } from './election-rules.ts'
 import { isActive } from './new-partition.ts'
 import { changePartition, NO_LEADER } from './partition-change.ts'
 import { isReassigning } from './reassignment.ts'
+import { Successors } from './successors.ts'
 
 export interface BrokerStateChange {
   readonly broker: number
@@ -44,6 +45,7 @@ export function electionRecords(
   change: BrokerStateChange,
 ): MetadataRecord[] {
   const records: MetadataRecord[] = []
+  const successors = new Successors(image)
   for (const topic of image.topics.values()) {
     const rules = topicElection(image, node, topic.name)
     const loss = change.lossOf(topic.name)
@@ -72,6 +74,7 @@ export function electionRecords(
           ...rules,
           election: automaticElection(rules),
           lossOf: (id) => (id === change.broker ? loss : 'none'),
+          chooseLeader: (candidates) => successors.choose(topic, partitionId, candidates),
           bumpsLeaderEpoch: change.isNewIncarnation && partition.leader === change.broker,
         },
       )

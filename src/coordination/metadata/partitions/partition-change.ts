@@ -6,7 +6,7 @@
  * ISR is below `min.insync.replicas` (KIP-966), and elects a leader. The candidates, in order, are:
  *
  * 1. The current leader.
- * 2. The first ISR member in assignment order.
+ * 2. An ISR member: the first in assignment order, unless the caller chooses.
  * 3. An ELR member.
  * 4. Any active replica if unclean election is allowed, or else the last known leader once the ISR and ELR
  *    are empty. This sets the leader recovery state to RECOVERING.
@@ -44,6 +44,8 @@ export interface ChangeFacts {
   readonly keepsEligible: boolean
   /** Which acknowledged records a broker may lack. Any loss removes the broker from the ELR. */
   readonly lossOf?: (broker: number) => Loss
+  /** Chooses a new leader among the active ISR members, which are in assignment order. */
+  readonly chooseLeader?: (candidates: readonly number[]) => number | undefined
   /** Bump the leader epoch even if the leader does not change. */
   readonly bumpsLeaderEpoch?: boolean
   /** The log directory for a new replica on a broker. */
@@ -167,7 +169,7 @@ function electLeader(draft: Draft, facts: ChangeFacts): Draft {
     return { ...draft, leader: preferred }
   }
   if (draft.leader !== NO_LEADER && mayLead(draft.leader)) return draft
-  const inSync = draft.replicas.find(mayLead)
+  const inSync = facts.chooseLeader?.(draft.replicas.filter(mayLead)) ?? draft.replicas.find(mayLead)
   if (inSync !== undefined) return { ...draft, leader: inSync }
   // A broker in controlled shutdown keeps a leadership that no other replica can take, until it is fenced.
   if (draft.isr.includes(draft.leader) && facts.isStopping?.(draft.leader) === true) return draft

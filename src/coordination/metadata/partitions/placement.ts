@@ -1,9 +1,9 @@
 /**
  * Assigns the replicas of new partitions to brokers.
  *
- * A partition's replicas go to different racks while unused racks remain. The broker with the fewest
- * leaderships becomes the leader, so many small topics balance as well as a few large ones. Fenced brokers
- * are chosen last and never lead. The result is deterministic.
+ * A partition's replicas go to different racks while unused racks remain. Each topic is spread by itself, and the
+ * brokers' totals break ties, so many small topics balance as well as a few large ones. The second replica varies,
+ * because it takes over from the leader. Fenced brokers are chosen last and never lead. The result is deterministic.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Problem } from '../../problem.ts'
@@ -48,20 +48,29 @@ export function isCordoned(broker: BrokerImage): boolean {
   )
 }
 
+/** `existing` has the replica lists of the partitions that the topic already has. */
 export function placePartitions(
   brokers: readonly PlacementBroker[],
   partitions: number,
   replicationFactor: number,
+  existing: Iterable<readonly number[]> = [],
 ): Placement {
   const impossible = placementProblem(brokers, replicationFactor)
   if (impossible !== undefined) {
     const errorMessage = `Unable to replicate the partition ${replicationFactor} time(s): ${impossible}`
     return { ok: false, problem: { errorCode: errorCode.INVALID_REPLICATION_FACTOR, errorMessage } }
   }
-  const tallies = brokers.map((broker) => ({ ...broker }))
+
+  const tallies = brokers
+    .map((broker): Tally => ({ ...broker, topicLeaders: 0, topicReplicas: 0, successors: new Map() }))
+    .sort((a, b) => a.id - b.id)
+  for (const replicas of existing) count(tallies, replicas, false)
+
   const assignments: (readonly number[])[] = []
   for (let partition = 0; partition < partitions; partition++) {
-    assignments.push(placeOne(tallies, replicationFactor))
+    const replicas = placeOne(tallies, replicationFactor)
+    count(tallies, replicas, true)
+    assignments.push(replicas)
   }
   return { ok: true, assignments }
 }
@@ -78,46 +87,82 @@ function placementProblem(
   return undefined
 }
 
+/** A broker's counts, including the partitions placed so far. */
 interface Tally {
   readonly id: number
   readonly rack: string | null
   readonly fenced: boolean
   leaders: number
   replicas: number
+  topicLeaders: number
+  topicReplicas: number
+  /** By broker id, in how many of the topic's partitions that broker is second to this one. */
+  readonly successors: Map<number, number>
+}
+
+function count(tallies: readonly Tally[], replicas: readonly number[], isNew: boolean): void {
+  for (const [position, id] of replicas.entries()) {
+    const tally = tallies.find((one) => one.id === id)
+    if (tally === undefined) continue
+    tally.topicReplicas++
+    if (isNew) tally.replicas++
+    if (position > 0) continue
+    tally.topicLeaders++
+    if (isNew) tally.leaders++
+    const successor = replicas[1]
+    if (successor !== undefined) tally.successors.set(successor, (tally.successors.get(successor) ?? 0) + 1)
+  }
 }
 
 function placeOne(tallies: readonly Tally[], replicationFactor: number): number[] {
-  const chosen: Tally[] = []
-  const rackUses = new Map<string, number>()
-  for (let position = 0; position < replicationFactor; position++) {
-    const isLeader = position === 0
-    let best: Tally | undefined
-    for (const candidate of tallies) {
-      if (chosen.includes(candidate)) continue
-      if (best === undefined || isBetter(candidate, best, isLeader, rackUses)) best = candidate
-    }
-    if (best === undefined)
-      throw new Error('Placement ran out of brokers after the replication factor was validated')
-    chosen.push(best)
-    if (best.rack !== null) rackUses.set(best.rack, (rackUses.get(best.rack) ?? 0) + 1)
-    best.replicas += 1
-    if (isLeader) best.leaders += 1
+  const leader = best(
+    tallies,
+    (a, b) =>
+      fencedLast(a, b) ||
+      a.topicLeaders - b.topicLeaders ||
+      a.topicReplicas - b.topicReplicas ||
+      a.leaders - b.leaders ||
+      a.replicas - b.replicas,
+  )
+  const successions = ({ id }: Tally): number => leader.successors.get(id) ?? 0
+  // Ties go to another broker for each of the leader's partitions, so that small topics vary too.
+  const inTurn = (isCandidate: (tally: Tally) => boolean): Tally[] =>
+    rotated(tallies.filter(isCandidate), leader.leaders)
+
+  const chosen = [leader]
+  const rackUses = ({ rack }: Tally): number =>
+    rack === null ? 0 : chosen.reduce((uses, other) => uses + Number(other.rack === rack), 0)
+  while (chosen.length < replicationFactor) {
+    const follower = best(
+      inTurn((tally) => !chosen.includes(tally)),
+      (a, b) =>
+        fencedLast(a, b) ||
+        rackUses(a) - rackUses(b) ||
+        a.topicReplicas - b.topicReplicas ||
+        // A broker that leads less of the topic is about to get a replica as a leader.
+        b.topicLeaders - a.topicLeaders ||
+        successions(a) - successions(b) ||
+        a.replicas - b.replicas ||
+        b.leaders - a.leaders,
+    )
+    chosen.push(follower)
   }
-  return chosen.map((broker) => broker.id)
+
+  const followers = inTurn((tally) => tally !== leader && chosen.includes(tally))
+  followers.sort((a, b) => fencedLast(a, b) || successions(a) - successions(b))
+  return [leader, ...followers].map(({ id }) => id)
 }
 
-/** Ties go to the lower broker id. */
-function isBetter(
-  candidate: Tally,
-  best: Tally,
-  isLeader: boolean,
-  rackUses: ReadonlyMap<string, number>,
-): boolean {
-  if (candidate.fenced !== best.fenced) return best.fenced
-  const candidateRack = candidate.rack === null ? 0 : (rackUses.get(candidate.rack) ?? 0)
-  const bestRack = best.rack === null ? 0 : (rackUses.get(best.rack) ?? 0)
-  if (candidateRack !== bestRack) return candidateRack < bestRack
-  if (isLeader && candidate.leaders !== best.leaders) return candidate.leaders < best.leaders
-  if (candidate.replicas !== best.replicas) return candidate.replicas < best.replicas
-  return candidate.id < best.id
+function fencedLast(a: Tally, b: Tally): number {
+  return Number(a.fenced) - Number(b.fenced)
+}
+
+/** Ties go to the earlier candidate. */
+function best(candidates: readonly Tally[], compare: (a: Tally, b: Tally) => number): Tally {
+  return candidates.reduce((winner, candidate) => (compare(candidate, winner) < 0 ? candidate : winner))
+}
+
+function rotated(tallies: readonly Tally[], steps: number): Tally[] {
+  const start = steps % Math.max(1, tallies.length)
+  return [...tallies.slice(start), ...tallies.slice(0, start)]
 }

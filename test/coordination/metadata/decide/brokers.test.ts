@@ -171,15 +171,15 @@ describe('fencing after a session timeout', () => {
       ],
     })
     const first = applied(image, decideFenceBroker(image, { brokerId: 1, brokerEpoch: 1n }, node).records)
-    expect(leaders(first, 't')).toEqual(['2@1 [2,3]', '2@1 [2,3]', '2@0 [2,3]'])
+    expect(leaders(first, 't')).toEqual(['3@1 [2,3]', '2@1 [2,3]', '2@0 [2,3]'])
     const second = applied(first, decideFenceBroker(first, { brokerId: 2, brokerEpoch: 2n }, node).records)
-    expect(leaders(second, 't')).toEqual(['3@2 [3]', '3@2 [3]', '3@1 [3]'])
+    expect(leaders(second, 't')).toEqual(['3@1 [3]', '3@2 [3]', '3@1 [3]'])
     const third = applied(second, decideFenceBroker(second, { brokerId: 3, brokerEpoch: 3n }, node).records)
-    expect(leaders(third, 't')).toEqual(['-1@3 [3]', '-1@3 [3]', '-1@2 [3]'])
+    expect(leaders(third, 't')).toEqual(['-1@2 [3]', '-1@3 [3]', '-1@2 [3]'])
     const wrong = applied(third, decideBrokerHeartbeat(third, heartbeat(1, 1n), node).records)
-    expect(leaders(wrong, 't')[0]).toBe('-1@3 [3]')
+    expect(leaders(wrong, 't')[0]).toBe('-1@2 [3]')
     const right = applied(wrong, decideBrokerHeartbeat(wrong, heartbeat(3, 3n), node).records)
-    expect(leaders(right, 't')).toEqual(['3@4 [3]', '3@4 [3]', '3@3 [3]'])
+    expect(leaders(right, 't')).toEqual(['3@3 [3]', '3@4 [3]', '3@3 [3]'])
   })
 
   it('elects an ELR member if the ISR is empty (KIP-966)', () => {

@@ -81,6 +81,7 @@ function recordedCluster(): MetadataImage {
 const KAFKAS_DEFAULTS: Readonly<Record<string, string>> = {
   'broker.heartbeat.interval.ms': '2000',
   'broker.session.timeout.ms': '9000',
+  'leader.imbalance.check.interval.seconds': '300',
 }
 
 function withKafkasDefaults(

@@ -42,14 +42,52 @@ describe('placePartitions', () => {
     }
   })
 
-  it('prefers brokers with few leaderships as leaders', () => {
+  it('spreads a topic over unevenly loaded brokers, and gives the remainder to the least loaded', () => {
     const brokers = [
       broker(1, { leaders: 5, replicas: 5 }),
       broker(2),
       broker(3, { leaders: 4, replicas: 4 }),
     ]
-    expect(placed(brokers, 4, 1).flat()).toEqual([2, 2, 2, 2])
+    expect(placed(brokers, 4, 1).flat()).toEqual([2, 3, 1, 2])
   })
+
+  it('spreads the leaders and replicas of any topic to within one', () => {
+    for (let size = 1; size <= 7; size++)
+      for (let factor = 1; factor <= size; factor++)
+        for (let partitions = 1; partitions <= 30; partitions++) {
+          const brokers = Array.from({ length: size }, (_, id) =>
+            broker(id, { leaders: id % 3, replicas: 9 * id }),
+          )
+          const assignments = placed(brokers, partitions, factor)
+          for (const ids of [assignments.flat(), assignments.map(([leader]) => leader)]) {
+            const shares = brokers.map((one) => ids.filter((id) => id === one.id).length)
+            expect(
+              Math.max(...shares) - Math.min(...shares),
+              `${partitions} × ${factor} on ${size}`,
+            ).toBeLessThanOrEqual(1)
+          }
+        }
+  })
+
+  it('continues the spread of a topic that grows', () => {
+    const brokers = [broker(1), broker(2), broker(3, { leaders: 9, replicas: 9 })]
+    expect(placePartitions(brokers, 1, 1, [[1], [2]])).toEqual({ ok: true, assignments: [[3]] })
+  })
+
+  it.each([
+    [1, 48],
+    [48, 1],
+  ])(
+    'gives every leader all other brokers as its successors (%i topics of %i partitions)',
+    (topics, partitions) => {
+      let image = cluster(null, null, null)
+      for (let n = 0; n < topics; n++) image = withTopic(image, `t-${n}`, { partitions, factor: 3 })
+      const all = [...image.topics.values()].flatMap((topic) => [...topic.partitions.values()])
+      expect(counts(all.map(({ replicas: [leader, second] }) => 10 * leader + second))).toEqual([
+        8, 8, 8, 8, 8, 8,
+      ])
+    },
+  )
 
   it('balances many single-partition topics as well as one large topic', () => {
     let image = cluster(null, null, null)
