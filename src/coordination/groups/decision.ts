@@ -103,6 +103,8 @@ export interface ShareStateChange {
   readonly stateEpoch: number
   readonly initialize: readonly StartOffset[]
   readonly delete: readonly TopicIdPartition[]
+  /** Initialized partitions whose state should exist. */
+  readonly verify?: readonly TopicIdPartition[]
 }
 
 export interface ResetShareStateCommand {
@@ -168,6 +170,9 @@ export type GroupEvent =
       readonly groupId: string
       readonly initialized: readonly TopicIdPartition[]
       readonly deletedTopicIds: ReadonlySet<string>
+      /** The verified partitions that had no state, and the `stateEpoch` of the change. */
+      readonly missing: readonly TopicIdPartition[]
+      readonly stateEpoch: number
     }
   | { readonly type: 'resume-share-state'; readonly groupId: string }
 

@@ -53,6 +53,14 @@ function initialized(): Coordinator {
 }
 
 describe('the share coordinator', () => {
+  it('keeps the position of an added partition when its initialization is repeated', () => {
+    const coordinator = new Coordinator()
+    coordinator.run('initialize', { stateEpoch: 1, startOffset: 0 })
+    coordinator.write()
+    coordinator.run('initialize', { stateEpoch: 1, startOffset: 0 })
+    expect(coordinator.run('read-summary').startOffset).toBe(5)
+  })
+
   it('refuses to read or write what is not initialized, and to initialize an unknown partition', () => {
     const coordinator = new Coordinator()
     expect([coordinator.run('read', { leaderEpoch: 0 }).error, coordinator.write()]).toEqual([

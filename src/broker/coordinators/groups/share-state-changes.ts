@@ -10,25 +10,27 @@ export interface ShareStateOutcome {
   readonly event: GroupEvent
 }
 
+/** A fenced partition has state from a later epoch, so repeating the change would not help. */
+function isSettled(result: PartitionResult): boolean {
+  return result.errorCode === 0 || result.errorCode === errorCode.FENCED_STATE_EPOCH
+}
+
 export async function sendShareStateChange(
-  persister: Pick<SharePersister, 'initialize' | 'delete'>,
+  persister: Pick<SharePersister, 'initialize' | 'delete' | 'findMissing'>,
   { groupId, stateEpoch, ...change }: ShareStateChange,
 ): Promise<ShareStateOutcome> {
-  const [initializations, deletions] = await Promise.all([
-    persister.initialize(
-      groupId,
-      change.initialize.map((partition) => ({ ...partition, stateEpoch })),
-    ),
-    persister.delete(groupId, change.delete),
+  const atEpoch = <Partition>(partition: Partition) => ({ ...partition, stateEpoch })
+  const [initializations, deletions, missing] = await Promise.all([
+    persister.initialize(groupId, change.initialize.map(atEpoch)),
+    persister.delete(groupId, change.delete.map(atEpoch)),
+    persister.findMissing(groupId, change.verify ?? []),
   ])
-  // A fenced partition has state from a later epoch.
-  const initialized = initializations.filter(
-    (result) => result.errorCode === 0 || result.errorCode === errorCode.FENCED_STATE_EPOCH,
-  )
+
+  const initialized = initializations.filter(isSettled)
   const deletedTopicIds = new Set(deletions.map(({ topicId }) => topicId))
-  for (const result of deletions) if (result.errorCode !== 0) deletedTopicIds.delete(result.topicId)
+  for (const result of deletions) if (!isSettled(result)) deletedTopicIds.delete(result.topicId)
   return {
     results: [...initializations, ...deletions],
-    event: { type: 'share-state-changed', groupId, initialized, deletedTopicIds },
+    event: { type: 'share-state-changed', groupId, initialized, deletedTopicIds, missing, stateEpoch },
   }
 }

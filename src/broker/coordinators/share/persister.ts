@@ -2,7 +2,7 @@
  * The client of the share coordinators, for the group coordinator and for share partitions.
  *
  * It finds each coordinator in the metadata image, calls a local one directly, and retries across leader changes until
- * a deadline. Every command is idempotent. The promises never reject.
+ * a deadline. Epochs make it safe to repeat a command. The promises never reject.
  */
 import { coordinatorPartition } from '../../../coordination/coordinator-partition.ts'
 import { type MetadataImage, topicByName } from '../../../coordination/metadata/image/image.ts'
@@ -25,9 +25,12 @@ export interface TopicIdPartition {
   readonly partition: number
 }
 
-export interface InitialState extends TopicIdPartition {
-  /** Must exceed the previous state epoch to reset a share partition. */
+export interface PartitionAtEpoch extends TopicIdPartition {
+  /** A reset needs a higher epoch than the stored one, and a deletion at least the same. */
   readonly stateEpoch: number
+}
+
+export interface InitialState extends PartitionAtEpoch {
   /** -1 leaves it to `share.auto.offset.reset`. */
   readonly startOffset: bigint
 }
@@ -50,6 +53,16 @@ const RETRIABLE: ReadonlySet<number> = new Set([
   errorCode.COORDINATOR_NOT_AVAILABLE,
   errorCode.COORDINATOR_LOAD_IN_PROGRESS,
 ])
+
+/** A share coordinator reports these defaults for a partition that it does not know. */
+function hasNoState({ errorCode: code, stateEpoch, startOffset }: StateSummary): boolean {
+  return code === 0 && stateEpoch === 0 && startOffset === -1n
+}
+
+function groupCoordinatorEpoch(image: MetadataImage, groupId: string): number | undefined {
+  const partitions = topicByName(image, '__consumer_offsets')?.partitions
+  return partitions?.get(coordinatorPartition(groupId, partitions.size))?.leaderEpoch
+}
 
 export class SharePersister {
   readonly #services: () => PersisterServices
@@ -80,10 +93,11 @@ export class SharePersister {
     }))
   }
 
-  delete(groupId: string, partitions: readonly TopicIdPartition[]): Promise<PartitionResult[]> {
-    return this.#executeEach(partitions, ({ topicId, partition }) => ({
+  delete(groupId: string, partitions: readonly PartitionAtEpoch[]): Promise<PartitionResult[]> {
+    return this.#executeEach(partitions, ({ topicId, partition, stateEpoch }) => ({
       type: 'delete',
       id: { groupId, topicId, partition },
+      stateEpoch,
     }))
   }
 
@@ -94,11 +108,31 @@ export class SharePersister {
     }))
   }
 
+  /** Returns the initialized `partitions` that have no state, and warns about them. */
+  async findMissing(groupId: string, partitions: readonly TopicIdPartition[]): Promise<TopicIdPartition[]> {
+    const missing = (await this.readSummary(groupId, partitions)).filter(hasNoState)
+    const { world, quorum } = this.#services()
+    for (const { topicId, partition } of missing) {
+      const name = `${quorum.image.topics.get(topicId)?.name}-${partition}`
+      world.log.warn(
+        `Share group ${JSON.stringify(groupId)} has lost its state of ${name}, and starts over there`,
+        {
+          group: groupId,
+        },
+      )
+    }
+    return missing
+  }
+
   /** After COORDINATOR_NOT_AVAILABLE, the command may or may not have taken effect. */
   async execute(command: ShareStateCommand): Promise<ShareStateResult> {
     const { world, quorum } = this.#services()
     const deadlineMs = world.clock.monotonicMs() + shareLimits.persisterDeadlineMs
+    const isGroupChange = command.type === 'initialize' || command.type === 'delete'
+    const groupEpoch = isGroupChange ? groupCoordinatorEpoch(quorum.image, command.id.groupId) : null
     for (let attempt = 1; !this.#isClosed && world.clock.monotonicMs() < deadlineMs; attempt++) {
+      // The group's next coordinator resumes the change, and a late attempt could undo what it does afterwards.
+      if (isGroupChange && groupCoordinatorEpoch(quorum.image, command.id.groupId) !== groupEpoch) break
       const result = await this.#attempt(command)
       // The coordinator's broker may not have seen a new topic yet.
       const isBehind =

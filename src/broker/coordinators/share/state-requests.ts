@@ -12,6 +12,7 @@ import { initializeShareGroupState } from '../../../protocol/messages/initialize
 import { readShareGroupState } from '../../../protocol/messages/read-share-group-state.ts'
 import { readShareGroupStateSummary } from '../../../protocol/messages/read-share-group-state-summary.ts'
 import { writeShareGroupState } from '../../../protocol/messages/write-share-group-state.ts'
+import { writeTaggedInt64 } from '../../../protocol/tagged-int64.ts'
 import type { BrokerConnection } from '../transactions/broker-channel.ts'
 
 /** A partition's result in any of the responses. */
@@ -62,9 +63,12 @@ function send(
 }
 
 function toWire(command: ShareStateCommand) {
+  const stateEpoch = 'stateEpoch' in command ? (command.stateEpoch ?? UNSET) : UNSET
   return {
     partition: command.id.partition,
-    stateEpoch: 'stateEpoch' in command ? command.stateEpoch : UNSET,
+    stateEpoch,
+    // DeleteShareGroupState has no field for the epoch.
+    _unknownTaggedFields: command.type === 'delete' ? writeTaggedInt64(stateEpoch) : undefined,
     leaderEpoch: 'leaderEpoch' in command ? command.leaderEpoch : UNSET,
     startOffset: BigInt('startOffset' in command ? command.startOffset : UNSET),
     deliveryCompleteCount: command.type === 'write' ? command.deliveryCompleteCount : UNSET,

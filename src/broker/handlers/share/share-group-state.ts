@@ -9,13 +9,14 @@ import {
   type ShareStateCommand,
   type ShareStateResult,
 } from '../../../coordination/share/coordinator/decide.ts'
-import type { SharePartitionId } from '../../../coordination/share/coordinator/state.ts'
+import { type SharePartitionId, UNSET } from '../../../coordination/share/coordinator/state.ts'
 import { fromWireBatch, toOffset, toWireBatch } from '../../../coordination/share/state-batches.ts'
 import { deleteShareGroupState } from '../../../protocol/messages/delete-share-group-state.ts'
 import { initializeShareGroupState } from '../../../protocol/messages/initialize-share-group-state.ts'
 import { readShareGroupState } from '../../../protocol/messages/read-share-group-state.ts'
 import { readShareGroupStateSummary } from '../../../protocol/messages/read-share-group-state-summary.ts'
 import { writeShareGroupState } from '../../../protocol/messages/write-share-group-state.ts'
+import { readTaggedInt64 } from '../../../protocol/tagged-int64.ts'
 import { needsCluster } from '../common/access.ts'
 import { type Call, type Handler, replyAsync, serve } from '../common/handler.ts'
 
@@ -91,7 +92,11 @@ export const shareGroupStateHandlers: readonly Handler[] = [
     })),
   ),
   serve(deleteShareGroupState, needsCluster('CLUSTER_ACTION', stateErrorResponse), (request, call) =>
-    submitEach(request, call, (id) => ({ type: 'delete', id })),
+    submitEach(request, call, (id, { _unknownTaggedFields: fields }) => ({
+      type: 'delete',
+      id,
+      stateEpoch: Number(readTaggedInt64(fields) ?? UNSET),
+    })),
   ),
   serve(readShareGroupStateSummary, needsCluster('CLUSTER_ACTION', stateErrorResponse), (request, call) =>
     submitEach(request, call, (id) => ({ type: 'read-summary', id })),

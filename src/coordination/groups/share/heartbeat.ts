@@ -32,7 +32,7 @@ import {
   targetRecord,
 } from './records.ts'
 import { newShareGroup, newShareMember, type ShareGroup, type ShareMember } from './share-group.ts'
-import { initializeNewPartitions } from './share-state.ts'
+import { initializeNewPartitions, resumeTimer } from './share-state.ts'
 
 type Command = ShareGroupHeartbeatCommand
 
@@ -138,6 +138,7 @@ function heartbeat(draft: ShareDraft, before: ShareMember, command: Command): Gr
     write(draft, currentAssignmentRecord(groupId, member))
   }
   const shareStateChange = initializeNewPartitions(draft, subscribed)
+  draft.timers.push({ ...resumeTimer(groupId), keepsExisting: true })
   draft.timers.push(sessionTimeout(groupId, member.id, share.sessionTimeoutMs(groupId)))
   const sendsAssignment = names !== null || !isSameSet(before.assigned, member.assigned)
   const body = {

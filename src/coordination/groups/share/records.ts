@@ -1,5 +1,6 @@
 /** Converts the parts of a share group to Kafka's records, and applies those records. */
-import { fromList, noPartitions, type PartitionSet, toList } from '../consumer/partitions.ts'
+import { readTaggedInt64, writeTaggedInt64 } from '../../../protocol/tagged-int64.ts'
+import { fromList, type PartitionSet, toList, union } from '../consumer/partitions.ts'
 import type { GroupsContext, TopicLookup } from '../decision.ts'
 import type { GroupRecord } from '../record.ts'
 import { type RecordDraft, recordDraft } from '../record-draft.ts'
@@ -52,14 +53,28 @@ export function applyToShareGroup(group: ShareGroup, { type, key, value }: Share
         previousEpoch: value.previousMemberEpoch,
         assigned: fromList(value.assignedPartitions),
       })
-    case 'ShareGroupStatePartitionMetadata':
-      return {
-        ...group,
-        initializing: value === null ? noPartitions : fromList(value.initializingTopics),
-        initialized: value === null ? noPartitions : fromList(value.initializedTopics),
-        deleting: new Set(value?.deletingTopics.map(({ topicId }) => topicId)),
+    case 'ShareGroupStatePartitionMetadata': {
+      const { initializingTopics = [], initializedTopics = [], deletingTopics = [] } = value ?? {}
+      const initializing = fromList(initializingTopics)
+      const initialized = fromList(initializedTopics)
+      const originalCounts = impliedCounts({ initializing, initialized })
+      for (const { topicId, _unknownTaggedFields: fields } of [...initializingTopics, ...initializedTopics]) {
+        const count = readTaggedInt64(fields)
+        if (count !== null) originalCounts.set(topicId, Number(count))
       }
+      const deleting = new Set(deletingTopics.map(({ topicId }) => topicId))
+      return { ...group, initializing, initialized, deleting, originalCounts }
+    }
   }
+}
+
+/** Kafka's record has no original partition counts. A tagged field stores those that differ from these. */
+function impliedCounts({
+  initializing,
+  initialized,
+}: Pick<ShareStateIndex, 'initializing' | 'initialized'>): Map<string, number> {
+  const topics = toList(union(initializing, initialized))
+  return new Map(topics.map(({ topicId, partitions }) => [topicId, (partitions.at(-1) ?? -1) + 1]))
 }
 
 export function groupEpochRecord(groupId: string, epoch: number, metadataHash: bigint): ShareGroupRecord {
@@ -103,9 +118,16 @@ export function stateIndexRecord(
       const topicName = topics.nameOf(topic.topicId)
       return topicName === undefined ? [] : [{ ...topic, topicName }]
     })
+  const implied = impliedCounts(index)
+  const tagged = (partitions: PartitionSet) =>
+    toList(partitions).map((topic) => {
+      const count = index.originalCounts.get(topic.topicId)
+      const isImplied = count === undefined || count === implied.get(topic.topicId)
+      return isImplied ? topic : { ...topic, _unknownTaggedFields: writeTaggedInt64(count) }
+    })
   const value = {
-    initializingTopics: named(toList(index.initializing)),
-    initializedTopics: named(toList(index.initialized)),
+    initializingTopics: named(tagged(index.initializing)),
+    initializedTopics: named(tagged(index.initialized)),
     deletingTopics: named([...index.deleting].map((topicId) => ({ topicId }))),
   }
   return { type: 'ShareGroupStatePartitionMetadata', key: { groupId }, value }

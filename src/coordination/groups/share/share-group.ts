@@ -26,6 +26,8 @@ export interface ShareStateIndex {
   readonly initialized: PartitionSet
   /** Topic ids. */
   readonly deleting: ReadonlySet<string>
+  /** By topic id, the partition count at which the group first saw the topic. Later partitions start at offset 0. */
+  readonly originalCounts: ReadonlyMap<string, number>
 }
 
 export interface ShareGroup extends ShareStateIndex {
@@ -52,6 +54,7 @@ export function newShareGroup(id: string): ShareGroup {
     initializing: noPartitions,
     initialized: noPartitions,
     deleting: new Set(),
+    originalCounts: new Map(),
   }
 }
 

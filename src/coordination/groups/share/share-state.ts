@@ -3,7 +3,10 @@
  *
  * A change takes three steps: the group records its intent, the host sends the change to the share coordinators, and
  * the group records which parts succeeded. A timer resumes what a failure or a previous coordinator left unfinished.
- * The group epoch serves as the state epoch, so a delayed initialization cannot undo a later one.
+ * The group epoch serves as the state epoch, so a delayed initialization or deletion cannot undo a later initialization.
+ *
+ * A recreated group starts its epochs again, and an older share coordinator ignores the epoch of a deletion. So while
+ * the group has members, the timer also verifies that its state exists.
  */
 import { errorMessage } from '../../../protocol/error-messages.ts'
 import { errorCode } from '../../../protocol/errors.ts'
@@ -13,6 +16,7 @@ import {
   contains,
   eachPartition,
   filter,
+  type PartitionSet,
   partitionSet,
   type TopicIdPartition,
   union,
@@ -45,7 +49,7 @@ const notEmpty: Problem = {
 export function resumeTimer(
   groupId: string,
   delayMs: number = coordinationLimits.shareStateRetryMs,
-): TimerChange {
+): TimerChange & { readonly type: 'set' } {
   return {
     type: 'set',
     key: timerKey.shareState(groupId),
@@ -78,8 +82,23 @@ function partitionsOf(topicId: string, topics: TopicLookup): TopicIdPartition[] 
   return Array.from({ length }, (_, partition) => ({ topicId, partition }))
 }
 
-function withoutOffset(partition: TopicIdPartition): StartOffset {
-  return { ...partition, startOffset: -1n }
+/** All records of a partition that was added later are new to the group, so `latest` must not skip them. */
+function initialOffsets(
+  { originalCounts }: ShareGroup,
+  partitions: Iterable<TopicIdPartition>,
+): StartOffset[] {
+  return [...partitions].map(({ topicId, partition }) => {
+    const isAdded = partition >= (originalCounts.get(topicId) ?? Number.POSITIVE_INFINITY)
+    return { topicId, partition, startOffset: isAdded ? 0n : -1n }
+  })
+}
+
+function markInitializing(draft: ShareDraft, partitions: PartitionSet): void {
+  const { topics } = draft.context
+  const originalCounts = new Map(draft.group.originalCounts)
+  for (const topicId of partitions.keys())
+    if (!originalCounts.has(topicId)) originalCounts.set(topicId, partitionsOf(topicId, topics).length)
+  updateIndex(draft, { initializing: union(draft.group.initializing, partitions), originalCounts })
 }
 
 /** `subscribed` has the partition counts by topic id. Returns undefined if there is nothing to initialize. */
@@ -93,8 +112,8 @@ export function initializeNewPartitions(
     .flatMap(([topicId]) => partitionsOf(topicId, draft.context.topics))
     .filter((partition) => !contains(initialized, partition) && !contains(initializing, partition))
   if (added.length === 0) return undefined
-  updateIndex(draft, { initializing: union(initializing, partitionSet(added)) })
-  return startChange(draft, added.map(withoutOffset))
+  markInitializing(draft, partitionSet(added))
+  return startChange(draft, initialOffsets(draft.group, added))
 }
 
 /** The first step of AlterShareGroupOffsets, which creates the group if necessary. */
@@ -124,7 +143,7 @@ export function decideResetShareState(
   write(draft, groupEpochRecord(groupId, group.epoch + 1, group.metadataHash))
   // An initialized partition keeps that status. Otherwise, resuming a failed reset would discard its position.
   const added = filter(partitionSet(offsets), (partition) => !contains(group.initialized, partition))
-  if (added.size > 0) updateIndex(draft, { initializing: union(group.initializing, added) })
+  if (added.size > 0) markInitializing(draft, added)
   const body = startChange(draft, offsets)
   return finish(draft, { token, api: 'share-state', body })
 }
@@ -155,21 +174,36 @@ export function decideDeleteShareState(
 
 export function decideShareStateChanged(
   state: GroupsState,
-  { groupId, initialized, deletedTopicIds }: Extract<GroupEvent, { readonly type: 'share-state-changed' }>,
+  event: Extract<GroupEvent, { readonly type: 'share-state-changed' }>,
   context: GroupsContext,
 ): GroupsDecision {
+  const { groupId, initialized, deletedTopicIds } = event
   const group = state.shareGroups.get(groupId)
   if (group === undefined) return noChange
   const draft = shareDraft(group, context)
+
+  // In a later epoch, the state may have been deleted on purpose and initialized again.
+  if (event.missing.length > 0 && event.stateEpoch === group.epoch) {
+    // The next heartbeat initializes these partitions.
+    const missing = partitionSet(event.missing)
+    updateIndex(draft, {
+      initialized: filter(group.initialized, (partition) => !contains(missing, partition)),
+    })
+  }
+
   // A deletion may have overtaken the initialization.
   const done = filter(partitionSet(initialized), (partition) => contains(group.initializing, partition))
   const deleting = new Set([...group.deleting].filter((topicId) => !deletedTopicIds.has(topicId)))
   if (done.size > 0 || deleting.size < group.deleting.size)
     updateIndex(draft, {
       initializing: filter(group.initializing, (partition) => !contains(done, partition)),
-      initialized: union(group.initialized, done),
+      initialized: union(draft.group.initialized, done),
       deleting,
     })
+  // The next initialization needs a higher epoch than the deletion. In an empty group, the next join provides it.
+  if (deleting.size < group.deleting.size && group.members.size > 0)
+    write(draft, groupEpochRecord(groupId, group.epoch + 1, group.metadataHash))
+
   if (!hasUnfinishedChange(draft.group))
     draft.timers.push({ type: 'cancel', key: timerKey.shareState(groupId) })
   return finish(draft)
@@ -184,10 +218,11 @@ export function decideResumeShareState(
   if (group === undefined) return noChange
   const draft = shareDraft(group, context)
   if (hasDeletedTopic(group, context.topics)) updateIndex(draft, {})
-  if (!hasUnfinishedChange(draft.group)) return finish(draft)
-  const { initializing, deleting } = draft.group
-  const shareStateChange = startChange(draft, [...eachPartition(initializing)].map(withoutOffset), deleting)
-  return { ...finish(draft), shareStateChange }
+  const { initializing, initialized, deleting, members } = draft.group
+  const verify = members.size > 0 ? [...eachPartition(initialized)] : []
+  if (!hasUnfinishedChange(draft.group) && verify.length === 0) return finish(draft)
+  const change = startChange(draft, initialOffsets(draft.group, eachPartition(initializing)), deleting)
+  return { ...finish(draft), shareStateChange: { ...change, verify } }
 }
 
 function hasDeletedTopic(group: ShareGroup, topics: TopicLookup): boolean {

@@ -2,7 +2,7 @@
  * The decisions of a share coordinator. A command concerns one share partition.
  *
  * Two epochs fence stale writers. A partition leader's read stores its leader epoch, which fences earlier leaders.
- * Initializing stores a state epoch, which fences every leader that read the state before.
+ * Initializing stores a state epoch, which fences earlier deletions and every leader that read the state before.
  */
 import { errorMessage } from '../../../protocol/error-messages.ts'
 import { errorCode } from '../../../protocol/errors.ts'
@@ -27,7 +27,8 @@ export type ShareStateCommand = { readonly id: SharePartitionId } & (
   | { readonly type: 'read'; readonly leaderEpoch: number }
   | { readonly type: 'read-summary' }
   | ({ readonly type: 'write' } & ShareState)
-  | { readonly type: 'delete' }
+  /** Kafka and older brokers send no epoch. */
+  | { readonly type: 'delete'; readonly stateEpoch?: number }
 )
 
 /** Deletes the state of deleted topics, and renews the snapshots taken up to `coldMs` so that they pin no old records. */
@@ -121,7 +122,11 @@ function validate(
     )
   if (state !== undefined && 'leaderEpoch' in command && isStale(command.leaderEpoch, state.leaderEpoch))
     return errorResult(errorCode.FENCED_LEADER_EPOCH)
-  if (state !== undefined && 'stateEpoch' in command && isStale(command.stateEpoch, state.stateEpoch))
+  if (
+    state !== undefined &&
+    'stateEpoch' in command &&
+    isStale(command.stateEpoch ?? UNSET, state.stateEpoch)
+  )
     return errorResult(errorCode.FENCED_STATE_EPOCH)
   return image.topics.get(topicId)?.partitions.has(partition)
     ? null
@@ -138,7 +143,7 @@ function initialize(
   { nowMs }: ShareCoordinatorContext,
 ): ShareStateRecord[] {
   // A retry may arrive after consumers have begun. Resetting the state again would redeliver or skip records.
-  if (state?.stateEpoch === stateEpoch && startOffset === UNSET) return []
+  if (state?.stateEpoch === stateEpoch && (startOffset === UNSET || startOffset === 0)) return []
   const deliveryCompleteCount = startOffset === UNSET ? UNSET : 0
   const initial = { stateEpoch, leaderEpoch: UNSET, startOffset, deliveryCompleteCount, stateBatches: [] }
   return [snapshotRecord(id, initial, state, nowMs)]

@@ -18,11 +18,14 @@ class ShareCoordinator extends TestCoordinator {
     return this.request(type, 0, {}, { groupId: 'g', ...fields })
   }
 
-  /** `codes` are the share coordinators' results, by partition. */
-  async complete(change, codes = {}) {
+  /** `codes` are the share coordinators' results, by partition. The `missing` partitions have no state. */
+  async complete(change, codes = {}, missing = []) {
     const respond = async (_groupId, partitions) =>
       partitions.map((id) => ({ ...id, errorCode: codes[id.partition] ?? 0 }))
-    this.execute((await sendShareStateChange({ initialize: respond, delete: respond }, change)).event)
+    const findMissing = async (_groupId, partitions) =>
+      partitions.filter((id) => missing.includes(id.partition))
+    const persister = { initialize: respond, delete: respond, findMissing }
+    this.execute((await sendShareStateChange(persister, change)).event)
   }
 
   get pendingChange() {
@@ -62,6 +65,55 @@ it('resumes an initialization after a reload, and expires the silent member', as
   coordinator.reload()
   coordinator.advance(45_000)
   expect(coordinator.state.shareGroups.get('g').members.size).toBe(0)
+})
+
+const startOffsets = ({ initialize }) =>
+  initialize.map(({ partition, startOffset }) => `${partition}@${startOffset}`)
+
+it('starts only added partitions at offset 0, also when it resumes after a reload', async () => {
+  const coordinator = new ShareCoordinator({ jobs: 2 })
+  coordinator.join()
+  await coordinator.complete(coordinator.pendingChange, { 1: errorCode.COORDINATOR_NOT_AVAILABLE })
+  coordinator.setTopic('jobs', 4)
+  coordinator.join()
+  expect(startOffsets(coordinator.pendingChange)).toEqual(['2@0', '3@0'])
+  coordinator.reload()
+  coordinator.advance(0)
+  expect(startOffsets(coordinator.pendingChange)).toEqual(['1@-1', '2@0', '3@0'])
+})
+
+it('does not take the partitions that a reset left out for added ones', async () => {
+  const coordinator = new ShareCoordinator({ jobs: 2 })
+  const offsets = [{ topicId: idOf('jobs'), partition: 0, startOffset: 7n }]
+  await coordinator.complete(coordinator.change('reset-share-state', { offsets }))
+  coordinator.reload()
+  coordinator.join()
+  expect(startOffsets(coordinator.pendingChange)).toEqual(['1@-1'])
+})
+
+it('initializes with a higher epoch than a deletion that was resumed while it had members', async () => {
+  const coordinator = await initialized()
+  coordinator.change('delete-share-state', { topicIds: null })
+  coordinator.join()
+  coordinator.advance(RETRY_MS)
+  const deletion = coordinator.pendingChange
+  await coordinator.complete(deletion)
+  coordinator.join()
+  expect(coordinator.pendingChange.stateEpoch).toBeGreaterThan(deletion.stateEpoch)
+})
+
+it.each([
+  ['initializes a partition again whose state is missing', false, ['1@-1']],
+  ['ignores missing state that was found in an earlier epoch', true, undefined],
+])('%s', async (_, isOvertaken, expected) => {
+  const coordinator = await initialized()
+  coordinator.join()
+  coordinator.advance(RETRY_MS)
+  const verification = coordinator.pendingChange
+  if (isOvertaken) coordinator.join('b')
+  await coordinator.complete(verification, {}, [1])
+  coordinator.join()
+  expect(coordinator.pendingChange && startOffsets(coordinator.pendingChange)).toEqual(expected)
 })
 
 it('resets with a higher state epoch, and never resumes a failed reset without its offset', async () => {
