@@ -89,4 +89,11 @@ export type { ShareConsumer } from './share/share-consumer.ts'
 export type { ShareConsumerOptions, ShareOptions, WorkHandler, WorkOptions } from './share/share-options.ts'
 export type { ShareRecord } from './share/share-record.ts'
 export { defineTopic, type Serializer, type SerializerContext, serializers, type Topic } from './topic.ts'
-export type { GroupMetadata, HeadersInput, PartitionOffset, RecordHeaders, TopicPartition } from './types.ts'
+export type {
+  GroupMetadata,
+  HeadersInput,
+  OffsetToCommit,
+  PartitionOffset,
+  RecordHeaders,
+  TopicPartition,
+} from './types.ts'

@@ -13,6 +13,11 @@ export interface PartitionOffset extends TopicPartition {
   readonly metadata?: string
 }
 
+export interface OffsetToCommit extends PartitionOffset {
+  /** The topic that the offset belongs to. The default is that of the partition's last delivered record. */
+  readonly topicId?: string | undefined
+}
+
 /** A member's identity, with which the coordinator refuses the transactional commits of a former owner (KIP-447). */
 export interface GroupMetadata {
   readonly groupId: string
@@ -20,6 +25,8 @@ export interface GroupMetadata {
   /** The generation of a classic group, or the member epoch. -1 outside a group. */
   readonly generation: number
   readonly instanceId: string | null
+  /** By `topic-partition`, the topic id that `sendOffsets` assumes for an offset without one. */
+  readonly topicIds?: Readonly<Record<string, string | undefined>>
 }
 
 /** In their stored order. A key may repeat. */

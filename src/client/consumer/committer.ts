@@ -3,8 +3,8 @@ import { ClientError } from '../client-error.ts'
 import { backoffMs, Condition, isRetriableError } from '../group/condition.ts'
 import { isMembershipError, type Membership } from '../group/membership.ts'
 import { commitOffsets } from '../group/offsets.ts'
-import { partitionName, topicPartition } from '../group/partitions.ts'
-import type { GroupMetadata, PartitionOffset } from '../types.ts'
+import { partitionName } from '../group/partitions.ts'
+import type { GroupMetadata, OffsetToCommit } from '../types.ts'
 import type { ConsumerContext } from './consumer-context.ts'
 import type { PartitionState } from './partition-state.ts'
 
@@ -83,7 +83,7 @@ export class Committer {
       states
         .filter((state) => state.isAssigned && state.finishedOffset >= 0)
         .filter((state) => state.finishedOffset !== state.committedOffset)
-        .map((state) => ({ ...topicPartition(state), ...state.finished }))
+        .map((state) => state.committable)
     try {
       await this.#commit(offsets, timeoutMs)
       errors.onSuccess(this)
@@ -93,11 +93,11 @@ export class Committer {
   }
 
   /** A member may only commit the partitions that it has owned since the call. */
-  async commit(offsets: readonly PartitionOffset[], signal?: AbortSignal): Promise<void> {
+  async commit(offsets: readonly OffsetToCommit[], signal?: AbortSignal): Promise<void> {
     const { assignment, config } = this.#context
     const states = offsets.map((offset) => assignment.get(offset))
     const sequence = ++this.#sequence
-    const current = (): PartitionOffset[] => {
+    const current = (): OffsetToCommit[] => {
       const lost = offsets.find((_, index) => config.topics !== undefined && !states[index]?.isAssigned)
       if (lost === undefined)
         return offsets.filter((one) => (this.#latest.get(partitionName(one)) ?? 0) <= sequence)
@@ -109,7 +109,7 @@ export class Committer {
   }
 
   async #commit(
-    offsets: () => readonly PartitionOffset[],
+    offsets: () => readonly OffsetToCommit[],
     timeoutMs: number,
     sequence = 0,
     signal?: AbortSignal,
@@ -137,14 +137,16 @@ export class Committer {
     }
   }
 
-  async #send(offsets: readonly PartitionOffset[], sequence: number): Promise<void> {
+  async #send(wanted: readonly OffsetToCommit[], sequence: number): Promise<void> {
     const { cluster, assignment } = this.#context
+    // The offsets of a deleted topic are deleted with it, so there is nothing left to commit.
+    const offsets = wanted.filter((offset) => !assignment.get(offset)?.isReplaced(offset.topicId))
     if (offsets.length === 0 || this.#changed.isClosed) return
     const states = offsets.map((offset) => assignment.get(offset))
     await commitOffsets(cluster, this.groupMetadata, offsets)
     for (const [index, offset] of offsets.entries()) {
       const state = states[index]
-      if (state !== undefined) state.committedOffset = offset.offset
+      if (state !== undefined && !state.isReplaced(offset.topicId)) state.committedOffset = offset.offset
       if (sequence > 0) this.#latest.set(partitionName(offset), sequence)
     }
     cluster.world.publish?.('consumer:commit', () => ({ groupId: this.#groupId, offsets }))

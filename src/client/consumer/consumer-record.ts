@@ -15,6 +15,8 @@ export interface ConsumerRecord<Key = Buffer, Value = Buffer> extends TopicParti
 
 /** Consecutive records of one partition. */
 export interface ConsumerBatch<Key = Buffer, Value = Buffer> extends TopicPartition {
+  /** Pass it with an offset that you commit later. Undefined if the broker has no topic ids. */
+  readonly topicId?: string | undefined
   /** Never empty. */
   readonly records: readonly ConsumerRecord<Key, Value>[]
   /** The offset to commit after this batch. It skips trailing transaction markers and aborted records. */

@@ -7,7 +7,7 @@ import { committedOffsets } from '../group/offsets.ts'
 import { partitionName, topicPartition, without } from '../group/partitions.ts'
 import { checkOptions, invalidOption, rule } from '../options.ts'
 import type { Topic } from '../topic.ts'
-import type { GroupMetadata, PartitionOffset, TopicPartition } from '../types.ts'
+import type { GroupMetadata, OffsetToCommit, PartitionOffset, TopicPartition } from '../types.ts'
 import { Assignment } from './assignment.ts'
 import { BackgroundErrors } from './background-errors.ts'
 import { Committer } from './committer.ts'
@@ -25,6 +25,8 @@ export interface SeekPosition extends TopicPartition {
   readonly offset: SeekTarget
   /** The leader epoch of the record before a numeric offset. With it, the consumer detects a truncated log. */
   readonly leaderEpoch?: number | undefined
+  /** With the id of a topic that has since been deleted and created again, the seek is ignored. */
+  readonly topicId?: string | undefined
 }
 
 export interface ManualAssignment<Key = Buffer, Value = Buffer> {
@@ -100,7 +102,8 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
 
   /** For `transaction.sendOffsets`. After `onLost` it is stale until the member rejoins, so that commits fail. */
   get groupMetadata(): GroupMetadata {
-    return this.#requireGroup('groupMetadata').groupMetadata
+    const topicIds = this.#context.assignment.states.map((state) => [state.name, state.assumedTopicId])
+    return { ...this.#requireGroup('groupMetadata').groupMetadata, topicIds: Object.fromEntries(topicIds) }
   }
 
   /** False once the coordinator may have expired this member, and given its partitions to others. */
@@ -193,6 +196,8 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
     const state = this.#requireAssigned(position)
     const { offset, leaderEpoch = -1 } = position
     checkSeekTarget(offset)
+    if (state.isReplaced(position.topicId)) return
+    state.deliveredTopicId = null
     this.#context.assignment.seek(state, typeof offset === 'number' ? { offset, leaderEpoch } : offset)
   }
 
@@ -249,27 +254,33 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
 
   /**
    * Commits the offsets of the next records to read. Without offsets, it finishes and commits everything delivered so
-   * far, including the records in hand. Throws ILLEGAL_GENERATION if the member no longer owns a partition.
+   * far, including the records in hand. Throws ILLEGAL_GENERATION if the member no longer owns a partition. An offset
+   * of a deleted topic is never committed for a new topic of the same name.
    */
-  async commit(offsets?: readonly PartitionOffset[], { signal }: Abortable = {}): Promise<void> {
+  async commit(offsets?: readonly OffsetToCommit[], { signal }: Abortable = {}): Promise<void> {
     const committer = this.#requireGroup('commit')
     if (offsets === undefined) {
       const states = this.#context.assignment.states.filter(({ deliveredOffset }) => deliveredOffset >= 0)
       for (const state of states) state.finish()
       return committer.commit(
-        states.map((state) => ({ ...topicPartition(state), ...state.finished })),
+        states.map((state) => state.committable),
         signal,
       )
     }
-    const isValid = (one: PartitionOffset): boolean =>
+    const isValid = (one: OffsetToCommit): boolean =>
       rule.text.accepts(one?.topic) && INDEX.accepts(one.partition) && OFFSET.accepts(one.offset)
     if (!Array.isArray(offsets) || !offsets.every(isValid))
       throw invalidOption('commit needs an array of { topic, partition, offset }, with numbers as offsets')
-    for (const offset of offsets) {
+    const identified = offsets.map((offset) => ({
+      ...offset,
+      topicId: offset.topicId ?? this.#context.assignment.get(offset)?.assumedTopicId,
+    }))
+    for (const offset of identified) {
       const state = this.#context.assignment.get(offset)
       // Otherwise the next automatic commit would move the offset back.
       if (
         state !== undefined &&
+        !state.isReplaced(offset.topicId) &&
         offset.offset > state.finishedOffset &&
         offset.offset <= state.deliveredOffset
       ) {
@@ -277,7 +288,7 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
         state.finishedEpoch = offset.leaderEpoch ?? -1
       }
     }
-    return committer.commit(offsets, signal)
+    return committer.commit(identified, signal)
   }
 
   /** Requests a rebalance of a classic group, for example because an assignor's user data has changed. */

@@ -163,9 +163,18 @@ export class Delivery {
       state.advance(decoded, records.length)
       wanted -= records.length
       this.#held.push(state)
+      state.deliveredTopicId = state.topicId
       const { topic, partition, highWatermark, lastStableOffset } = state
       const next = { nextOffset: state.deliveredOffset, leaderEpoch: state.deliveredEpoch }
-      batches.push({ topic, partition, records, ...next, highWatermark, lastStableOffset })
+      batches.push({
+        topic,
+        partition,
+        topicId: state.assumedTopicId,
+        records,
+        ...next,
+        highWatermark,
+        lastStableOffset,
+      })
     }
     for (const state of this.#held) deliverable.add(state)
     return batches

@@ -2,7 +2,7 @@
 import { errorCode } from '../../protocol/errors.ts'
 import { brokerError, ClientError } from '../client-error.ts'
 import { backoffMs, Condition } from '../group/condition.ts'
-import { fetchOffsets } from '../group/offsets.ts'
+import { fetchOffsetsById } from '../group/offsets.ts'
 import { byTopic, partitionName } from '../group/partitions.ts'
 import { BrokerFetcher } from './broker-fetcher.ts'
 import type { ConsumerContext } from './consumer-context.ts'
@@ -110,7 +110,10 @@ export class Fetcher {
     const { assignment, errors } = this.#context
     let failures = 0
     while (!this.#changed.isClosed) {
-      const states = assignment.states.filter(({ lookup, error }) => lookup === 'committed' && error === null)
+      // The topic id must be known first. Otherwise an offset of a deleted topic could be applied to its successor.
+      const states = assignment.states.filter(
+        ({ lookup, error, hasMetadata }) => lookup === 'committed' && error === null && hasMetadata,
+      )
       if (states.length === 0) {
         await this.#changed.wait()
         continue
@@ -129,17 +132,27 @@ export class Fetcher {
   async #loadCommitted(states: readonly PartitionState[]): Promise<void> {
     const { cluster, config, assignment, errors } = this.#context
     const { groupId } = config
+    const topicIds = new Map(states.map((state) => [state, state.topicId]))
     // The previous owner's transaction may still commit offsets, whatever this consumer's isolation level.
     const offsets =
-      groupId === undefined ? [] : await this.#changed.race(fetchOffsets(cluster, groupId, states, true))
+      groupId === undefined ? [] : await this.#changed.race(fetchOffsetsById(cluster, groupId, states))
     if (groupId !== undefined) errors.onSuccess(this)
     const found = new Map(offsets.map((offset) => [partitionName(offset), offset]))
+
+    let failure: ClientError | null = null
     for (const state of states) {
+      if (state.topicId !== topicIds.get(state)) continue
       const committed = found.get(state.name)
+      if (committed === undefined && groupId !== undefined) {
+        failure = brokerError(errorCode.UNKNOWN_TOPIC_ID, state.name)
+        this.#updates.onError(state, failure)
+        continue
+      }
       state.committedOffset = committed?.offset ?? -1
       if (!state.isAssigned || state.lookup !== 'committed') continue
       if (committed !== undefined && committed.offset >= 0) assignment.seek(state, committed)
       else this.#updates.reset(state, 'OFFSET_OUT_OF_RANGE', 'there is no committed offset')
     }
+    if (failure !== null) throw failure
   }
 }

@@ -4,7 +4,7 @@
  * A partition that is revoked and assigned again gets a new state, so identity proves uninterrupted ownership.
  */
 import { partitionName } from '../group/partitions.ts'
-import type { TopicPartition } from '../types.ts'
+import type { OffsetToCommit, TopicPartition } from '../types.ts'
 import type { ConsumerRecord } from './consumer-record.ts'
 import type { Deserialized } from './deserialize.ts'
 import type { Position, RecordSet } from './record-set.ts'
@@ -43,7 +43,10 @@ export class PartitionState implements TopicPartition {
   /** Stops fetching. `poll` throws it after the buffered records. */
   error: unknown = null
 
+  hasMetadata = false
   topicId: string | null = null
+  /** The topic of the last delivered record. After a recreation, the application still holds offsets of the old one. */
+  deliveredTopicId: string | null = null
   leaderId = NO_NODE
   leaderEpoch = -1
   /** The follower that the leader told this consumer to fetch from (KIP-392). */
@@ -74,6 +77,21 @@ export class PartitionState implements TopicPartition {
 
   get finished(): Position {
     return { offset: this.finishedOffset, leaderEpoch: this.finishedEpoch }
+  }
+
+  get committable(): OffsetToCommit {
+    const { topic, partition, topicId } = this
+    return { topic, partition, ...this.finished, topicId: topicId ?? undefined }
+  }
+
+  /** The topic that an offset from the application belongs to, unless the offset names one. */
+  get assumedTopicId(): string | undefined {
+    return this.deliveredTopicId ?? this.topicId ?? undefined
+  }
+
+  /** Whether `topicId` is that of a deleted predecessor. */
+  isReplaced(topicId: string | undefined): boolean {
+    return topicId !== undefined && this.topicId !== null && topicId !== this.topicId
   }
 
   /** Marks the delivered records as finished. */

@@ -38,14 +38,18 @@ export class PartitionUpdates {
   }
 
   onMetadata(state: PartitionState, topicId: string, { leaderId, leaderEpoch }: Leadership): void {
+    state.hasMetadata = true
     if (topicId !== ZERO_UUID && topicId !== state.topicId) {
       if (state.topicId !== null) {
         // A stale broker may report a deleted predecessor, so wait until the current id has failed.
         if (state.leaderId !== NO_NODE) return
         state.leaderEpoch = -1
         state.committedOffset = -1
-        this.#context.assignment.seek(state, 'earliest')
-        this.reset(state, 'OFFSET_OUT_OF_RANGE', 'the topic was deleted and created again')
+        // Without a position in the old topic, the group's offset for the new one applies.
+        if (state.lookup !== 'committed') {
+          this.#context.assignment.seek(state, 'earliest')
+          this.reset(state, 'OFFSET_OUT_OF_RANGE', 'the topic was deleted and created again')
+        }
       }
       state.topicId = topicId
     }

@@ -1,15 +1,22 @@
 /** Reads and writes a group's committed offsets. */
+import { errorCode } from '../../protocol/errors.ts'
 import { offsetCommit } from '../../protocol/messages/offset-commit.ts'
-import { offsetFetch } from '../../protocol/messages/offset-fetch.ts'
+import { type OffsetFetchResponse, offsetFetch } from '../../protocol/messages/offset-fetch.ts'
+import { ZERO_UUID } from '../../protocol/uuid.ts'
+import { ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import type { GroupMetadata, PartitionOffset, TopicPartition } from '../types.ts'
+import type { BrokerConnection } from '../network/connection.ts'
+import type { GroupMetadata, OffsetToCommit, PartitionOffset, TopicPartition } from '../types.ts'
 import { coordinatorError } from './coordinator-link.ts'
-import { byTopic, partitionName } from './partitions.ts'
+import { byTopic, partitionName, without } from './partitions.ts'
+import { findReplaced } from './topic-ids.ts'
 
 /** The last version with a single group per request. */
 const OFFSET_FETCH_VERSION = 7
-/** The last version that names topics. */
-const OFFSET_COMMIT_VERSION = 9
+/** The first version of OffsetCommit and of OffsetFetch that names topics by id. */
+const TOPIC_IDS_VERSION = 10
+
+type IdentifiedPartition = TopicPartition & { readonly topicId?: string | null | undefined }
 
 /** One attempt of `committedOffsets`. */
 export async function fetchOffsets(
@@ -32,11 +39,53 @@ export async function fetchOffsets(
       { versionMax: OFFSET_FETCH_VERSION },
     ),
   )
+  return toOffsets(cluster, groupId, response.errorCode, response.topics)
+}
+
+/**
+ * One attempt to fetch the stable offsets that a consumer starts from. If the broker supports it, topics are named by id,
+ * and the partitions of an id that it does not know are omitted.
+ */
+export async function fetchOffsetsById(
+  cluster: Cluster,
+  groupId: string,
+  partitions: readonly IdentifiedPartition[],
+): Promise<Required<PartitionOffset>[]> {
+  const topics = byTopicId(partitions).map(({ name, topicId, items }) => ({
+    name,
+    topicId,
+    partitionIndexes: items.map((one) => one.partition),
+  }))
+  const response = await cluster.atCoordinator(groupId, async (node) => {
+    const connection = await cluster.connection(node)
+    const hasIds = topics.every(({ topicId }) => topicId !== ZERO_UUID)
+    if (!hasIds || connection.versionOf(offsetFetch, TOPIC_IDS_VERSION) !== TOPIC_IDS_VERSION) return null
+    const body = { groups: [{ groupId, topics }], requireStable: true }
+    return connection.request(offsetFetch, body, { versionMax: TOPIC_IDS_VERSION })
+  })
+  if (response === null) return fetchOffsets(cluster, groupId, partitions, true)
+
+  const [group] = response.groups
+  if (group === undefined) throw new ClientError('BAD_ANSWER', `OffsetFetch omitted group ${groupId}`, false)
+  const names = new Map(topics.map(({ name, topicId }) => [topicId, name]))
+  const known = group.topics.map((topic) => ({
+    name: names.get(topic.topicId) ?? '',
+    partitions: topic.partitions.filter((part) => part.errorCode !== errorCode.UNKNOWN_TOPIC_ID),
+  }))
+  return toOffsets(cluster, groupId, group.errorCode, known)
+}
+
+function toOffsets(
+  cluster: Cluster,
+  groupId: string,
+  groupCode: number,
+  topics: OffsetFetchResponse['topics'],
+): Required<PartitionOffset>[] {
   // A partition error must not be read as "no offset": the consumer would reset its position and commit that.
-  const failed = response.topics.flatMap((topic) => topic.partitions).find((part) => part.errorCode !== 0)
-  const code = response.errorCode !== 0 ? response.errorCode : (failed?.errorCode ?? 0)
+  const failed = topics.flatMap((topic) => topic.partitions).find((part) => part.errorCode !== 0)
+  const code = groupCode !== 0 ? groupCode : (failed?.errorCode ?? 0)
   if (code !== 0) throw coordinatorError(cluster, groupId, code)
-  return response.topics.flatMap((topic) =>
+  return topics.flatMap((topic) =>
     topic.partitions.map((part) => ({
       topic: topic.name,
       partition: part.partitionIndex,
@@ -60,35 +109,91 @@ export function committedOffsets(
   return cluster.retrying(() => fetchOffsets(cluster, groupId, partitions, requireStable))
 }
 
-/** Makes one attempt, and throws the first partition's error. */
+/**
+ * Makes one attempt, and throws the first partition's error. The offset of a deleted topic fails with
+ * UNKNOWN_TOPIC_OR_PARTITION, also if its `topicId` shows that a new topic has taken the name.
+ */
 export async function commitOffsets(
   cluster: Cluster,
-  { groupId, memberId, generation, instanceId }: GroupMetadata,
-  offsets: readonly PartitionOffset[],
+  group: GroupMetadata,
+  offsets: readonly OffsetToCommit[],
 ): Promise<void> {
+  const failures = await cluster.atCoordinator(group.groupId, async (node) => {
+    const connection = await cluster.connection(node)
+    const hasIds = offsets.every(({ topicId }) => topicId !== undefined)
+    if (hasIds && connection.versionOf(offsetCommit, TOPIC_IDS_VERSION) === TOPIC_IDS_VERSION)
+      return sendCommit(connection, group, offsets, TOPIC_IDS_VERSION)
+
+    const replaced = await findReplaced(connection, offsets)
+    const current = without(offsets, replaced)
+    return [
+      ...(current.length === 0 ? [] : await sendCommit(connection, group, current, TOPIC_IDS_VERSION - 1)),
+      ...replaced.map((offset) => ({ ...offset, code: errorCode.UNKNOWN_TOPIC_ID })),
+    ]
+  })
+
+  const [failure] = failures
+  if (failure === undefined) return
+  const error =
+    failure.code === errorCode.UNKNOWN_TOPIC_ID
+      ? coordinatorError(
+          cluster,
+          group.groupId,
+          errorCode.UNKNOWN_TOPIC_OR_PARTITION,
+          'the topic was deleted',
+        )
+      : coordinatorError(cluster, group.groupId, failure.code)
+  error.message = `cannot commit ${partitionName(failure)} for ${error.message}`
+  throw error
+}
+
+/** Returns the partitions that failed. */
+async function sendCommit(
+  connection: BrokerConnection,
+  { groupId, memberId, generation, instanceId }: GroupMetadata,
+  offsets: readonly OffsetToCommit[],
+  versionMax: number,
+): Promise<(TopicPartition & { readonly code: number })[]> {
+  const topics = byTopicId(offsets).map(({ name, topicId, items }) => ({
+    name,
+    topicId,
+    partitions: items.map(({ partition, offset, leaderEpoch, metadata }) => ({
+      partitionIndex: partition,
+      committedOffset: BigInt(offset),
+      committedLeaderEpoch: leaderEpoch ?? -1,
+      committedMetadata: metadata ?? '',
+    })),
+  }))
   const body = {
     groupId,
     generationIdOrMemberEpoch: generation,
     memberId,
     groupInstanceId: instanceId,
-    topics: byTopic(offsets).map(([name, group]) => ({
-      name,
-      partitions: group.map(({ partition, offset, leaderEpoch, metadata }) => ({
-        partitionIndex: partition,
-        committedOffset: BigInt(offset),
-        committedLeaderEpoch: leaderEpoch ?? -1,
-        committedMetadata: metadata ?? '',
-      })),
-    })),
+    topics,
   }
-  const response = await cluster.atCoordinator(groupId, (node) =>
-    cluster.request(node, offsetCommit, body, { versionMax: OFFSET_COMMIT_VERSION }),
+  const response = await connection.request(offsetCommit, body, { versionMax })
+
+  const names = new Map(topics.map(({ name, topicId }) => [topicId, name]))
+  return response.topics.flatMap(({ name, topicId, partitions }) =>
+    partitions
+      .filter((part) => part.errorCode !== 0)
+      .map((part) => ({
+        topic: name || (names.get(topicId) ?? ''),
+        partition: part.partitionIndex,
+        code: part.errorCode,
+      })),
   )
-  for (const { name: topic, partitions } of response.topics)
-    for (const { partitionIndex: partition, errorCode } of partitions) {
-      if (errorCode === 0) continue
-      const error = coordinatorError(cluster, groupId, errorCode)
-      error.message = `cannot commit ${partitionName({ topic, partition })} for ${error.message}`
-      throw error
-    }
+}
+
+/** Two partitions of one name have different ids while only one of them has noticed that the topic was recreated. */
+function byTopicId<Item extends IdentifiedPartition>(
+  items: readonly Item[],
+): { name: string; topicId: string; items: Item[] }[] {
+  return byTopic(items).flatMap(([name, ofName]) =>
+    [...Map.groupBy(ofName, ({ topicId }) => topicId ?? ZERO_UUID)].map(([topicId, ofId]) => ({
+      name,
+      topicId,
+      items: ofId,
+    })),
+  )
 }

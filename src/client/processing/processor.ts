@@ -138,15 +138,16 @@ export class Processor<Key, Value> {
     this.#scheduler.dispatch()
   }
 
-  #enqueue({ records, nextOffset, leaderEpoch, topic, partition }: ConsumerBatch): void {
+  #enqueue({ records, nextOffset, leaderEpoch, topic, topicId, partition }: ConsumerBatch): void {
     const owned = this.#partitions.get(partitionName({ topic, partition }))
     if (owned === undefined) return
+    owned.topicId = topicId
     const delayMs = this.#runner.delayOf(topic)
     for (const record of records) {
       if (delayMs !== undefined && this.#delayUntilDue(owned, record, delayMs)) return
       this.#scheduler.add(owned, record, this.#laneOf(record))
     }
-    owned.end = { topic, partition, offset: nextOffset, leaderEpoch }
+    owned.end = { topic, topicId, partition, offset: nextOffset, leaderEpoch }
     this.#updatePause(owned)
   }
 

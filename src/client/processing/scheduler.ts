@@ -4,7 +4,7 @@
  * A record that is dropped or has failed stays unfinished, so that no commit passes it.
  */
 import type { ConsumerRecord } from '../consumer/consumer-record.ts'
-import type { PartitionOffset, TopicPartition } from '../types.ts'
+import type { OffsetToCommit, TopicPartition } from '../types.ts'
 
 export interface Task {
   readonly record: ConsumerRecord
@@ -14,7 +14,7 @@ export interface Task {
   /** The task's position among all tasks of its partition. Offsets have gaps, and go back after a truncation. */
   readonly index: number
   /** What to commit while this is the partition's oldest unfinished task. */
-  readonly resumeAt: PartitionOffset
+  readonly resumeAt: OffsetToCommit
   nextInLane: Task | null
 }
 
@@ -22,11 +22,13 @@ export interface Task {
 export class PartitionQueue implements TopicPartition {
   readonly topic: string
   readonly partition: number
+  /** The topic that the next task's record is from. It changes if the topic is recreated. */
+  topicId: string | undefined
   /** In offset order. */
   readonly unfinished = new Set<Task>()
   readonly lastInLane = new Map<string, Task>()
   /** The position after the last task. Null until it is known. */
-  end: PartitionOffset | null = null
+  end: OffsetToCommit | null = null
   addedCount = 0
   /** One more than the highest index that has started. */
   startedEnd = 0
@@ -41,7 +43,7 @@ export class PartitionQueue implements TopicPartition {
   }
 
   /** The end of the finished prefix. */
-  get committable(): PartitionOffset | null {
+  get committable(): OffsetToCommit | null {
     return this.#oldest?.resumeAt ?? this.end
   }
 
@@ -81,9 +83,10 @@ export class Scheduler {
   /** Call `dispatch` afterwards. */
   add(queue: PartitionQueue, record: ConsumerRecord, lane: string | null): void {
     const { topic, partition, offset, leaderEpoch } = record
-    const resumeAt = queue.end?.offset === offset ? queue.end : { topic, partition, offset }
+    const { topicId } = queue
+    const resumeAt = queue.end?.offset === offset ? queue.end : { topic, topicId, partition, offset }
     const task: Task = { record, queue, lane, index: queue.addedCount++, resumeAt, nextInLane: null }
-    queue.end = { topic, partition, offset: offset + 1, leaderEpoch }
+    queue.end = { topic, topicId, partition, offset: offset + 1, leaderEpoch }
     queue.unfinished.add(task)
     queue.pendingCount++
     this.#pendingCount++

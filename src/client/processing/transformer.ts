@@ -13,7 +13,7 @@ import type { ConsumerBatch, ConsumerRecord } from '../consumer/consumer-record.
 import { backoffMs, Condition, isRetriableError } from '../group/condition.ts'
 import { partitionName, without } from '../group/partitions.ts'
 import { Producer, type Transaction } from '../producer/producer.ts'
-import type { PartitionOffset } from '../types.ts'
+import type { OffsetToCommit } from '../types.ts'
 import { ensureTopics, failedRecord, ProcessingError } from './failed-records.ts'
 import { isTransient, type Lifetime } from './lifetime.ts'
 import { type TransformOptions, topicNames } from './processing-options.ts'
@@ -40,6 +40,7 @@ const ABORT_CODES: readonly ClientErrorCode[] = [
   'INVALID_PRODUCER_EPOCH',
   'OUT_OF_ORDER_SEQUENCE_NUMBER',
   'UNKNOWN_PRODUCER_ID',
+  'UNKNOWN_TOPIC_ID',
 ]
 
 function isRecoverable(error: unknown): boolean {
@@ -49,13 +50,13 @@ function isRecoverable(error: unknown): boolean {
 }
 
 function offsetAfter(
-  { topic, partition, records, nextOffset, leaderEpoch }: ConsumerBatch,
+  { topic, topicId, partition, records, nextOffset, leaderEpoch }: ConsumerBatch,
   count: number,
-): PartitionOffset {
+): OffsetToCommit {
   const last = records[count - 1] as ConsumerRecord
   return count === records.length
-    ? { topic, partition, offset: nextOffset, leaderEpoch }
-    : { topic, partition, offset: last.offset + 1, leaderEpoch: last.leaderEpoch }
+    ? { topic, topicId, partition, offset: nextOffset, leaderEpoch }
+    : { topic, topicId, partition, offset: last.offset + 1, leaderEpoch: last.leaderEpoch }
 }
 
 export class Transformer<Key, Value> {
@@ -216,10 +217,12 @@ export class Transformer<Key, Value> {
   async #rewind(cursors: readonly Cursor[], error: unknown): Promise<void> {
     const { groupId, transactionalId } = this.#options
     this.#cluster.world.publish?.('processing:abort', () => ({ groupId, transactionalId, error }))
-    const firsts = cursors.map(({ batch, committedCount }) => batch.records[committedCount] as ConsumerRecord)
     const owned = new Set(this.#consumer.assignment.map(partitionName))
-    for (const { topic, partition, offset } of firsts)
-      if (owned.has(partitionName({ topic, partition }))) this.#consumer.seek({ topic, partition, offset })
+    for (const { batch, committedCount } of cursors) {
+      const { topic, partition, offset } = batch.records[committedCount] as ConsumerRecord
+      if (owned.has(partitionName(batch)))
+        this.#consumer.seek({ topic, topicId: batch.topicId, partition, offset })
+    }
     await this.#backoff.wait(backoffMs(++this.#failures), this.#lifetime.stop)
   }
 

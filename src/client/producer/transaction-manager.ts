@@ -16,7 +16,7 @@ import {
   ProducerFencedError,
 } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import type { PartitionOffset, TopicPartition } from '../types.ts'
+import type { OffsetToCommit, TopicPartition } from '../types.ts'
 import { toClientError } from './delivery-error.ts'
 import type { EpochSource } from './producer-context.ts'
 import type { ProducerConfig } from './producer-options.ts'
@@ -140,7 +140,7 @@ export class TransactionManager implements EpochSource {
 
   async sendOffsets(
     transaction: TransactionState,
-    offsets: readonly PartitionOffset[],
+    offsets: readonly OffsetToCommit[],
     group: ConsumerGroup,
   ): Promise<void> {
     if (offsets.length === 0) return

@@ -12,7 +12,9 @@ import { initProducerId } from '../../protocol/messages/init-producer-id.ts'
 import { txnOffsetCommit } from '../../protocol/messages/txn-offset-commit.ts'
 import { brokerError, isOutcomeUnknown } from '../client-error.ts'
 import type { Cluster, CoordinatorType } from '../cluster.ts'
-import type { GroupMetadata, PartitionOffset, TopicPartition } from '../types.ts'
+import { partitionName } from '../group/partitions.ts'
+import { findReplaced, replacedTopicError } from '../group/topic-ids.ts'
+import type { GroupMetadata, OffsetToCommit, TopicPartition } from '../types.ts'
 import type { ProducerEpoch } from './batch-encoder.ts'
 
 export type TransactionProtocol = 'classic' | 'epoch-bump'
@@ -24,7 +26,7 @@ export interface ProducerSession extends ProducerEpoch {
 /** With a member id and generation, the group coordinator rejects a member that lost its partitions (KIP-447). */
 export type ConsumerGroup = Pick<GroupMetadata, 'groupId'> & Partial<GroupMetadata>
 
-/** The newest request versions of each protocol. Later versions of TxnOffsetCommit need topic ids. */
+/** The newest request versions of each protocol. No released broker has the TxnOffsetCommit with topic ids. */
 export const VERSIONS_MAX = {
   classic: { produce: 11, endTxn: 4, txnOffsetCommit: 4 },
   'epoch-bump': { produce: 13, endTxn: 5, txnOffsetCommit: 5 },
@@ -100,7 +102,7 @@ export class TransactionRequests {
   commitOffsets(
     session: ProducerSession,
     group: ConsumerGroup,
-    offsets: readonly PartitionOffset[],
+    offsets: readonly OffsetToCommit[],
   ): Promise<void> {
     const { groupId, memberId = '', generation = -1, instanceId = null } = group
     const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([name, partitions]) => ({
@@ -121,10 +123,20 @@ export class TransactionRequests {
       topics,
     }
     const versionMax = VERSIONS_MAX[session.protocol].txnOffsetCommit
+    const identified = offsets.map((offset) => ({
+      ...offset,
+      topicId: offset.topicId ?? group.topicIds?.[partitionName(offset)],
+    }))
     const send = async (node: number): Promise<void> => {
-      const response = await this.#cluster.request(node, txnOffsetCommit, body, { versionMax })
+      const connection = await this.#cluster.connection(node)
+      // The broker serves the two in order. A topic that still has its id after the write also had it during the write.
+      const [response, [replaced]] = await Promise.all([
+        connection.request(txnOffsetCommit, body, { versionMax }),
+        findReplaced(connection, identified),
+      ])
       for (const { errorCode } of response.topics.flatMap(({ partitions }) => partitions))
         if (errorCode !== 0) throw brokerError(errorCode, `group ${groupId}`)
+      if (replaced !== undefined) throw replacedTopicError(groupId, replaced)
     }
     return this.#atCoordinator(send, groupId, 'group')
   }

@@ -1,7 +1,7 @@
 /** One transaction of a producer. Once it has ended, it refuses every write. */
 import { abortable, type CallOptions } from '../abort.ts'
 import type { Topic } from '../topic.ts'
-import type { PartitionOffset } from '../types.ts'
+import type { OffsetToCommit } from '../types.ts'
 import type { AnyRecord, AnyTopic, ProducerRecord, RecordMetadata } from './records.ts'
 import type { TransactionManager, TransactionState } from './transaction-manager.ts'
 import type { ConsumerGroup } from './transaction-requests.ts'
@@ -43,7 +43,7 @@ export class Transaction {
 
   /** The offsets become the group's committed offsets if the transaction commits. Pass `consumer.groupMetadata`. */
   sendOffsets(
-    offsets: readonly PartitionOffset[],
+    offsets: readonly OffsetToCommit[],
     group: ConsumerGroup,
     options?: CallOptions,
   ): Promise<void> {

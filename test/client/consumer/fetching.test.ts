@@ -294,7 +294,7 @@ it('reads stable offsets, and does not take a partition error for a missing offs
   let refusals = 1
   const requests = spyOn('OffsetFetch', (response) => {
     const refused = { committedOffset: -1n, errorCode: errorCode.UNSTABLE_OFFSET_COMMIT }
-    if (refusals-- > 0) Object.assign(response.topics[0].partitions[0], refused)
+    if (refusals-- > 0) Object.assign(response.groups[0].topics[0].partitions[0], refused)
     return response
   })
   expect(await drain(consumer({ ...GROUP, isolation: 'read_uncommitted' }))).toEqual(['not read'])
