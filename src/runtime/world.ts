@@ -19,7 +19,8 @@ export interface World {
   readonly clock: Clock
   /**
    * Drives retention and group timeouts. It is the same as `clock`, except in tests that skip days without
-   * making the nodes time each other out.
+   * making the nodes time each other out. Inside a node, expiry must read its wall time, and timestamps that of
+   * `clock`: the two differ while the node's clock is disputed (`broker/quorum/cluster-clock.ts`).
    */
   readonly calendar: Clock
   readonly disk: Disk

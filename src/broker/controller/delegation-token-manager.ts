@@ -12,7 +12,7 @@ import {
   tokenLimits,
 } from '../../coordination/tokens/tokens.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import type { Timer } from '../../runtime/clock.ts'
+import type { Clock, Timer } from '../../runtime/clock.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
@@ -22,7 +22,7 @@ import { logFailedDuty } from './failed-duty.ts'
 /** The longest delay of a timer. */
 const CHECK_INTERVAL_MS_MAX = 2 ** 31 - 1
 
-type TokenWorld = Pick<World, 'calendar' | 'random' | 'log'>
+type TokenWorld = Pick<World, 'clock' | 'calendar' | 'random' | 'log'>
 
 export class DelegationTokenManager {
   readonly signer: TokenSigner | null
@@ -70,7 +70,7 @@ export class DelegationTokenManager {
     if (!supportsTokens(image)) return { records: [], reply: errorCode.UNSUPPORTED_VERSION }
     return decide({
       principal,
-      nowMs: this.#nowMs(),
+      nowMs: wallMsOf(this.#world.clock),
       maxLifetimeMs: this.#config('delegation.token.max.lifetime.ms'),
       expiryTimeMs: this.#config('delegation.token.expiry.time.ms'),
     })
@@ -87,10 +87,10 @@ export class DelegationTokenManager {
   }
 
   async #removeExpired(): Promise<void> {
-    const { log } = this.#world
+    const { log, calendar } = this.#world
     try {
       for (let count: number = tokenLimits.removalsMax; count === tokenLimits.removalsMax; ) {
-        count = await this.#quorum.submit((image) => decideRemoveExpiredTokens(image, this.#nowMs()))
+        count = await this.#quorum.submit((image) => decideRemoveExpiredTokens(image, wallMsOf(calendar)))
         if (count > 0) log.info(`Removed ${count} expired delegation tokens`, { count })
       }
     } catch (error) {
@@ -101,8 +101,8 @@ export class DelegationTokenManager {
   #config(name: string): bigint {
     return BigInt(brokerConfig(this.#quorum.image, this.#node, name).value ?? 0)
   }
+}
 
-  #nowMs(): bigint {
-    return BigInt(Math.floor(this.#world.calendar.wallMs()))
-  }
+function wallMsOf(clock: Clock): bigint {
+  return BigInt(Math.floor(clock.wallMs()))
 }

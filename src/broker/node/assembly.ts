@@ -31,6 +31,7 @@ import { TopicTraffic } from '../monitoring/topic-traffic.ts'
 import { SlabPool } from '../network/slab-pool.ts'
 import { LogDirectoryMoves } from '../partitions/log-directory-moves.ts'
 import { PartitionRegistry } from '../partitions/partition-registry.ts'
+import type { ClusterClock } from '../quorum/cluster-clock.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { MajorityContact } from '../quorum/voters/majority-contact.ts'
 import { MutationQuotas } from '../quotas/mutation-quotas.ts'
@@ -60,6 +61,7 @@ export interface NodeContext {
   readonly settings: Settings
   readonly storage: BrokerStorage
   readonly quorum: ClusterQuorum
+  readonly clusterClock: Pick<ClusterClock, 'verdict'>
 }
 
 export interface BrokerParts {

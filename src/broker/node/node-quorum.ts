@@ -8,6 +8,7 @@ import { controllerCommands } from '../handlers/controller-commands.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { openRaftQuorum } from '../quorum/open-raft-quorum.ts'
 import type { RaftQuorumOptions } from '../quorum/raft-quorum-options.ts'
+import type { ClockExchange } from '../quorum/transport/peer-frames.ts'
 import { ownVersions } from '../quorum/transport/peer-versions.ts'
 import type { BrokerStorage } from './broker-storage.ts'
 
@@ -19,6 +20,7 @@ export async function openNodeQuorum(
   world: World,
   tls: PeerTls | null,
   isRejoining: boolean,
+  clocks: ClockExchange,
 ): Promise<ClusterQuorum> {
   const { voters, listener, listenerName } = config.quorum
   const unconfiguredSource = isRejoining ? 'peer' : 'local'
@@ -32,6 +34,7 @@ export async function openNodeQuorum(
     listener: listener === null ? null : { host: listener.host, port: listener.port },
     listenerName,
     tls,
+    clocks,
     timeouts: {
       electionTimeoutMs: settings.number('controller.quorum.election.timeout.ms'),
       fetchTimeoutMs: settings.number('controller.quorum.fetch.timeout.ms'),

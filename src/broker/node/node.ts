@@ -25,6 +25,7 @@ import type { Handler } from '../handlers/common/handler.ts'
 import { handlers } from '../handlers/index.ts'
 import { countQuorumTraffic } from '../monitoring/quorum-traffic.ts'
 import type { Listeners } from '../network/listeners.ts'
+import { ClusterClock } from '../quorum/cluster-clock.ts'
 import type { RejoinRequired } from '../quorum/history-guard.ts'
 import { findDeletedTopics } from '../quorum/log/deleted-topics.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
@@ -70,6 +71,7 @@ export class Node {
   readonly #world: World
   readonly #options: BrokerOptions
   readonly #metrics = new MetricsRegistry()
+  readonly #clusterClock: ClusterClock
   readonly #audit: AuditLog
   readonly #authorizer: Authorizer
   readonly #settings: Settings
@@ -89,7 +91,8 @@ export class Node {
   constructor(config: BrokerConfig, world: World, options: BrokerOptions, rejoin: RejoinRequired | null) {
     this.#config = config
     this.#rejoin = rejoin
-    this.#world = world
+    this.#clusterClock = new ClusterClock(world, this.#metrics)
+    this.#world = { ...world, ...this.#clusterClock.clocks }
     this.#options = options
     this.#audit = new AuditLog(world.clock, world.log, this.#metrics)
     this.#authorizer = new Authorizer(config.statics, () => this.#quorum?.image ?? null, this.#audit)
@@ -159,6 +162,7 @@ export class Node {
       { ...this.#world, peers: countQuorumTraffic(this.#world.peers, this.#metrics) },
       tls,
       this.#rejoin !== null,
+      this.#clusterClock,
     )
     this.#quorum = quorum
     if (quorum.failure !== null) throw quorum.failure
@@ -172,6 +176,7 @@ export class Node {
   }
 
   async #start(): Promise<void> {
+    this.#clusterClock.start()
     const security = await this.#openSecurity()
     const quorumTls = security.tls.forQuorum({
       audit: this.#audit,
@@ -198,6 +203,7 @@ export class Node {
         settings: this.#settings,
         storage,
         quorum,
+        clusterClock: this.#clusterClock,
       },
       () => this.#lifecycle?.epoch ?? -1n,
     )
@@ -357,6 +363,7 @@ export class Node {
 
   async #stop(): Promise<void> {
     this.#ready = false
+    this.#clusterClock.stop()
     // Let the logs finish loading, or their clean-shutdown state or recovery work would be lost.
     await this.#openingStorage?.catch(() => {})
     // Opening the quorum blocks for as long as the disk is full, so bound the wait.

@@ -4,6 +4,7 @@ import type { PeerAddress, PeerTls } from '../../runtime/peers.ts'
 import type { World } from '../../runtime/world.ts'
 import type { MetadataSnapshots } from '../../storage/log/metadata-snapshots.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
+import type { ClockExchange } from './transport/peer-frames.ts'
 import type { NodeVersions } from './transport/peer-versions.ts'
 
 /** An entry of `controller.quorum.voters`. */
@@ -43,6 +44,8 @@ export interface RaftQuorumOptions {
   readonly timeouts: QuorumTimeouts
   /** Announced to peers. Defaults to this build's protocol and features, without controller APIs. */
   readonly versions?: NodeVersions
+  /** Without it, the node exchanges no clock readings. */
+  readonly clocks?: ClockExchange
   /** `metadata.log.max.record.bytes.between.snapshots`. */
   readonly bytesBetweenSnapshots: () => number
   /** `metadata.log.max.snapshot.interval.ms`. 0 disables snapshots by age. */

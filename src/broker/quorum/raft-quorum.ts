@@ -94,10 +94,10 @@ export class RaftQuorum implements ClusterQuorum {
       () => this.#driver.status,
       (reason) => this.#fail(reason),
     )
-    const { clusterId, tls, versions = ownVersions() } = options
+    const { clusterId, tls, clocks, versions = ownVersions() } = options
     this.#features = new FeatureGuard(versions.features, (reason) => this.#fail(reason))
     const hello = { clusterId, sender: this.#self, versions }
-    this.#peerContext = { hello, codec: opened.codec, gate: this.#features.around(this.#guard), tls }
+    this.#peerContext = { hello, codec: opened.codec, gate: this.#features.around(this.#guard), tls, clocks }
     this.#log = new RaftLog(storage.log, world, {
       written: () => this.#applier.wake(),
       persisted: (endOffset) => this.#driver.receive({ type: 'log-persisted', endOffset }),

@@ -109,7 +109,7 @@ export class UsageMetering {
 
   #newMeter(): HourMeter {
     const { nodeId, world } = this.#services
-    return new HourMeter(world.calendar.wallMs(), `${nodeId}/${randomUuid(world.random)}`)
+    return new HourMeter(world.clock.wallMs(), `${nodeId}/${randomUuid(world.random)}`)
   }
 
   #stopMeter(): void {
@@ -121,11 +121,11 @@ export class UsageMetering {
 
   /** The timer also ends the hour, so that counting bytes need not read the clock. */
   #scheduleSample(): void {
-    const { calendar } = this.#services.world
-    const delayMs = Math.min(limits.usageSampleMs, HOUR_MS - (calendar.wallMs() % HOUR_MS))
+    const { clock, calendar } = this.#services.world
+    const delayMs = Math.min(limits.usageSampleMs, HOUR_MS - (clock.wallMs() % HOUR_MS))
     this.#sampleTimer = calendar.schedule(delayMs, () => {
       this.sampleStorage()
-      const ageMs = calendar.wallMs() - (this.#meter?.hourMs ?? 0)
+      const ageMs = clock.wallMs() - (this.#meter?.hourMs ?? 0)
       if (ageMs < 0 || ageMs >= HOUR_MS) {
         this.#addPending(this.#meter?.takeChangedPages() ?? [])
         this.#meter = this.#newMeter()

@@ -42,7 +42,10 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
     super(services, {
       topic: OFFSETS_TOPIC,
       machine: groupStateMachine(
-        context,
+        (command) =>
+          command?.type === 'expire-offsets'
+            ? { ...context(), nowMs: services().world.calendar.wallMs() }
+            : context(),
         (change) => this.#onChange(change),
         (change) => (host) => {
           void sendShareStateChange(services().shares.persister, change).then(({ event }) =>

@@ -49,14 +49,14 @@ function assignsMemberId({ replies: [reply] }: GroupsDecision): boolean {
 }
 
 export function groupStateMachine(
-  context: () => GroupsContext,
+  context: (command?: GroupCommand) => GroupsContext,
   onChange: (change: GroupChangeEvent) => void = () => {},
   changeShareState: (change: ShareStateChange) => Effect<GroupEvent> = () => () => {},
 ): StateMachine<GroupTypes> {
   return {
     name: 'group',
     emptyState: emptyGroups,
-    decide: (state, command) => decide(state, command, context()),
+    decide: (state, command) => decide(state, command, context(command)),
     apply: applyDecision,
     encode: (record) => encodeGroupRecord(record, storedValueVersion(record)),
     replay,

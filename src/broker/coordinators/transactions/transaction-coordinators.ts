@@ -60,7 +60,7 @@ export class TransactionCoordinators extends CoordinatorRegistry<TransactionType
     super(services, {
       topic: TRANSACTIONS_TOPIC,
       machine: transactionStateMachine(
-        () => transactionsContext(services()),
+        (command) => transactionsContext(services(), command?.type === 'expire-ids'),
         (effect, host) => markers.send(effect, host),
       ),
       commitTimeoutMs: () => limits.transactionCommitTimeoutMs,
@@ -145,9 +145,12 @@ function featureLevel(image: MetadataImage): number {
   return image.features.get(TRANSACTION_FEATURE) ?? 0
 }
 
-function transactionsContext({ world, settings, quorum }: CoordinatorServices): TransactionsContext {
+function transactionsContext(
+  { world, settings, quorum }: CoordinatorServices,
+  isExpiry: boolean,
+): TransactionsContext {
   return {
-    nowMs: world.clock.wallMs(),
+    nowMs: (isExpiry ? world.calendar : world.clock).wallMs(),
     featureLevel: featureLevel(quorum.image),
     timeoutMsMax: settings.number('transaction.max.timeout.ms'),
     idExpirationMs: settings.number('transactional.id.expiration.ms'),

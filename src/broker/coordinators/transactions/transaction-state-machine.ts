@@ -40,13 +40,13 @@ function replay(state: TransactionsState, { key, value }: LoadedRecord): ReplayR
 }
 
 export function transactionStateMachine(
-  context: () => TransactionsContext,
+  context: (command?: TransactionRequest | TransactionEvent) => TransactionsContext,
   writeMarkers: (markers: WriteMarkers, host: EffectHost<TransactionEvent>) => void,
 ): StateMachine<TransactionTypes> {
   return {
     name: 'transaction',
     emptyState: emptyTransactions,
-    decide: (state, command) => decide(state, command, context()),
+    decide: (state, command) => decide(state, command, context(command)),
     apply: applyDecision,
     encode: (record) => encodeTransactionRecord(record),
     replay,

@@ -10,7 +10,14 @@ import type { LogEnd, RaftMessage, ReplicaKey } from '../../../coordination/raft
 import type { PeerAddress } from '../../../runtime/peers.ts'
 import { checkedSpans } from '../log/metadata-batches.ts'
 import { PeerFields } from './peer-fields.ts'
-import type { CommandReply, CommandRequest, Hello, PeerCodec, PeerFrame } from './peer-frames.ts'
+import type {
+  ClockReading,
+  CommandReply,
+  CommandRequest,
+  Hello,
+  PeerCodec,
+  PeerFrame,
+} from './peer-frames.ts'
 import { PEER_PACKAGE, peerMessages } from './peer-messages.ts'
 import type { NodeVersions, VersionRange } from './peer-versions.ts'
 
@@ -76,6 +83,10 @@ function encodeHello(hello: Hello, claim?: HistoryClaim): Buffer {
   return frame('hello', [encodedAs(typeOf('Hello'), { ...hello })], claim)
 }
 
+function encodeClock(reading: ClockReading, claim?: HistoryClaim): Buffer {
+  return frame('clock', [encodedAs(typeOf('ClockReading'), { ...reading })], claim)
+}
+
 function encodeMessage(message: RaftMessage, claim?: HistoryClaim): Buffer {
   const framed = (name: string, parts: readonly Uint8Array[]): Buffer => frame(name, parts, claim)
   switch (message.type) {
@@ -123,6 +134,7 @@ function decodeFrame(bytes: Buffer): PeerFrame | null {
     const inner = fields.message(name)
     const claim = fields.has('claim') ? { claim: claimOf(fields.message('claim')) } : {}
     if (name === 'hello') return { type: 'hello', hello: helloOf(inner), ...claim }
+    if (name === 'clock') return { type: 'clock', clock: clockOf(inner), ...claim }
     const message = messageOf(name, inner)
     return message === null ? null : { type: 'raft', message, ...claim }
   })
@@ -139,7 +151,17 @@ function attempt<T>(decode: () => T): T | null {
 
 function helloOf(fields: PeerFields): Hello {
   const versions = fields.has('versions') ? { versions: nodeVersionsOf(fields.message('versions')) } : {}
-  return { clusterId: fields.text('clusterId'), sender: keyOf(fields.message('sender')), ...versions }
+  const clock = fields.has('clock') ? { clock: clockOf(fields.message('clock')) } : {}
+  return {
+    clusterId: fields.text('clusterId'),
+    sender: keyOf(fields.message('sender')),
+    ...versions,
+    ...clock,
+  }
+}
+
+function clockOf(fields: PeerFields): ClockReading {
+  return { wallMs: fields.int('wallMs'), isConfirmed: fields.flag('isConfirmed') }
 }
 
 function nodeVersionsOf(fields: PeerFields): NodeVersions {
@@ -333,6 +355,7 @@ function decodeCommandReply(bytes: Buffer): CommandReply | null {
 export const peerCodec: PeerCodec = {
   encodeHello,
   encodeMessage,
+  encodeClock,
   decodeFrame,
   encodeCommandRequest,
   decodeCommandRequest,

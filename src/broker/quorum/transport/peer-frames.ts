@@ -12,11 +12,27 @@ export interface Hello {
   readonly sender: ReplicaKey
   /** Absent in a command, and in the Hello of Sluice 0.1.0. */
   readonly versions?: NodeVersions
+  /** Absent like `versions`. A peer that sends it accepts clock frames. */
+  readonly clock?: ClockReading
+}
+
+/** A node's wall clock at the time of sending. */
+export interface ClockReading {
+  readonly wallMs: number
+  /** A majority of the nodes has agreed with this clock. */
+  readonly isConfirmed: boolean
+}
+
+/** Provides this node's clock, and receives those of its peers. */
+export interface ClockExchange {
+  read(): ClockReading
+  onPeerReading(nodeId: number, reading: ClockReading): void
 }
 
 export type PeerFrame = { readonly claim?: HistoryClaim } & (
   | { readonly type: 'hello'; readonly hello: Hello }
   | { readonly type: 'raft'; readonly message: RaftMessage }
+  | { readonly type: 'clock'; readonly clock: ClockReading }
 )
 
 /** Decides which peers and messages reach Raft. A null claim comes from Sluice 0.1.0. */
@@ -44,12 +60,14 @@ export interface PeerContext {
   readonly codec: PeerCodec
   readonly gate: PeerGate
   readonly tls: PeerTls | null
+  readonly clocks?: ClockExchange | undefined
 }
 
 /** Malformed or invalid input decodes to null. */
 export interface PeerCodec {
   encodeHello(hello: Hello, claim?: HistoryClaim): Buffer
   encodeMessage(message: RaftMessage, claim?: HistoryClaim): Buffer
+  encodeClock(reading: ClockReading, claim?: HistoryClaim): Buffer
   decodeFrame(bytes: Buffer): PeerFrame | null
   encodeCommandRequest(request: CommandRequest): Buffer
   decodeCommandRequest(bytes: Buffer): CommandRequest | null
@@ -65,6 +83,7 @@ const throwStandalone = (): never => {
 export const noCodec: PeerCodec = {
   encodeHello: throwStandalone,
   encodeMessage: throwStandalone,
+  encodeClock: throwStandalone,
   decodeFrame: throwStandalone,
   encodeCommandRequest: throwStandalone,
   decodeCommandRequest: throwStandalone,

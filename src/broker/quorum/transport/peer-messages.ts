@@ -46,6 +46,7 @@ const messages = {
           'attach',
           'leaderHint',
           'takeOver',
+          'clock',
         ],
       },
     },
@@ -60,12 +61,19 @@ const messages = {
       attach: message('Attach', 8),
       leaderHint: message('LeaderHint', 9),
       takeOver: message('TakeOver', 10),
+      clock: message('ClockReading', 11),
       claim: message('HistoryClaim', 15),
     },
   },
   Hello: {
-    fields: { clusterId: string(1), sender: message('ReplicaKey', 2), versions: message('NodeVersions', 3) },
+    fields: {
+      clusterId: string(1),
+      sender: message('ReplicaKey', 2),
+      versions: message('NodeVersions', 3),
+      clock: message('ClockReading', 4),
+    },
   },
+  ClockReading: { fields: { wallMs: int64(1), isConfirmed: bool(2) } },
   NodeVersions: {
     fields: {
       protocol: message('VersionRange', 1),

@@ -1,5 +1,5 @@
 /**
- * One stream to a peer: the Hello handshake, then Raft messages.
+ * One stream to a peer: the Hello handshake, then Raft messages and clock readings.
  *
  * The session disconnects a peer that belongs to another cluster, has the wrong node id, shares no protocol
  * version, sends a malformed frame or stops reading. No other stream is affected.
@@ -10,6 +10,8 @@ import { limits } from '../../../runtime/limits.ts'
 import type { PeerReceiver, PeerStream } from '../../../runtime/peers.ts'
 import type { Hello, PeerContext } from './peer-frames.ts'
 import { highestCommonVersion, type NodeVersions, versionsOf } from './peer-versions.ts'
+
+const CLOCK_INTERVAL_MS = 2_000
 
 export interface SessionOwner {
   /** The peer's Hello was accepted. */
@@ -28,6 +30,7 @@ export class PeerSession implements PeerReceiver {
   #stream: PeerStream | null = null
   #hello: Hello | null = null
   #helloTimer: Timer | null = null
+  #clockTimer: Timer | null = null
   #closeReason: string | null = null
   #isClosed = false
 
@@ -52,7 +55,8 @@ export class PeerSession implements PeerReceiver {
   start(stream: PeerStream): void {
     this.#stream = stream
     if (this.#isClosed) return
-    stream.send(this.#context.codec.encodeHello(this.#context.hello, this.#context.gate.claim))
+    const { codec, hello, gate, clocks } = this.#context
+    stream.send(codec.encodeHello({ ...hello, ...(clocks && { clock: clocks.read() }) }, gate.claim))
     this.#helloTimer = this.#clock.schedule(limits.peerHelloMs, () => this.close('it sent no Hello in time'))
   }
 
@@ -64,7 +68,7 @@ export class PeerSession implements PeerReceiver {
   }
 
   received(bytes: Buffer): void {
-    const { codec, gate } = this.#context
+    const { codec, gate, clocks } = this.#context
     const frame = codec.decodeFrame(bytes)
     const hello = frame?.type === 'hello' ? frame.hello : this.#hello
     if (frame === null || hello === null) {
@@ -79,8 +83,23 @@ export class PeerSession implements PeerReceiver {
     else if (frame.type === 'hello') {
       this.#helloTimer?.cancel()
       this.#hello = hello
+      if (hello.clock !== undefined) {
+        clocks?.onPeerReading(hello.sender.id, hello.clock)
+        this.#scheduleClock()
+      }
       this.#owner.identified(this, hello.sender)
-    } else if (gate.admits(frame.message, claim)) this.#owner.received(this, hello.sender, frame.message)
+    } else if (frame.type === 'clock') clocks?.onPeerReading(hello.sender.id, frame.clock)
+    else if (gate.admits(frame.message, claim)) this.#owner.received(this, hello.sender, frame.message)
+  }
+
+  /** Followers send each other no Raft messages, so the clock needs frames of its own. */
+  #scheduleClock(): void {
+    const { codec, gate, clocks } = this.#context
+    if (clocks === undefined || this.#isClosed) return
+    this.#clockTimer = this.#clock.schedule(CLOCK_INTERVAL_MS, () => {
+      this.send(codec.encodeClock(clocks.read(), gate.claim))
+      this.#scheduleClock()
+    })
   }
 
   #helloProblem(hello: Hello): string | null {
@@ -105,6 +124,7 @@ export class PeerSession implements PeerReceiver {
     if (this.#isClosed) return
     this.#isClosed = true
     this.#helloTimer?.cancel()
+    this.#clockTimer?.cancel()
     this.#owner.closed(this, this.#closeReason ?? error?.message ?? null)
   }
 }

@@ -1,0 +1,165 @@
+/**
+ * Gives a node a wall time that one wrong clock cannot change.
+ *
+ * Nodes send each other their clocks on the quorum's streams, and `judgeClock` compares them. The rest of the node gets
+ * the outcome through its `world`: `clock.wallMs` is the time for timestamps, and `calendar.wallMs` the time by which
+ * data expires. Both are the machine's clock while that is trusted.
+ *
+ * Timestamps matter as much as expiry. An offset that a slow clock dates a month back would expire as soon as a node
+ * with a correct clock becomes its coordinator.
+ */
+import {
+  type ClockJudgement,
+  clocksAgree,
+  judgeClock,
+  type ObservedClock,
+} from '../../coordination/clock-agreement.ts'
+import type { Clock, Timer } from '../../runtime/clock.ts'
+import type { MetricsRegistry } from '../../runtime/metrics.ts'
+import type { World } from '../../runtime/world.ts'
+import type { ClockExchange, ClockReading } from './transport/peer-frames.ts'
+
+export type ClockVerdict = Pick<ClockJudgement, 'state' | 'skewMs'>
+
+type ClockWorld = Pick<World, 'clock' | 'calendar' | 'log'>
+
+const CHECK_INTERVAL_MS = 5_000
+const WARNING_INTERVAL_MS = 600_000
+/** A peer that has been silent for this much longer than another peer no longer counts. */
+const PEER_SILENCE_MS_MAX = 60_000
+/**
+ * How long a node without peers distrusts a jump. The jump may be a correction, or the machine may have been
+ * suspended, so the node must accept it eventually.
+ */
+const DISPUTE_MS_MAX = 24 * 3_600_000
+
+export class ClusterClock implements ClockExchange {
+  /** The clocks for the node's world. */
+  readonly clocks: Pick<World, 'clock' | 'calendar'>
+  readonly #machine: ClockWorld
+  readonly #peers = new Map<number, ObservedClock & { readonly receivedMs: number }>()
+  /** The machine's clock at the last judgement, as an offset from the monotonic clock. */
+  #ownOffsetMs: number
+  #judgement: ClockJudgement
+  #disputedSinceMs = 0
+  #reported: { readonly state: ClockVerdict['state']; readonly atMs: number } = { state: 'trusted', atMs: 0 }
+  #timer: Timer | null = null
+
+  constructor(machine: ClockWorld, metrics: MetricsRegistry) {
+    this.#machine = machine
+    this.#ownOffsetMs = machine.clock.wallMs() - this.#steadyMs()
+    this.#judgement = judgeClock(this.#ownOffsetMs, [], { offsetMs: this.#ownOffsetMs, isConfirmed: false })
+    this.clocks = {
+      clock: withWallTime(machine.clock, () => this.#wallMs('stampOffsetMs')),
+      calendar: withWallTime(machine.calendar, () => this.#wallMs('expiryOffsetMs')),
+    }
+    metrics.gauge(
+      'sluice_clock_skew_seconds',
+      "How far this node's clock is ahead of the other nodes, or has jumped. 0 while the clock is trusted.",
+      () => Math.round(this.verdict.skewMs / 1_000),
+    )
+  }
+
+  get verdict(): ClockVerdict {
+    this.#readMachineClock()
+    const { state, skewMs } = this.#judgement
+    return { state, skewMs }
+  }
+
+  /** Starts the periodic check, which logs the verdict. */
+  start(): void {
+    this.#timer = this.#machine.clock.schedule(CHECK_INTERVAL_MS, () => {
+      this.#check()
+      this.start()
+    })
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+  }
+
+  read(): ClockReading {
+    const wallMs = Math.round(this.#readMachineClock() - this.#skippedMs())
+    const { state, accepted } = this.#judgement
+    return { wallMs, isConfirmed: state === 'trusted' && accepted.isConfirmed }
+  }
+
+  onPeerReading(nodeId: number, { wallMs, isConfirmed }: ClockReading): void {
+    const receivedMs = this.#machine.clock.monotonicMs()
+    this.#peers.set(nodeId, { offsetMs: wallMs - receivedMs, isConfirmed, receivedMs })
+    // Only a newer reading displaces an old one. A node that is cut off must not start to trust a wrong clock.
+    this.#forgetPeersBefore(receivedMs - PEER_SILENCE_MS_MAX)
+    this.#judge()
+  }
+
+  /** Monotonic time, including the days that a test skips. */
+  #steadyMs(): number {
+    return this.#machine.calendar.monotonicMs()
+  }
+
+  /** Tests skip days on all nodes at once. Readings exclude them, or a reading in flight would look days old. */
+  #skippedMs(): number {
+    const { clock, calendar } = this.#machine
+    return calendar === clock ? 0 : calendar.monotonicMs() - clock.monotonicMs()
+  }
+
+  /** Checks for a jump on every read, because expiry may run before the next periodic check. */
+  #readMachineClock(): number {
+    const wallMs = this.#machine.clock.wallMs()
+    if (!clocksAgree(wallMs - this.#steadyMs(), this.#ownOffsetMs)) this.#judge()
+    return wallMs
+  }
+
+  #wallMs(use: 'stampOffsetMs' | 'expiryOffsetMs'): number {
+    const machineMs = this.#readMachineClock()
+    const judgement = this.#judgement
+    return judgement.state === 'trusted' ? machineMs : Math.floor(this.#steadyMs() + judgement[use])
+  }
+
+  #judge(accepted: ObservedClock = this.#judgement.accepted): void {
+    const { clock } = this.#machine
+    if (this.#judgement.state !== 'disputed') this.#disputedSinceMs = clock.monotonicMs()
+    this.#ownOffsetMs = clock.wallMs() - this.#steadyMs()
+    this.#judgement = judgeClock(this.#ownOffsetMs, [...this.#peers.values()], accepted)
+  }
+
+  #forgetPeersBefore(receivedMs: number): void {
+    for (const [nodeId, peer] of this.#peers) if (peer.receivedMs < receivedMs) this.#peers.delete(nodeId)
+  }
+
+  #check(): void {
+    const nowMs = this.#machine.clock.monotonicMs()
+    this.#forgetPeersBefore(nowMs - DISPUTE_MS_MAX)
+    this.#judge()
+    if (this.#judgement.state === 'disputed' && nowMs - this.#disputedSinceMs >= DISPUTE_MS_MAX)
+      this.#judge({ offsetMs: this.#ownOffsetMs, isConfirmed: false })
+
+    const { state, skewMs } = this.#judgement
+    const isReminderDue = state !== 'trusted' && nowMs - this.#reported.atMs >= WARNING_INTERVAL_MS
+    if (state === this.#reported.state && !isReminderDue) return
+    this.#reported = { state, atMs: nowMs }
+    const { log } = this.#machine
+    if (state === 'trusted') log.info("This node's clock is trusted again")
+    else log.warn(this.#warning(), { skewMs: Math.round(skewMs) })
+  }
+
+  #warning(): string {
+    const { state, skewMs } = this.#judgement
+    const seconds = Math.round(Math.abs(skewMs) / 1_000)
+    const difference = `This node's clock is ${seconds} s ${skewMs > 0 ? 'ahead of' : 'behind'}`
+    if (state === 'wrong')
+      return `${difference} the other nodes. It uses their time for timestamps and expiry. Fix its time synchronization.`
+    if (this.#peers.size > 0)
+      return `${difference} another clock, and no majority shows which is right. Data expires by the earliest clock. Fix the time synchronization of the nodes.`
+    return `This node's clock jumped ${skewMs > 0 ? 'forward' : 'back'} by ${seconds} s. For 24 hours, data expires by the earlier of the two times. Correct the clock, or restart the node if the new time is right.`
+  }
+}
+
+function withWallTime(base: Clock, wallMs: () => number): Clock {
+  return {
+    wallMs,
+    monotonicMs: base.monotonicMs.bind(base),
+    schedule: base.schedule.bind(base),
+    endOfTurn: base.endOfTurn.bind(base),
+  }
+}
