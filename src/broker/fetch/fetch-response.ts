@@ -4,6 +4,7 @@ import { type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
 import type { FetchedPartition } from './partition-fetch.ts'
+import { writePurgeMark } from './purge-mark-tag.ts'
 
 type TopicResponse = FetchResponseInput['responses'][number]
 type PartitionResponse = TopicResponse['partitions'][number]
@@ -48,6 +49,14 @@ function partitionResponse(
   return { ...response, divergingEpoch: { epoch, endOffset: BigInt(endOffset) } }
 }
 
+/** Call after the read, so that the mark covers every gap in the records. */
+function followerResponse(part: FetchedPartition, apiVersion: number): PartitionResponse {
+  const response = partitionResponse(part, apiVersion, null)
+  const mark = part.partition?.log.purgeMark
+  if (mark === undefined || part.wanted.fetchOffset >= mark.offset) return response
+  return { ...response, _unknownTaggedFields: writePurgeMark(mark) }
+}
+
 /** Clients before version 11 cannot fetch from followers and do not know OFFSET_NOT_AVAILABLE. */
 function partitionErrorCode(part: FetchedPartition, apiVersion: number): number {
   if (part.errorCode === errorCode.OFFSET_NOT_AVAILABLE && apiVersion < FIRST_VERSION_WITH_PREFERRED_REPLICA)
@@ -55,14 +64,27 @@ function partitionErrorCode(part: FetchedPartition, apiVersion: number): number 
   return part.errorCode
 }
 
-/**
- * Groups the partitions by topic in request order. `leaders` collects the current leaders of partitions that
- * have moved.
- */
+/** `leaders` collects the current leaders of partitions that have moved. */
 export function fetchResponseTopics(
   parts: readonly FetchedPartition[],
   apiVersion: number,
   leaders: LeaderHints | null = null,
+): TopicResponse[] {
+  return groupByTopic(parts, apiVersion, (part) => partitionResponse(part, apiVersion, leaders))
+}
+
+export function followerResponseTopics(
+  parts: readonly FetchedPartition[],
+  apiVersion: number,
+): TopicResponse[] {
+  return groupByTopic(parts, apiVersion, (part) => followerResponse(part, apiVersion))
+}
+
+/** Keeps the order of the request. */
+function groupByTopic(
+  parts: readonly FetchedPartition[],
+  apiVersion: number,
+  respond: (part: FetchedPartition) => PartitionResponse,
 ): TopicResponse[] {
   const byKey = new Map<string, { topic: string; topicId: string; partitions: PartitionResponse[] }>()
   for (const part of parts) {
@@ -73,7 +95,7 @@ export function fetchResponseTopics(
       entry = { topic, topicId, partitions: [] }
       byKey.set(key, entry)
     }
-    entry.partitions.push(partitionResponse(part, apiVersion, leaders))
+    entry.partitions.push(respond(part))
   }
   return [...byKey.values()]
 }

@@ -14,7 +14,7 @@ import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { Call } from '../requests/call.ts'
-import { fetchResponseTopics } from './fetch-response.ts'
+import { followerResponseTopics } from './fetch-response.ts'
 import { readFetchSequence } from './fetch-sequence-tag.ts'
 import { type FetchSession, type FetchTarget, FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
 import type { FollowerFetchServices, FollowerSession, ParkedFollowerFetch } from './follower-session.ts'
@@ -232,7 +232,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
         throttleTimeMs: 0,
         errorCode: 0,
         sessionId: this.#session?.id ?? NO_SESSION,
-        responses: fetchResponseTopics(parts, this.#call.apiVersion),
+        responses: followerResponseTopics(parts, this.#call.apiVersion),
       },
       outcome.release,
     )

@@ -9,7 +9,7 @@ import { limits } from '../../runtime/limits.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
 import { readSmallFile, replaceFileSync } from '../../storage/atomic-file.ts'
-import { CleanupScheduler } from '../../storage/cleanup/cleanup-scheduler.ts'
+import { CleanupScheduler, type ReplicaRoles } from '../../storage/cleanup/cleanup-scheduler.ts'
 import { METADATA_LOG_NAME, METADATA_TOPIC } from '../../storage/directories/directory-inspection.ts'
 import type { LogDirectory } from '../../storage/directories/log-directory.ts'
 import { LogManager } from '../../storage/directories/log-manager.ts'
@@ -46,7 +46,7 @@ export interface BrokerStorage {
   /** Ties all directories to the history and to each other. Throws `DiskError`. */
   bindTo(history: ClusterHistory): void
   /** Starts retention, compaction and producer expiry. */
-  startMaintenance(): void
+  startMaintenance(roles: ReplicaRoles): void
   /** Flushes and writes the clean shutdown marker. `brokerEpoch` is -1 if the broker never registered. */
   close(brokerEpoch: bigint): Promise<void>
 }
@@ -115,7 +115,7 @@ export async function openStorage(
       },
       logs,
       bindTo: (committed) => bindDirectories(manager, committed),
-      startMaintenance: () => maintenance.start(),
+      startMaintenance: (roles) => maintenance.start(roles),
       close(brokerEpoch) {
         maintenance.stop()
         return close(brokerEpoch)

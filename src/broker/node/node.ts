@@ -25,6 +25,7 @@ import type { Handler } from '../handlers/common/handler.ts'
 import { handlers } from '../handlers/index.ts'
 import { countQuorumTraffic } from '../monitoring/quorum-traffic.ts'
 import type { Listeners } from '../network/listeners.ts'
+import { replicaRoles } from '../partitions/replica-roles.ts'
 import { ClusterClock } from '../quorum/cluster-clock.ts'
 import type { RejoinRequired } from '../quorum/history-guard.ts'
 import { findDeletedTopics } from '../quorum/log/deleted-topics.ts'
@@ -222,7 +223,7 @@ export class Node {
     storage.logs.removeUnassigned(partitions)
     parts.services.logDirectoryMoves.resume()
     if (config.quorum.roles.includes('broker')) await this.#serve(parts, storage, quorum, security)
-    storage.startMaintenance()
+    storage.startMaintenance(replicaRoles(partitions, this.#world.clock))
     parts.services.health.watch()
     this.#ready = true
     this.#world.log.info('Broker started', {

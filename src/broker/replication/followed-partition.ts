@@ -5,19 +5,19 @@
  * Fetched records go to the log unchanged. They are retained here only if the log must be restarted first.
  */
 
+import type {
+  FollowedLog,
+  FollowerEffect,
+  FollowerEvent,
+  FollowerRequest,
+  LeaderResponse,
+} from '../../coordination/replication/follower-events.ts'
 import type { LogSummary } from '../../coordination/replication/log-verification.ts'
-import {
-  type FollowedLog,
-  type FollowerEffect,
-  type FollowerEvent,
-  type FollowerRequest,
-  type LeaderResponse,
-  PartitionFollower,
-} from '../../coordination/replication/partition-follower.ts'
+import { PartitionFollower } from '../../coordination/replication/partition-follower.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { BATCH_HEADER_BYTES, baseOffset, lastOffsetDelta } from '../../protocol/records/batch.ts'
 import type { World } from '../../runtime/world.ts'
-import type { RecordsMemory } from '../../storage/log/append-outcome.ts'
+import { appendFailure, type RecordsMemory } from '../../storage/log/append-outcome.ts'
 import { summarizeLog } from '../partitions/log-summary.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { FollowerListener } from '../partitions/partition-watchers.ts'
@@ -41,6 +41,13 @@ export interface FollowedOwner {
   onPersisted(followed: FollowedPartition): void
 }
 
+interface FetchedRecords {
+  readonly bytes: Buffer
+  readonly memory: RecordsMemory
+  /** The leader's log may have purged tombstones and markers below this offset. */
+  readonly purgedOffset: number
+}
+
 /** Reads the partition's current log, which a log directory move may replace. */
 class LogView implements FollowedLog {
   readonly #partition: Partition
@@ -62,6 +69,9 @@ class LogView implements FollowedLog {
   get corruption(): FollowedLog['corruption'] {
     return this.#partition.log.corruption
   }
+  get isCompacted(): boolean {
+    return this.#partition.log.config.compacts
+  }
   get isElectable(): boolean {
     return this.#partition.isElectable
   }
@@ -80,7 +90,7 @@ export class FollowedPartition implements FollowerListener {
   readonly #world: Pick<World, 'clock' | 'log'>
   readonly #metrics: ReplicationMetrics
   /** The records of the current response. */
-  #records: { readonly bytes: Buffer; readonly memory: RecordsMemory } | null = null
+  #records: FetchedRecords | null = null
   #isClosed = false
   /** The leader's last reported high watermark, or -1. Used for the lag metric. */
   leaderHighWatermark = -1
@@ -150,7 +160,7 @@ export class FollowedPartition implements FollowerListener {
     if (response.errorCode === 0) this.leaderHighWatermark = response.highWatermark
     this.#releaseRecords()
     memory.retain()
-    this.#records = { bytes: records, memory }
+    this.#records = { bytes: records, memory, purgedOffset: response.purgeMark?.offset ?? 0 }
     const nowMs = this.#nowMs()
     const { leaderEpoch, fetchOffset } = sent
     this.#receive({ type: 'fetch-response', leaderEpoch, fetchOffset, response, nowMs })
@@ -226,6 +236,9 @@ export class FollowedPartition implements FollowerListener {
       case 'truncation-below-high-watermark':
         this.#onTruncationBelowHighWatermark(effect.offset, effect.highWatermark)
         return
+      case 'missed-purge':
+        this.#onMissedPurge(effect.purgedOffset)
+        return
       case 'follow-high-watermark':
         this.partition.followHighWatermark(effect.offset)
         return
@@ -261,6 +274,16 @@ export class FollowedPartition implements FollowerListener {
     else this.#world.log.warn(`${lacks}; truncating them`, fields)
   }
 
+  #onMissedPurge(purgedOffset: number): void {
+    const { topic, index, log } = this.partition
+    if (log.sizeBytes === 0) return
+    this.#metrics.recopiedLogs.add()
+    this.#world.log.warn(
+      `Copying ${topic}-${index} again from its leader, which has removed tombstones or transaction markers that this replica may have missed`,
+      { ...this.#logFields, logEndOffset: log.logEndOffset, purgedOffset },
+    )
+  }
+
   get #logFields() {
     return { topic: this.partition.topic, partition: this.partition.index }
   }
@@ -272,11 +295,11 @@ export class FollowedPartition implements FollowerListener {
 
   #append(): void {
     if (this.#records === null) throw new Error('No fetched records to append')
-    const { bytes, memory } = this.#records
+    const { bytes, memory, purgedOffset } = this.#records
     const wallMs = this.#world.clock.wallMs()
-    memory.retain()
-    const released = (): void => memory.release()
-    const outcome = this.partition.appendFromLeader(bytes, this.#machine.leaderEpoch, wallMs, released)
+    const outcome = this.partition.log.inheritPurgeMark(purgedOffset)
+      ? this.partition.appendFromLeader(bytes, this.#machine.leaderEpoch, wallMs, retain(memory))
+      : appendFailure(errorCode.KAFKA_STORAGE_ERROR, "cannot store the leader's purged offset")
     if (outcome.ok) {
       this.#releaseRecords()
       this.#metrics.bytesIn.add(outcome.sizeBytes)
@@ -304,4 +327,10 @@ export class FollowedPartition implements FollowerListener {
       () => this.#receive({ type: 'truncated' }),
     )
   }
+}
+
+/** Returns the function that releases the memory again. */
+function retain(memory: RecordsMemory): () => void {
+  memory.retain()
+  return () => memory.release()
 }

@@ -14,6 +14,7 @@ import { limits } from '../../runtime/limits.ts'
 import { RecurringSet } from '../../runtime/recurring-set.ts'
 import type { RecordsMemory } from '../../storage/log/append-outcome.ts'
 import { writeFetchSequence } from '../fetch/fetch-sequence-tag.ts'
+import { readPurgeMark } from '../fetch/purge-mark-tag.ts'
 import type { SlabPool } from '../network/slab-pool.ts'
 import type { FetcherEnvironment } from './fetcher-environment.ts'
 import type { FollowedPartition } from './followed-partition.ts'
@@ -348,6 +349,7 @@ export class ReplicaFetcher {
         logStartOffset: Number(part.logStartOffset),
         divergingEpoch: endOffset < 0n ? null : { epoch, endOffset: Number(endOffset) },
         hasRecords: part.records !== null && part.records.length > 0,
+        purgeMark: readPurgeMark(part._unknownTaggedFields),
       },
       part.records ?? NO_RECORDS,
       memory,

@@ -7,6 +7,7 @@ export class ReplicationMetrics {
   /** Each one dropped committed records. */
   readonly truncationsBelowHighWatermark: Counter
   readonly failedRequests: Counter
+  readonly recopiedLogs: Counter
 
   constructor(
     registry: MetricsRegistry,
@@ -28,6 +29,10 @@ export class ReplicationMetrics {
     this.truncationsBelowHighWatermark = registry.counter(
       'sluice_replication_cuts_below_high_watermark_total',
       'Follower truncations below the high watermark.',
+    )
+    this.recopiedLogs = registry.counter(
+      'sluice_replication_recopied_logs_total',
+      'Compacted logs that were copied again because they may have missed tombstones or transaction markers.',
     )
     registry.gauge(
       'kafka_server_replicafetchermanager_maxlag',

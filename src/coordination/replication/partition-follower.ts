@@ -16,112 +16,21 @@
  *    replicas. It rejects the fetch while it still counts on the replica.
  * 3. The follower sees the change in the metadata and truncates.
  *
+ * A compacted log that ends below the leader's purge mark may have missed a tombstone or transaction marker. It is
+ * emptied and copied again. The part below the mark must come from one leader, with no purge in between.
+ *
  * An offline log cannot be repaired. The follower reports it as missing for as long as the replica is
  * electable.
  */
 import { errorCode } from '../../protocol/errors.ts'
+import type {
+  FollowedLog,
+  FollowerEffect,
+  FollowerEvent,
+  FollowerRequest,
+  LeaderPurgeMark,
+} from './follower-events.ts'
 import { replicationLimits } from './limits.ts'
-
-/** A read-only view of the follower's log. */
-export interface FollowedLog {
-  readonly logStartOffset: number
-  readonly logEndOffset: number
-  readonly highWatermark: number
-  readonly latestLeaderEpoch: number
-  /** The first corrupt offset, or null if the log is valid. */
-  readonly corruption: { readonly offset: number } | null
-  /** Whether the local metadata lists this replica in the ISR or the eligible leader replicas. */
-  readonly isElectable: boolean
-  /** The largest epoch at or below `leaderEpoch`, and its end offset. Both are -1 if there is none. */
-  endOffsetForLeaderEpoch(leaderEpoch: number): { readonly leaderEpoch: number; readonly endOffset: number }
-  /** The epoch that wrote `offset`, or -1 if the offset precedes every known epoch. */
-  leaderEpochOf(offset: number): number
-}
-
-/** One partition of a Fetch response. Unknown offsets are -1. */
-export interface LeaderResponse {
-  readonly errorCode: number
-  readonly highWatermark: number
-  /** The high watermark is current, not a checkpointed lower bound from an earlier epoch. */
-  readonly knowsCommitted: boolean
-  readonly logStartOffset: number
-  /** Null unless the follower's log has diverged from the leader's. */
-  readonly divergingEpoch: { readonly epoch: number; readonly endOffset: number } | null
-  readonly hasRecords: boolean
-}
-
-export type FollowerEvent =
-  /** The leader in the committed metadata, or -1. */
-  | { readonly type: 'leader-known'; readonly leader: number; readonly leaderEpoch: number }
-  /** The response to a fetch that was sent in `leaderEpoch` for `fetchOffset`. */
-  | {
-      readonly type: 'fetch-response'
-      readonly leaderEpoch: number
-      readonly fetchOffset: number
-      readonly response: LeaderResponse
-      readonly nowMs: number
-    }
-  /** The records of the last `append` effect are in the log. */
-  | { readonly type: 'appended' }
-  /**
-   * The log rejected the records. `firstOffset` and `nextOffset` bound the first batch, or are -1 if it is
-   * unreadable.
-   */
-  | {
-      readonly type: 'append-rejected'
-      readonly errorCode: number
-      readonly firstOffset: number
-      readonly nextOffset: number
-      readonly nowMs: number
-    }
-  /** The write failed, for example on a full disk, and the log rolled the append back. */
-  | { readonly type: 'append-rolled-back'; readonly nowMs: number }
-  /** The last `truncate-to` or `restart-at` is durable. */
-  | { readonly type: 'truncated' }
-  /** The leader's log start and end offsets, requested in `leaderEpoch`. */
-  | {
-      readonly type: 'leader-offsets'
-      readonly leaderEpoch: number
-      readonly startOffset: number
-      readonly endOffset: number
-      readonly nowMs: number
-    }
-  /** The request for the leader's offsets failed. */
-  | {
-      readonly type: 'leader-failed'
-      readonly leaderEpoch: number
-      readonly errorCode: number
-      readonly nowMs: number
-    }
-  /** The log is corrupt. The view has the offset. */
-  | { readonly type: 'log-corrupt' }
-  | { readonly type: 'log-offline' }
-  | { readonly type: 'tick'; readonly nowMs: number }
-
-export type FollowerEffect =
-  /** Append the response's records, then report `appended` or `append-rejected`. */
-  | { readonly type: 'append' }
-  /** Remove everything at and above `offset`, then report `truncated`. */
-  | { readonly type: 'truncate-to'; readonly offset: number }
-  /**
-   * Empty the log and start it at `offset`, then report `truncated`. With `thenAppend`, keep the rejected
-   * records.
-   */
-  | { readonly type: 'restart-at'; readonly offset: number; readonly thenAppend: boolean }
-  /** The truncation that follows drops committed records. Log and count it. */
-  | {
-      readonly type: 'truncation-below-high-watermark'
-      readonly offset: number
-      readonly highWatermark: number
-    }
-  | { readonly type: 'follow-high-watermark'; readonly offset: number }
-  | { readonly type: 'follow-log-start'; readonly offset: number }
-  /** The follower has a request to send. `nextRequest` says which. */
-  | { readonly type: 'ready' }
-  /** Send nothing until a tick at or after `untilMs`. */
-  | { readonly type: 'back-off'; readonly untilMs: number; readonly errorCode: number }
-
-export type FollowerRequest = 'records' | 'offsets' | 'nothing'
 
 type Phase =
   | { readonly name: 'leaderless' }
@@ -162,6 +71,8 @@ export class PartitionFollower {
    * replica leads.
    */
   #sharesHistory = false
+  /** The current leader's mark when the log was last emptied because of it. */
+  #copiedMark: LeaderPurgeMark | null = null
   /** The offsets from the response that is being appended. */
   #leaderHighWatermark = -1
   #leaderLogStart = -1
@@ -253,6 +164,7 @@ export class PartitionFollower {
     this.#leader = leader
     this.#leaderEpoch = leaderEpoch
     this.#sharesHistory = false
+    this.#copiedMark = null
     this.#failures = 0
     switch (this.#phase.name) {
       case 'truncating':
@@ -311,13 +223,37 @@ export class PartitionFollower {
       response.divergingEpoch === null ? event.fetchOffset : this.#divergencePoint(response.divergingEpoch)
     if (!this.#sharesHistory && this.#log.logStartOffset < common && common <= response.logStartOffset)
       return this.#restartAt(response.logStartOffset, false)
-    if (response.divergingEpoch !== null) return this.#truncateTo(common)
+    if (response.divergingEpoch !== null) return this.#truncateDiverged(common, response.logStartOffset)
+    const { purgeMark = null } = response
+    if (purgeMark !== null && !this.#isCopiedUnder(purgeMark))
+      return this.#copyAgain(purgeMark, response.logStartOffset, event.nowMs)
     this.#sharesHistory = true
     this.#leaderHighWatermark = response.highWatermark
     this.#leaderLogStart = response.logStartOffset
     if (!response.hasRecords) return this.#followLeaderOffsets()
     this.#phase = { name: 'appending' }
     return [{ type: 'append' }]
+  }
+
+  #isCopiedUnder({ offset, count }: LeaderPurgeMark): boolean {
+    return offset === this.#copiedMark?.offset && count === this.#copiedMark.count
+  }
+
+  /** The log lacks committed records, so the leader removes the replica from the electable ones, if it has not yet. */
+  #copyAgain(mark: LeaderPurgeMark, leaderLogStart: number, nowMs: number): readonly FollowerEffect[] {
+    if (this.#log.isElectable) return this.#backOff(errorCode.INELIGIBLE_REPLICA, nowMs)
+    this.#copiedMark = mark
+    return [{ type: 'missed-purge', purgedOffset: mark.offset }, ...this.#restartAt(leaderLogStart, false)]
+  }
+
+  /** An unclean election drops committed records. Compaction may have removed older values in their favour. */
+  #truncateDiverged(offset: number, leaderLogStart: number): readonly FollowerEffect[] {
+    const { isCompacted, isElectable, highWatermark } = this.#log
+    if (!isCompacted || isElectable || offset >= highWatermark) return this.#truncateTo(offset)
+    return [
+      { type: 'truncation-below-high-watermark', offset, highWatermark },
+      ...this.#restartAt(leaderLogStart, false),
+    ]
   }
 
   /**

@@ -25,6 +25,18 @@ export interface CleanupOptions {
   readonly producerCheckIntervalMs: number
 }
 
+/** What cleanup needs to know about replication. */
+export interface ReplicaRoles {
+  isFollower(log: Log): boolean
+  /** The lowest end offset among the followers that are fetching from the log, or infinity. */
+  slowestFollowerOffset(log: Log): number
+}
+
+const UNREPLICATED: ReplicaRoles = {
+  isFollower: () => false,
+  slowestFollowerOffset: () => Number.POSITIVE_INFINITY,
+}
+
 interface DueLog {
   readonly log: Log
   readonly plan: CleaningPlan
@@ -35,6 +47,7 @@ export class CleanupScheduler {
   readonly #clock: Clock
   readonly #logger: EventLog
   readonly #options: CleanupOptions
+  #roles = UNREPLICATED
   #timers: Timer[] = []
   #isRunning = false
   #isCleaning = false
@@ -46,7 +59,8 @@ export class CleanupScheduler {
     this.#options = options
   }
 
-  start(): void {
+  start(roles = UNREPLICATED): void {
+    this.#roles = roles
     this.#isRunning = true
     const { retentionCheckIntervalMs, producerCheckIntervalMs, cleanerBackoffMs, cleans } = this.#options
     this.#repeat(
@@ -57,7 +71,10 @@ export class CleanupScheduler {
       () => producerCheckIntervalMs,
       () => this.expireProducers(),
     )
-    if (cleans) this.#repeat(cleanerBackoffMs, () => this.clean())
+    this.#repeat(cleanerBackoffMs, async () => {
+      await this.#followLeadersRetention()
+      if (cleans) await this.clean()
+    })
   }
 
   stop(): void {
@@ -104,9 +121,18 @@ export class CleanupScheduler {
   async applyRetention(): Promise<number> {
     let freedBytes = 0
     await this.#forEachLog((log) => {
-      freedBytes += log.cleanup.applyRetention(this.#clock.wallMs())
+      freedBytes += log.cleanup.applyRetention(this.#clock.wallMs(), this.#roles.isFollower(log))
     })
     return freedBytes
+  }
+
+  /** Frees what the leaders have deleted, so that a follower's disk does not wait for a second retention interval. */
+  async #followLeadersRetention(): Promise<void> {
+    await this.#forEachLog((log) => {
+      const hasDeletedRecords = log.logStartOffset > log.state.segments.first.baseOffset
+      if (hasDeletedRecords && this.#roles.isFollower(log))
+        log.cleanup.applyRetention(this.#clock.wallMs(), true)
+    })
   }
 
   async expireProducers(): Promise<void> {
@@ -155,7 +181,11 @@ export class CleanupScheduler {
   }
 
   async #cleanLog({ log, plan }: DueLog): Promise<boolean> {
-    const result = await log.cleanup.clean(plan, this.#options.dedupeBufferBytes?.())
+    const movedOffset =
+      this.#manager.futureLog(log.topic, log.partition)?.logEndOffset ?? Number.POSITIVE_INFINITY
+    const copiedOffset = Math.min(movedOffset, this.#roles.slowestFollowerOffset(log))
+    const bounds = { nowMs: this.#clock.wallMs(), copiedOffset }
+    const result = await log.cleanup.clean(plan, this.#options.dedupeBufferBytes?.(), bounds)
     if (result === null || result.cleanedOffset === null) return false
     this.#manager
       .directoryOf(log)

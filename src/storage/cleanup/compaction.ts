@@ -21,6 +21,7 @@ import type { CleanableSegment } from './compaction-plan.ts'
 import { type CleaningPlan, groupSegments } from './compaction-plan.ts'
 import { CompactionTransactions } from './compaction-transactions.ts'
 import { keyedVisitor, OffsetMap } from './offset-map.ts'
+import { markPurged } from './purge-mark.ts'
 import { CLEANED, finishSwaps, removeCleaned, swapSegments } from './segment-swap.ts'
 
 /**
@@ -41,6 +42,14 @@ export interface CompactionResult {
   readonly bytesBefore: number
   readonly bytesAfter: number
   readonly recordsDropped: number
+}
+
+/** Limits which tombstones and markers a compaction purges. */
+export interface CompactionBounds {
+  /** The time that delete horizons are compared with. */
+  readonly nowMs: number
+  /** The end offset of the shortest copy that is being made of the log, or infinity. */
+  readonly copiedOffset: number
 }
 
 /** The result of the first pass. */
@@ -73,25 +82,44 @@ export class Compaction {
   readonly #syncer: LogSyncer
   readonly #mayContinue: () => boolean
   readonly #slicer: TimeSlicer
+  readonly #plan: CleaningPlan
   readonly #nowMs: number
+  readonly #newHorizonMs: number
+  /** Only batches below this offset may lose their tombstones or marker. */
+  readonly #purgeableOffset: number
+  /** The offset after the last batch that the current group's copy has purged, or 0. */
+  #purgedOffset = 0
   /** The base offset of the segment that follows the current group. */
   #groupEndOffset = -1
   #recordsDropped = 0
   #bytesBefore = 0
   #bytesAfter = 0
 
-  constructor(state: LogState, syncer: LogSyncer, mayContinue: () => boolean) {
+  constructor(
+    state: LogState,
+    syncer: LogSyncer,
+    mayContinue: () => boolean,
+    plan: CleaningPlan,
+    { nowMs, copiedOffset }: CompactionBounds,
+  ) {
     this.#state = state
     this.#syncer = syncer
     this.#mayContinue = mayContinue
     this.#slicer = new TimeSlicer(state.environment.clock)
-    this.#nowMs = state.environment.clock.wallMs()
+    this.#plan = plan
+    this.#nowMs = nowMs
+    this.#newHorizonMs = state.environment.clock.wallMs() + state.config.deleteRetentionMs
+    // Any purge makes a copy below the mark start again, so a slow one would never finish.
+    const copyLimit = copiedOffset < state.purgeMark.offset ? 0 : copiedOffset
+    // A batch may have its horizon from the leader. If one run removed a record and purged its tombstone, a copy that
+    // began after the mark had moved could still get the record.
+    this.#purgeableOffset = Math.min(copyLimit, plan.firstDirtyOffset)
   }
 
   /** Rejects with `DiskError`, `BadBatchError` or `UnreadableBatchError`. */
-  async run(plan: CleaningPlan, mapBytes: number): Promise<CompactionResult> {
+  async run(mapBytes: number): Promise<CompactionResult> {
     finishSwaps(this.#state)
-    const dirtyKeys = await this.#buildOffsetMap(plan, mapBytes)
+    const dirtyKeys = await this.#buildOffsetMap(this.#plan, mapBytes)
     if (dirtyKeys === null) return this.#result(null)
     const groups = groupSegments(cleanableSegments(this.#state), dirtyKeys.endOffset, this.#state.config)
     // A queued abort marker is not indexed yet, so the cleaned segment's transaction index would miss it.
@@ -189,6 +217,7 @@ export class Compaction {
     if (first === undefined) return true
     const { all } = this.#state.segments
     this.#groupEndOffset = all[all.indexOf(first) + group.length]?.baseOffset ?? -1
+    this.#purgedOffset = 0
     const sizes = group.map(({ writtenBytes }) => writtenBytes)
     // An append that is still queued for one of these segments would be written to a file that the swap
     // deletes.
@@ -213,6 +242,7 @@ export class Compaction {
       await output.finish()
       if (!isValid()) return false
       this.#bytesAfter += cleaned.writtenBytes
+      if (this.#purgedOffset > 0) markPurged(this.#state, this.#purgedOffset)
       return await swapSegments(this.#state, this.#syncer, group, cleaned, isValid)
     } finally {
       transactions.onAbortRetained = () => {}
@@ -271,25 +301,28 @@ export class Compaction {
     const lastOffset = info.baseOffset + info.lastOffsetDelta
     const isDecided = lastOffset < dirtyKeys.endOffset
     const horizonMs = deleteHorizonOf(chunk, at)
-    const isPastHorizon = horizonMs !== null && horizonMs <= this.#nowMs
+    const mayPurge = horizonMs !== null && horizonMs <= this.#nowMs && lastOffset < this.#purgeableOffset
     const marker = info.isControl && info.recordCount > 0 ? readTransactionMarker(chunk, at) : null
     const isObsolete = info.isControl
       ? marker !== null && transactions.onMarker(marker.producerId, lastOffset, marker.isAbort)
       : transactions.onBatch(info.producerId, lastOffset, info.isTransactional)
     const isRemovable = isDecided && isObsolete
+    if (isRemovable && info.isControl && mayPurge) this.#purgedOffset = lastOffset + 1
     // Keep the last batch before a segment boundary. Recovery runs before topic configs are known, and would
     // treat an offset gap there as data loss.
     const isAtBoundary = lastOffset + 1 === dirtyKeys.endOffset || lastOffset + 1 === this.#groupEndOffset
     return {
-      discardsRecords: isRemovable && (!info.isControl || isPastHorizon),
+      discardsRecords: isRemovable && (!info.isControl || mayPurge),
       keepsEmpty: this.#isLastOfProducer(info, lastOffset) || isAtBoundary || !isDecided,
       isEmptyMarker: isRemovable && info.isControl,
       isControl: info.isControl,
-      deleteHorizonMs: this.#nowMs + this.#state.config.deleteRetentionMs,
+      deleteHorizonMs: this.#newHorizonMs,
       keepsRecord: ({ offset, hasValue }, key) => {
         if (offset >= dirtyKeys.endOffset) return true
         if (key === null || offset < dirtyKeys.keys.get(key)) return false
-        return hasValue || !isPastHorizon
+        if (hasValue || !mayPurge) return true
+        this.#purgedOffset = lastOffset + 1
+        return false
       },
     }
   }

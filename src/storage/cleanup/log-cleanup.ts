@@ -7,8 +7,15 @@ import type { LogState } from '../log/log-state.ts'
 import type { LogSyncer } from '../log/log-syncer.ts'
 import { syncEpochs } from '../log/metadata-files.ts'
 import { CorruptBatchError } from '../segment/segment-scan-async.ts'
-import { Compaction, type CompactionResult, cleanableSegments, MalformedBatchError } from './compaction.ts'
+import {
+  Compaction,
+  type CompactionBounds,
+  type CompactionResult,
+  cleanableSegments,
+  MalformedBatchError,
+} from './compaction.ts'
 import { type CleaningPlan, planCleaning } from './compaction-plan.ts'
+import { inheritPurgeMark } from './purge-mark.ts'
 import { applyRetention } from './retention.ts'
 
 export interface CleanedLog {
@@ -56,11 +63,18 @@ export class LogCleanup {
     if (!isTransient(error)) this.#owner.diskFailed(error)
   }
 
+  /** See `PartitionLog.inheritPurgeMark`. */
+  inheritPurgeMark(sourceOffset: number): boolean {
+    const { state } = this.#log
+    if (Math.max(sourceOffset, state.purgeMark.offset) <= state.logEndOffset) return true
+    return this.#tryRun(() => inheritPurgeMark(state, sourceOffset)) !== null
+  }
+
   /** Returns the number of bytes freed. */
-  applyRetention(nowMs: number): number {
+  applyRetention(nowMs: number, isFollower = false): number {
     const { state } = this.#log
     const startBefore = state.logStartOffset
-    const freedBytes = this.#tryRun(() => applyRetention(this.#log, nowMs))
+    const freedBytes = this.#tryRun(() => applyRetention(this.#log, nowMs, isFollower))
     if (state.logStartOffset !== startBefore) this.#owner.logStartMoved()
     return freedBytes ?? 0
   }
@@ -87,6 +101,10 @@ export class LogCleanup {
   async clean(
     plan: CleaningPlan,
     mapBytes: number = limits.compactionMapBytes,
+    bounds: CompactionBounds = {
+      nowMs: this.#log.state.environment.clock.wallMs(),
+      copiedOffset: Number.POSITIVE_INFINITY,
+    },
   ): Promise<CompactionResult | null> {
     const { state, syncer } = this.#log
     const { truncationCount } = state
@@ -97,7 +115,7 @@ export class LogCleanup {
     }
     try {
       if (!syncEpochs(state)) return null
-      return await new Compaction(state, syncer, mayContinue).run(plan, mapBytes)
+      return await new Compaction(state, syncer, mayContinue, plan, bounds).run(mapBytes)
     } catch (error) {
       if (error instanceof CorruptBatchError) this.#owner.onCorruption(error.offset, error.message)
       else if (error instanceof MalformedBatchError) this.#suspendCompaction(error)

@@ -3,6 +3,9 @@
  *
  * Only segments below the high watermark are deleted. The log rolls before it loses its last segment, so
  * offsets are never reused.
+ *
+ * Only the leader applies the retention configs. A follower deletes what lies below the log start offset that it has
+ * from the leader. Otherwise it could lead without records that the others serve, and they would delete them too.
  */
 import type { LogConfig } from '../log/log-config.ts'
 
@@ -25,6 +28,7 @@ export interface RetentionInput {
   readonly segments: readonly RetainedSegment[]
   /** The log end offset is uncertain. */
   readonly isCorrupt: boolean
+  readonly isFollower?: boolean
   readonly config: Pick<LogConfig, 'deletes' | 'retentionMs' | 'retentionBytes'>
 }
 
@@ -59,15 +63,18 @@ function countFrom(input: RetentionInput, start: number, isDeletable: SegmentPre
 }
 
 export function planRetention(input: RetentionInput): RetentionPlan {
-  const { segments, config, nowMs, logStartOffset } = input
+  const { segments, config, nowMs, logStartOffset, isFollower = false } = input
   const lastIndex = segments.length - 1
-  // Segments below the log start offset (DeleteRecords) are deleted under any cleanup policy.
+  const appliesConfigs = config.deletes && !isFollower
+  // Segments below the log start offset are deleted under any cleanup policy. The active one waits for the retention
+  // configs, which on a follower the leader has applied.
+  const deletesActive = config.deletes && isFollower
   let count = countFrom(
     input,
     0,
-    (segment, index) => index < lastIndex && segment.nextOffset <= logStartOffset,
+    (segment, index) => (index < lastIndex || deletesActive) && segment.nextOffset <= logStartOffset,
   )
-  if (config.deletes && config.retentionBytes >= 0) {
+  if (appliesConfigs && config.retentionBytes >= 0) {
     let excess = -config.retentionBytes
     for (const segment of segments) excess += segment.sizeBytes
     for (let index = 0; index < count; index++) excess -= segments[index]?.sizeBytes ?? 0
@@ -77,7 +84,7 @@ export function planRetention(input: RetentionInput): RetentionPlan {
       return true
     })
   }
-  if (config.deletes && config.retentionMs >= 0) {
+  if (appliesConfigs && config.retentionMs >= 0) {
     count = countFrom(input, count, (segment) => {
       const ageMs = nowMs - (segment.maxTimestampMs >= 0 ? segment.maxTimestampMs : segment.modifiedMs)
       return ageMs > config.retentionMs

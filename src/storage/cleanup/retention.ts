@@ -28,10 +28,15 @@ export function retentionInputOf(state: LogState, isCorrupt: boolean, nowMs: num
  * Verifies the time index of each segment that would be deleted by age. If one is wrong, rebuilds it and
  * plans again.
  */
-function verifiedPlan(state: LogState, isCorrupt: boolean, nowMs: number): RetentionPlan {
+function verifiedPlan(
+  state: LogState,
+  isCorrupt: boolean,
+  nowMs: number,
+  isFollower: boolean,
+): RetentionPlan {
   const verified = new Set<Segment>()
   for (;;) {
-    const input = retentionInputOf(state, isCorrupt, nowMs)
+    const input = { ...retentionInputOf(state, isCorrupt, nowMs), isFollower }
     const plan = planRetention(input)
     if (plan.deleteCount === 0) return plan
     const ignoringAge = planRetention({ ...input, config: { ...state.config, retentionMs: -1 } })
@@ -48,11 +53,11 @@ function verifiedPlan(state: LogState, isCorrupt: boolean, nowMs: number): Reten
 }
 
 /** Returns the number of bytes freed. Throws `DiskError`. */
-export function applyRetention(log: RetainedLog, nowMs: number): number {
+export function applyRetention(log: RetainedLog, nowMs: number, isFollower: boolean): number {
   const { state, syncer, corruption } = log
   // Skip this round while appends are queued.
   if (state.writtenOffset !== state.logEndOffset) return 0
-  const plan = verifiedPlan(state, corruption !== null, nowMs)
+  const plan = verifiedPlan(state, corruption !== null, nowMs, isFollower)
   if (plan.deleteCount === 0 || !syncOrDropEpochs(state)) return 0
   if (plan.rollsFirst) log.roll(nowMs)
   const { segments, environment } = state

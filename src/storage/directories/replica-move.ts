@@ -10,6 +10,7 @@ import type { Clock } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import { catchDiskError, isTransient } from '../disk-errors.ts'
 import type { Log } from '../log/log.ts'
+import type { PurgeMark } from '../log/log-state.ts'
 import { inheritProducers } from '../producers/log-start-snapshot.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import { producersAsOf } from '../producers/producer-replay.ts'
@@ -27,6 +28,8 @@ export class ReplicaMove {
   readonly #done: (outcome: MoveOutcome) => void
   /** The future log of this move. A different one belongs to a recreated partition and its own move. */
   readonly #future: Log | null
+  /** The source's mark when the future log was last empty. */
+  #copiedMark: PurgeMark | null = null
   #isEnded = false
 
   /** The future log must exist, possibly from before a restart. `done` is called once. */
@@ -169,13 +172,25 @@ export class ReplicaMove {
     return isDone
   }
 
+  /** Restarts a copy that may have missed a purged tombstone or marker. Returns false after scheduling the next step. */
+  #followPurgeMark({ purgeMark, logStartOffset }: Log, future: Log): boolean {
+    if (future.sizeBytes === 0) this.#copiedMark = purgeMark
+    if (future.logEndOffset < purgeMark.offset && purgeMark !== this.#copiedMark) {
+      future.truncateFullyAndStartAt(logStartOffset, () => this.#scheduleStep())
+      return false
+    }
+    const isInherited = future.inheritPurgeMark(purgeMark.offset)
+    if (!isInherited) this.#scheduleStep(limits.replicaMoveRetryMs)
+    return isInherited
+  }
+
   #append(source: Log, future: Log, bytes: Buffer): void {
     // Either log may have been deleted meanwhile.
     if (source.isOffline || future.isOffline) {
       this.#scheduleStep()
       return
     }
-    if (!this.#copyProducerState(source, future)) return
+    if (!this.#followPurgeMark(source, future) || !this.#copyProducerState(source, future)) return
     const nowMs = this.#clock.wallMs()
     const appended = future.append(bytes, { origin: 'replica', leaderEpoch: Number.MAX_SAFE_INTEGER, nowMs })
     if (!appended.ok) this.#scheduleStep(limits.replicaMoveRetryMs)

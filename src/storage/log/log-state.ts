@@ -7,6 +7,14 @@ import type { LeaderEpochCache } from './leader-epoch-cache.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogEnvironment } from './log-environment.ts'
 
+/** How far compaction has removed tombstones and transaction markers. See `cleanup/purge-mark.ts`. */
+export interface PurgeMark {
+  /** No tombstone or marker at or above this offset was purged. */
+  readonly offset: number
+  /** Counts the purges since the log was opened. A later purge may leave `offset` unchanged. */
+  readonly count: number
+}
+
 export interface LogState {
   readonly environment: LogEnvironment
   readonly topic: string
@@ -22,6 +30,7 @@ export interface LogState {
   logEndOffset: number
   writtenOffset: number
   highWatermark: number
+  purgeMark: PurgeMark
   /** The offset of the newest producer snapshot, or -1. */
   snapshotOffset: number
   /** The log has the `.new` marker: checkpoint entries under its name belong to an earlier log. */

@@ -22,7 +22,7 @@ import { LogAppender } from './log-appender.ts'
 import type { LogConfig } from './log-config.ts'
 import { type LogListener, noopListener } from './log-listener.ts'
 import { LogReader } from './log-reader.ts'
-import { advanceLogStart, type LogState, onDirRenamed } from './log-state.ts'
+import { advanceLogStart, type LogState, onDirRenamed, type PurgeMark } from './log-state.ts'
 import { LogSyncer } from './log-syncer.ts'
 import { LogTruncator } from './log-truncation.ts'
 import { LogWriter, type QueuedAppend } from './log-writer.ts'
@@ -176,6 +176,9 @@ export class Log implements PartitionLog {
   }
   get corruption(): LogCorruption | null {
     return this.#corruption
+  }
+  get purgeMark(): PurgeMark {
+    return this.state.purgeMark
   }
   get isTruncating(): boolean {
     return this.#truncator.isPending
@@ -345,6 +348,12 @@ export class Log implements PartitionLog {
 
   assignLeaderEpoch(leaderEpoch: number): void {
     if (leaderEpoch > this.latestLeaderEpoch) this.state.epochs.assign(leaderEpoch, this.state.logEndOffset)
+    // After an unclean election the mark may lie above the log end, where this leader's own records will be.
+    if (this.#corruption === null) this.inheritPurgeMark(0)
+  }
+
+  inheritPurgeMark(sourceOffset: number): boolean {
+    return this.cleanup.inheritPurgeMark(sourceOffset)
   }
 
   read(fromOffset: number, options: ReadOptions, done: (outcome: ReadOutcome) => void): void {

@@ -12,6 +12,7 @@ import type { PayloadStreams } from '../segment/payload-streams.ts'
 import type { AppendOptions, AppendOutcome } from './append-outcome.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogListener } from './log-listener.ts'
+import type { PurgeMark } from './log-state.ts'
 import type {
   AbortedTransaction,
   EpochEndOffset,
@@ -73,6 +74,7 @@ export interface PartitionLog {
   readonly segmentCount: number
   readonly isOffline: boolean
   readonly corruption: LogCorruption | null
+  readonly purgeMark: PurgeMark
 
   /** Replaces the previous listener. */
   setListener(listener: LogListener): void
@@ -93,6 +95,12 @@ export interface PartitionLog {
   requestDurable(): void
   /** Calls back with true when all earlier appends are durable, or with false if they never will be. */
   whenDurable(done: (durable: boolean) => void): void
+
+  /**
+   * Call before appending batches from a log that is purged below `sourceOffset`. Returns false if the disk has failed
+   * or is full, and the batches must then not be appended.
+   */
+  inheritPurgeMark(sourceOffset: number): boolean
 
   /** Clamped to [logStartOffset, logEndOffset]. */
   setHighWatermark(offset: number): void

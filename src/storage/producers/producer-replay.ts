@@ -96,7 +96,8 @@ function applyBatch(
 ): CompletedTransaction | null {
   if (!info.hasProducer) return null
   if (!info.isControl) {
-    producers.applyBatch(info, info.baseOffset, nowMs)
+    // At startup no peer has confirmed the clock yet. If it is behind, it must not make the producer look idle.
+    producers.applyBatch(info, info.baseOffset, Math.max(nowMs, info.maxTimestampMs))
     return null
   }
   const marker = readTransactionMarker(chunk, at)

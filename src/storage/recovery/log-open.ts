@@ -5,6 +5,7 @@
 
 import { joinPath } from '../../runtime/disk.ts'
 import { AtomicFile } from '../atomic-file.ts'
+import { loadPurgeMark, NEVER_PURGED, PURGED_OFFSET_FILE } from '../cleanup/purge-mark.ts'
 import { DELETED_TOPIC_ID, removeMarkedDir } from '../directories/deletion-marker.ts'
 import { markAsNew, NEW_LOG_FILE } from '../directories/stale-checkpoints.ts'
 import { LeaderEpochCache } from '../log/leader-epoch-cache.ts'
@@ -133,6 +134,7 @@ export function openLog(
   state.logStartOffset = Math.min(state.logStartOffset, recovered.endOffset)
   const corruption = earliestCorruption(recovered.corruption, repairFirstEpoch(state))
   state.epochs.truncateFromStart(state.logStartOffset)
+  if (has(PURGED_OFFSET_FILE)) loadPurgeMark(state)
   const durableOffset = checkpoints.wasClean
     ? recovered.endOffset
     : Math.min(checkpoints.recoveryPoint ?? 0, recovered.endOffset)
@@ -174,6 +176,7 @@ function newState(
     logEndOffset: 0,
     writtenOffset: 0,
     highWatermark: 0,
+    purgeMark: NEVER_PURGED,
     snapshotOffset: -1,
     hasNewMarker: false,
     hasTailReader: false,

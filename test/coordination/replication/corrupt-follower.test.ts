@@ -1,8 +1,6 @@
 import { expect, it } from 'vitest'
-import {
-  type FollowedLog,
-  PartitionFollower,
-} from '../../../src/coordination/replication/partition-follower.ts'
+import type { FollowedLog } from '../../../src/coordination/replication/follower-events.ts'
+import { PartitionFollower } from '../../../src/coordination/replication/partition-follower.ts'
 
 const ANSWER = {
   errorCode: 0,

@@ -1,9 +1,7 @@
 /** A follower with a full disk backs off instead of refetching the same records in a loop. */
 import { expect, it } from 'vitest'
-import {
-  type FollowerEffect,
-  PartitionFollower,
-} from '../../../src/coordination/replication/partition-follower.ts'
+import type { FollowerEffect } from '../../../src/coordination/replication/follower-events.ts'
+import { PartitionFollower } from '../../../src/coordination/replication/partition-follower.ts'
 
 const ANSWER = {
   errorCode: 0,

@@ -2,7 +2,7 @@
  * A model log for replication stories: one record per offset with its epoch, a persisted prefix and an
  * optional corrupt suffix. It implements the follower's log contract without any broker code.
  */
-import type { FollowedLog } from '../../../src/coordination/replication/partition-follower.ts'
+import type { FollowedLog } from '../../../src/coordination/replication/follower-events.ts'
 
 export interface StoryRecord {
   readonly offset: number

@@ -2,12 +2,12 @@
  * One broker in a replication story: a log and the leader or follower state machine. Effects execute at once
  * and go to the transcript. Fetch validation mirrors the broker's.
  */
-import {
-  type FollowerEffect,
-  type FollowerEvent,
-  type LeaderResponse,
-  PartitionFollower,
-} from '../../../src/coordination/replication/partition-follower.ts'
+import type {
+  FollowerEffect,
+  FollowerEvent,
+  LeaderResponse,
+} from '../../../src/coordination/replication/follower-events.ts'
+import { PartitionFollower } from '../../../src/coordination/replication/partition-follower.ts'
 import {
   type LeaderEffect,
   type LeaderEvent,

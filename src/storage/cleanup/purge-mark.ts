@@ -1,0 +1,53 @@
+/**
+ * Records how far compaction has purged a log: removed the tombstones and transaction markers past their delete horizon.
+ *
+ * A copy of the log that ends below a purged offset cannot be continued:
+ *
+ * 1. A follower has `user=secret` at offset 10, and stops at offset 15.
+ * 2. The leader appends a tombstone at offset 20, compacts the record away, and later purges the tombstone.
+ * 3. The follower returns and fetches from 15. Nothing deletes the key, and it reappears when the follower leads.
+ *
+ * A missed marker likewise leaves a transaction open for ever, or gives it the outcome of the producer's next one.
+ * Such a copy must start again from the log start offset, and the mark tells it so. A copy inherits the mark along with
+ * the gaps. The mark is durable before the gaps exist.
+ */
+import { readSmallFile, replaceFileSync } from '../atomic-file.ts'
+import { type LogState, type PurgeMark, pathIn } from '../log/log-state.ts'
+
+export const PURGED_OFFSET_FILE = 'purged-offset-checkpoint'
+
+export const NEVER_PURGED: PurgeMark = { offset: 0, count: 0 }
+
+/** The format version and the offset, on one line each. */
+const FILE_FORMAT = /^0\n(\d{1,16})\n$/
+
+/** Call after recovery. If the file is corrupt, any offset may have been purged. Throws `DiskError`. */
+export function loadPurgeMark(state: LogState): void {
+  const content = readSmallFile(state.environment.disk, pathIn(state, PURGED_OFFSET_FILE))
+  const offset = FILE_FORMAT.exec(content?.toString() ?? '')?.[1]
+  state.purgeMark = { offset: offset === undefined ? state.logEndOffset : Number(offset), count: 0 }
+}
+
+/** Call before the purged records disappear. `endOffset` follows the last of them. Throws `DiskError`. */
+export function markPurged(state: LogState, endOffset: number): void {
+  const { offset, count } = state.purgeMark
+  if (endOffset > offset) writeOffset(state, endOffset)
+  state.purgeMark = { offset: Math.max(offset, endOffset), count: count + 1 }
+}
+
+/**
+ * Call before appending from a log that is purged below `sourceOffset`. The part of the old mark above the log end
+ * offset is dropped: it described records that were truncated or never copied. Throws `DiskError`.
+ */
+export function inheritPurgeMark(state: LogState, sourceOffset: number): void {
+  const { purgeMark, logEndOffset } = state
+  const keptOffset = Math.min(purgeMark.offset, logEndOffset)
+  const offset = sourceOffset > logEndOffset ? sourceOffset : keptOffset
+  if (offset === purgeMark.offset) return
+  writeOffset(state, offset)
+  state.purgeMark = { ...purgeMark, offset }
+}
+
+function writeOffset(state: LogState, offset: number): void {
+  replaceFileSync(state.environment.disk, pathIn(state, PURGED_OFFSET_FILE), Buffer.from(`0\n${offset}\n`))
+}
