@@ -91,6 +91,18 @@ export interface KeyedSend {
   baseOffset: number
   /** The time of the acknowledgement, or Infinity. */
   endedMs: number
+  /** The base offset that an acks=1 send got. A leader change may still drop it. */
+  leaderOffset?: number
+}
+
+/** What a read_committed consumer would build from one final replica of a compacted topic. */
+export interface CommittedState {
+  readonly topic: string
+  readonly partition: number
+  readonly node: number
+  readonly values: ReadonlyMap<string, string>
+  /** The producers whose last batches have no marker. */
+  readonly openProducers: readonly bigint[]
 }
 
 /** The final contents of one replica of a compacted topic. */
@@ -423,6 +435,7 @@ export class History {
   readonly deletions: RecordDeletion[] = []
   readonly keyedSends: KeyedSend[] = []
   readonly keyedLogs: KeyedLog[] = []
+  committedStates: readonly CommittedState[] = []
   readonly lostPositions: LostPosition[] = []
   readonly commits: OffsetCommit[] = []
   readonly offsetReads: OffsetRead[] = []

@@ -18,6 +18,7 @@ import { FaultAtlas } from './nemesis/fault-atlas.ts'
 import { LOST_MAJORITY, loseMajority } from './nemesis/lost-majority.ts'
 import { type FaultKind, Nemesis } from './nemesis/nemesis.ts'
 import { observeBrokerView } from './observers/broker-view.ts'
+import { committedStates } from './observers/committed-state.ts'
 import { DiskObserver } from './observers/disk-observer.ts'
 import { IsrObserver } from './observers/isr-observer.ts'
 import { QuorumDisks } from './observers/quorum-disks.ts'
@@ -394,6 +395,8 @@ class SeedRun {
     if (!(await this.#awaitMilestone('the final queries have completed', selected(), QUERIES_MS_MAX)))
       return false
     final.recordKeyedLogs(simulation, history, this.#partitions('compacted'))
+    const compacted = this.#partitions('compacted', 'transactional-compacted')
+    history.committedStates = committedStates(simulation.nodes, compacted)
     final.recordMetadata(simulation.nodes, this.#observer, history)
     if (!(await this.#awaitMilestone('every node has stopped', final.stopAll(simulation), STOPPED_MS_MAX)))
       return false

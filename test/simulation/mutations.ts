@@ -56,6 +56,27 @@ export const mutations: readonly Mutation[] = [
     to: '          : log.writtenOffset\n',
   },
   {
+    name: 'a follower continues a log that missed a purge',
+    file: 'src/coordination/replication/partition-follower.ts',
+    from: '    if (purgeMark !== null && !this.#isCopiedUnder(purgeMark))',
+    to: '    if (purgeMark !== null && purgeMark.offset < 0)',
+    invariant: 'replicas give the same read_committed state',
+  },
+  {
+    name: 'purged transaction markers do not move the purge mark',
+    file: 'src/storage/cleanup/compaction.ts',
+    from: '    if (isRemovable && info.isControl && mayPurge) this.#purgedOffset = lastOffset + 1\n',
+    to: '',
+    invariant: 'replicas give the same read_committed state',
+  },
+  {
+    name: "data expires by the node's own clock",
+    file: 'src/broker/quorum/cluster-clock.ts',
+    from: "() => this.#wallMs('expiryOffsetMs')",
+    to: '() => machine.calendar.wallMs()',
+    invariant: 'a wrong clock deletes no records',
+  },
+  {
     name: 'a vote is not synced',
     file: 'src/storage/atomic-file.ts',
     from: '    file.syncSync()\n',

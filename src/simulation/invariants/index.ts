@@ -39,12 +39,14 @@ import { noCommittedTruncation } from './replication/no-committed-truncation.ts'
 import { noStaleLeaderAcks } from './replication/no-stale-leader-acks.ts'
 import { proposedIsrCompleteness } from './replication/proposed-isr-completeness.ts'
 import { replicasEqual } from './replication/replicas-equal.ts'
+import { sameCommittedState } from './replication/same-committed-state.ts'
 import { shareInvariants } from './share/index.ts'
 import { checkpointsMatchLog } from './storage/checkpoints-match-log.ts'
 import { cleanupBelowHighWatermark } from './storage/cleanup-below-high-watermark.ts'
 import { compactionKeepsLatest } from './storage/compaction-keeps-latest.ts'
 import { deletedRecordsStayDeleted } from './storage/deleted-records-stay-deleted.ts'
 import { indexesMatchSegments } from './storage/indexes-match-segments.ts'
+import { noEarlyRetention } from './storage/no-early-retention.ts'
 import { timestampLookupsMatch } from './storage/timestamp-lookups-match.ts'
 import { transactionInvariants } from './transactions/index.ts'
 
@@ -64,7 +66,9 @@ export const invariants: Readonly<Record<string, (history: History) => string[]>
   'deleted records stay deleted': deletedRecordsStayDeleted,
   'compaction keeps the latest value': compactionKeepsLatest,
   'cleanup stays below the high watermark': cleanupBelowHighWatermark,
+  'a wrong clock deletes no records': noEarlyRetention,
   'replicas are equal': replicasEqual,
+  'replicas give the same read_committed state': sameCommittedState,
   'ISR members have all committed records': isrCompleteness,
   'proposed ISR members have all committed records': proposedIsrCompleteness,
   'ISR expansions were proposed': isrExpansionsProposed,

@@ -1,17 +1,24 @@
-/** Clock faults: the wall clock jumps or stops, and the monotonic clock drifts. */
+/** Clock faults: the wall clock jumps, stops or is days off, and the monotonic clock drifts. */
 import type { SimulatedNode } from '../simulated-node.ts'
 import type { FaultContext } from './fault-context.ts'
 
-export const CLOCK_FAULTS = ['clock jump', 'clock freeze', 'clock drift'] as const
+export const CLOCK_FAULTS = ['clock jump', 'clock freeze', 'clock drift', 'wrong date'] as const
 
 export type ClockFaultKind = (typeof CLOCK_FAULTS)[number]
 
 const JUMP_MS = 3_600_000
 /** Far more than a hardware clock drifts, but possible on a virtual machine. */
 const DRIFT = 0.05
+const DAY_MS = 86_400_000
+/** Beyond the default retention of records and offsets. */
+const WRONG_DAYS = { min: 8, max: 400 }
+/** With fewer nodes, no majority can show that a clock was wrong from the start. */
+const WRONG_START_NODES_MIN = 3
 
 export class ClockFaults {
   readonly #context: FaultContext
+  /** The one node whose date is wrong. */
+  #wrongDate: { readonly node: SimulatedNode; readonly skewMs: number } | null = null
 
   constructor(context: FaultContext) {
     this.#context = context
@@ -35,11 +42,32 @@ export class ClockFaults {
         node.kill()
         clockErrors.rate = random.between(1 - DRIFT, 1 + DRIFT)
         return await this.#context.restart([node])
+      case 'wrong date':
+        return await this.#setWrongDate(node)
     }
   }
 
-  /** Restarts stopped wall clocks. Their skew remains. */
+  /** The date stays wrong until the next such fault or the healing, also across restarts. */
+  async #setWrongDate(node: SimulatedNode): Promise<void> {
+    const { random, simulation } = this.#context
+    if (simulation.nodes.length < WRONG_START_NODES_MIN) return
+    this.#correctDate()
+    const skewMs = random.pick([1, 1, -1]) * random.between(WRONG_DAYS.min, WRONG_DAYS.max) * DAY_MS
+    this.#wrongDate = { node, skewMs }
+    node.clockErrors.skewMs += skewMs
+    if (random.chance(0.5)) return
+    node.kill()
+    await this.#context.restart([node])
+  }
+
+  #correctDate(): void {
+    if (this.#wrongDate !== null) this.#wrongDate.node.clockErrors.skewMs -= this.#wrongDate.skewMs
+    this.#wrongDate = null
+  }
+
+  /** Restarts stopped wall clocks, and corrects the wrong date. The skew from jumps remains. */
   heal(): void {
+    this.#correctDate()
     for (const { clockErrors } of this.#context.simulation.nodes) clockErrors.frozenMs = null
   }
 }

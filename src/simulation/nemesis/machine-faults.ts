@@ -11,11 +11,14 @@ export const MACHINE_FAULTS = [
   'stalls',
   'clean stop',
   'wiped disk',
+  'long absence',
 ] as const
 
 export type MachineFaultKind = (typeof MACHINE_FAULTS)[number]
 
 const FREEZE_MS_MAX = 6_000
+/** With the downtime, long enough for the other replicas to write, compact and purge a tombstone. */
+const ABSENCE_MS = 2_500
 const STOP_MS_MAX = 10_000
 const STALL_MS_MAX = 400
 const STALLS_MAX = 10
@@ -57,6 +60,10 @@ export class MachineFaults {
         // `stop` never resolves if another fault kills the node first.
         await Promise.race([node.stop(), this.#context.pause(STOP_MS_MAX)])
         node.kill()
+        return await this.#restart([node])
+      case 'long absence':
+        node.kill()
+        await this.#context.pause(ABSENCE_MS)
         return await this.#restart([node])
       case 'wiped disk':
         if (!atlas.tryWipe(node.id)) return false

@@ -72,7 +72,10 @@ export class KeyedProducer {
           value: label === null ? null : Buffer.from(label),
         })),
       )
-      if (this.#acks !== -1) return
+      if (this.#acks !== -1) {
+        sent.leaderOffset = first?.offset ?? -1
+        return
+      }
       sent.baseOffset = first?.offset ?? -1
       sent.endedMs = this.#cluster.world.clock.monotonicMs()
     } catch (error) {

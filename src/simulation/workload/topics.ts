@@ -25,7 +25,13 @@ export const TOPIC = 'orders'
 const ON_SHARE = 0.35
 
 const TRANSACTIONS_SHARE = 0.4
-const COMPACTION = { 'segment.ms': '500', 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': '0.01' }
+/** Tombstones and markers are purged within the downtime of a node. */
+const COMPACTION = {
+  'segment.ms': '500',
+  'delete.retention.ms': '300',
+  'cleanup.policy': 'compact',
+  'min.cleanable.dirty.ratio': '0.01',
+}
 
 // Segments roll often, so that files are created and deleted during faults.
 const PLAIN: SimulatedTopic = {

@@ -26,6 +26,26 @@ import {
 const breaks: readonly (readonly [string, (history: History) => void])[] = [
   ['no lost writes', (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1']))],
   ['no phantom records', (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1', 'w:2', '?x']))],
+  [
+    'replicas give the same read_committed state',
+    (history) => {
+      const replica = { topic: 'c', partition: 0, openProducers: [] }
+      history.committedStates = [
+        { ...replica, node: 1, values: new Map() },
+        { ...replica, node: 2, values: new Map([['user', 'secret']]) },
+      ]
+    },
+  ],
+  [
+    'a wrong clock deletes no records',
+    (history) => {
+      const { atMs, replicas } = observationOf(45, [batch(0, 2), batch(2)])
+      const shortened = replicas.map((replica) =>
+        replica.topic === 't' ? { ...replica, startOffset: 2 } : replica,
+      )
+      history.observations.push({ atMs, replicas: shortened })
+    },
+  ],
   ['offsets are consistent', (history) => history.reads.push(read(0, 'w:1', 's'))],
   [
     'offsets are contiguous',

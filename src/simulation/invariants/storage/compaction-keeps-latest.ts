@@ -23,9 +23,22 @@ function lost({ records }: KeyedLog, sends: readonly KeyedSend[]): string[] {
   const lastKept = new Map(records.map(({ key, offset }) => [key, offset]))
   return [...lastAcknowledged(sends)].flatMap(([key, { offset, label }]) => {
     const kept = lastKept.get(key)
-    if (kept === undefined) return label === null ? [] : [`${key} is missing, expected ${label}@${offset}`]
+    if (kept === undefined)
+      return label === null || mayBeDeleted(key, offset, sends)
+        ? []
+        : [`${key} is missing, expected ${label}@${offset}`]
     return kept < offset ? [`${key} has its value from offset ${kept}, expected ${label}@${offset}`] : []
   })
+}
+
+/** An unacknowledged tombstone may have followed the record at `offset`, and leaves no trace once it is purged. */
+function mayBeDeleted(key: string, offset: number, sends: readonly KeyedSend[]): boolean {
+  return sends.some(
+    ({ baseOffset, leaderOffset = Number.POSITIVE_INFINITY, records }) =>
+      baseOffset < 0 &&
+      leaderOffset > offset &&
+      records.some((record) => record.key === key && record.label === null),
+  )
 }
 
 function lastAcknowledged(sends: readonly KeyedSend[]): Map<string, Acknowledged> {

@@ -1,0 +1,73 @@
+/** A simulated cluster with one partition `t-0`, for scripted histories of its replicas. */
+import { expect } from 'vitest'
+import { elect, reassign } from '../../../src/client/admin/cluster.ts'
+import { createTopic, describePartitions } from '../../../src/client/admin/topics.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
+import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
+import { Simulation } from '../../../src/simulation/simulation.ts'
+
+type Configs = Readonly<Record<string, string>>
+
+export interface ReplicaClusterOptions {
+  readonly nodes?: number
+  /** The preferred leader first. */
+  readonly replicas: readonly number[]
+  readonly configs?: Configs
+  readonly settings?: Configs
+}
+
+const POLL_MS = 100
+const WAIT_MS_MAX = 60_000
+
+export async function replicaCluster({ nodes = 3, replicas, configs = {}, settings }: ReplicaClusterOptions) {
+  const simulation = new Simulation({
+    seed: 1,
+    nodes,
+    settings: { 'balancer.enable': 'false', 'auto.leader.rebalance.enable': 'false', ...settings },
+    keepsLines: true,
+    hostTurn: promiseTurn,
+  })
+  await simulation.start()
+  const client = simulation.client('client')
+  await simulation.settled(createTopic(client, { name: 't', replicas: [replicas], configs }))
+  const producer = new Producer(client)
+
+  const partition = async () => {
+    const [described] = await simulation.settled(client.retrying(() => describePartitions(client, 't')))
+    return described ?? expect.unreachable()
+  }
+  /** Repeats `step` until the condition holds. */
+  const until = async (
+    condition: () => boolean | Promise<boolean>,
+    step: () => Promise<unknown> = () => simulation.pass(POLL_MS),
+  ) => {
+    const deadlineMs = simulation.queue.nowMs + WAIT_MS_MAX
+    while (!(await condition())) {
+      expect(simulation.queue.nowMs, `waiting for ${condition}`).toBeLessThan(deadlineMs)
+      await step()
+    }
+  }
+  const untilInSync = (node: number) => until(async () => (await partition()).isrNodes.includes(node))
+  const assign = (to: readonly number[]) =>
+    simulation.settled(client.retrying(() => reassign(client, [{ topic: 't', partition: 0, replicas: to }])))
+
+  return {
+    simulation,
+    client,
+    partition,
+    until,
+    untilInSync,
+    assign,
+    log: () => simulation.transcript.lines.join('\n'),
+    write: (key: string, value: string | null) => simulation.settled(producer.send('t', { key, value })),
+    async makeLeader(node: number) {
+      await untilInSync(node)
+      const { replicaNodes } = await partition()
+      await assign([node, ...replicaNodes.filter((other) => other !== node)])
+      await simulation.settled(client.retrying(() => elect(client, [{ topic: 't', partitions: [0] }], false)))
+      await until(async () => (await partition()).leaderId === node)
+    },
+  }
+}
+
+export type ReplicaCluster = Awaited<ReturnType<typeof replicaCluster>>
