@@ -140,8 +140,7 @@ export class Partition implements LogListener {
   /** The error for a request that only the leader may serve, or 0. */
   leaderError(currentLeaderEpoch: number): number {
     const code = this.replicaError(currentLeaderEpoch)
-    if (code === 0 && (this.#leader === null || this.#isYielding)) return errorCode.NOT_LEADER_OR_FOLLOWER
-    return code
+    return code === 0 && this.#leader === null ? errorCode.NOT_LEADER_OR_FOLLOWER : code
   }
 
   /** The error for a request that any replica may serve (KIP-392), or 0. */
@@ -150,7 +149,9 @@ export class Partition implements LogListener {
     if (this.#log.isOffline || this.#isLogEndUnknown()) return errorCode.KAFKA_STORAGE_ERROR
     if (currentLeaderEpoch >= 0 && currentLeaderEpoch < this.leaderEpoch) return errorCode.FENCED_LEADER_EPOCH
     if (currentLeaderEpoch > this.leaderEpoch) return errorCode.UNKNOWN_LEADER_EPOCH
-    return 0
+    // Clients take an elected replica for the leader, and would believe a divergence from its unverified log.
+    const isWaiting = this.#assigned.leader === this.#nodeId && (this.#leader === null || this.#isYielding)
+    return isWaiting ? errorCode.NOT_LEADER_OR_FOLLOWER : 0
   }
 
   /** A corrupt log must not report its end offset, or other replicas would truncate to it. */

@@ -5,6 +5,9 @@ import { elect } from '../../../src/client/admin/cluster.ts'
 import { createTopic, describePartitions } from '../../../src/client/admin/topics.ts'
 import { LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
+import { errorCode } from '../../../src/protocol/errors.ts'
+import { fetch } from '../../../src/protocol/messages/fetch.ts'
+import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import type { SimulatedNode } from '../../../src/simulation/simulated-node.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
@@ -83,6 +86,27 @@ it('a replica that lost its directory waits as long as the other replica is down
   expect(log()).toContain('is missing data on this broker and waits for another replica')
   await simulation.start()
   expect(await endOffset()).toBe(RECORDS)
+})
+
+it('an elected replica that waits for a fuller log serves no consumer', async () => {
+  const { simulation, client, replicas, killAll } = await clusterWithRecords(3, 2)
+  const [victim, other] = replicas
+  killAll()
+  victim.disk.removeDirectory(LOG)
+  await simulation.settled(
+    Promise.all(simulation.nodes.filter((node) => node !== other).map((node) => node.start())),
+  )
+  const [topic] = (
+    await simulation.settled(
+      client.retrying(() => client.request(victim.id, metadata, { topics: [{ name: 't' }] })),
+    )
+  ).topics
+  expect(topic?.partitions[0]?.leaderId).toBe(victim.id)
+
+  const partitions = [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 1_000 }]
+  const request = { maxWaitMs: 0, minBytes: 0, topics: [{ topic: 't', topicId: topic?.topicId, partitions }] }
+  const { responses } = await simulation.settled(client.request(victim.id, fetch, request))
+  expect(responses[0]?.partitions[0]?.errorCode).toBe(errorCode.NOT_LEADER_OR_FOLLOWER)
 })
 
 it('a restarted leader with an intact log leads without a replica that stays down', async () => {
