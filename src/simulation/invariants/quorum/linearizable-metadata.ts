@@ -6,6 +6,7 @@
  */
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import { configsOf, emptyImage, topicByName } from '../../../coordination/metadata/image/image.ts'
+import { USAGE_TOPIC } from '../../../coordination/metadata/topic-name.ts'
 import type { History, MetadataChange } from '../../history.ts'
 
 const TOPIC_CONFIG = 2
@@ -59,8 +60,14 @@ function wronglyAdvertised({ advertisedTopics, metadataStates }: History): strin
   const image = metadataStates.at(-1)?.image
   if (image === undefined) return []
   const wanted = [...image.topics.values()].map(({ name, partitions }) => `${name} ${[...partitions].length}`)
+  // A broker may create the usage topic after the last query.
+  const compared = (topics: readonly string[]): string =>
+    topics
+      .filter((topic) => !topic.startsWith(`${USAGE_TOPIC} `))
+      .sort()
+      .join()
   return [...advertisedTopics]
-    .filter(([, topics]) => [...topics].sort().join() !== wanted.sort().join())
+    .filter(([, topics]) => compared(topics) !== compared(wanted))
     .map(
       ([node, topics]) => `node ${node} advertises ${topics.join(', ')} but the log has ${wanted.join(', ')}`,
     )
