@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { peerCodec } from '../../../src/broker/quorum/transport/peer-codec.ts'
-import type { PeerGate } from '../../../src/broker/quorum/transport/peer-frames.ts'
+import type { ClockExchange, PeerGate } from '../../../src/broker/quorum/transport/peer-frames.ts'
 import { PeerLinks } from '../../../src/broker/quorum/transport/peer-links.ts'
 import type { RaftMessage } from '../../../src/coordination/raft/message.ts'
 import { limits } from '../../../src/runtime/limits.ts'
@@ -16,7 +16,7 @@ class Nodes {
   readonly world = new TestWorld()
   readonly network = new MemoryNetwork(this.world.clock)
 
-  async node(id: number, clusterId = 'cluster', directoryId = `directory-${id}`) {
+  async node(id: number, clusterId = 'cluster', directoryId = `directory-${id}`, clocks?: ClockExchange) {
     const roll = dice(id)
     const told: string[] = []
     const peers = this.network.peersOf(`node-${id}`)
@@ -33,7 +33,7 @@ class Nodes {
         log: silentLog,
         peers,
       },
-      { hello: { clusterId, sender: { id, directoryId } }, codec: peerCodec, tls: null, gate },
+      { hello: { clusterId, sender: { id, directoryId } }, codec: peerCodec, tls: null, gate, clocks },
       {
         received: (from, message) => told.push(`${from.id}: ${message.type} ${message.epoch}`),
         connected: (peer) => told.push(`connected ${peer}`),
@@ -217,5 +217,39 @@ describe('streams between nodes', () => {
       a.links.send(2, piece)
     expect(a.told).toEqual(['connected 2', 'disconnected 2'])
     expect(b.told).toEqual(['connected 1'])
+  })
+})
+
+describe('clock readings', () => {
+  function exchange(wallMs: number) {
+    const readings: string[] = []
+    const clocks: ClockExchange = {
+      read: () => ({ wallMs, isConfirmed: true }),
+      onPeerReading: (peer, reading) => readings.push(`${peer}: ${reading.wallMs}`),
+    }
+    return { clocks, readings }
+  }
+
+  it('arrive with the Hello, and then periodically', async () => {
+    const nodes = new Nodes()
+    const [first, second] = [exchange(1_000), exchange(2_000)]
+    const one = await nodes.node(1, 'cluster', 'one', first.clocks)
+    await nodes.node(2, 'cluster', 'two', second.clocks)
+    one.aim(2)
+    nodes.run(2_500)
+    expect([first.readings, second.readings]).toEqual([Array(2).fill('2: 2000'), Array(2).fill('1: 1000')])
+  })
+
+  it('are not sent to an older node, which would close the stream', async () => {
+    const nodes = new Nodes()
+    await nodes.node(1, 'cluster', 'one', exchange(1_000).clocks)
+    const frames: unknown[] = []
+    const stream = nodes.network.peersOf('older').openStream({ host: 'node-1', port: 1 }, null, {
+      received: (frame) => frames.push(peerCodec.decodeFrame(frame)?.type),
+      closed: () => frames.push('closed'),
+    })
+    stream.send(peerCodec.encodeHello({ clusterId: 'cluster', sender: { id: 2, directoryId: 'two' } }))
+    nodes.run(10_000)
+    expect(frames).toEqual(['hello'])
   })
 })

@@ -1,0 +1,113 @@
+import { describe, expect, it } from 'vitest'
+import { ClusterClock } from '../../../src/broker/quorum/cluster-clock.ts'
+import { silentLog } from '../../../src/runtime/log.ts'
+import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
+import { TestClock } from '../../storage/support/world.ts'
+import { valuesBySeries } from '../support/metric-values.ts'
+
+const HOUR_MS = 3_600_000
+const DAY_MS = 24 * HOUR_MS
+
+class SkewedClock extends TestClock {
+  skewMs = 0
+
+  override wallMs(): number {
+    return this.nowMs + this.skewMs
+  }
+}
+
+function node(skewMs = 0) {
+  const machine = new SkewedClock()
+  machine.skewMs = skewMs
+  const metrics = new MetricsRegistry()
+  const warnings: string[] = []
+  const log = { ...silentLog, warn: (text: string) => warnings.push(text) }
+  const clock = new ClusterClock({ clock: machine, calendar: machine, log }, metrics)
+  clock.start()
+  return {
+    machine,
+    clock,
+    warnings,
+    skewMetric: () => valuesBySeries(metrics.snapshot()).get('sluice_clock_skew_seconds'),
+    receive: (peer: number, peerSkewMs: number, isConfirmed = false) =>
+      clock.onPeerReading(peer, { wallMs: machine.nowMs + peerSkewMs, isConfirmed }),
+    /** The state, and the errors of the times for timestamps and for expiry. */
+    outcome: () => [
+      clock.verdict.state,
+      clock.clocks.clock.wallMs() - machine.nowMs,
+      clock.clocks.calendar.wallMs() - machine.nowMs,
+    ],
+  }
+}
+
+describe('with peers', () => {
+  it.each([
+    ['all agree roughly', 1_000, [0, -2_000], ['trusted', 1_000, 1_000]],
+    ['one peer is wrong', 0, [DAY_MS, 0], ['trusted', 0, 0]],
+    ['the own clock is ahead', DAY_MS, [0, 0], ['wrong', 0, 0]],
+    ['the own clock is behind', -DAY_MS, [0, 0], ['wrong', 0, 0]],
+    ['the only peer is behind', DAY_MS, [0], ['disputed', DAY_MS, 0]],
+    ['the only peer is ahead', 0, [DAY_MS], ['disputed', 0, 0]],
+    ['two stand against two', DAY_MS, [DAY_MS, 0, 0], ['wrong', 0, 0]],
+  ])('%s', (_, ownMs, peersMs, expected) => {
+    const { receive, outcome } = node(ownMs)
+    for (const [peer, skewMs] of peersMs.toReversed().entries()) receive(peer, skewMs)
+    expect(outcome()).toEqual(expected)
+  })
+
+  it('believes a single peer whose clock a majority has confirmed', () => {
+    const { receive, outcome, skewMetric, clock } = node(-DAY_MS)
+    receive(2, 0, true)
+    expect(outcome()).toEqual(['wrong', 0, 0])
+    expect(skewMetric()).toBe(-86_400)
+    expect(clock.read().isConfirmed).toBe(false)
+  })
+
+  it('tells which of two clocks has jumped', () => {
+    const [steady, jumping] = [node(), node()]
+    for (const { receive } of [steady, jumping]) receive(2, 0)
+    jumping.machine.skewMs = DAY_MS
+    steady.receive(2, DAY_MS)
+    expect(steady.outcome()).toEqual(['trusted', 0, 0])
+    expect(jumping.outcome()).toEqual(['wrong', 0, 0])
+  })
+
+  it('does not start to trust a wrong clock while it is cut off', () => {
+    const { machine, receive, outcome } = node(DAY_MS)
+    receive(2, 0)
+    machine.advance(HOUR_MS)
+    expect(outcome()).toEqual(['disputed', DAY_MS, 0])
+  })
+
+  it('no longer counts peers that have left', () => {
+    const { machine, receive, outcome } = node()
+    for (const peer of [2, 3, 4]) receive(peer, 0)
+    machine.advance(HOUR_MS)
+    machine.skewMs = DAY_MS
+    receive(2, DAY_MS)
+    expect(outcome()).toEqual(['trusted', DAY_MS, DAY_MS])
+  })
+})
+
+describe('without peers', () => {
+  it('distrusts a jump at once, repeats its warning, and accepts the jump after a day', () => {
+    const { machine, outcome, warnings, skewMetric } = node()
+    machine.skewMs = 30 * DAY_MS
+    expect(outcome()).toEqual(['disputed', 30 * DAY_MS, 0])
+    machine.advance(23 * HOUR_MS)
+    expect(outcome()).toEqual(['disputed', 30 * DAY_MS, 0])
+    expect(warnings).toHaveLength(23 * 6)
+
+    machine.advance(HOUR_MS)
+    expect(outcome()).toEqual(['trusted', 30 * DAY_MS, 30 * DAY_MS])
+    expect(skewMetric()).toBe(0)
+  })
+
+  it('trusts the clock again when it jumps back', () => {
+    const { machine, outcome } = node()
+    machine.skewMs = -DAY_MS
+    expect(outcome()).toEqual(['disputed', 0, -DAY_MS])
+    machine.skewMs = 0
+    expect(outcome()).toEqual(['trusted', 0, 0])
+  })
+})
