@@ -50,6 +50,8 @@ function summaryOf({
     `Node ${nodeId} of cluster ${clusterId}. Lost voters: ${lostNodes.join(', ') || 'none'}.${lastChange}`,
     `${count('in-sync')} partitions were in sync, ${count('out-of-sync')} may lack acknowledged records, and ${count('lost')} have no surviving replica.`,
     'If the other nodes ran on after this one stopped, everything they accepted since then is missing too.',
+    'New records will reuse the offsets of the missing ones, and a consumer that keeps running can skip them without an error.',
+    'Stop all consumers before you start the nodes. Before producers resume, reset any group whose committed offset is above an end offset listed here (`sluice group reset`).',
     isRecovered
       ? `Recovered. Start all nodes with their usual options; the others copy from node ${nodeId}.`
       : 'Nothing was changed. To continue the cluster from this node, repeat the command with --execute.',
