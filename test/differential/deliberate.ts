@@ -3,6 +3,12 @@
  *
  * Keep each match narrow: whatever it covers, the test can no longer find.
  */
+import {
+  BATCH_HEADER_BYTES,
+  isTransactional,
+  producerEpoch,
+  producerId,
+} from '../../src/protocol/records/batch.ts'
 import { ZERO_UUID } from '../../src/protocol/uuid.ts'
 import { batchLabels } from './batches.ts'
 import type { Mismatch } from './compare.ts'
@@ -42,6 +48,14 @@ function hasBatch({ body }: Observation, label: RegExp): boolean {
   return valuesOf(body, 'records').some(
     (batch) => Buffer.isBuffer(batch) && label.test(batchLabels.get(batch) ?? ''),
   )
+}
+
+/** The distinct pairs of producer id and epoch in the request's transactional batches. */
+function transactionalProducers({ body }: Observation): Set<string> {
+  const batches = valuesOf(body, 'records')
+    .filter((batch) => Buffer.isBuffer(batch))
+    .filter((batch) => batch.length >= BATCH_HEADER_BYTES && isTransactional(batch, 0))
+  return new Set(batches.map((batch) => `${producerId(batch, 0)}:${producerEpoch(batch, 0)}`))
 }
 
 function bothFail({ path, sluice, peer }: Observation): boolean {
@@ -129,12 +143,12 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
     changesState: true,
   },
   {
+    // Judged by the request, because Kafka's message about it reaches only version 8 and later.
     title: 'One invalid entry',
     apis: ['Produce'],
-    matches: ({ responses }) =>
-      valuesOf(responses.peer, 'errorMessage').some((message) =>
-        /more than one producer/.test(String(message)),
-      ),
+    matches: (seen) =>
+      transactionalProducers(seen).size > 1 &&
+      valuesOf(seen.responses.peer, 'errorCode').includes('INVALID_PRODUCER_ID_MAPPING'),
     changesState: true,
   },
   {
