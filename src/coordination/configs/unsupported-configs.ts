@@ -31,6 +31,9 @@ const IRRELEVANT =
 const NOT_RECONFIGURABLE =
   /(^|\.)(ssl|sasl)\.|^(listeners$|listener\.security\.|principal\.builder\.|config\.providers|java\.security\.)/
 
+/** Ignoring these cannot weaken a broker that has no Kerberos. */
+const KERBEROS = /(^|\.)sasl\.kerberos\./
+
 const BUILT_IN_SELECTOR = /^$|(^|\.)RackAwareReplicaSelector$/
 
 /** Configs whose misspelling would start a node on other data, in another cluster, or unprotected. */
@@ -87,7 +90,7 @@ export function unsupportedStaticProblems(statics: ReadonlyMap<string, string>):
 }
 
 function dynamicRejectionReason(name: string, value: string): string | null {
-  if (isReconfigurableTlsConfig(name)) return null
+  if (isReconfigurableTlsConfig(name) || KERBEROS.test(name)) return null
   if (!NOT_RECONFIGURABLE.test(name)) return rejectionReason(name, value)
   return isSupportedBrokerConfig(name)
     ? `${name} is not applied dynamically: set it in the static configuration and restart the node`
