@@ -4,6 +4,7 @@ import type {
   DescribeClientQuotasRequest,
   DescribeClientQuotasResponseInput,
 } from '../../protocol/messages/describe-client-quotas.ts'
+import { javaHashCode } from '../coordinator-partition.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'
 import { invalidRequest, type Problem } from '../problem.ts'
 import { entityType, isEntityType, nameOf, type QuotaEntity, sortedEntity } from './quota-entity.ts'
@@ -22,11 +23,25 @@ export function describeQuotas(
   const entries = [...image.quotas.values()]
     .filter(({ entity }) => !strict || entity.length === components.length)
     .filter(({ entity }) => components.every((component) => matches(entity, component)))
+    .sort((a, b) => a.entity.length - b.entity.length)
     .map(({ entity, values }) => ({
       entity: sortedEntity(entity),
-      values: [...values.entries()].map(([key, value]) => ({ key, value })),
+      values: inKafkaOrder([...values.entries()].map(([key, value]) => ({ key, value }))),
     }))
   return { throttleTimeMs: 0, errorCode: errorCode.NONE, errorMessage: '', entries }
+}
+
+/** Kafka iterates over a `HashMap` that is just large enough for the values, and client code compares whole responses. */
+function inKafkaOrder<Value extends { readonly key: string }>(values: readonly Value[]): Value[] {
+  const byBucket = (capacity: number) => (a: Value, b: Value) =>
+    bucketOf(a.key, capacity) - bucketOf(b.key, capacity)
+  // Values in one bucket keep the order of the default-sized map from which they were copied.
+  return values.toSorted(byBucket(16)).sort(byBucket(values.length > 3 ? 8 : 4))
+}
+
+function bucketOf(key: string, capacity: number): number {
+  const hash = javaHashCode(key)
+  return (hash ^ (hash >>> 16)) & (capacity - 1)
 }
 
 function matches(entity: QuotaEntity, component: Component): boolean {

@@ -23,6 +23,19 @@ function imageWith(...entries) {
   return apply(emptyImage, decide(entries).records).image
 }
 
+it.each([
+  [['consumer_byte_rate', 'request_percentage', PRODUCE]],
+  [[PRODUCE, 'consumer_byte_rate', 'controller_mutation_rate', 'request_percentage']],
+])('describes a user before its clients, and values in the order %j', (keys) => {
+  const ops = keys.toSorted().map((key) => ({ key, value: 1_000, remove: false }))
+  const entities = [{ user: 'User1', 'client-id': 'Client1' }, { user: 'User1' }]
+  const image = imageWith(...entities.map((entity) => ({ ...entry(entity, PRODUCE, 1), ops })))
+  const components = [{ entityType: 'user', matchType: 0, match: 'User1' }]
+  const { entries } = describeQuotas(image, { components, strict: false })
+  expect(entries.map(({ entity }) => entity.length)).toEqual([1, 2])
+  expect(entries[0].values.map(({ key }) => key)).toEqual(keys)
+})
+
 describe('AlterClientQuotas', () => {
   it.each([
     [{}, PRODUCE, 1, 'Invalid empty client quota entity'],
