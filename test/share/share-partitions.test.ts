@@ -45,6 +45,14 @@ afterEach(() => {
 
 afterAll(() => broker.close())
 
+test('a fetch with MaxBytes 0 acquires nothing, and one with 1 gets a batch', async () => {
+  const queue = await createQueue()
+  await queue.produce([1, 1])
+  const member = await queue.member()
+  expect(await member.poll({ maxBytes: 0 })).toBe('p0')
+  expect(await member.fetch({ maxBytes: 1 })).toBe('p0 0-0#1 batches 0')
+})
+
 describe('dead letters', () => {
   async function deadLetters({ admin }: RawQueue, topic: string) {
     const records = batchesIn((await fetchFrom(admin, topic)).records).flatMap((batch) => batch.records)

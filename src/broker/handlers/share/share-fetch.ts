@@ -116,7 +116,8 @@ function delayedFetch(
   const { requestCount } = session
   return new DelayedShareFetch(broker.world.clock, connection, leaders, {
     memberId: session.memberId,
-    maxRecords: request.maxRecords,
+    // Unlike Fetch, which always returns one batch, Kafka's ShareFetch acquires nothing without a byte to spare.
+    maxRecords: maxBytes > 0 ? request.maxRecords : 0,
     batchSize: request.batchSize,
     isRecordLimit: request.shareAcquireMode === acquireMode.recordLimit,
     minBytes: Math.min(request.minBytes, maxBytes),
