@@ -1,5 +1,6 @@
 /** TLS for all listeners of a node: handshakes, principals, and the rotation of certificates. */
 import type { BrokerConfigLayers, ConfigLookup } from '../../../coordination/configs/resolve.ts'
+import { parseAuthorizerConfig } from '../../../coordination/configs/security/authorizer-configs.ts'
 import { isReconfigurableTlsConfig } from '../../../coordination/configs/security/tls-configs.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
@@ -14,7 +15,7 @@ import type { Parsed } from '../../config/endpoints.ts'
 import { type ListenerTlsSettings, listenerPrefix, tlsSettings } from '../../config/tls-settings.ts'
 import type { ListenerTls, TlsSession } from '../listener-security.ts'
 import type { ListenerCertificates, ListenerPeers, TlsEnvironment } from './listener-certificates.ts'
-import { type QuorumGate, quorumTls } from './quorum-tls.ts'
+import { type QuorumGate, quorumTls, superUserGate } from './quorum-tls.ts'
 
 type TlsWorld = Pick<World, 'clock' | 'disk' | 'log' | 'tls'>
 
@@ -99,7 +100,24 @@ export class BrokerTls implements ListenerTls {
   forQuorum(gate: QuorumGate): PeerTls | null {
     const { listenerName, tlsMode } = this.#config.quorum
     const listener = this.#config.quorum.tls && this.#listeners.get(listenerName.toUpperCase())
-    return listener ? quorumTls(listener, tlsMode, gate) : null
+    return listener ? quorumTls(listener, tlsMode, this.#gateFor(listener, gate)) : null
+  }
+
+  #gateFor(listener: ListenerCertificates, gate: QuorumGate): QuorumGate {
+    const { policy, superUsers } = parseAuthorizerConfig(this.#config.statics)
+    if (policy !== null) return gate
+    const restricted = superUserGate(listener, superUsers, gate)
+    if (restricted !== null) return restricted
+
+    const trustStoreOf = ({ material }: ListenerCertificates) => JSON.stringify(material.settings.trustStore)
+    const shared = [...this.#listeners.values()].find(
+      (other) => other !== listener && trustStoreOf(other) === trustStoreOf(listener),
+    )
+    if (shared !== undefined && this.#config.quorum.listener !== null)
+      this.#environment?.log.warn(
+        `The quorum shares its trust store with listener ${shared.name}, so any certificate from those authorities can read and change the cluster's metadata. List the nodes in super.users, or give the quorum its own authority (see docs/tls.md)`,
+      )
+    return gate
   }
 
   /** Applies the dynamic configs. Those that a node finds at startup need not be compatible with its static ones. */

@@ -129,7 +129,10 @@ export class ListenerCertificates {
 
   /** Throws if no mapping rule matches. */
   principalOf(certificate: Buffer): string {
-    const subject = distinguishedName(certificate)
+    return this.principalOfSubject(distinguishedName(certificate))
+  }
+
+  principalOfSubject(subject: string): string {
     const user = this.#mapName(subject)
     if (user === null) throw new Error(`no rule of ssl.principal.mapping.rules matches ${subject}`)
     return `User:${user}`

@@ -9,6 +9,24 @@ export interface QuorumGate {
   readonly mayActAsNode: (principal: string, address: string) => boolean
 }
 
+/**
+ * Without an authorizer, `super.users` still decides which certificates are nodes, provided that it lists this node.
+ * A list that does not was written for clients only, and applying it would lock the nodes out after an upgrade.
+ */
+export function superUserGate(
+  listener: ListenerCertificates,
+  superUsers: ReadonlySet<string>,
+  gate: QuorumGate,
+): QuorumGate | null {
+  try {
+    if (!superUsers.has(listener.principalOfSubject(listener.material.identity.chain[0].subject))) return null
+  } catch {
+    // No mapping rule matches this node's certificate, which its peers report when it connects.
+    return null
+  }
+  return { audit: gate.audit, mayActAsNode: (principal) => superUsers.has(principal) }
+}
+
 export function quorumTls(listener: ListenerCertificates, mode: QuorumTlsMode, gate: QuorumGate): PeerTls {
   const refuse = (address: string, user: string | null, reason: string): false => {
     gate.audit.loginFailed({ listener: listener.name, address, mechanism: 'SSL', user, reason })

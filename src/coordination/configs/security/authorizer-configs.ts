@@ -22,6 +22,8 @@ const AUTHORIZER_CLASSES = [
 export interface AuthorizerConfig {
   /** Null without an authorizer. */
   readonly policy: AuthorizerPolicy | null
+  /** Also without an authorizer, when they decide only which certificates may join the quorum. */
+  readonly superUsers: ReadonlySet<string>
   /** A node must not start if there are any. */
   readonly problems: readonly string[]
   readonly warnings: readonly string[]
@@ -45,14 +47,18 @@ export function parseAuthorizerConfig(statics: ReadonlyMap<string, string>): Aut
     .map((principal) => principal.trim())
     .filter((principal) => principal !== '')
   problems.push(...superUsers.flatMap(superUserProblems))
+  const common = { superUsers: new Set(superUsers), problems }
   if (className !== '') {
     const allowsEveryoneIfNoAcl = allowsEveryone.toLowerCase() === 'true'
-    return { policy: { superUsers: new Set(superUsers), allowsEveryoneIfNoAcl }, problems, warnings: [] }
+    return { ...common, policy: { superUsers: common.superUsers, allowsEveryoneIfNoAcl }, warnings: [] }
   }
   const warnings = policyConfigNames
     .filter((name) => valueOfConfig(name) !== '')
-    .map((name) => `${name} has no effect without authorizer.class.name: every client has full access`)
-  return { policy: null, problems, warnings }
+    .map(
+      (name) =>
+        `${name} has no effect on clients without authorizer.class.name: every client has full access`,
+    )
+  return { ...common, policy: null, warnings }
 }
 
 function superUserProblems(principal: string): string[] {

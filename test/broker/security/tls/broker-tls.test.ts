@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto'
 import { mkdirSync, mkdtempSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -97,6 +98,7 @@ async function open(overrides: Record<string, string> = {}) {
   return {
     tls,
     time,
+    lines,
     handshake,
     /** Returns the lines that were logged since the last call. */
     async poll(times = 4): Promise<string[]> {
@@ -268,4 +270,31 @@ it('maps principals, and closes a connection that no rule matches', async () => 
 it('refuses to start if brokers would not trust each other', async () => {
   write('ca.pem', successor.certificate)
   await expect(open()).rejects.toThrow('listener SSL: brokers with these stores cannot connect to each other')
+})
+
+describe('a quorum without an authorizer', () => {
+  async function openQuorum(overrides: Record<string, string>) {
+    const node = await open({ 'listener.security.protocol.map': 'SSL:SSL,CONTROLLER:SSL', ...overrides })
+    const quorum = node.tls.forQuorum({ audit: { loginFailed() {} }, mayActAsNode: () => true })
+    const admits = (name: string) => quorum?.admits(new X509Certificate(store({ name })).raw, HOST)
+    return { admits, warnings: node.lines.filter((line) => line.includes('shares its trust store')) }
+  }
+
+  it('admits only super users, if the node is one', async () => {
+    const { admits, warnings } = await openQuorum({ 'super.users': 'User:CN=node;User:CN=other-node' })
+    expect(['node', 'other-node', 'client'].map(admits)).toEqual([true, true, false])
+    expect(warnings).toEqual([])
+  })
+
+  it.each([{}, { 'super.users': 'User:admin' }])('warns of a shared trust store with %j', async (configs) => {
+    const { admits, warnings } = await openQuorum(configs)
+    expect(admits('other-node')).toBe(true)
+    expect(warnings).toHaveLength(1)
+  })
+
+  it('does not warn if it has a trust store of its own', async () => {
+    write('quorum-ca.pem', authority.certificate)
+    const configs = { 'listener.name.controller.ssl.truststore.location': path('quorum-ca.pem') }
+    expect((await openQuorum(configs)).warnings).toEqual([])
+  })
 })
