@@ -53,11 +53,18 @@ export const limits = {
   memoryShareDivisor: 16,
   /** The smallest reservation, however little memory is free. */
   memoryShareBytesMin: 64 * KiB,
-  /** Replaces `sendStallMs` while the request memory is exhausted. */
+  /** The part of that memory for batches that exceed their fetch's share or limit. One further batch may exceed it. */
+  oversizedBatchesBytesMax: 40 * MiB,
+  /** Replaces `sendStallMs` while the request memory is exhausted, or fetches wait for it. */
   sendStallMsExhausted: 5_000,
   /** A connection yields to the others after this time and at least this many requests. */
   requestSliceMs: 2,
   requestsPerSliceMin: 16,
+  /** After a request with more array elements, no other such request starts for this long. */
+  longRequestElements: 20_000,
+  longRequestPauseMs: 10,
+  /** Entries of a long list that a handler gets at once. */
+  entriesPerSliceMax: 5_000,
   /** Lines per second of one rate-limited warning. */
   warningsPerSecondMax: 5,
   /** Buffer size of one socket read. */
@@ -132,6 +139,8 @@ export const limits = {
   replicaMoveRetryMs: 1_000,
   /** Back-off for renaming a deleted partition's directory after a full disk. */
   directoryRenameRetryMs: 1_000,
+  /** Records that one client request may make a coordinator write. A commit of 100,000 offsets takes about 15 MiB. */
+  coordinatorRequestBytesMax: 32 * MiB,
   /** Back-off of a coordinator that failed to read its log. */
   coordinatorLoadRetryMs: 1_000,
   /** Back-off for a coordinator's timer whose records could not be written. */
@@ -148,6 +157,8 @@ export const limits = {
   transactionConnectionsPerBrokerMax: 8,
   /** Transactions in one request to another broker. */
   transactionItemsPerRequestMax: 1_000,
+  /** Their topics and partitions together, unless one transaction has more. It is below the request's budget. */
+  transactionElementsPerRequestMax: 20_000,
   transactionConnectTimeoutMs: 3_000,
   /** Above the time for which a coordinator parks a request and then waits for its record. */
   transactionResponseTimeoutMs: 10_000,

@@ -15,8 +15,11 @@ import type { VerificationGuard } from '../../../storage/producers/transaction-v
 import type { Partition } from '../../partitions/partition.ts'
 import { appendMarker, type Marker } from '../../partitions/transaction-markers.ts'
 import { loadState } from './loader.ts'
-import { buildBatches } from './record-batches.ts'
+import { buildBatches, encodeWithin } from './record-batches.ts'
 import type { CoordinatorTypes, Effect, EffectHost, StateMachine, TimerChange } from './state-machine.ts'
+
+/** An oversized write fails on every attempt. With a retriable code, the client would retry forever. */
+const TOO_LARGE = errorCode.UNKNOWN_SERVER_ERROR
 
 interface PendingRequest<T extends CoordinatorTypes> {
   readonly request: T['request']
@@ -198,7 +201,9 @@ export class Coordinator<T extends CoordinatorTypes> {
     const { records, replies } = decision
     let baseOffset = this.#lastEndOffset
     if (records.length > 0) {
-      const appended = this.#append(records, transaction)
+      // An event has no client to refuse, and would be retried forever.
+      const sizeBytesMax = token === null ? Number.POSITIVE_INFINITY : limits.coordinatorRequestBytesMax
+      const appended = this.#append(records, sizeBytesMax, transaction)
       if ('errorCode' in appended) {
         // The decision is discarded, so only the request that caused it fails.
         if (token !== null) this.#fail(token, appended.errorCode)
@@ -267,13 +272,22 @@ export class Coordinator<T extends CoordinatorTypes> {
 
   #append(
     records: readonly T['record'][],
+    sizeBytesMax: number,
     transaction: TransactionalAppend | undefined,
   ): { readonly baseOffset: number } | { readonly errorCode: number } {
     // The write could not be acknowledged, for example because the ISR is below its minimum size.
     if (this.#partition.acksAllError !== 0) return { errorCode: errorCode.COORDINATOR_NOT_AVAILABLE }
     const { clock, log } = this.#options.world
     const nowMs = clock.wallMs()
-    const encoded = records.map((record) => this.#machine.encode(record))
+    const encoded = encodeWithin(records, this.#machine, sizeBytesMax)
+    if (encoded === null) {
+      log.warn(`Refused a request that would make the ${this.#machine.name} coordinator write too much`, {
+        partition: this.#partition.index,
+        records: records.length,
+        sizeBytesMax,
+      })
+      return { errorCode: TOO_LARGE }
+    }
     const header = transaction && { ...transaction, isTransactional: true, baseSequence: 0 }
     const batches = buildBatches(encoded, nowMs, this.#partition.log.config.maxMessageBytes, header)
     const guard = transaction && { verificationGuard: transaction.verificationGuard }
@@ -287,9 +301,8 @@ export class Coordinator<T extends CoordinatorTypes> {
         partition: this.#partition.index,
         reason: outcome.message,
       })
-      // An oversized record fails on every attempt. With a retriable code, the client would retry forever.
       const isTooLarge = outcome.errorCode === errorCode.MESSAGE_TOO_LARGE
-      return { errorCode: isTooLarge ? errorCode.UNKNOWN_SERVER_ERROR : errorCode.COORDINATOR_NOT_AVAILABLE }
+      return { errorCode: isTooLarge ? TOO_LARGE : errorCode.COORDINATOR_NOT_AVAILABLE }
     }
     this.#lastEndOffset = outcome.lastOffset + 1
     return { baseOffset: outcome.baseOffset }

@@ -12,6 +12,26 @@ import type { EncodedRecord } from './state-machine.ts'
 /** The largest overhead of a record: six varints, an attribute byte and a timestamp delta of zero. */
 const RECORD_OVERHEAD_BYTES_MAX = 28
 
+/**
+ * Returns null as soon as the records exceed `sizeBytesMax`, without encoding the rest. Tombstones do not count: the
+ * state bounds them, and deleting must stay possible.
+ */
+export function encodeWithin<Record>(
+  records: readonly Record[],
+  machine: { encode(record: Record): EncodedRecord },
+  sizeBytesMax: number,
+): EncodedRecord[] | null {
+  const encoded: EncodedRecord[] = []
+  let sizeBytes = 0
+  for (const record of records) {
+    const next = machine.encode(record)
+    if (next.value !== null) sizeBytes += next.key.length + next.value.length
+    if (sizeBytes > sizeBytesMax) return null
+    encoded.push(next)
+  }
+  return encoded
+}
+
 /** Returns the batches concatenated. A record larger than `batchBytesMax` gets a batch of its own. */
 export function buildBatches(
   records: readonly EncodedRecord[],

@@ -3,7 +3,7 @@
  *
  * A member commits for its generation. Any client may commit for an empty group with generation -1. Unknown
  * topics and oversized metadata fail per partition. As in Kafka, the leader epoch is stored without
- * validation.
+ * validation. If a request repeats a partition, only its last valid entry is written.
  */
 
 import { errorCode } from '../../../protocol/errors.ts'
@@ -30,9 +30,14 @@ import { inputTopicsOf } from '../streams/streams-group.ts'
 const FIRST_VERSION_WITH_GROUP_NOT_FOUND = 9
 /** First version that names topics by id. */
 const FIRST_VERSION_WITH_TOPIC_IDS = 10
+/** A longer group id may take at most this many characters in the keys of all its offsets. */
+const ORDINARY_GROUP_ID_CHARACTERS = 512
+const LONG_GROUP_ID_CHARACTERS_MAX = 64 * 1024 * 1024
 
 type RequestedTopic = OffsetCommitRequest['topics'][number]
 type RequestedPartition = RequestedTopic['partitions'][number]
+/** By topic and partition. */
+type OffsetRecords = Map<string, Map<number, GroupRecord>>
 
 export function decideOffsetCommit(
   state: GroupsState,
@@ -42,8 +47,9 @@ export function decideOffsetCommit(
   const { request, token } = command
   const group = state.groups.get(request.groupId)
   const groupError =
-    validateConsumerCommit(state, request, command.apiVersion, context) ?? validateCommit(group, command)
-  const records: GroupRecord[] = []
+    (validateConsumerCommit(state, request, command.apiVersion, context) ?? validateCommit(group, command)) ||
+    validateSize(state, request)
+  const records: OffsetRecords = new Map()
   const topics = request.topics.map((topic) => committedTopic(topic, groupError, command, context, records))
   const draft = group === undefined || groupError !== 0 ? undefined : draftOf(group, context)
   const member = group?.members.get(request.memberId)
@@ -52,7 +58,7 @@ export function decideOffsetCommit(
     renewSession(draft, member)
   }
   return {
-    records,
+    records: flatten(records),
     changes: [],
     replies: [{ token, api: 'offset-commit', body: { throttleTimeMs: 0, topics } }],
     timers: draft?.timers ?? [],
@@ -66,17 +72,39 @@ export function decideTxnOffsetCommit(
   context: GroupsContext,
 ): GroupsDecision {
   const groupError =
-    validateConsumerCommit(state, request, null, context) ?? validateTxnCommit(state, request)
-  const records: GroupRecord[] = []
+    (validateConsumerCommit(state, request, null, context) ?? validateTxnCommit(state, request)) ||
+    validateSize(state, request)
+  const records: OffsetRecords = new Map()
   const command = { apiVersion, request: { ...request, retentionTimeMs: -1n } }
   const topics = request.topics.map((topic) => committedTopic(topic, groupError, command, context, records))
   return {
-    records,
+    records: flatten(records),
     producerId: request.producerId,
     changes: [],
     replies: [{ token, api: 'txn-offset-commit', body: { throttleTimeMs: 0, topics } }],
     timers: [],
   }
+}
+
+function flatten(records: OffsetRecords): GroupRecord[] {
+  return [...records.values()].flatMap((byPartition) => [...byPartition.values()])
+}
+
+/**
+ * Every offset's key repeats the group id, and one decision writes all their tombstones when the group is deleted or
+ * expires. So a group with a very long id may not collect offsets without bound.
+ */
+function validateSize(
+  state: GroupsState,
+  { groupId, topics }: Pick<OffsetCommitRequest, 'groupId' | 'topics'>,
+): number {
+  if (groupId.length <= ORDINARY_GROUP_ID_CHARACTERS) return 0
+  const stored = state.offsets.get(groupId)
+  let count = 0
+  for (const offsets of stored?.values() ?? []) count += offsets.size
+  for (const { partitions } of topics) count += partitions.length
+  const isTooLarge = count * groupId.length > LONG_GROUP_ID_CHARACTERS_MAX
+  return isTooLarge ? errorCode.INVALID_COMMIT_OFFSET_SIZE : 0
 }
 
 /** Null unless the group has server-side assignment. `apiVersion` is null for a transactional commit. */
@@ -156,7 +184,7 @@ function committedTopic(
   groupError: number,
   command: Pick<OffsetCommitCommand, 'apiVersion' | 'request'>,
   context: GroupsContext,
-  records: GroupRecord[],
+  records: OffsetRecords,
 ) {
   const byId = command.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
   const name = byId ? context.topics.nameOf(topic.topicId) : topic.name
@@ -164,7 +192,8 @@ function committedTopic(
   const partitions = topic.partitions.map((partition) => {
     const code = partitionCode(name, partition, byId, groupError, context)
     if (code === 0 && name !== undefined) {
-      records.push(offsetRecord(command.request, name, topicId, partition, context.nowMs))
+      const record = offsetRecord(command.request, name, topicId, partition, context.nowMs)
+      records.set(name, (records.get(name) ?? new Map()).set(partition.partitionIndex, record))
     }
     return { partitionIndex: partition.partitionIndex, errorCode: code }
   })

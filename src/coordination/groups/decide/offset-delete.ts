@@ -26,7 +26,8 @@ export function decideOffsetDelete(
   const { groupId } = request
   const isSubscribed = subscriptionOf(state, groupId)
   if (typeof isSubscribed === 'number') return reject(isSubscribed)
-  const records: GroupRecord[] = []
+  // A request may repeat a partition, which needs only one tombstone.
+  const tombstones = new Map<string, GroupRecord>()
   const topics = request.topics.map(({ name, partitions }) => ({
     name,
     partitions: partitions.map(({ partitionIndex }) => {
@@ -38,12 +39,13 @@ export function decideOffsetDelete(
         committedOffset(state, groupId, name, partitionIndex) !== undefined ||
         hasPendingOffset(state, groupId, name, partitionIndex)
       ) {
-        records.push(offsetTombstone(groupId, name, partitionIndex))
+        tombstones.set(`${name}:${partitionIndex}`, offsetTombstone(groupId, name, partitionIndex))
       }
       return { partitionIndex, errorCode: code }
     }),
   }))
   const body = { errorCode: 0, throttleTimeMs: 0, topics }
+  const records = [...tombstones.values()]
   return { records, changes: [], timers: [], replies: [{ token, api: 'offset-delete', body }] }
 }
 

@@ -5,6 +5,7 @@ import { buildBatches } from '../../../../src/broker/coordinators/runtime/record
 import { newGroup } from '../../../../src/coordination/groups/classic-group.ts'
 import { decideDeleteGroups } from '../../../../src/coordination/groups/decide/delete-groups.ts'
 import { decideExpireOffsets } from '../../../../src/coordination/groups/decide/expire-offsets.ts'
+import { decideOffsetCommit } from '../../../../src/coordination/groups/decide/offset-commit.ts'
 import type { GroupRecord } from '../../../../src/coordination/groups/record.ts'
 import {
   emptyGroups,
@@ -13,6 +14,7 @@ import {
 } from '../../../../src/coordination/groups/state.ts'
 import { offsetTombstone } from '../../../../src/coordination/groups/tombstones.ts'
 import { OrderedMap } from '../../../../src/coordination/ordered-map.ts'
+import { errorCode } from '../../../../src/protocol/errors.ts'
 import { batchSizeBytes, isCrcValid, recordCount } from '../../../../src/protocol/records/batch.ts'
 import { StoryHost } from '../../../coordination/groups/story-host.ts'
 
@@ -67,6 +69,20 @@ describe('a group with more offsets than one batch holds', () => {
     expect(count).toBe(OFFSETS + 1)
     expect(sizes.length).toBeGreaterThan(1)
     expect(Math.max(...sizes)).toBeLessThanOrEqual(1_048_588)
+  })
+
+  it('cannot grow if its id is very long, or deleting it would write gigabytes', () => {
+    const groupId = 'g'.repeat(30_000)
+    const state = { ...emptyGroups, offsets: OrderedMap.of([[groupId, largeGroup().offsets.get('g')]]) }
+    const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, committedOffset: 1n }] }]
+    const request = { groupId, generationIdOrMemberEpoch: -1, topics }
+    const known = { ...context, topics: { ...context.topics, hasPartition: () => true } }
+    expect(decideOffsetCommit(state, { token: 1, apiVersion: 8, request }, known)).toMatchObject({
+      records: [],
+      replies: [
+        { body: { topics: [{ partitions: [{ errorCode: errorCode.INVALID_COMMIT_OFFSET_SIZE }] }] } },
+      ],
+    })
   })
 
   it('expires all its offsets together', () => {

@@ -123,3 +123,18 @@ it('delays an overdue timer after a reload, so that a full disk causes no busy l
   storage.clock.advance(limits.coordinatorTimerRetryMs)
   expect(partition.log.logEndOffset).toBe(3)
 })
+
+it('refuses a request whose records exceed the budget, without encoding the rest', () => {
+  const value = Buffer.alloc(limits.coordinatorRequestBytesMax / 64)
+  let encodedCount = 0
+  coordinator = start({
+    ...sumMachine,
+    decide: (state, command) => ({ ...sumMachine.decide(state, command), records: Array(100_000).fill(1) }),
+    encode: () => ({ key: Buffer.from(String(encodedCount++)), value }),
+  })
+  storage.settle()
+  add(1)
+  expect(replies).toEqual([{ token: 1, errorCode: errorCode.UNKNOWN_SERVER_ERROR }])
+  expect(encodedCount).toBe(64)
+  expect(partition.log.logEndOffset).toBe(0)
+})
