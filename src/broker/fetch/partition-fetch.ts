@@ -6,7 +6,7 @@
  * result holds pooled buffers until `release`.
  */
 import { errorCode } from '../../protocol/errors.ts'
-import type { AbortedTransaction, ReadOutcome } from '../../storage/log/read-outcome.ts'
+import type { AbortedTransaction, OversizedBatchGate, ReadOutcome } from '../../storage/log/read-outcome.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import { inResponseOrder } from './aborted-order.ts'
@@ -45,6 +45,8 @@ export interface FetchParams {
   readonly readCommitted: boolean
   readonly byTopicId: boolean
   readonly reader: FetchReader
+  /** Followers have none: there are few of them, and replication must not wait for consumers. */
+  readonly gate?: OversizedBatchGate
 }
 
 export type FetchReader =
@@ -271,6 +273,7 @@ class FetchRead {
         sizeBytesMax: Math.max(0, Math.min(wanted.partitionMaxBytes, remainingBytes)),
         upperBoundOffset,
         atLeastOneBatch: this.#sizeBytes === 0,
+        gate: this.#sizeBytes === 0 ? this.#params.gate : undefined,
         skipsEmptyBatches: reader.kind === 'consumer',
       },
       (outcome) => {

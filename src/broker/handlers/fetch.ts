@@ -4,7 +4,7 @@
  * `FollowerFetch` serves followers. A consumer's fetch completes immediately if it has `min_bytes`, an error,
  * or no time to wait. Otherwise it is parked until a high watermark advances. Only bytes that the consumer
  * may read count towards `min_bytes`. A response holds whole batches, and includes the first one whatever its
- * size (KIP-74).
+ * size (KIP-74). If there is no memory for that batch, the fetch waits for it as it would for records.
  */
 
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
@@ -13,6 +13,8 @@ import { type FetchRequest, type FetchResponseInput, fetch } from '../../protoco
 import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
+import type { BatchClaim } from '../../storage/log/oversized-batches.ts'
+import type { OversizedBatchGate } from '../../storage/log/read-outcome.ts'
 import { fetchResponseTopics } from '../fetch/fetch-response.ts'
 import { CONSUMER, type FetchContext, type FetchSession, type FetchTarget } from '../fetch/fetch-sessions.ts'
 import { type FetchingReplica, FollowerFetch } from '../fetch/follower-fetch.ts'
@@ -76,7 +78,7 @@ function topicAuthorizer(
   }
 }
 
-class ConsumerFetch implements PartitionWatcher<Partition> {
+class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
   readonly #call: Call<FetchResponseInput>
   readonly #context: OpenContext
   readonly #wanted: readonly FetchTarget[]
@@ -86,6 +88,8 @@ class ConsumerFetch implements PartitionWatcher<Partition> {
   readonly #minBytes: number
   readonly #deadlineMs: number
   readonly #watched = new Map<Partition, WatchedPartition>()
+  /** Null until the fetch meets an oversized batch. */
+  #claim: BatchClaim | null = null
   #timer: Timer | null = null
   #recheckTimer: Timer | null = null
   #unsubscribeClose: () => void = () => {}
@@ -113,6 +117,7 @@ class ConsumerFetch implements PartitionWatcher<Partition> {
       maxBytes: this.#maxBytes,
       readCommitted: request.isolationLevel === READ_COMMITTED,
       byTopicId: call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS,
+      gate: this,
       reader: {
         kind: 'consumer',
         acceptsFollowers: call.apiVersion >= FIRST_VERSION_WITH_RACK,
@@ -142,6 +147,11 @@ class ConsumerFetch implements PartitionWatcher<Partition> {
       if (enough || this.#call.connection.closed) this.#respond(outcome)
       else this.#park(outcome, leftMs)
     })
+  }
+
+  admitsOversized(sizeBytes: number): boolean {
+    this.#claim ??= this.#call.connection.oversizedBatches.claim()
+    return this.#claim.admitsOversized(sizeBytes)
   }
 
   onAdvanced(partition: Partition): void {
@@ -195,6 +205,7 @@ class ConsumerFetch implements PartitionWatcher<Partition> {
       hasAdvanced ||= log.highWatermark !== part.highWatermark
     }
     // Wake only after the loop: waking removes the watchers, and any added afterwards would leak.
+    this.#claim?.waitIfRefused(() => this.#wake())
     if (hasAdvanced) this.#wake()
   }
 
@@ -227,6 +238,8 @@ class ConsumerFetch implements PartitionWatcher<Partition> {
     const leaders =
       outcome.failed && apiVersion >= FIRST_VERSION_WITH_LEADERS ? new CurrentLeaders(this.#call) : null
     const responses = fetchResponseTopics(parts, apiVersion, leaders)
+    const claim = this.#claim
+    claim?.stopWaiting()
     this.#call.reply(
       {
         throttleTimeMs: 0,
@@ -235,7 +248,12 @@ class ConsumerFetch implements PartitionWatcher<Partition> {
         responses,
         nodeEndpoints: leaders?.endpoints,
       },
-      outcome.release,
+      claim === null
+        ? outcome.release
+        : () => {
+            outcome.release()
+            claim.release()
+          },
     )
   }
 

@@ -14,6 +14,7 @@ import type { Counter } from '../../runtime/metrics.ts'
 import type { Connection } from '../../runtime/network.ts'
 import { SlotSet } from '../../runtime/slot-set.ts'
 import { ANONYMOUS } from '../../security/security-protocol.ts'
+import type { OversizedBatches } from '../../storage/log/oversized-batches.ts'
 import type { SaslSession } from '../security/sasl-session.ts'
 import { Exchange, type ExchangeOwner } from './exchange.ts'
 import { FrameReceiver } from './frame-receiver.ts'
@@ -28,6 +29,7 @@ export interface ConnectionHost {
   readonly slabs: SlabPool
   readonly memory: MemoryBudget
   readonly arrivals: LargeRequestAdmission
+  readonly oversizedBatches: OversizedBatches
   readonly metrics: { readonly bytesIn: Counter; readonly bytesOut: Counter }
   readonly frameSizeBytesMax: () => number
   /** False until the broker is ready. Until then, requests stay queued. */
@@ -40,6 +42,7 @@ export interface ConnectionHost {
   outlivesClient(frame: Buffer): boolean
   /** Processes a request, and completes the exchange now or later. */
   dispatch(connection: ClientConnection, exchange: Exchange): void
+  onLongRequest(connection: ClientConnection): void
   connectionClosed(connection: ClientConnection): void
 }
 
@@ -249,6 +252,19 @@ export class ClientConnection implements ExchangeOwner {
 
   releaseMemory(sizeBytes: number): void {
     this.#host.memory.release(sizeBytes)
+  }
+
+  get isMemoryExhausted(): boolean {
+    return this.#host.memory.exhausted
+  }
+
+  get oversizedBatches(): OversizedBatches {
+    return this.#host.oversizedBatches
+  }
+
+  /** Reports that the request being dispatched will keep the event loop busy. */
+  onLongRequest(): void {
+    this.#host.onLongRequest(this)
   }
 
   frameReleased(sizeBytes: number): void {

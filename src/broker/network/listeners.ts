@@ -5,6 +5,7 @@ import { limits } from '../../runtime/limits.ts'
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { Connection, Listener } from '../../runtime/network.ts'
 import type { World } from '../../runtime/world.ts'
+import { OversizedBatches } from '../../storage/log/oversized-batches.ts'
 import type { Endpoint } from '../config/endpoints.ts'
 import { Acceptor, type AcceptorLimits, type ListenerSecurity } from './acceptor.ts'
 import { ClientConnection, type ClientIdentity, type ConnectionHost } from './client-connection.ts'
@@ -41,6 +42,7 @@ export class Listeners {
   readonly #host: ConnectionHost
   readonly #memory = new MemoryBudget(limits.requestMemoryBytesMax)
   readonly #arrivals = new LargeRequestAdmission(limits.arrivingRequestsBytesMax)
+  readonly #oversizedBatches = new OversizedBatches(limits.oversizedBatchesBytesMax)
   readonly #connections = new Set<ClientConnection>()
   readonly #acceptor: Acceptor
   readonly #listeners: OpenListener[] = []
@@ -55,6 +57,8 @@ export class Listeners {
    */
   #held: 'all' | 'produce' | 'none' = 'all'
   #holdTimer: Timer | null = null
+  /** Set during the pause after a long request, in which only small requests start. */
+  #pause: Timer | null = null
 
   constructor(
     world: ListenersWorld,
@@ -73,6 +77,7 @@ export class Listeners {
       slabs: new SlabPool(),
       memory: this.#memory,
       arrivals: this.#arrivals,
+      oversizedBatches: this.#oversizedBatches,
       metrics: {
         bytesIn: metrics.counter('kafka_network_bytes_in_total', 'Bytes received from clients.'),
         bytesOut: metrics.counter('kafka_network_bytes_out_total', 'Bytes sent to clients.'),
@@ -81,9 +86,10 @@ export class Listeners {
       isServing: () => this.#held !== 'all',
       // Produce requests may overlap, because their appends stay in order.
       mayOverlap: (frame) => dispatcher.isProduce(frame),
-      isHeld: (frame) => this.#held === 'all' || (this.#held === 'produce' && dispatcher.isProduce(frame)),
+      isHeld: (frame) => this.#isHeld(frame),
       outlivesClient: (frame) => dispatcher.outlivesClient(frame),
       dispatch: (connection, exchange) => this.#dispatch(connection, exchange),
+      onLongRequest: (connection) => this.#pauseAfter(connection),
       connectionClosed: (connection) => this.#connections.delete(connection),
     }
     this.#acceptor = new Acceptor(
@@ -157,6 +163,28 @@ export class Listeners {
     for (const connection of this.#connections) connection.resumeRequests()
   }
 
+  #isHeld(frame: Buffer): boolean {
+    if (this.#pause !== null && frame.length > limits.longRequestElements) return true
+    return this.#held === 'all' || (this.#held === 'produce' && this.#dispatcher.isProduce(frame))
+  }
+
+  /**
+   * Long requests from many connections would otherwise run in one event loop turn, and together outlast a heartbeat.
+   * An element takes at least one byte, so a frame's size shows whether it can be long.
+   */
+  #pauseAfter(connection: ClientConnection): void {
+    // The connection goes to the back of the queue.
+    if (this.#connections.delete(connection)) this.#connections.add(connection)
+    const { clock } = this.#world
+    // The pause counts from the end of the turn, when the request has run.
+    this.#pause ??= clock.schedule(0, () => {
+      this.#pause = clock.schedule(limits.longRequestPauseMs, () => {
+        this.#pause = null
+        for (const waiting of [...this.#connections]) waiting.resumeRequests()
+      })
+    })
+  }
+
   #dispatch(connection: ClientConnection, exchange: Exchange): void {
     // Only requests of disconnected clients get here before `admit`. Drop them: the broker may never become
     // ready, and they would hold memory until then.
@@ -220,7 +248,8 @@ export class Listeners {
   #sweepConnections(): void {
     const nowMs = this.#world.clock.monotonicMs()
     const idleMsMax = this.#connectionLimits.idleMsMax()
-    const stallMsMax = this.#memory.exhausted ? limits.sendStallMsExhausted : limits.sendStallMs
+    const isMemoryShort = this.#oversizedBatches.takeShortage() || this.#memory.exhausted
+    const stallMsMax = isMemoryShort ? limits.sendStallMsExhausted : limits.sendStallMs
     for (const connection of this.#connections) {
       if (connection.stalledMs(nowMs) > stallMsMax) connection.close('the client stopped reading responses')
       else if (this.#arrivals.hasWaiting && connection.arrivingMs(nowMs) > limits.arrivalMsContended)

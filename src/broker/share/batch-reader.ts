@@ -4,7 +4,7 @@ import type { Acquisition } from '../../coordination/share/partition/acquisition
 import type { AcquiredRange } from '../../coordination/share/partition/share-partition.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
-import type { ReadOutcome } from '../../storage/log/read-outcome.ts'
+import type { OversizedBatchGate, ReadOptions, ReadOutcome } from '../../storage/log/read-outcome.ts'
 import { Chunk, type ChunkBatch, type ReadAheadCache } from './read-ahead.ts'
 
 /** Records that are acquired but not yet sent, and the batches that contain them. */
@@ -39,12 +39,18 @@ export interface ReadBounds {
   readonly sizeBytesMax: number
   /** The response is empty so far, so the first batch may exceed the limit (KIP-74). */
   readonly isFirst: boolean
+  readonly gate?: OversizedBatchGate
+}
+
+/** A response that has records takes only batches that fit, so reading a larger one would be wasted. */
+function gateOfSpace(spaceBytes: number): OversizedBatchGate {
+  return { admitsOversized: (sizeBytes) => sizeBytes <= spaceBytes }
 }
 
 export function readLog(
   log: PartitionLog,
   offset: number,
-  options: { readonly sizeBytesMax: number; readonly upperBoundOffset: number },
+  options: Pick<ReadOptions, 'sizeBytesMax' | 'upperBoundOffset' | 'gate'>,
 ): Promise<ReadOutcome> {
   return new Promise((resolve) =>
     log.read(offset, { ...options, atLeastOneBatch: true, skipsEmptyBatches: false }, resolve),
@@ -97,10 +103,12 @@ export class BatchReader {
     for (let reads = 0; reads < shareLimits.readsPerAttemptMax && !this.#isClosed; reads++) {
       const next = acquisition.nextRead()
       if (next === null || next.offset >= readableEndOffset(log, readsCommitted)) return
-      const wantedBytes = Math.min(bounds.sizeBytesMax - into.sizeBytes, next.count * this.#bytesPerOffset)
+      const spaceBytes = bounds.sizeBytesMax - into.sizeBytes
+      const wantedBytes = Math.min(spaceBytes, next.count * this.#bytesPerOffset)
+      const gate = bounds.isFirst && into.sizeBytes === 0 ? bounds.gate : gateOfSpace(spaceBytes)
       const chunk =
         this.#cached(next.offset, readsCommitted) ??
-        (await this.#readChunk(log, next.offset, wantedBytes, readsCommitted))
+        (await this.#readChunk(log, next.offset, wantedBytes, readsCommitted, gate))
       if (typeof chunk === 'number') {
         // The log start offset has moved. The next attempt begins there.
         if (chunk === errorCode.OFFSET_OUT_OF_RANGE) into.hasAdvanced = true
@@ -134,6 +142,7 @@ export class BatchReader {
     offset: number,
     wantedBytes: number,
     readsCommitted: boolean,
+    gate: OversizedBatchGate | undefined,
   ): Promise<Chunk | number> {
     // A redelivery from further back leaves the chunk ahead of it in the cache.
     const kept = this.#cache.get(this)
@@ -143,6 +152,7 @@ export class BatchReader {
     const slice = await readLog(log, offset, {
       sizeBytesMax: Math.max(Math.ceil(wantedBytes), readsAhead ? shareLimits.readAheadBytes : 0),
       upperBoundOffset: readableEndOffset(log, readsCommitted),
+      gate,
     })
     if (!slice.ok) return slice.errorCode
     const isUnused = slice.sizeBytes === 0 || this.#isClosed

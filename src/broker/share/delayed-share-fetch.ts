@@ -6,6 +6,7 @@
 import type { AcquireRequest } from '../../coordination/share/partition/acquisition.ts'
 import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
 import type { Clock } from '../../runtime/clock.ts'
+import type { BatchClaim, OversizedBatches } from '../../storage/log/oversized-batches.ts'
 import type { Reservation } from './batch-reader.ts'
 import type { ShareLeader } from './share-leader.ts'
 
@@ -18,6 +19,7 @@ export interface ShareFetchParams extends AcquireRequest {
 }
 
 export interface FetchConnection {
+  readonly oversizedBatches: OversizedBatches
   onClosed(callback: () => void): () => void
   reserveMemory(wantedBytes: number): number
   releaseMemory(sizeBytes: number): void
@@ -34,6 +36,7 @@ export class DelayedShareFetch {
   readonly #leaders: readonly ShareLeader[]
   readonly #params: ShareFetchParams
   readonly #reservations = new Map<ShareLeader, Reservation>()
+  readonly #claim: BatchClaim
   #heldBytes = 0
   #isExpired: boolean
   #isWoken = false
@@ -49,6 +52,7 @@ export class DelayedShareFetch {
     this.#connection = connection
     this.#leaders = leaders
     this.#params = params
+    this.#claim = connection.oversizedBatches.claim()
     this.#isExpired = params.maxWaitMs <= 0
   }
 
@@ -77,6 +81,7 @@ export class DelayedShareFetch {
 
   release(): void {
     for (const reservation of this.#reservations.values()) reservation.release()
+    this.#claim.release()
   }
 
   async #wait(): Promise<void> {
@@ -90,7 +95,11 @@ export class DelayedShareFetch {
     })
     const unsubscribe = this.#connection.onClosed(wake)
     for (const leader of this.#leaders) leader.waiters.add(wake)
-    while (this.#params.isWanted() && !(await this.#attempt())) await this.#park()
+    while (this.#params.isWanted() && !(await this.#attempt())) {
+      this.#claim.waitIfRefused(wake)
+      await this.#park()
+    }
+    this.#claim.stopWaiting()
     for (const leader of this.#leaders) leader.waiters.delete(wake)
     unsubscribe()
     timer.cancel()
@@ -124,7 +133,7 @@ export class DelayedShareFetch {
     for (const leader of this.#leaders) {
       if (maxRecords <= 0 || (sizeBytes > 0 && sizeBytes >= grantedBytes)) break
       if (leader.backlog === 0) continue
-      const bounds = { sizeBytesMax: grantedBytes - sizeBytes, isFirst: sizeBytes === 0 }
+      const bounds = { sizeBytesMax: grantedBytes - sizeBytes, isFirst: sizeBytes === 0, gate: this.#claim }
       const reservation = await leader.reserve({ memberId, maxRecords, batchSize, isRecordLimit }, bounds)
       if (reservation.count > 0 || reservation.errorCode !== 0) this.#reservations.set(leader, reservation)
       maxRecords -= reservation.count

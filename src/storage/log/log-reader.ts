@@ -270,6 +270,13 @@ class ReadJob {
     if (consumedBytes === 0 && bytesRead >= this.#segment.writtenBytes - this.#position) {
       return this.#retryWithRebuiltIndex() || this.#failCorrupt('the segment ends inside a record batch')
     }
+    if (
+      neededBytes > this.#options.sizeBytesMax &&
+      this.#options.gate?.admitsOversized(neededBytes) === false
+    ) {
+      this.#done(emptySlice(this.#fromOffset))
+      return false
+    }
     this.#indexedOffset = -1
     return true
   }

@@ -5,6 +5,11 @@
  * use them afterwards.
  */
 
+export interface OversizedBatchGate {
+  /** Called before memory is allocated for a batch above the size limit. If it refuses, the result is empty. */
+  admitsOversized(sizeBytes: number): boolean
+}
+
 export interface ReadOptions {
   /** The size limit. With `atLeastOneBatch`, the first batch may exceed it (KIP-74). */
   readonly sizeBytesMax: number
@@ -14,6 +19,7 @@ export interface ReadOptions {
    */
   readonly upperBoundOffset: number
   readonly atLeastOneBatch: boolean
+  readonly gate?: OversizedBatchGate | undefined
   /**
    * Skips leading batches that compaction emptied, if records follow below the bound. kafkajs stalls on such
    * batches. False for followers, which copy the log as it is.

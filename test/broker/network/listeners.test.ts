@@ -54,6 +54,20 @@ async function open() {
   return { listeners, dial, dialTo, served, clock, metrics }
 }
 
+it('starts only small requests for a moment after a long one', async () => {
+  const { listeners, dial, served, clock } = await open()
+  listeners.admit()
+  const large = Buffer.alloc(4 + limits.longRequestElements + 1, 3)
+  large.writeInt32BE(large.length - 4)
+  dial().feed(large)
+  for (const connection of [...listeners.connections]) connection.onLongRequest()
+  dial().feed(large)
+  dial().feed(REQUEST)
+  expect(served.map(({ frame }) => frame.length)).toEqual([large.length - 4, 2])
+  clock.advance(limits.longRequestPauseMs)
+  expect(served).toHaveLength(3)
+})
+
 describe('clients that connect before the broker is ready', () => {
   it('are served once it is ready', async () => {
     const { listeners, dial, served } = await open()

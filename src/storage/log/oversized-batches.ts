@@ -1,0 +1,94 @@
+/**
+ * Limits the memory of batches that exceed what their fetch has reserved.
+ *
+ * A fetch returns its first batch whatever the size (KIP-74), and holds it until the consumer has read it. Two rules
+ * keep stalled consumers from taking all memory, and from starving the others:
+ *
+ * 1. A batch may take at most half of the free bytes, so large batches leave room for smaller ones.
+ * 2. One batch at a time is exempt, so a batch of any size is served in its turn.
+ */
+import type { OversizedBatchGate } from './read-outcome.ts'
+
+/** The memory of one fetch. What it admits is held until `release`. */
+export interface BatchClaim extends OversizedBatchGate {
+  /** Gives up what the fetch holds. If a batch was refused, calls back once its memory is held instead. */
+  waitIfRefused(admitted: () => void): void
+  stopWaiting(): void
+  release(): void
+}
+
+interface Holder {
+  heldBytes: number
+  /** The smallest batch that was refused since the last wait, or 0. */
+  refusedBytes: number
+}
+
+export class OversizedBatches {
+  #freeBytes: number
+  #exempt: Holder | null = null
+  /** Oldest first. */
+  readonly #waiting = new Map<Holder, () => void>()
+  #hasRefused = false
+
+  constructor(sizeBytesMax: number) {
+    this.#freeBytes = sizeBytesMax
+  }
+
+  /** Whether a fetch has lacked memory since the previous call. */
+  takeShortage(): boolean {
+    const wasShort = this.#hasRefused || this.#waiting.size > 0
+    this.#hasRefused = false
+    return wasShort
+  }
+
+  claim(): BatchClaim {
+    const holder: Holder = { heldBytes: 0, refusedBytes: 0 }
+    return {
+      admitsOversized: (sizeBytes) => {
+        if (this.#tryHold(holder, sizeBytes)) return true
+        holder.refusedBytes = Math.min(holder.refusedBytes || sizeBytes, sizeBytes)
+        this.#hasRefused = true
+        return false
+      },
+      waitIfRefused: (admitted) => {
+        // A fetch that waited with memory in hand could deadlock with another.
+        this.#release(holder)
+        if (holder.refusedBytes === 0) return
+        this.#waiting.set(holder, admitted)
+        this.#admitIfFree(holder, admitted)
+      },
+      stopWaiting: () => void this.#waiting.delete(holder),
+      release: () => {
+        this.#waiting.delete(holder)
+        this.#release(holder)
+      },
+    }
+  }
+
+  #tryHold(holder: Holder, sizeBytes: number): boolean {
+    const addedBytes = sizeBytes - holder.heldBytes
+    if (addedBytes <= 0 || this.#exempt === holder) return true
+    if (addedBytes <= this.#freeBytes / 2) {
+      this.#freeBytes -= addedBytes
+      holder.heldBytes = sizeBytes
+      return true
+    }
+    this.#exempt ??= holder
+    return this.#exempt === holder
+  }
+
+  #release(holder: Holder): void {
+    if (holder.heldBytes === 0 && this.#exempt !== holder) return
+    this.#freeBytes += holder.heldBytes
+    holder.heldBytes = 0
+    if (this.#exempt === holder) this.#exempt = null
+    for (const [waiter, admitted] of this.#waiting) this.#admitIfFree(waiter, admitted)
+  }
+
+  #admitIfFree(waiter: Holder, admitted: () => void): void {
+    if (!this.#tryHold(waiter, waiter.refusedBytes)) return
+    waiter.refusedBytes = 0
+    this.#waiting.delete(waiter)
+    admitted()
+  }
+}

@@ -1,0 +1,28 @@
+import { expect, it } from 'vitest'
+import { OversizedBatches } from '../../../src/storage/log/oversized-batches.ts'
+
+function hold(batches: OversizedBatches, sizeBytes: number) {
+  const claim = batches.claim()
+  return { claim, isAdmitted: claim.admitsOversized(sizeBytes) }
+}
+
+it('leaves room for small batches when large ones are refused', () => {
+  const batches = new OversizedBatches(40)
+  const admitted = [10, 10, 10, 10, 10, 1].map((sizeBytes) => hold(batches, sizeBytes).isAdmitted)
+  expect(admitted).toEqual([true, true, true, true, false, true])
+  expect([batches.takeShortage(), batches.takeShortage()]).toEqual([true, false])
+})
+
+it('serves batches above the whole limit one at a time, in the order of their waiting', () => {
+  const batches = new OversizedBatches(40)
+  const claims = [0, 1, 2, 3].map(() => hold(batches, 100).claim)
+  const woken: number[] = []
+  for (const index of [1, 2, 3]) claims[index].waitIfRefused(() => woken.push(index))
+  claims[2].stopWaiting()
+  claims[0].release()
+  expect(woken).toEqual([1])
+  expect(hold(batches, 100).isAdmitted).toBe(false)
+  expect(claims[1].admitsOversized(100)).toBe(true)
+  claims[1].release()
+  expect(woken).toEqual([1, 3])
+})
