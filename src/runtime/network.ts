@@ -60,6 +60,7 @@ export interface HttpResponse {
 export type HttpHandler = (path: string) => HttpResponse | Promise<HttpResponse>
 
 export interface Network {
+  /** `localhost` binds both loopback addresses, or 127.0.0.1 alone where ::1 is not available. */
   listen(host: string, port: number, accept: (connection: Connection) => void): Promise<Listener>
   /** Rejects with an error that has a system `code`, also on timeout. */
   connect(host: string, port: number, timeoutMs: number): Promise<Connection>

@@ -55,10 +55,14 @@ export function planLocalCluster(count: number, sources: Required<ConfigSources>
     if (observability !== null)
       configs.push(['observability.listener', formatAddress(addressOf(id, observability))])
     if (metadataDirectory) configs.push(['metadata.log.dir', `${metadataDirectory}/${id}`])
+    // Like a single node, a node on the default address also accepts connections on ::1.
+    const listened = first === DEFAULT_LISTENER ? { ...address, host: 'localhost' } : address
+    if (listened !== address && !entries.has('advertised.listeners'))
+      configs.push(['advertised.listeners', `${DEFAULT_LISTENER.name}://${formatAddress(address)}`])
     const options = [
       ['--node-id', String(id)],
       ...(secured.length === 0
-        ? [['--listen', formatAddress(address)]]
+        ? [['--listen', formatAddress(listened)]]
         : secured.map((listener) => [
             '--listen',
             `${listener.name}://${formatAddress(addressOf(id, listener))}`,

@@ -195,7 +195,7 @@ function listenError(host: string, port: number, error: NodeJS.ErrnoException): 
   return new Error(`cannot listen on ${where}: ${error.message}`, { cause: error })
 }
 
-async function listen(
+async function listenOn(
   host: string,
   port: number,
   accept: (connection: Connection) => void,
@@ -222,6 +222,25 @@ async function listen(
     async close() {
       // The port is released at once. Do not wait for the open connections to close.
       server.close()
+    },
+  }
+}
+
+/** Node.js would bind only the first address of `localhost`, while a client may pick either. */
+async function listen(
+  host: string,
+  port: number,
+  accept: (connection: Connection) => void,
+): Promise<Listener> {
+  if (host.toLowerCase() !== 'localhost') return listenOn(host, port, accept)
+  const ipv4 = await listenOn('127.0.0.1', port, accept)
+  // The host may have no IPv6. Clients then fall back to IPv4.
+  const ipv6 = await listenOn('::1', ipv4.port, accept).catch(() => null)
+  return {
+    host,
+    port: ipv4.port,
+    async close() {
+      await Promise.all([ipv4.close(), ipv6?.close()])
     },
   }
 }

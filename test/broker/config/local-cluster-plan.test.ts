@@ -11,7 +11,7 @@ it('gives each node its own ports and directories', () => {
     overrides: { 'observability.listener': ':9644', 'metadata.log.dir': '/m', 'num.partitions': '2' },
   })
   expect(nodes[2]?.arguments.join(' ')).toBe(
-    `start --node-id 3 --listen 127.0.0.1:9094 --quorum ${VOTERS} --data-dir /d/3 --set num.partitions=2 --set observability.listener=:9646 --set metadata.log.dir=/m/3`,
+    `start --node-id 3 --listen localhost:9094 --quorum ${VOTERS} --data-dir /d/3 --set num.partitions=2 --set observability.listener=:9646 --set metadata.log.dir=/m/3 --set advertised.listeners=PLAINTEXT://127.0.0.1:9094`,
   )
 })
 

@@ -10,12 +10,33 @@ function withoutIpv6(): void {
   const listen = Server.prototype.listen
   vi.spyOn(Server.prototype, 'listen').mockImplementation(function (this: Server, ...given: unknown[]) {
     const [options] = given as [ListenOptions]
-    if (options.host !== '::') return Reflect.apply(listen, this, given)
+    if (!options.host?.includes(':')) return Reflect.apply(listen, this, given)
     const error = new Error('listen EAFNOSUPPORT: address family not supported :::0')
     setImmediate(() => this.emit('error', Object.assign(error, { code: 'EAFNOSUPPORT' })))
     return this
   })
 }
+
+it('listens on each loopback address that the host has for localhost', async () => {
+  const listener = await nodeNetwork.listen('localhost', 0, (connection) => connection.destroy())
+  const loopbacks = nodeNetwork.localAddresses().filter((address) => ['127.0.0.1', '::1'].includes(address))
+  const connectAll = () =>
+    Promise.allSettled(
+      loopbacks.map(async (host) => (await nodeNetwork.connect(host, listener.port, 5_000)).destroy()),
+    )
+  expect((await connectAll()).map(({ status }) => status)).toEqual(loopbacks.map(() => 'fulfilled'))
+  await listener.close()
+  expect((await connectAll()).map(({ status }) => status)).toEqual(loopbacks.map(() => 'rejected'))
+})
+
+it('listens on localhost without IPv6', async () => {
+  withoutIpv6()
+  const listener = await nodeNetwork.listen('localhost', 0, (connection) => connection.destroy())
+  const connection = await nodeNetwork.connect('127.0.0.1', listener.port, 5_000)
+  expect(connection.remotePort).toBe(listener.port)
+  connection.destroy()
+  await listener.close()
+})
 
 it('listens on all interfaces without IPv6', async () => {
   withoutIpv6()
