@@ -5,10 +5,16 @@
  * CVE-2026-111108 and CVE-2026-111115). The network layer limits the frame size.
  */
 export const protocolLimits = {
-  /** The total over all arrays of a message. */
+  /** The total over all arrays of a message. A broker gives each API's requests a lower budget. */
   elementsPerMessageMax: 1_000_000,
+  /** Room for a topic name, a group id and a member id. See `DecodeBudget.longNameBytes`. */
+  ordinaryNameBytes: 512,
   /** The total of known and unknown tagged fields over all structs of a message. */
-  taggedFieldsPerMessageMax: 10_000,
+  taggedFieldsPerMessageMax: 1_000_000,
+  /** Sorting a struct's unknown tagged fields takes quadratic time. */
+  taggedFieldsPerStructMax: 1_000,
+  /** A longer `error_message` is truncated. */
+  errorMessageCharactersMax: 4_096,
   /** Applies when a whole batch is decoded. Scanning a batch has no such limit. */
   recordsAndHeadersPerBatchMax: 1_000_000,
   /** Strings in non-flexible versions have an int16 length. */

@@ -4,7 +4,7 @@
  */
 import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
 import { writeTxnMarkers } from '../../protocol/messages/write-txn-markers.ts'
-import { writeMarkers } from '../coordinators/transactions/marker-writer.ts'
+import { writeAllMarkers } from '../coordinators/transactions/marker-writer.ts'
 import { dependsOn, needsCluster, publicAccess } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, continueAfter, serve } from './common/handler.ts'
@@ -17,6 +17,6 @@ const access: AccessTo<typeof writeTxnMarkers> = dependsOn((_request, permission
 )
 
 export const writeTxnMarkersHandler = serve(writeTxnMarkers, access, (request, call) => {
-  const results = Promise.all(request.markers.map((entry) => writeMarkers(call.broker, entry)))
+  const results = writeAllMarkers(call.broker, request.markers)
   continueAfter(call, results, (markers) => call.reply({ markers }))
 })

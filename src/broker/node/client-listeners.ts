@@ -1,5 +1,7 @@
 /** Builds the client listeners, with their limits, their security and the path of a request to its handler. */
 import { limits } from '../../runtime/limits.ts'
+import type { Network } from '../../runtime/network.ts'
+import { anyErrorResponse } from '../handlers/any-error-response.ts'
 import type { Handler } from '../handlers/common/handler.ts'
 import type { BrokerServices } from '../handlers/common/services.ts'
 import type { ListenerSecurity } from '../network/acceptor.ts'
@@ -20,8 +22,21 @@ export function createListeners(
   const throttling = new Throttling(world.clock, quotas, (principal, address) =>
     authorizer.mayActAsNode(principal, address),
   )
-  const dispatcher = new Dispatcher(services, handlers, [throttling, changeAudit(audit)])
-  return new Listeners(world, metrics, connectionLimits(services), dispatcher, security)
+  const dispatcher = new Dispatcher(services, handlers, [throttling, changeAudit(audit)], anyErrorResponse)
+  const { clock, log } = world
+  return new Listeners(
+    { clock, log, network: listeningNetwork(services) },
+    metrics,
+    connectionLimits(services),
+    dispatcher,
+    security,
+  )
+}
+
+/** The default listener advertises 127.0.0.1, but clients are told to use `localhost`, which may also mean ::1. */
+function listeningNetwork({ config, world: { network } }: BrokerServices): Pick<Network, 'listen'> {
+  if (config.statics.has('listeners')) return network
+  return { listen: (_host, port, accept) => network.listen('localhost', port, accept) }
 }
 
 function connectionLimits({ config, world, metrics, settings, quorum }: BrokerServices): ConnectionLimits {

@@ -1,16 +1,20 @@
 /**
  * Decodes a request frame, passes it through the interceptors to its handler, and encodes the response.
  *
- * As in Kafka, a malformed or unsupported request closes the connection. Only ApiVersions gets a response at any
- * version (KIP-511). An exception from a handler is a bug: it is logged and closes only that connection.
+ * As in Kafka, a malformed or unsupported request closes the connection, and so does one above its budget. Only
+ * ApiVersions gets a response at any version (KIP-511). An exception from a handler is a bug: it is logged and closes
+ * only that connection.
  */
+import type { DecodeBudget } from '../../protocol/codec/budget.ts'
 import { compile } from '../../protocol/codec/compile.ts'
+import { Reader } from '../../protocol/codec/reader.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { decodeRequestHeader, encodeResponse, type RequestHeader } from '../../protocol/header.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { leaveGroup } from '../../protocol/messages/leave-group.ts'
 import { produce } from '../../protocol/messages/produce.ts'
 import type { Api } from '../../protocol/schema/message.ts'
+import { limits } from '../../runtime/limits.ts'
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
 import type { World } from '../../runtime/world.ts'
@@ -19,8 +23,11 @@ import type { ClientConnection } from '../network/client-connection.ts'
 import type { Exchange } from '../network/exchange.ts'
 import type { Call, Handler, SupportedApi } from './call.ts'
 import type { RequestContext, RequestInterceptor } from './interceptor.ts'
+import { requestBudget } from './request-budgets.ts'
 import { requestMetrics } from './request-metrics.ts'
-import { passesSaslGate } from './sasl-gate.ts'
+import { type Slicing, slicesOf, slicingOf } from './request-slices.ts'
+import { checkSaslGate, replyToSasl } from './sasl-gate.ts'
+import { SlicedRequests } from './sliced-requests.ts'
 
 interface DispatcherServices {
   readonly world: Pick<World, 'clock' | 'log'>
@@ -43,6 +50,7 @@ class DispatchedCall<Services extends DispatcherServices> implements Call<unknow
   readonly #interceptors: readonly RequestInterceptor[]
   readonly request: unknown
   #frameKept = false
+  #receive: ((body: unknown) => void) | null = null
 
   constructor(
     api: Api,
@@ -92,21 +100,42 @@ class DispatchedCall<Services extends DispatcherServices> implements Call<unknow
     return this.#frameKept
   }
 
+  /** Passes the response to `receive` instead of sending it. */
+  divertResponse(receive: (body: unknown) => void): void {
+    this.#receive = receive
+  }
+
   reply(body: unknown, sent?: () => void): void {
-    let response: Buffer[]
+    let intercepted = body
     try {
-      let intercepted = body
       for (const interceptor of this.#interceptors)
         if (interceptor.onResponse !== undefined) intercepted = interceptor.onResponse(intercepted, this)
-      response = encodeResponse(this.api, this.apiVersion, this.#correlationId, intercepted as never)
+      this.#receive?.(intercepted)
     } catch (error) {
-      // A delayed response runs outside `dispatch`, where an exception would crash the broker.
-      logInternalError(this.broker, this.api, error)
-      this.connection.close('internal error')
-      sent?.()
+      this.#fail(error, sent)
+      return
+    }
+    if (this.#receive === null) this.replyIntercepted(intercepted, sent)
+    else sent?.()
+  }
+
+  /** Sends a response that the interceptors have already seen. */
+  replyIntercepted(body: unknown, sent?: () => void): void {
+    let response: Buffer[]
+    try {
+      response = encodeResponse(this.api, this.apiVersion, this.#correlationId, body as never)
+    } catch (error) {
+      this.#fail(error, sent)
       return
     }
     this.#complete(response, sent)
+  }
+
+  /** A delayed response runs outside `dispatch`, where an exception would crash the broker. */
+  #fail(error: unknown, sent?: () => void): void {
+    logInternalError(this.broker, this.api, error)
+    this.connection.close('internal error')
+    sent?.()
   }
 
   completeWithoutResponse(): void {
@@ -130,8 +159,27 @@ class DispatchedCall<Services extends DispatcherServices> implements Call<unknow
   }
 }
 
+interface Route<Services> extends Handler<Services> {
+  readonly budget: DecodeBudget
+  readonly slicing: Slicing | null
+}
+
+/** A request whose header is decoded. Its body starts at `position`. */
+interface Received<Services> {
+  readonly route: Route<Services>
+  readonly header: RequestHeader
+  readonly position: number
+  readonly connection: ClientConnection
+  readonly exchange: Exchange
+}
+
+/** Builds the response to a request that failed as a whole. Null if the API has none. */
+export type ErrorResponseOf = (api: Api, request: unknown, code: number, apiVersion: number) => unknown
+
 export class Dispatcher<Services extends DispatcherServices> {
-  readonly #handlers: ReadonlyMap<number, Handler<Services>>
+  readonly #routes: ReadonlyMap<number, Route<Services>>
+  readonly #sliced: SlicedRequests
+  readonly #errorResponse: ErrorResponseOf
   readonly #interceptors: readonly RequestInterceptor[]
   readonly #broker: Services
   readonly #rejections: RateLimitedWarning
@@ -140,10 +188,18 @@ export class Dispatcher<Services extends DispatcherServices> {
     broker: Services,
     handlers: readonly Handler<Services>[],
     interceptors: readonly RequestInterceptor[] = [],
+    errorResponse: ErrorResponseOf = () => null,
   ) {
     const { clock, log } = broker.world
     this.#broker = broker
-    this.#handlers = new Map(handlers.map((handler) => [handler.api.key, handler]))
+    this.#routes = new Map(
+      handlers.map((handler) => [
+        handler.api.key,
+        { ...handler, budget: requestBudget(handler.api), slicing: slicingOf(handler.api) },
+      ]),
+    )
+    this.#sliced = new SlicedRequests(clock)
+    this.#errorResponse = errorResponse
     // Metrics come first, so that they also count the requests that another interceptor rejects.
     this.#interceptors = [requestMetrics(broker.metrics, clock, handlers), ...interceptors]
     this.#rejections = new RateLimitedWarning(clock, log, 'Closed a connection after an invalid request')
@@ -159,48 +215,127 @@ export class Dispatcher<Services extends DispatcherServices> {
   }
 
   dispatch(connection: ClientConnection, exchange: Exchange): void {
-    const { sasl } = connection
-    if (sasl !== null && !passesSaslGate(sasl, connection, exchange)) return
+    const verdict = connection.sasl === null ? 'passed' : checkSaslGate(connection.sasl, connection, exchange)
+    if (verdict === 'consumed') return
     const header = decodeRequestHeader(exchange.frame)
     if (!header.ok) {
       this.#reject(connection, exchange, `malformed request header: ${header.error.message}`)
       return
     }
     const { apiKey, apiVersion } = header.value
-    const handler = this.#handlers.get(apiKey)
-    if (handler === undefined) {
+    const route = this.#routes.get(apiKey)
+    if (route === undefined) {
       this.#reject(connection, exchange, `API ${apiKey} is not supported`)
       return
     }
-    const { api, versions } = handler
+    const { api, versions } = route
     if (apiVersion < versions.min || apiVersion > versions.max) {
-      if (apiKey === apiVersions.key)
-        this.#replyUnsupportedVersion(handler, header.value.correlationId, exchange)
+      if (apiKey === apiVersions.key && verdict === 'passed')
+        this.#replyUnsupportedVersion(route, header.value.correlationId, exchange)
       else this.#reject(connection, exchange, `${api.name} version ${apiVersion} is not supported`)
       return
     }
-    const request = compile(api.request, apiVersion).decode(exchange.frame, header.position)
+    const received = { route, header: header.value, position: header.position, connection, exchange }
+    this.#decodeAndServe(received, verdict === 'refused')
+  }
+
+  #decodeAndServe(received: Received<Services>, isRefused: boolean): void {
+    const { route, header, position, connection, exchange } = received
+    const { api, slicing } = route
+    const reader = new Reader(exchange.frame, position, exchange.frame.length, route.budget)
+    const request = compile(api.request, header.apiVersion).decodeFrom(reader)
+    if (reader.elements > limits.longRequestElements) connection.onLongRequest()
     if (!request.ok) {
-      this.#reject(connection, exchange, `malformed ${api.name} request: ${request.error.message}`)
+      const { reason, message } = request.error
+      const kind = reason === 'limit' ? 'oversized' : 'malformed'
+      this.#reject(connection, exchange, `${kind} ${api.name} request: ${message}`)
       return
     }
-    const call = new DispatchedCall(
-      api,
-      header.value,
-      request.value,
+
+    if (isRefused) {
+      this.#refuseDuringLogin(this.#callFor(received, request.value))
+      exchange.releaseFrame()
+      return
+    }
+    if (slicing !== null && reader.elements > slicing.weightMax) {
+      const slices = slicesOf(request.value, slicing)
+      if (slices.length > 1) {
+        this.#serveInSlices(received, slices, slicing)
+        return
+      }
+    }
+    const call = this.#callFor(received, request.value)
+    this.#handle(route, call)
+    if (!call.frameKept) exchange.releaseFrame()
+  }
+
+  #callFor(
+    { route, header, connection, exchange }: Received<Services>,
+    request: unknown,
+  ): DispatchedCall<Services> {
+    return new DispatchedCall(
+      route.api,
+      header,
+      request,
       connection,
       exchange,
       this.#broker,
       this.#interceptors,
     )
+  }
+
+  #handle({ api, handle }: Route<Services>, call: DispatchedCall<Services>): void {
     try {
-      if (this.#admits(request.value, call)) handler.handle(request.value, call)
+      if (this.#admits(call.request, call)) handle(call.request, call)
     } catch (error) {
       logInternalError(this.#broker, api, error)
       call.disconnect('internal error')
     }
     for (const interceptor of this.#interceptors) interceptor.onDispatched?.(call)
-    if (!call.frameKept) exchange.releaseFrame()
+  }
+
+  /** The interceptors and the handler see each slice as a request of its own. */
+  #serveInSlices(received: Received<Services>, slices: readonly unknown[], { results }: Slicing): void {
+    const { route, header, connection, exchange } = received
+    if (this.#sliced.isBusy) {
+      this.#decodeAgainLater(received)
+      return
+    }
+    // No API that is sliced has records, which would point into the frame.
+    exchange.releaseFrame()
+    this.#sliced.serve({
+      api: route.api,
+      apiVersion: header.apiVersion,
+      connection,
+      slices,
+      results,
+      serveSlice: (slice, done) => {
+        const call = this.#callFor(received, slice)
+        call.divertResponse(done)
+        this.#handle(route, call)
+      },
+      reply: (response, sent) => this.#callFor(received, null).replyIntercepted(response, sent),
+      refuse: (reason) => this.#reject(connection, exchange, reason),
+    })
+  }
+
+  /** A method of its own, so that the closure does not retain the decoded request. */
+  #decodeAgainLater(received: Received<Services>): void {
+    this.#sliced.wait(() => {
+      if (received.connection.closed) received.exchange.releaseFrame()
+      else this.#decodeAndServe(received, false)
+    })
+  }
+
+  #refuseDuringLogin(call: DispatchedCall<Services>): void {
+    const response = this.#errorResponse(
+      call.api,
+      call.request,
+      errorCode.ILLEGAL_SASL_STATE,
+      call.apiVersion,
+    )
+    if (response === null) call.disconnect('not authenticated')
+    else replyToSasl(call, response)
   }
 
   #admits(request: unknown, call: DispatchedCall<Services>): boolean {

@@ -1,22 +1,29 @@
-/** Keeps the requests of an unauthenticated client from being decoded, and closes after a failed login. */
+/** Keeps the requests of an unauthenticated client from their handlers, and closes after a failed login. */
 import { limits } from '../../runtime/limits.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { Exchange } from '../network/exchange.ts'
 import type { SaslSession } from '../security/sasl-session.ts'
 import type { Call } from './call.ts'
 
-/** Returns false if the frame was consumed here. */
-export function passesSaslGate(
+/**
+ * `refused`: the client is in the middle of a login, and may take a challenge for its success. As in Kafka, the request
+ * gets ILLEGAL_SASL_STATE before the connection closes. `consumed`: the frame was dealt with here.
+ */
+export type GateVerdict = 'passed' | 'refused' | 'consumed'
+
+export function checkSaslGate(
   session: SaslSession,
   connection: ClientConnection,
   exchange: Exchange,
-): boolean {
+): GateVerdict {
   const { frame, receivedMs } = exchange
+  const { isAuthenticating } = session
   if (session.expectsBareToken) serveBareToken(session, connection, exchange)
-  else if (session.admits(frame.length < 2 ? -1 : frame.readInt16BE(0), receivedMs)) return true
+  else if (session.admits(frame.length < 2 ? -1 : frame.readInt16BE(0), receivedMs)) return 'passed'
+  else if (isAuthenticating) return 'refused'
   else connection.close('not authenticated')
   exchange.releaseFrame()
-  return false
+  return 'consumed'
 }
 
 /** A bare token has no error code, so a failure only closes the connection. */

@@ -96,6 +96,11 @@ export class SaslSession {
     return this.#hasFailed
   }
 
+  /** True between a handshake and the end of its exchange. */
+  get isAuthenticating(): boolean {
+    return this.#attempt !== null
+  }
+
   get expectsBareToken(): boolean {
     return this.#attempt?.usesBareTokens === true
   }
@@ -104,7 +109,7 @@ export class SaslSession {
     return this.#login === null ? this.#environment.frameSizeBytesMax : Number.POSITIVE_INFINITY
   }
 
-  /** Whether a request that arrived at `receivedMs` may be decoded. If not, the connection must close. */
+  /** Whether a request that arrived at `receivedMs` may be served. If not, the connection must close. */
   admits(apiKey: number, receivedMs: number): boolean {
     if (this.#hasFailed) return false
     const login = this.#login

@@ -18,11 +18,13 @@ export interface Codec<Value, Input> {
   readonly version: number
   /** Decodes a message at `position`, ignoring any bytes after it. */
   decode(buffer: Buffer, position?: number): Decoded<Value>
+  /** Like `decode`, within the reader's budget. */
+  decodeFrom(reader: Reader): Decoded<Value>
   /** Throws `EncodeError` if this version cannot represent the value. */
   encode(value: Input, writer: Writer): void
 }
 
-type Read = (reader: Reader) => unknown
+type Read = (reader: Reader, nameLength: number) => unknown
 type Write = (writer: Writer, value: unknown) => void
 
 const cache = new WeakMap<object, (Codec<unknown, unknown> | undefined)[]>()
@@ -38,18 +40,19 @@ function build(message: Message, version: number): Codec<unknown, unknown> {
     isDefault,
     EncodeError,
   )
+  const decodeFrom = (reader: Reader): Decoded<unknown> => {
+    try {
+      const value = read(reader, 0)
+      return { ok: true, value, position: reader.position }
+    } catch (fault) {
+      if (fault instanceof WireFault) return { ok: false, error: fault.error }
+      throw fault
+    }
+  }
   return {
     version,
-    decode(buffer, position = 0) {
-      const reader = new Reader(buffer, position)
-      try {
-        const value = read(reader)
-        return { ok: true, value, position: reader.position }
-      } catch (fault) {
-        if (fault instanceof WireFault) return { ok: false, error: fault.error }
-        throw fault
-      }
-    },
+    decode: (buffer, position = 0) => decodeFrom(new Reader(buffer, position)),
+    decodeFrom,
     encode: (value, writer) => write(writer, value),
   }
 }

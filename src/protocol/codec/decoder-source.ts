@@ -2,7 +2,8 @@
  * Generates the source code of a decoder for one message version.
  *
  * It emits one function per struct and array. Each struct is built by one object literal, so all values of a
- * message share a hidden class. The generated code has no version checks.
+ * message share a hidden class. The generated code has no version checks. In it, `r` is the reader, and `n` is
+ * the total length of the strings read so far in the enclosing structs (see `DecodeBudget.longNameBytes`).
  */
 import type { Field, Fields } from '../schema/field.ts'
 import { defaultOf } from './defaults.ts'
@@ -43,7 +44,13 @@ class DecoderWriter {
     this.#structs.set(fields, name)
     const locals = new Map(shape.all.map(([field], index) => [field, `f${index}`]))
     const localOf = (field: string): string => locals.get(field) ?? 'undefined'
-    const lines = shape.plain.map((entry) => `  const ${localOf(entry.name)} = ${this.#read(entry)}`)
+    const lastArray = shape.plain.findLastIndex(({ field }) => field.kind === 'array')
+    const lines = shape.plain.flatMap((entry, index) => {
+      const local = localOf(entry.name)
+      const read = `  const ${local} = ${this.#read(entry)}`
+      const isName = entry.field.kind === 'string' && index < lastArray
+      return isName ? [read, `  if (${local} !== null) n += ${local}.length`] : [read]
+    })
     for (const [field, absent] of shape.absent)
       lines.push(`  const ${localOf(field)} = ${this.#default(absent)}`)
     for (const { name: field, field: tagged } of shape.tagged)
@@ -56,7 +63,7 @@ class DecoderWriter {
       )
     }
     lines.push(`  return { ${members.join(', ')} }`)
-    this.#functions.push(`function ${name}(r) {\n${lines.join('\n')}\n}`)
+    this.#functions.push(`function ${name}(r, n) {\n${lines.join('\n')}\n}`)
     return name
   }
 
@@ -95,7 +102,7 @@ class DecoderWriter {
       case 'array':
         return this.#array(entry)
       case 'struct': {
-        const read = `${this.#struct(field.fields ?? {})}(r)`
+        const read = `${this.#struct(field.fields ?? {})}(r, n)`
         if (!entry.nullable) return read
         return `(r.${field.options.tag === undefined ? 'present' : 'taggedPresent'}() ? ${read} : null)`
       }
@@ -127,8 +134,8 @@ class DecoderWriter {
     const name = `array${this.#functions.length}`
     this.#functions.push(
       [
-        `function ${name}(r) {`,
-        `  const count = r.${entry.compact ? 'compactCount' : 'count32'}(${elementBytesMin})`,
+        `function ${name}(r, n) {`,
+        `  const count = r.${entry.compact ? 'compactCount' : 'count32'}(${elementBytesMin}, n)`,
         `  if (count < 0) ${this.#onNull(entry)}`,
         '  const elements = []',
         `  for (let index = 0; index < count; index++) elements.push(${read})`,
@@ -136,7 +143,7 @@ class DecoderWriter {
         '}',
       ].join('\n'),
     )
-    return `${name}(r)`
+    return `${name}(r, n)`
   }
 
   #onNull(entry: VersionedField): string {

@@ -77,12 +77,11 @@ class EncoderWriter {
     const { kind } = entry.field
     const path = JSON.stringify(`${this.#message} version ${this.#version}: ${entry.name}`)
     switch (kind) {
-      case 'string':
-        return this.#lengthPrefixed(
-          entry,
-          value,
-          `w.${entry.compact ? 'compactText' : 'text16'}(value, ${path})`,
-        )
+      case 'string': {
+        const text = /errorMessage$/i.test(entry.name) ? 'w.shortened(value)' : 'value'
+        const method = entry.compact ? 'compactText' : 'text16'
+        return this.#lengthPrefixed(entry, value, `w.${method}(${text}, ${path})`)
+      }
       case 'bytes':
         return this.#lengthPrefixed(
           entry,

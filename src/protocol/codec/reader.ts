@@ -2,25 +2,35 @@
  * Reads Kafka's primitive types from untrusted bytes.
  *
  * It throws only `WireFault`, which the entry points turn into error values. Before allocating, it checks
- * every length and count against the remaining bytes and the totals in `limits.ts`.
+ * every length and count against the remaining bytes and the message's budget.
  */
 import { protocolLimits } from '../limits.ts'
 import type { UnknownTaggedField } from '../schema/field.ts'
 import { readUuid } from '../uuid.ts'
 import { WireFault } from '../wire-error.ts'
 import { float64Bits, highWord, int64Bits, lowWord, wordBits } from './bits.ts'
+import { type DecodeBudget, defaultBudget } from './budget.ts'
 
 export class Reader {
   readonly buffer: Buffer
   position: number
   readonly end: number
-  #elementsLeft: number = protocolLimits.elementsPerMessageMax
-  #tagsLeft: number = protocolLimits.taggedFieldsPerMessageMax
+  readonly #budget: DecodeBudget
+  #elements = 0
+  #copiedBytes = 0
+  #longNameBytes = 0
+  #taggedFields = 0
 
-  constructor(buffer: Buffer, position = 0, end = buffer.length) {
+  constructor(buffer: Buffer, position = 0, end = buffer.length, budget: DecodeBudget = defaultBudget) {
     this.buffer = buffer
     this.position = position
     this.end = end
+    this.#budget = budget
+  }
+
+  /** The array elements read so far. */
+  get elements(): number {
+    return this.#elements
   }
 
   get remaining(): number {
@@ -152,15 +162,15 @@ export class Reader {
 
   /**
    * The length of an array in a non-flexible version, or -1 for null. Each element takes at least
-   * `elementSizeBytesMin`.
+   * `elementSizeBytesMin`. `nameLength` is the total length of the strings before it in the enclosing structs.
    */
-  count32(elementSizeBytesMin: number): number {
-    return this.#counted(this.int32(), elementSizeBytesMin)
+  count32(elementSizeBytesMin: number, nameLength = 0): number {
+    return this.#counted(this.int32(), elementSizeBytesMin, nameLength)
   }
 
   /** The length of an array in a flexible version, or -1 for null. */
-  compactCount(elementSizeBytesMin: number): number {
-    return this.#counted(this.uvarint() - 1, elementSizeBytesMin)
+  compactCount(elementSizeBytesMin: number, nameLength = 0): number {
+    return this.#counted(this.uvarint() - 1, elementSizeBytesMin, nameLength)
   }
 
   /** Decodes UTF-8. Invalid bytes become U+FFFD. */
@@ -175,6 +185,8 @@ export class Reader {
    * bytes of U+FFFD.
    */
   string(sizeBytes: number): string {
+    this.#chargeCopy(sizeBytes)
+    this.#chargeName(sizeBytes, 1)
     const text = this.text(sizeBytes)
     const { stringSizeBytesMax } = protocolLimits
     if (sizeBytes * 3 > stringSizeBytesMax && Buffer.byteLength(text) > stringSizeBytesMax) {
@@ -185,6 +197,7 @@ export class Reader {
 
   /** Returns a copy of the next bytes. */
   copy(sizeBytes: number): Buffer {
+    this.#chargeCopy(sizeBytes)
     const start = this.take(sizeBytes)
     const copy = Buffer.allocUnsafeSlow(sizeBytes)
     this.buffer.copy(copy, 0, start, start + sizeBytes)
@@ -223,7 +236,11 @@ export class Reader {
     if (count * 2 > this.remaining) {
       throw new WireFault('count', `${count} tagged fields in ${this.remaining} bytes`, this.position)
     }
-    if ((this.#tagsLeft -= count) < 0) throw new WireFault('limit', 'too many tagged fields', this.position)
+    const { taggedFieldsPerStructMax: countMax } = protocolLimits
+    if (count > countMax) throw this.#overBudget(`a struct has ${count} tagged fields`, countMax)
+    const { taggedFields } = this.#budget
+    if ((this.#taggedFields += count) > taggedFields)
+      throw this.#overBudget('too many tagged fields', taggedFields)
     return count
   }
 
@@ -272,7 +289,7 @@ export class Reader {
     return length
   }
 
-  #counted(count: number, elementSizeBytesMin: number): number {
+  #counted(count: number, elementSizeBytesMin: number, nameLength: number): number {
     if (count <= 0) {
       if (count < -1) throw new WireFault('count', `invalid array length ${count}`, this.position)
       return count
@@ -280,9 +297,27 @@ export class Reader {
     if (count * elementSizeBytesMin > this.end - this.position) {
       throw new WireFault('count', `${count} elements in ${this.remaining} bytes`, this.position)
     }
-    if ((this.#elementsLeft -= count) < 0) {
-      throw new WireFault('limit', 'too many array elements', this.position)
-    }
+    const { arrayLength, elements } = this.#budget
+    if (count > arrayLength) throw this.#overBudget(`an array has ${count} elements`, arrayLength)
+    if ((this.#elements += count) > elements) throw this.#overBudget('too many array elements', elements)
+    this.#chargeName(nameLength, count)
     return count
+  }
+
+  #chargeCopy(sizeBytes: number): void {
+    const { copiedBytes } = this.#budget
+    if ((this.#copiedBytes += sizeBytes) > copiedBytes)
+      throw this.#overBudget('too many bytes in strings and byte fields', copiedBytes)
+  }
+
+  #chargeName(length: number, uses: number): void {
+    if (length <= protocolLimits.ordinaryNameBytes) return
+    const { longNameBytes } = this.#budget
+    if ((this.#longNameBytes += (length - protocolLimits.ordinaryNameBytes) * uses) > longNameBytes)
+      throw this.#overBudget('too many bytes in long names, counted for each of their entries', longNameBytes)
+  }
+
+  #overBudget(what: string, limit: number): WireFault {
+    return new WireFault('limit', `${what}; the limit is ${limit}`, this.position)
   }
 }

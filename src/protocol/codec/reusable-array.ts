@@ -11,3 +11,8 @@ export function reusableArray<Element>(elements: Element[]): readonly Element[] 
   const encodings: Encodings = new Map()
   return Object.defineProperty(elements, 'encodings', { value: encodings })
 }
+
+/** Stands for an array of structs whose bytes, including its length, are `chunks`. It looks empty to other code. */
+export function encodedArray(chunks: readonly Buffer[]): readonly never[] {
+  return Object.defineProperty(reusableArray<never>([]), 'chunks', { value: chunks })
+}

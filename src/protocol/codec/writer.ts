@@ -192,6 +192,12 @@ export class Writer {
     this.#buffer.write(value, at, sizeBytes, 'utf8')
   }
 
+  /** An error message may quote a client's name, which can be as long as a string may be. */
+  shortened(message: string): string {
+    const { errorMessageCharactersMax: lengthMax } = protocolLimits
+    return message.length > lengthMax ? `${message.slice(0, lengthMax)}…` : message
+  }
+
   /** Copies bytes without a length prefix. */
   raw(value: Uint8Array): void {
     const at = this.#reserve(value.length)
@@ -199,13 +205,13 @@ export class Writer {
   }
 
   /** Writes a `reusableArray`. Only the first call with this `write` runs it, and large results are not copied. */
-  reusable<Value extends { readonly encodings: Encodings }>(
+  reusable<Value extends { readonly encodings: Encodings; readonly chunks?: readonly Buffer[] }>(
     value: Value,
     write: (writer: Writer, value: Value) => void,
   ): void {
-    const known = value.encodings.get(write)
+    const known = value.chunks ?? value.encodings.get(write)
     if (known !== undefined) {
-      this.#writeRecords(known)
+      this.#records(known)
       return
     }
     const offset = this.#position - this.#start

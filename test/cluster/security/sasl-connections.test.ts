@@ -110,6 +110,16 @@ describe('before authentication', () => {
     client.close()
   })
 
+  it('reports ILLEGAL_SASL_STATE for a request in the middle of a login, and closes', async () => {
+    const connection = await RawConnection.open(broker.port)
+    await connection.request(saslHandshake, 1, { mechanism: 'PLAIN' })
+    expect(await connection.request(metadata, 1, { topics: [{ name: 't' }] })).toMatchObject({
+      brokers: [],
+      topics: [{ name: 't', errorCode: errorCode.ILLEGAL_SASL_STATE }],
+    })
+    await connection.closed
+  })
+
   it('lists the mechanisms to a client that requests another, and closes', async () => {
     const connection = await RawConnection.open(broker.port)
     expect(await connection.request(saslHandshake, 1, { mechanism: 'GSSAPI' })).toMatchObject({

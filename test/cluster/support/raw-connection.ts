@@ -30,6 +30,9 @@ export class RawConnection {
   /** Resolves when either side closes the connection. */
   readonly closed: Promise<void>
   #received: Buffer = Buffer.alloc(0)
+  /** Further bytes of an incomplete frame. Joining them on arrival would take quadratic time. */
+  readonly #chunks: Buffer[] = []
+  #missingBytes = 0
   #isClosed = false
   #nextCorrelationId = 1
 
@@ -109,10 +112,14 @@ export class RawConnection {
   }
 
   #receive(bytes: Buffer): void {
-    this.#received = this.#received.length === 0 ? bytes : Buffer.concat([this.#received, bytes])
+    this.#chunks.push(bytes)
+    this.#missingBytes -= bytes.length
+    if (this.#missingBytes > 0) return
+    this.#received = Buffer.concat([this.#received, ...this.#chunks.splice(0)])
     while (this.#received.length >= 4) {
       const sizeBytes = this.#received.readInt32BE(0)
-      if (this.#received.length < 4 + sizeBytes) return
+      this.#missingBytes = 4 + sizeBytes - this.#received.length
+      if (this.#missingBytes > 0) return
       const frame = this.#received.subarray(4, 4 + sizeBytes)
       this.#received = this.#received.subarray(4 + sizeBytes)
       const reader = this.#readers.shift()

@@ -62,10 +62,18 @@ export class BrokerChannel<Item, Result> {
   readonly #services: () => ChannelServices
   readonly #name: string
   readonly #exchange: Exchange<Item, Result>
+  readonly #elementsOf: (item: Item) => number
   readonly #destinations = new Map<number, Destination<Item, Result>>()
   #isClosed = false
 
-  constructor(services: () => ChannelServices, name: string, exchange: Exchange<Item, Result>) {
+  /** `elementsOf` counts the array elements that an item adds to a request. */
+  constructor(
+    services: () => ChannelServices,
+    name: string,
+    exchange: Exchange<Item, Result>,
+    elementsOf: (item: Item) => number = () => 1,
+  ) {
+    this.#elementsOf = elementsOf
     this.#services = services
     this.#name = name
     this.#exchange = exchange
@@ -125,12 +133,24 @@ export class BrokerChannel<Item, Result> {
   async #drain(destination: Destination<Item, Result>): Promise<void> {
     destination.requestsInFlight++
     while (destination.queue.length > 0) {
-      const batch = destination.queue.splice(0, limits.transactionItemsPerRequestMax)
+      const batch = destination.queue.splice(0, this.#batchLength(destination))
       const items = batch.map(({ item }) => item)
       const results = await this.#request(destination, items)
       for (const [index, { resolve }] of batch.entries()) resolve(results[index] ?? null)
     }
     destination.requestsInFlight--
+  }
+
+  /** How many of the queued items go into the next request. Its receiver would refuse one above its budget. */
+  #batchLength({ queue }: Destination<Item, Result>): number {
+    let length = 0
+    let elements = 0
+    for (const { item } of queue) {
+      elements += this.#elementsOf(item)
+      if (length > 0 && elements > limits.transactionElementsPerRequestMax) break
+      if (++length === limits.transactionItemsPerRequestMax) break
+    }
+    return length
   }
 
   /** Returns no results if the request fails. */

@@ -40,8 +40,12 @@ export class MarkerSender {
 
   constructor(services: () => MarkerSenderServices) {
     this.#services = services
-    this.channel = new BrokerChannel(services, 'txn-markers', (connection, markers) =>
-      connection.request(writeTxnMarkers, { markers }, (response) => response.markers),
+    this.channel = new BrokerChannel(
+      services,
+      'txn-markers',
+      (connection, markers) =>
+        connection.request(writeTxnMarkers, { markers }, (response) => response.markers),
+      ({ topics }) => topics.reduce((sum, { partitionIndexes }) => sum + 1 + partitionIndexes.length, 1),
     )
   }
 

@@ -9,6 +9,7 @@ import type {
   WriteTxnMarkersRequest,
   WriteTxnMarkersResponse,
 } from '../../../protocol/messages/write-txn-markers.ts'
+import { runInSlices } from '../../../runtime/slices.ts'
 import type { World } from '../../../runtime/world.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
 import { appendMarker, type Marker } from '../../partitions/transaction-markers.ts'
@@ -27,16 +28,45 @@ export async function writeMarkers(
   services: MarkerWriterServices,
   entry: MarkerEntry,
 ): Promise<MarkerResult> {
-  const topics = entry.topics.map(async ({ name, partitionIndexes }) => {
-    const partitions = [...new Set(partitionIndexes)].map(async (partitionIndex) => ({
-      partitionIndex,
-      errorCode: await new Promise<number>((done) =>
-        writeMarker(services, name, partitionIndex, entry, done),
-      ),
-    }))
-    return { name, partitions: await Promise.all(partitions) }
-  })
-  return { producerId: entry.producerId, topics: await Promise.all(topics) }
+  const [result] = await writeAllMarkers(services, [entry])
+  return result as MarkerResult
+}
+
+/** Returns a result for each entry, in order. Many markers are appended in slices. */
+export async function writeAllMarkers(
+  services: MarkerWriterServices,
+  entries: readonly MarkerEntry[],
+): Promise<MarkerResult[]> {
+  const results: MarkerResult[] = []
+  let pending = 0
+  let onSettled = (): void => {}
+
+  function* appendAll(): Generator<void, void> {
+    for (const entry of entries) {
+      const topics: MarkerResult['topics'][number][] = []
+      results.push({ producerId: entry.producerId, topics })
+      for (const { name, partitionIndexes } of entry.topics) {
+        const indexes = [...new Set(partitionIndexes)]
+        const partitions = indexes.map((partitionIndex) => ({ partitionIndex, errorCode: 0 }))
+        topics.push({ name, partitions })
+        for (const partition of partitions) {
+          pending++
+          writeMarker(services, name, partition.partitionIndex, entry, (code) => {
+            partition.errorCode = code
+            if (--pending === 0) onSettled()
+          })
+          yield
+        }
+      }
+    }
+  }
+
+  await runInSlices(services.world.clock, appendAll())
+  if (pending > 0)
+    await new Promise<void>((resolve) => {
+      onSettled = resolve
+    })
+  return results
 }
 
 function writeMarker(

@@ -58,10 +58,14 @@ export class PartitionVerifier {
   ) {
     this.#services = services
     this.#addLocally = addLocally
-    this.channel = new BrokerChannel(services, 'txn-verification', (connection, transactions) =>
-      connection.request(addPartitionsToTxn, { transactions }, ({ resultsByTransaction }) =>
-        resultsByTransaction.map(({ topicResults }) => topicResults),
-      ),
+    this.channel = new BrokerChannel(
+      services,
+      'txn-verification',
+      (connection, transactions) =>
+        connection.request(addPartitionsToTxn, { transactions }, ({ resultsByTransaction }) =>
+          resultsByTransaction.map(({ topicResults }) => topicResults),
+        ),
+      ({ topics }) => topics.reduce((sum, { partitions }) => sum + 1 + partitions.length, 1),
     )
     this.#failures = metrics.counter(
       'kafka_server_addpartitionstotxnmanager_verificationfailurerate_total',
