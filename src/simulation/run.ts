@@ -5,15 +5,14 @@
  * In the fault phase the nemesis injects faults while observers watch the disks and the network. After
  * healing, each liveness condition must hold within its limit: leaders, full ISRs, completed requests and
  * caught-up consumers. The run then reads the logs, shuts the nodes down and checks every invariant. If a
- * liveness condition fails, only that failure is reported. The same seed and code give the same result.
+ * liveness condition fails, most invariants cannot be checked. The same seed and code give the same result.
  */
 import { createTopic } from '../client/admin/topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { sizeOf } from './cluster-size.ts'
 import * as final from './final-state.ts'
 import { History } from './history.ts'
-import { invariants } from './invariants/index.ts'
-import { liveness } from './invariants/liveness.ts'
+import { invariants, invariantsWithoutFinalState } from './invariants/index.ts'
 import { FaultAtlas } from './nemesis/fault-atlas.ts'
 import { LOST_MAJORITY, loseMajority } from './nemesis/lost-majority.ts'
 import { type FaultKind, Nemesis } from './nemesis/nemesis.ts'
@@ -198,8 +197,8 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
 }
 
 /**
- * Runs the fault phase and returns the violations. After a liveness failure the history is incomplete, so no
- * other invariant is checked.
+ * Runs the fault phase and returns the violations. After a liveness failure the history is incomplete, so only
+ * the invariants that need no final state are checked.
  */
 async function runAndCheck(
   seedRun: SeedRun,
@@ -209,7 +208,7 @@ async function runAndCheck(
 ): Promise<readonly string[]> {
   const hasRecovered =
     (await seedRun.injectAndHeal(nemesis, faultPhaseMs)) && (await seedRun.recordFinalState())
-  const selected = hasRecovered ? Object.entries(invariants) : [['liveness', liveness] as const]
+  const selected = Object.entries(hasRecovered ? invariants : invariantsWithoutFinalState)
   return selected.flatMap(([name, invariant]) =>
     invariant(history).map((violation) => `${name}: ${violation}`),
   )

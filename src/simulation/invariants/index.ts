@@ -50,7 +50,15 @@ import { noEarlyRetention } from './storage/no-early-retention.ts'
 import { timestampLookupsMatch } from './storage/timestamp-lookups-match.ts'
 import { transactionInvariants } from './transactions/index.ts'
 
-export const invariants: Readonly<Record<string, (history: History) => string[]>> = {
+type Invariants = Readonly<Record<string, (history: History) => string[]>>
+
+/** These also hold for a run that did not recover. */
+export const invariantsWithoutFinalState: Invariants = {
+  'a wrong clock deletes no records': noEarlyRetention,
+  liveness,
+}
+
+export const invariants: Invariants = {
   'no lost writes': noLostWrites,
   'no phantom records': noPhantom,
   'offsets are consistent': consistentOffsets,
@@ -66,7 +74,6 @@ export const invariants: Readonly<Record<string, (history: History) => string[]>
   'deleted records stay deleted': deletedRecordsStayDeleted,
   'compaction keeps the latest value': compactionKeepsLatest,
   'cleanup stays below the high watermark': cleanupBelowHighWatermark,
-  'a wrong clock deletes no records': noEarlyRetention,
   'replicas are equal': replicasEqual,
   'replicas give the same read_committed state': sameCommittedState,
   'ISR members have all committed records': isrCompleteness,
@@ -99,5 +106,5 @@ export const invariants: Readonly<Record<string, (history: History) => string[]>
   'group consumers survive faults': consumersSurvive,
   ...transactionInvariants,
   ...shareInvariants,
-  liveness: liveness,
+  ...invariantsWithoutFinalState,
 }

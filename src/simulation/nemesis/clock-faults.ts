@@ -12,6 +12,8 @@ const DRIFT = 0.05
 const DAY_MS = 86_400_000
 /** Beyond the default retention of records and offsets. */
 const WRONG_DAYS = { min: 8, max: 400 }
+/** Covers a retention check. */
+const WRONG_DATE_MS_MIN = 1_000
 /** With fewer nodes, no majority can show that a clock was wrong from the start. */
 const WRONG_START_NODES_MIN = 3
 
@@ -55,9 +57,11 @@ export class ClockFaults {
     const skewMs = random.pick([1, 1, -1]) * random.between(WRONG_DAYS.min, WRONG_DAYS.max) * DAY_MS
     this.#wrongDate = { node, skewMs }
     node.clockErrors.skewMs += skewMs
-    if (random.chance(0.5)) return
-    node.kill()
-    await this.#context.restart([node])
+    if (random.chance(0.5)) {
+      node.kill()
+      await this.#context.restart([node])
+    }
+    await this.#context.pause(WRONG_DATE_MS_MIN)
   }
 
   #correctDate(): void {
