@@ -2,6 +2,9 @@
 import { expect, it } from 'vitest'
 import { elect } from '../../../src/client/admin/cluster.ts'
 import { changeConfigs } from '../../../src/client/admin/configs.ts'
+import { alterGroupOffsets, listGroupOffsets } from '../../../src/client/admin/group-offsets.ts'
+import { deleteGroups } from '../../../src/client/admin/groups.ts'
+import { describePartitions } from '../../../src/client/admin/topics.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
@@ -10,18 +13,18 @@ import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
 import { type ReplicaCluster, type ReplicaClusterOptions, replicaCluster } from './replica-cluster.ts'
 
 const COPYING = 'Copying t-0 again from its leader'
+const OFFSETS = '__consumer_offsets'
+const FAST_COMPACTION = {
+  'delete.retention.ms': '1000',
+  'segment.ms': '500',
+  'min.cleanable.dirty.ratio': '0',
+}
 
 function compactedCluster({ configs, ...options }: Partial<ReplicaClusterOptions> = {}) {
   return replicaCluster({
     replicas: [3, 1, 2],
-    settings: { 'log.cleaner.backoff.ms': '500' },
-    configs: {
-      'cleanup.policy': 'compact',
-      'delete.retention.ms': '1000',
-      'segment.ms': '500',
-      'min.cleanable.dirty.ratio': '0',
-      ...configs,
-    },
+    settings: { 'log.cleaner.backoff.ms': '500', 'offsets.topic.num.partitions': '1' },
+    configs: { 'cleanup.policy': 'compact', ...FAST_COMPACTION, ...configs },
     ...options,
   })
 }
@@ -135,6 +138,36 @@ it.each(['commit', 'abort'] as const)(
     expect(simulation.node(3).segmentBytes('t', 0).includes('first')).toBe(false)
   },
 )
+
+it('a deleted group stays deleted when the replica that missed its tombstones coordinates', async () => {
+  const cluster = await compactedCluster()
+  const { simulation, client } = cluster
+  const commit = (group: string) =>
+    simulation.settled(alterGroupOffsets(client, group, [{ topic: 't', partition: 0, offset: 0 }]))
+  await commit('deleted')
+  const changes = Object.entries(FAST_COMPACTION).map(([name, value]) => ({
+    kind: 'set' as const,
+    name,
+    value,
+  }))
+  await simulation.settled(changeConfigs(client, 'topic', OFFSETS, changes))
+  const offsetsPartition = async () => (await simulation.settled(describePartitions(client, OFFSETS)))[0]
+  const absent = simulation.node((await offsetsPartition())?.leaderId ?? -1)
+  await simulation.settled(absent.stop())
+  await simulation.settled(client.retrying(() => deleteGroups(client, ['deleted'])))
+  await cluster.until(
+    () =>
+      simulation.nodes.every((node) => node === absent || !node.segmentBytes(OFFSETS, 0).includes('deleted')),
+    () => commit('other').then(() => simulation.pass(700)),
+  )
+
+  await simulation.start()
+  await cluster.until(async () => (await offsetsPartition())?.isrNodes.length === 3)
+  await simulation.settled(elect(client, [{ topic: OFFSETS, partitions: [0] }], false))
+  expect((await offsetsPartition())?.leaderId).toBe(absent.id)
+  expect(await simulation.settled(listGroupOffsets(client, 'deleted'))).toEqual([])
+  expect(await simulation.settled(listGroupOffsets(client, 'other'))).toHaveLength(1)
+})
 
 it('a throttled copy finishes, because the leader postpones its purges', async () => {
   const cluster = await compactedCluster({
