@@ -139,7 +139,7 @@ export const limits = {
   replicaMoveRetryMs: 1_000,
   /** Back-off for renaming a deleted partition's directory after a full disk. */
   directoryRenameRetryMs: 1_000,
-  /** Records that one client request may make a coordinator write. A commit of 100,000 offsets takes about 15 MiB. */
+  /** Records that one client request may make a coordinator write. It allows 335 bytes for each of 100,000 offsets. */
   coordinatorRequestBytesMax: 32 * MiB,
   /** Back-off of a coordinator that failed to read its log. */
   coordinatorLoadRetryMs: 1_000,
@@ -248,8 +248,9 @@ export const limits = {
   bufferedPayloadBytesMax: 512 * MiB,
   /** Records in one batch. The cleaner keeps a bit for each. */
   recordsPerBatchMax: 2 ** 28,
-  /** Rejected records that a produce response lists for one partition. */
+  /** Rejected records that a produce response lists for one partition, and for all together. */
   recordErrorsMax: 1_000,
+  recordErrorsPerResponseMax: 10_000,
   /** Decompressed size of a batch that is decoded whole: by the client, the CLI and the readers of internal logs. */
   decompressedBatchBytesMax: 64 * MiB,
   /** Minimum interval between reads for a delayed consumer fetch with a large `min_bytes`. */

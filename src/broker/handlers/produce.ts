@@ -75,6 +75,8 @@ class ProduceInFlight {
   #frameReferences = 1
   readonly #releaseFrame: () => void
   #responded = false
+  /** A compressed batch of a few bytes can have a thousand rejected records. */
+  #recordErrorsLeft: number = limits.recordErrorsPerResponseMax
 
   constructor(call: Call<ProduceResponseInput>, { acks, transactionalId }: ProduceRequest) {
     this.#call = call
@@ -237,7 +239,8 @@ class ProduceInFlight {
         !partitions.isConfirmedLeader(partition)
       )
         part.errorCode = errorCode.NOT_LEADER_OR_FOLLOWER
-      part.recordErrors = outcome.recordErrors
+      part.recordErrors = outcome.recordErrors.slice(0, this.#recordErrorsLeft)
+      this.#recordErrorsLeft -= part.recordErrors.length
       rejectedBatches.warn({
         topic: partition.topic,
         partition: partition.index,

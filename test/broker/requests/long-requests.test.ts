@@ -10,6 +10,8 @@ import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { offsetCommit } from '../../../src/protocol/messages/offset-commit.ts'
 import { offsetDelete } from '../../../src/protocol/messages/offset-delete.ts'
 import { offsetFetch } from '../../../src/protocol/messages/offset-fetch.ts'
+import { produce } from '../../../src/protocol/messages/produce.ts'
+import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import { limits } from '../../../src/runtime/limits.ts'
 
 const namesOf = (count: number): string[] => Array.from({ length: count }, (_, index) => `name-${index}`)
@@ -79,6 +81,18 @@ it('writes one record for a partition that a commit or a deletion repeats', asyn
   ])
   await cluster.send(offsetDelete, body)
   expect(await recordCount()).toBe(2n)
+})
+
+it('lists a bounded number of rejected records in one Produce response', async () => {
+  await using cluster = await start()
+  const configs = [{ name: 'cleanup.policy', value: 'compact' }]
+  const { topics } = await cluster.send(createTopics, { topics: [{ ...topicOf('keyed'), configs }] })
+  const records = buildBatch(Array(1_000).fill({ key: null, value: null, timestampMs: 1 }))
+  const topicData = [{ topicId: topics[0].topicId, partitionData: Array(20).fill({ index: 0, records }) }]
+  const { responses } = await cluster.send(produce, { acks: 1, timeoutMs: 1_000, topicData })
+  const results = responses[0].partitionResponses
+  expect(results.map((result) => result.errorCode)).toEqual(Array(20).fill(errorCode.INVALID_RECORD))
+  expect(results.flatMap(({ recordErrors }) => recordErrors)).toHaveLength(limits.recordErrorsPerResponseMax)
 })
 
 it('shortens an error message that quotes the longest name', async () => {
