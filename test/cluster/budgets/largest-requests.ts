@@ -85,7 +85,8 @@ class Builder {
       const field = fields[name] as Field
       if (!isPresent(field, this.#shape.version)) continue
       const value = this.#value(name, field, prefix, index, nameLength)
-      if (field.kind === 'string' && typeof value === 'string') nameLength += value.length
+      const isName = field.kind === 'string' && field.options.tag === undefined
+      if (isName && typeof value === 'string') nameLength += value.length
       struct[name] = value
     }
     return struct
