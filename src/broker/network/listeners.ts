@@ -177,7 +177,8 @@ export class Listeners {
     if (this.#connections.delete(connection)) this.#connections.add(connection)
     const { clock } = this.#world
     // The pause counts from the end of the turn, when the request has run.
-    this.#pause ??= clock.schedule(0, () => {
+    this.#pause?.cancel()
+    this.#pause = clock.schedule(0, () => {
       this.#pause = clock.schedule(limits.longRequestPauseMs, () => {
         this.#pause = null
         for (const waiting of [...this.#connections]) waiting.resumeRequests()

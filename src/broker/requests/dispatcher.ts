@@ -244,7 +244,8 @@ export class Dispatcher<Services extends DispatcherServices> {
     const { api, slicing } = route
     const reader = new Reader(exchange.frame, position, exchange.frame.length, route.budget)
     const request = compile(api.request, header.apiVersion).decodeFrom(reader)
-    if (reader.elements > limits.longRequestElements) connection.onLongRequest()
+    const isLong = reader.elements > limits.longRequestElements
+    if (isLong) connection.onLongRequest()
     if (!request.ok) {
       const { reason, message } = request.error
       const kind = reason === 'limit' ? 'oversized' : 'malformed'
@@ -264,9 +265,28 @@ export class Dispatcher<Services extends DispatcherServices> {
         return
       }
     }
-    const call = this.#callFor(received, request.value)
-    this.#handle(route, call)
-    if (!call.frameKept) exchange.releaseFrame()
+    // A later Produce could overtake one that waits.
+    if (isLong && api.key !== produce.key) this.#serveNextTurn(received, request.value)
+    else this.#serve(received, request.value)
+  }
+
+  #serve(received: Received<Services>, request: unknown): void {
+    const call = this.#callFor(received, request)
+    this.#handle(received.route, call)
+    if (!call.frameKept) received.exchange.releaseFrame()
+  }
+
+  /** Lets other work run between decoding a long request and handling it, which take about as long. */
+  #serveNextTurn(received: Received<Services>, request: unknown): void {
+    const { connection, exchange } = received
+    this.#broker.world.clock.schedule(0, () => {
+      if (connection.closed && !this.outlivesClient(exchange.frame)) {
+        exchange.releaseFrame()
+        return
+      }
+      connection.onLongRequest()
+      this.#serve(received, request)
+    })
   }
 
   #callFor(
