@@ -219,6 +219,8 @@ export interface ReplicaObservation {
   readonly startOffset: number
   /** The offset in the cleaner checkpoint. */
   readonly cleanedOffset: number
+  /** The offset of the purge mark. Only compacted partitions have it. */
+  readonly purgedOffset?: number
   /**
    * False if a torn write or corruption follows the valid batches. The replica may then have held more than
    * `count`.

@@ -6,6 +6,7 @@
  */
 import { joinPath } from '../../runtime/disk.ts'
 import { decodePartitionOffsets, type PartitionOffset } from '../../storage/checkpoint-format.ts'
+import { decodePurgedOffset, PURGED_OFFSET_FILE } from '../../storage/cleanup/purge-mark.ts'
 import { decodeMetaProperties } from '../../storage/directories/meta-properties.ts'
 import type { History, ReplicaObservation } from '../history.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
@@ -94,13 +95,18 @@ export class DiskObserver {
       line.topic === topic && line.partition === partition
     const cleanedOffset = cleaned.find(isThisPartition)?.offset ?? 0
     const held = { batches, count, startOffset, cleanedOffset, isIntact, isDown: !node.isRunning }
-    return { topic, partition, node: node.id, ...held }
+    const purged = isCompacted ? { purgedOffset: purgedOffsetOf(node, directory) } : {}
+    return { topic, partition, node: node.id, ...held, ...purged }
   }
 }
 
 function cleanedOffsetsOf({ disk }: SimulatedNode): readonly PartitionOffset[] {
   const content = contentOf(disk, joinPath(DATA, CLEANER_FILE))
   return (content === null ? null : decodePartitionOffsets(content)) ?? []
+}
+
+function purgedOffsetOf({ disk }: SimulatedNode, directory: string): number {
+  return decodePurgedOffset(contentOf(disk, joinPath(directory, PURGED_OFFSET_FILE))) ?? 0
 }
 
 function directoryOf({ disk }: SimulatedNode): string | null {

@@ -21,11 +21,16 @@ export const NEVER_PURGED: PurgeMark = { offset: 0, count: 0 }
 /** The format version and the offset, on one line each. */
 const FILE_FORMAT = /^0\n(\d{1,16})\n$/
 
+/** Returns null if the file is missing or corrupt. */
+export function decodePurgedOffset(content: Buffer | null): number | null {
+  const offset = FILE_FORMAT.exec(content?.toString() ?? '')?.[1]
+  return offset === undefined ? null : Number(offset)
+}
+
 /** Call after recovery. If the file is corrupt, any offset may have been purged. Throws `DiskError`. */
 export function loadPurgeMark(state: LogState): void {
   const content = readSmallFile(state.environment.disk, pathIn(state, PURGED_OFFSET_FILE))
-  const offset = FILE_FORMAT.exec(content?.toString() ?? '')?.[1]
-  state.purgeMark = { offset: offset === undefined ? state.logEndOffset : Number(offset), count: 0 }
+  state.purgeMark = { offset: decodePurgedOffset(content) ?? state.logEndOffset, count: 0 }
 }
 
 /** Call before the purged records disappear. `endOffset` follows the last of them. Throws `DiskError`. */

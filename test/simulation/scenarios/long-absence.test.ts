@@ -10,6 +10,7 @@ import { LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { committedStateOf } from '../../../src/simulation/observers/committed-state.ts'
 import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
+import { decodePurgedOffset } from '../../../src/storage/cleanup/purge-mark.ts'
 import { type ReplicaCluster, type ReplicaClusterOptions, replicaCluster } from './replica-cluster.ts'
 
 const COPYING = 'Copying t-0 again from its leader'
@@ -31,7 +32,7 @@ function compactedCluster({ configs, ...options }: Partial<ReplicaClusterOptions
 
 function purgedOffset({ simulation }: ReplicaCluster, node: number): number {
   const content = contentOf(simulation.node(node).disk, '/data/t-0/purged-offset-checkpoint')
-  return Number(content?.toString().split('\n')[1] ?? 0)
+  return decodePurgedOffset(content) ?? 0
 }
 
 /** Rolls segments, so that the cleaner has work. */

@@ -1,7 +1,7 @@
 /**
  * A replica never loses a committed record that it has synced, even if it could fetch the record again.
  *
- * Replicas that were reassigned or corrupted are exempt. So is one that ends below what another has compacted: it may
+ * Replicas that were reassigned or corrupted are exempt. So is one that ends below what another has purged: it may
  * have missed a tombstone, and must then copy the log again. The leader epochs of the final log identify the
  * committed records, since a deposed leader must truncate its divergent ones.
  */
@@ -22,11 +22,11 @@ export function noCommittedTruncation(history: History): string[] {
   const released = firstReleases(history.metadataStates)
   /** The committed end offset that each disk has held. */
   const kept = new Map<string, number>()
-  const cleaned = new Map<string, number>()
+  const purged = new Map<string, number>()
   for (const { atMs, replicas } of history.observations) {
     for (const replica of replicas)
-      if (replica.cleanedOffset > 0)
-        cleaned.set(keyOf(replica), Math.max(cleaned.get(keyOf(replica)) ?? 0, replica.cleanedOffset))
+      if (replica.purgedOffset !== undefined)
+        purged.set(keyOf(replica), Math.max(purged.get(keyOf(replica)) ?? 0, replica.purgedOffset))
     for (const replica of replicas) {
       const { node, directoryId, isIntact } = replica
       const key = keyOf(replica)
@@ -35,7 +35,7 @@ export function noCommittedTruncation(history: History): string[] {
       const disk = `${key} on node ${node} (${directoryId})`
       const before = kept.get(disk) ?? 0
       const endOffset = endOf(replica)
-      if (endOffset < before && before >= (cleaned.get(key) ?? 0))
+      if (endOffset < before && before >= (purged.get(key) ?? 0))
         violations.push(`${disk} held offset ${before - 1} but ended at ${endOffset} at ${atMs} ms`)
       const known = Math.min(endOffset, committedAt(committed.get(key) ?? [], atMs))
       if (endOffset < before || hasFinal(replica, epochs.get(key) ?? [], known - 1)) kept.set(disk, known)
