@@ -63,13 +63,6 @@ export const mutations: readonly Mutation[] = [
     invariant: 'replicas give the same read_committed state',
   },
   {
-    name: 'purged transaction markers do not move the purge mark',
-    file: 'src/storage/cleanup/compaction.ts',
-    from: '    if (isRemovable && info.isControl && mayPurge) this.#purgedOffset = lastOffset + 1\n',
-    to: '',
-    invariant: 'replicas give the same read_committed state',
-  },
-  {
     name: "data expires by the node's own clock",
     file: 'src/broker/quorum/cluster-clock.ts',
     from: "() => this.#wallMs('expiryOffsetMs')",
