@@ -43,6 +43,18 @@ groups:
         labels: { severity: critical }
         annotations:
           summary: "A log directory of {{ $labels.instance }} has failed or is full."
+      - alert: SluiceNodeImpaired
+        expr: sluice_node_impaired{cause!="clock-skewed"} == 1
+        for: 1m
+        labels: { severity: critical }
+        annotations:
+          summary: "{{ $labels.instance }} is running but cannot do its work: {{ $labels.cause }}. See `sluice cluster health`."
+      - alert: SluiceClockSkewed
+        expr: sluice_clock_skew_seconds != 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The clock of {{ $labels.instance }} has jumped, or differs from that of other nodes."
       - alert: SluiceDiskFilling
         expr: sluice_log_directory_usable_bytes / sluice_log_directory_total_bytes < 0.15
         for: 10m

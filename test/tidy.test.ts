@@ -45,6 +45,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
 const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   node: [
     'handlers',
+    'health',
     'monitoring',
     'usage',
     'share',
@@ -76,6 +77,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
     'quotas',
     'config',
   ],
+  health: ['controller', 'requests', 'network', 'partitions', 'quorum', 'config'],
   explain: ['coordinators', 'partitions'],
   monitoring: ['coordinators', 'controller', 'partitions', 'config'],
   usage: ['coordinators', 'partitions', 'config'],

@@ -97,6 +97,36 @@ export const limits = {
   /** The mark lasts this many times as long as the write, so stalls take at most that share of the time. */
   slowDiskHoldFactor: 200,
   slowDiskHoldMsMax: 600_000,
+  /** Interval at which a node measures the free space and the pending operations of its disks. */
+  volumeTickMs: 250,
+  /** Free space that producers leave on a disk, unless `disk.reserve.bytes` is set, and its largest share of a small disk. */
+  diskReserveBytes: 128 * MiB,
+  diskReserveShareMax: 0.1,
+  /** The file that holds further space for when another program fills the disk. It is smaller on a small disk. */
+  reserveFileBytes: 16 * MiB,
+  /** Size of one write to that file, and what a failed operation frees beyond its own size. */
+  reserveChunkBytes: 256 * KiB,
+  reserveStepBytes: 64 * KiB,
+  /** A write to a segment up to this size may be transaction markers, which a full disk still takes. */
+  markerAppendBytesMax: KiB,
+  /** Segments roll early on a disk that would hold fewer than this, but not below the given size. */
+  segmentsPerDiskMin: 32,
+  smallDiskSegmentBytesMin: MiB,
+  /** Replaces `log.retention.check.interval.ms` while a disk in the cluster is full. */
+  fullDiskRetentionMs: 1_000,
+  /** A disk with an operation pending for this long gets no writes on the event loop. */
+  diskSlowMs: 500,
+  /** What followers may queue for a stalled disk, across its logs. */
+  stalledAppendBytesMax: 32 * MiB,
+  /** A disk's delay is its longest stall in the last one to two windows. A multiple of `volumeTickMs`. */
+  diskDelayWindowMs: 20_000,
+  directoryAssignmentsPerRequestMax: 2_000,
+  /** A leader is cut off when its lease and its followers' next fetches are overdue by this time. */
+  cutOffMs: 2_000,
+  /** Consecutive checks that must find the metadata stale before a broker sends its clients away. */
+  staleMetadataChecksMin: 3,
+  /** How long a broker that is cut off serves one connection. */
+  cutOffConnectionMs: 5_000,
   /** Largest single read from a log. */
   readChunkBytes: 1024 * KiB,
   /** Free read buffers kept for reuse. */
@@ -321,6 +351,8 @@ export const limits = {
   quorumSilenceMs: 2_000,
   quorumCheckMs: 1_500,
   quorumChecksPerWarning: 20,
+  /** Consecutive checks without a commit of pending metadata, after which the quorum counts as stalled. */
+  quorumStalledChecksMin: 4,
   healthPartitionsListedMax: 100,
   /** Log lines of each kind of change, such as a new leader, per window. */
   changeLogLinesPerWindowMax: 200,

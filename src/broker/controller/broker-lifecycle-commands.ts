@@ -1,15 +1,19 @@
 /**
- * The requests that a broker sends to the controller about itself: registration, heartbeats and producer id
- * blocks.
+ * The requests that a broker sends to the controller about itself: registration, heartbeats, the directories
+ * of its replicas, and producer id blocks.
  */
+
 import { decideAllocateProducerIds } from '../../coordination/metadata/decide/allocate-producer-ids.ts'
+import { decideAssignReplicasToDirs } from '../../coordination/metadata/decide/assign-replicas-to-dirs.ts'
 import { decideBrokerHeartbeat } from '../../coordination/metadata/decide/broker-heartbeat.ts'
 import { decideRegisterBroker } from '../../coordination/metadata/decide/register-broker.ts'
 import { defaultMinIsrRecords } from '../../coordination/metadata/replication-defaults.ts'
 import { allocateProducerIds } from '../../protocol/messages/allocate-producer-ids.ts'
+import { assignReplicasToDirs } from '../../protocol/messages/assign-replicas-to-dirs.ts'
 import { brokerHeartbeat } from '../../protocol/messages/broker-heartbeat.ts'
 import { brokerRegistration } from '../../protocol/messages/broker-registration.ts'
 import { writeTaggedInt64 } from '../../protocol/tagged-int64.ts'
+import { readBrokerReport } from './broker-report-tag.ts'
 import { decisionCommand } from './command.ts'
 import { readRelaxedFlush } from './relaxed-flush-tag.ts'
 
@@ -57,18 +61,30 @@ const heartbeatDecision = decisionCommand(brokerHeartbeat, {
 })
 
 /**
- * BrokerHeartbeat (63). A heartbeat with the current broker epoch renews the session without waiting for the
- * commit.
+ * BrokerHeartbeat (63). A heartbeat with the current broker epoch renews the session and delivers the broker's
+ * report without waiting for the commit.
  */
 export const brokerHeartbeatCommand: typeof heartbeatDecision = {
   ...heartbeatDecision,
   execute(request, context, apiVersion) {
     const { brokerId, brokerEpoch } = request
     const known = context.quorum.image.brokers.get(brokerId)
-    if (known?.epoch === brokerEpoch && !request.wantShutDown) context.renewSession(brokerId, brokerEpoch)
+    if (known?.epoch === brokerEpoch && !request.wantShutDown) {
+      context.renewSession(brokerId, brokerEpoch)
+      const report = readBrokerReport(request._unknownTaggedFields)
+      if (report !== null) context.onBrokerReport(brokerId, brokerEpoch, report)
+    }
     return heartbeatDecision.execute(request, context, apiVersion)
   },
 }
+
+/** AssignReplicasToDirs (73). */
+export const assignReplicasToDirsCommand = decisionCommand(assignReplicasToDirs, {
+  decide: decideAssignReplicasToDirs,
+  errorResponse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, directories: [] }),
+  timeoutMs: () => TIMEOUT_MS,
+  awaitsAllBrokers: false,
+})
 
 /** AllocateProducerIds (67). */
 export const allocateProducerIdsCommand = decisionCommand(allocateProducerIds, {

@@ -3,12 +3,17 @@
  *
  * It asks no other node, so it answers at once, also without a quorum. The metadata may then be stale.
  */
+import { type Impairment, type Impairments, impairmentsOf } from '../../coordination/health/impairments.ts'
 import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
 import {
   type PartitionHealth,
   partitionHealth,
 } from '../../coordination/metadata/describe/partition-health.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
+import {
+  describeLeaderImbalance,
+  type LeaderRebalancing,
+} from '../../coordination/metadata/partitions/leader-imbalance.ts'
 import { isCordoned } from '../../coordination/metadata/partitions/placement.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -24,6 +29,7 @@ export interface NodeHealth {
   readonly outOfSyncCount: number
   /** Null if the node is safe to restart. Names no topic. */
   readonly restartObstacle: string | null
+  readonly impairments: readonly Impairment[]
 }
 
 export interface HealthReport {
@@ -31,27 +37,60 @@ export interface HealthReport {
   readonly quorumProblem: string | null
   readonly nodes: readonly NodeHealth[]
   readonly partitions: PartitionHealth['unhealthy']
+  readonly warnings: readonly string[]
+}
+
+export interface LocalFacts {
+  /** This node's impairments, including those that the controller could not record. */
+  readonly impairments: () => readonly Impairment[]
+  readonly leaderRebalancing: () => LeaderRebalancing
 }
 
 const isMajority = (count: number, of: number): boolean => 2 * count > of
+
+/** A node with a skewed clock does all its work. So does a laptop that was suspended. */
+const isWarning = ({ cause }: Impairment): boolean => cause === 'clock-skewed'
 
 export class ClusterHealth {
   readonly #quorum: ClusterQuorum
   readonly #node: NodeFacts
   readonly #world: Pick<World, 'clock' | 'log'>
-  #cached: { readonly image: MetadataImage; readonly health: PartitionHealth } | null = null
+  readonly #local: LocalFacts
+  /** `own` is this node's impairments, as text. */
+  #cached: { readonly image: MetadataImage; readonly own: string; readonly health: PartitionHealth } | null =
+    null
+  /** Consecutive checks at which uncommitted metadata waited at this high watermark. */
+  #uncommitted = { highWatermark: -1, checks: 0 }
   #timer: Timer | null = null
 
-  constructor(quorum: ClusterQuorum, node: NodeFacts, world: Pick<World, 'clock' | 'log'>) {
+  constructor(
+    quorum: ClusterQuorum,
+    node: NodeFacts,
+    world: Pick<World, 'clock' | 'log'>,
+    local: LocalFacts,
+  ) {
+    this.#local = local
     this.#quorum = quorum
     this.#node = node
     this.#world = world
   }
 
+  /** The controller has said that this node's metadata is stale, so its own report would be wrong. */
+  get isStale(): boolean {
+    return this.#local.impairments().some(({ cause }) => cause === 'metadata-stalled')
+  }
+
+  /** Those in the metadata, with this node's own as it knows them. */
+  get impairments(): Impairments {
+    const recorded = impairmentsOf(this.#quorum.image)
+    const own = this.#local.impairments()
+    return own.length === 0 ? recorded : new Map(recorded).set(this.#node.nodeId, own)
+  }
+
   report(): HealthReport {
     const { image, status } = this.#quorum
-    if (this.#cached?.image !== image) this.#cached = { image, health: partitionHealth(image, this.#node) }
-    const { unhealthy, outOfSyncCounts, dependentCounts } = this.#cached.health
+    const { impairments } = this
+    const { unhealthy, outOfSyncCounts, dependentCounts } = this.#partitionHealth(image, impairments)
     const voters = status.voters.map(({ id }) => id)
     const downVoters = this.#downVoters()
     const quorumProblem = this.#quorumProblem()
@@ -77,15 +116,32 @@ export class ClusterHealth {
         isCordoned: broker !== undefined && isCordoned(broker),
         outOfSyncCount: outOfSyncCounts.get(nodeId) ?? 0,
         restartObstacle: restartObstacle(nodeId),
+        impairments: (impairments.get(nodeId) ?? []).filter((one) => !isWarning(one)),
       }
     })
-    return { quorumProblem, nodes, partitions: unhealthy }
+    return { quorumProblem, nodes, partitions: unhealthy, warnings: this.#warnings(image, impairments) }
+  }
+
+  #warnings(image: MetadataImage, impairments: Impairments): string[] {
+    const ofNodes = [...impairments].flatMap(([nodeId, all]) =>
+      all.filter(isWarning).map(({ message }) => `Node ${nodeId}: ${message}.`),
+    )
+    const imbalance = describeLeaderImbalance(image, this.#local.leaderRebalancing())
+    return imbalance === null ? ofNodes : [...ofNodes, imbalance]
+  }
+
+  #partitionHealth(image: MetadataImage, impairments: Impairments): PartitionHealth {
+    const own = JSON.stringify(impairments.get(this.#node.nodeId) ?? [])
+    if (this.#cached?.image !== image || this.#cached.own !== own)
+      this.#cached = { image, own, health: partitionHealth(image, this.#node, impairments) }
+    return this.#cached.health
   }
 
   /** Starts to log a lost quorum. An election is shorter than the interval, so it takes two checks to warn. */
   watch(failedChecks = 0): void {
     const { clock, log } = this.#world
     this.#timer = clock.schedule(limits.quorumCheckMs, () => {
+      this.#checkCommits()
       const problem = this.#quorumProblem()
       if (problem === null && failedChecks > 1) log.info('The controller quorum is available again')
       if (problem !== null && failedChecks % limits.quorumChecksPerWarning === 1) log.warn(problem)
@@ -95,6 +151,21 @@ export class ClusterHealth {
 
   close(): void {
     this.#timer?.cancel()
+  }
+
+  #checkCommits(): void {
+    const { highWatermark, logEndOffset } = this.#quorum.status
+    const isWaiting = logEndOffset > highWatermark && highWatermark === this.#uncommitted.highWatermark
+    this.#uncommitted = { highWatermark, checks: isWaiting ? this.#uncommitted.checks + 1 : 0 }
+  }
+
+  /** A node's high watermark also waits for its own disk. That is an impairment of the node, not of the quorum. */
+  #commitProblem(): string | null {
+    const { highWatermark, checks } = this.#uncommitted
+    if (checks < limits.quorumStalledChecksMin || highWatermark !== this.#quorum.status.highWatermark)
+      return null
+    if (this.#local.impairments().some(({ cause }) => cause.startsWith('disk-'))) return null
+    return 'The controller quorum commits nothing: the disks of a majority of the voters are stalled or full.'
   }
 
   /** A frozen voter keeps its connection. The leader notices its silence, and the others that it is fenced. */
@@ -117,7 +188,7 @@ export class ClusterHealth {
         ? isMajority(total - down.length, total)
         : peerVersions.has(status.leaderId) &&
           this.#world.clock.monotonicMs() - leaderContactMs <= limits.quorumSilenceMs
-    if (hasQuorum) return null
+    if (hasQuorum) return this.#commitProblem()
     return isMajority(total - down.length, total)
       ? `No controller quorum: node ${this.#node.nodeId} hears from no controller. Voters may be frozen or electing one.`
       : `No controller quorum: node ${this.#node.nodeId} reaches ${total - down.length} of ${total} voters (down: ${down.join(', ')}).`

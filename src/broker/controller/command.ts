@@ -5,6 +5,7 @@
  * that receives the request forwards it if another node is the active controller (KIP-590).
  */
 
+import type { BrokerReport } from '../../coordination/health/broker-report.ts'
 import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
 import type { QuorumFacts } from '../../coordination/metadata/decide/update-features.ts'
 import type { MetadataDecision } from '../../coordination/metadata/decision.ts'
@@ -17,6 +18,7 @@ import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import type { MutationQuotas } from '../quotas/mutation-quotas.ts'
 import type { AbsentBrokers } from './absent-brokers.ts'
 import type { Balancer } from './balancer.ts'
+import type { HealthReport } from './cluster-health.ts'
 import type { DelegationTokenManager } from './delegation-token-manager.ts'
 import type { Requester } from './envelope.ts'
 
@@ -40,6 +42,9 @@ export interface ControllerContext {
   canReach(host: string, port: number): Promise<boolean>
   /** Renews the session of this incarnation of the broker. */
   renewSession(brokerId: number, brokerEpoch: bigint): void
+  onBrokerReport(brokerId: number, brokerEpoch: bigint, report: BrokerReport): void
+  /** The health of the cluster as this controller sees it. */
+  describeHealth(): HealthReport
 }
 
 export interface ControllerCommand<Q extends Fields = Fields, R extends Fields = Fields> {

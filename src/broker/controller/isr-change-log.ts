@@ -1,4 +1,5 @@
 /** Logs and remembers every committed ISR change of the partitions that this broker leads, with its reason. */
+import { impairmentsOf, replicaImpairment } from '../../coordination/health/impairments.ts'
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import type { MetadataImage, PartitionImage } from '../../coordination/metadata/image/image.ts'
 import type { IsrChangeReason } from '../../coordination/replication/partition-leader.ts'
@@ -27,6 +28,8 @@ function controllerReason(image: MetadataImage, after: PartitionImage, removed: 
   const reasons = removed.map((id): Reason => {
     const broker = image.brokers.get(id)
     if (!after.replicas.includes(id)) return ['reassignment', `replica ${id} was reassigned`]
+    const impairment = replicaImpairment(impairmentsOf(image), after, id)
+    if (impairment !== undefined) return [impairment.cause, `broker ${id} is impaired: ${impairment.message}`]
     if (broker?.inControlledShutdown) return ['broker-shutdown', `broker ${id} is shutting down`]
     return broker?.fenced === false
       ? ['replica-removed', `the controller removed replica ${id}`]

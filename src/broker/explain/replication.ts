@@ -1,4 +1,5 @@
-/** As the leader of a partition: why each replica outside the ISR is there, and what that means for clients. */
+/** As the leader of a partition: why replicas are outside the ISR or impaired, and what that means for clients. */
+import { type Impairments, replicaImpairment } from '../../coordination/health/impairments.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { durationText } from '../../protocol/durations.ts'
 import type { ReplicationCause } from '../../protocol/extensions/explain.ts'
@@ -13,6 +14,7 @@ interface Finding {
 
 export interface ReplicationFacts {
   readonly image: MetadataImage
+  readonly impairments: Impairments
   readonly throttle: Pick<ReplicationThrottle, 'limits'>
   readonly monotonicMs: number
 }
@@ -23,6 +25,8 @@ function explainReplica(partition: Partition, replica: number, facts: Replicatio
     message: `Replica ${replica} is not in the ISR: ${text}`,
   })
   const broker = facts.image.brokers.get(replica)
+  const impairment = replicaImpairment(facts.impairments, partition.assigned, replica)
+  if (impairment !== undefined) return finding(impairment.cause, impairment.message)
   if (broker?.inControlledShutdown) return finding('broker-shutdown', 'its broker was shut down')
   if (broker?.fenced !== false) return finding('broker-fenced', 'its broker is fenced')
   const progress = partition.leader?.progressOf(replica)
@@ -39,11 +43,25 @@ function explainReplica(partition: Partition, replica: number, facts: Replicatio
     : finding('follower-lagging', `it is fetching, but is ${behind}`)
 }
 
+function explainMember(
+  { assigned }: Partition,
+  replica: number,
+  { impairments }: ReplicationFacts,
+): Finding[] {
+  const impairment = replicaImpairment(impairments, assigned, replica)
+  if (impairment === undefined) return []
+  const message = `Replica ${replica} holds up writes, and no healthy replica can take its place in the ISR: ${impairment.message}`
+  return [{ cause: impairment.cause, message }]
+}
+
 export function explainReplication(partition: Partition, facts: ReplicationFacts): Finding[] {
   const { replicas, isr } = partition.assigned
-  const findings = replicas
-    .filter((replica) => !isr.includes(replica))
-    .map((replica) => explainReplica(partition, replica, facts))
+  const findings = [
+    ...isr.flatMap((replica) => explainMember(partition, replica, facts)),
+    ...replicas
+      .filter((replica) => !isr.includes(replica))
+      .map((replica) => explainReplica(partition, replica, facts)),
+  ]
   const spare = partition.leader?.spareReplicas ?? 0
   if (spare >= 0) return findings
   const message =

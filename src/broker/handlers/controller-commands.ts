@@ -3,6 +3,7 @@
 import { alterPartitionCommand } from '../controller/alter-partition-command.ts'
 import {
   allocateProducerIdsCommand,
+  assignReplicasToDirsCommand,
   brokerHeartbeatCommand,
   brokerRegistrationCommand,
 } from '../controller/broker-lifecycle-commands.ts'
@@ -14,6 +15,7 @@ import { balanceCommand } from './balance.ts'
 import { createPartitionsCommand } from './create-partitions.ts'
 import { createTopicsCommand } from './create-topics.ts'
 import { deleteTopicsCommand } from './delete-topics.ts'
+import { describeHealthCommand } from './describe-health.ts'
 import { describeQuorumCommand } from './describe-quorum.ts'
 import { electLeadersCommand } from './elect-leaders.ts'
 import { incrementalAlterConfigsCommand } from './incremental-alter-configs.ts'
@@ -43,6 +45,8 @@ export const controllerCommands: readonly ControllerCommand[] = [
   untyped(brokerRegistrationCommand),
   untyped(brokerHeartbeatCommand),
   untyped(allocateProducerIdsCommand),
+  untyped(assignReplicasToDirsCommand),
+  untyped(describeHealthCommand),
   untyped(reportLoadCommand),
   untyped(balanceCommand),
   ...scramCommands,

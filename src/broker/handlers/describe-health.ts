@@ -1,10 +1,21 @@
-/** DescribeHealth (1002): Sluice's API for `sluice cluster health`. Every broker answers from what it knows. */
+/**
+ * DescribeHealth (1002): Sluice's API for `sluice cluster health`. A broker responds from what it knows, unless it knows
+ * that its metadata is stale. It then forwards the request to the controller.
+ */
 import type { PartitionState } from '../../coordination/metadata/describe/partition-health.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
+import type { Input } from '../../protocol/schema/field.ts'
 import { limits } from '../../runtime/limits.ts'
+import type { HealthReport } from '../controller/cluster-health.ts'
+import type { ControllerCommand } from '../controller/command.ts'
 import { needsCluster } from './common/access.ts'
-import { serve } from './common/handler.ts'
+import { continueAfter, serve } from './common/handler.ts'
+
+type Response = Input<typeof describeHealth.response>
+
+/** Leaves time for this broker's own response within the CLI's deadline. */
+const FORWARD_TIMEOUT_MS = 2_000
 
 export const describeHealthError = (_request: unknown, code: number, errorMessage: string | null) => ({
   throttleTimeMs: 0,
@@ -12,26 +23,49 @@ export const describeHealthError = (_request: unknown, code: number, errorMessag
   errorMessage,
 })
 
+function responseOf(reportingNodeId: number, report: HealthReport): Response {
+  const countOf = (wanted: PartitionState): number =>
+    report.partitions.filter(({ state }) => state === wanted).length
+  return {
+    ...describeHealthError(null, errorCode.NONE, null),
+    ...report,
+    reportingNodeId,
+    offlineCount: countOf('offline'),
+    underMinIsrCount: countOf('under-min-isr'),
+    unwritableCount: countOf('unwritable'),
+    underReplicatedCount: countOf('under-replicated'),
+  }
+}
+
+function listing(response: Response, isVisible: (topic: string) => boolean): Response {
+  const visible = (response.partitions ?? []).filter(({ topic }) => isVisible(topic))
+  return { ...response, partitions: visible.slice(0, limits.healthPartitionsListedMax) }
+}
+
+export const describeHealthCommand: ControllerCommand<
+  typeof describeHealth.request.fields,
+  typeof describeHealth.response.fields
+> = {
+  api: describeHealth,
+  timeoutMs: () => FORWARD_TIMEOUT_MS,
+  errorResponse: describeHealthError,
+  execute: async (_request, context) =>
+    listing(responseOf(context.node.nodeId, context.describeHealth()), () => true),
+}
+
 export const describeHealthHandler = serve(
   describeHealth,
   needsCluster('DESCRIBE', describeHealthError),
-  (_request, call, permissions) => {
-    const { quorumProblem, nodes, partitions } = call.broker.health.report()
-    const countOf = (wanted: PartitionState): number =>
-      partitions.filter(({ state }) => state === wanted).length
-    call.reply({
-      throttleTimeMs: 0,
-      errorCode: errorCode.NONE,
-      errorMessage: null,
-      reportingNodeId: call.broker.config.nodeId,
-      quorumProblem,
-      nodes,
-      offlineCount: countOf('offline'),
-      underMinIsrCount: countOf('under-min-isr'),
-      underReplicatedCount: countOf('under-replicated'),
-      partitions: partitions
-        .filter(({ topic }) => permissions.allows('DESCRIBE', 'Topic', topic))
-        .slice(0, limits.healthPartitionsListedMax),
-    })
+  (request, call, permissions) => {
+    const { health, config, controller } = call.broker
+    const reply = (response: Response = responseOf(config.nodeId, health.report())): void =>
+      call.reply(listing(response, (topic) => permissions.allows('DESCRIBE', 'Topic', topic)))
+    if (!health.isStale) reply()
+    else
+      continueAfter(
+        call,
+        controller.call(describeHealthCommand, describeHealth.versions.max, request),
+        (forwarded) => reply(forwarded.errorCode === errorCode.NONE ? forwarded : undefined),
+      )
   },
 )

@@ -46,6 +46,7 @@ function leaderOf(broker: BrokerServices, id: TopicPartition, nowMs: number): Ex
   const findings = [
     ...explainReplication(partition, {
       image: broker.quorum.image,
+      impairments: broker.health.impairments,
       throttle: broker.partitions.replication.leaderThrottle,
       monotonicMs: broker.world.clock.monotonicMs(),
     }),

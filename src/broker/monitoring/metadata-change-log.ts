@@ -2,7 +2,9 @@
  * Logs the committed changes of brokers, topics, configs and leaders. Only the active controller calls it, so each
  * change appears once in a cluster's logs. Partition leaders log ISR changes, and the audit log names the client.
  */
+
 import { brokerDefinition, configResourceType } from '../../coordination/configs/definition.ts'
+import { impairmentsOf, replicaImpairment } from '../../coordination/health/impairments.ts'
 import type { BrokerChange, MetadataDelta, PartitionChange } from '../../coordination/metadata/image/delta.ts'
 import {
   type ConfigResource,
@@ -55,6 +57,8 @@ function leaderChangeReason(image: MetadataImage, before: PartitionImage, after:
   if (!after.replicas.includes(previous)) return `replica ${previous} was reassigned`
   const broker = image.brokers.get(previous)
   if (broker === undefined) return `broker ${previous} was unregistered`
+  const impairment = replicaImpairment(impairmentsOf(image), after, previous)
+  if (impairment !== undefined) return `broker ${previous} is impaired: ${impairment.message}`
   if (broker.inControlledShutdown) return `broker ${previous} is shutting down`
   if (broker.fenced) return `broker ${previous} is fenced`
   if (!after.isr.includes(previous)) return `broker ${previous} resigned or restarted`

@@ -1,15 +1,10 @@
 /** Constructs a node's services and wires them together. */
 
 import { limits } from '../../runtime/limits.ts'
-import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
-import type { World } from '../../runtime/world.ts'
-import type { BrokerConfig } from '../config/broker-config.ts'
-import type { Settings } from '../config/settings.ts'
 import { AbsentBrokers } from '../controller/absent-brokers.ts'
 import { AlterPartitionManager } from '../controller/alter-partition-manager.ts'
 import { Balancer } from '../controller/balancer.ts'
-import { ClusterHealth } from '../controller/cluster-health.ts'
 import { Controller } from '../controller/controller.ts'
 import { ControllerDuties } from '../controller/controller-duties.ts'
 import { ControllerLease, ownControllerLeaseMs } from '../controller/controller-lease.ts'
@@ -26,46 +21,32 @@ import { createDeadLetterTopic, ensureShareStateTopic } from '../handlers/common
 import type { BrokerServices } from '../handlers/common/services.ts'
 import { controllerCommands } from '../handlers/controller-commands.ts'
 import { handlers } from '../handlers/index.ts'
+import type { NodeHealth } from '../health/node-health.ts'
 import { burstLimitedLog } from '../monitoring/burst-limited-log.ts'
 import { TopicTraffic } from '../monitoring/topic-traffic.ts'
 import { SlabPool } from '../network/slab-pool.ts'
 import { LogDirectoryMoves } from '../partitions/log-directory-moves.ts'
 import { PartitionRegistry } from '../partitions/partition-registry.ts'
-import type { ClusterClock } from '../quorum/cluster-clock.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { MajorityContact } from '../quorum/voters/majority-contact.ts'
 import { MutationQuotas } from '../quotas/mutation-quotas.ts'
 import { LeaderConnection } from '../replication/leader-connection.ts'
 import { ReplicaFetchers } from '../replication/replica-fetchers.ts'
 import { SuspectedLeaders } from '../replication/suspected-leaders.ts'
-import type { AuditLog } from '../security/audit-log.ts'
-import type { Authorizer } from '../security/authorizer.ts'
 import { ShareLeaders } from '../share/share-leaders.ts'
 import { ShareSessions } from '../share/share-sessions.ts'
-import type { BrokerStorage } from './broker-storage.ts'
 import { logConfigWarnings } from './config-warning-log.ts'
+import { assembleHealth, type HealthParts } from './health-assembly.ts'
 import { createMetering } from './metering.ts'
 import { startMonitoring } from './monitoring.ts'
-import type { NodeSecurity } from './node-security.ts'
+import type { NodeContext } from './node-context.ts'
 
 /** The connect timeout for the check that a new voter is reachable. */
 const VOTER_PROBE_TIMEOUT_MS = 3_000
 
-export interface NodeContext {
-  readonly config: BrokerConfig
-  readonly world: World
-  readonly metrics: MetricsRegistry
-  readonly audit: AuditLog
-  readonly authorizer: Authorizer
-  readonly security: NodeSecurity
-  readonly settings: Settings
-  readonly storage: BrokerStorage
-  readonly quorum: ClusterQuorum
-  readonly clusterClock: Pick<ClusterClock, 'verdict'>
-}
-
 export interface BrokerParts {
   readonly services: BrokerServices
+  readonly health: NodeHealth
   /** Stops the replica fetchers, the partition ticks and the AlterPartition requests. */
   close(): void
 }
@@ -73,13 +54,12 @@ export interface BrokerParts {
 /** `brokerEpoch` returns -1 until the broker is registered. */
 export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): BrokerParts {
   const { config, world, metrics, settings, storage, quorum } = context
-  const controller = createController(context)
+  const controller = createController(context, () => health)
   // The broker's registration is a change too, so the ACLs are indexed before the first client is admitted.
   quorum.listen(async () => context.authorizer.refresh())
   logConfigWarnings(quorum, config, brokerEpoch, world.log)
   const isrChanges = createIsrChangeLog(context)
   const proposals = createAlterPartitionManager(context, controller, isrChanges, brokerEpoch)
-  const majority = new MajorityContact(config.nodeId, quorum, world.clock)
   const suspectedLeaders = new SuspectedLeaders(world.clock)
   quorum.onPeerLost((nodeId) => suspectedLeaders.suspectBriefly(nodeId))
   const fetchers = createFetchers(context, suspectedLeaders, brokerEpoch)
@@ -93,6 +73,8 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     world.log,
   )
   const reporter = reportLoad(context, controller, partitions, brokerEpoch)
+  const lease = createControllerLease(quorum, new MajorityContact(config.nodeId, quorum, world.clock))
+  const health: HealthParts = assembleHealth(context, { controller, lease, partitions, fetchers })
   const slabs = new SlabPool()
   const services: BrokerServices = {
     world,
@@ -105,8 +87,8 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     handlers,
     quorum,
     controller,
-    controllerLease: createControllerLease(quorum, majority),
-    health: new ClusterHealth(quorum, config, world),
+    controllerLease: lease,
+    health: health.cluster,
     isrChanges,
     partitions,
     logs: storage.manager,
@@ -126,14 +108,12 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   startMonitoring(services, quorum)
   return {
     services,
+    health: health.node,
     close() {
-      services.shareLeaders.close()
-      services.shares.close()
-      services.transactions.close()
-      services.groups.close()
-      services.health.close()
-      reporter.close()
-      proposals.close()
+      const { shareLeaders, shares, transactions, groups } = services
+      for (const part of [shareLeaders, shares, transactions, groups, health.cluster, reporter, proposals])
+        part.close()
+      health.node.stop()
       fetchers.stop()
       partitions.stop()
     },
@@ -241,7 +221,10 @@ function createAlterPartitionManager(
   return manager
 }
 
-function createController({ security, config, world, metrics, settings, quorum }: NodeContext): Controller {
+function createController(
+  { security, config, world, metrics, settings, quorum }: NodeContext,
+  health: () => HealthParts,
+): Controller {
   const node = { nodeId: config.nodeId, statics: config.statics }
   const duties = new ControllerDuties(quorum, node, world, {
     sessionTimeoutMs: () => settings.number('broker.session.timeout.ms'),
@@ -273,6 +256,9 @@ function createController({ security, config, world, metrics, settings, quorum }
         (await world.peers.probe({ host, port }, VOTER_PROBE_TIMEOUT_MS)) === 'listening',
       hasLiveSession: (brokerId) => duties.hasLiveSession(brokerId),
       renewSession: (brokerId, brokerEpoch) => duties.renewSession({ brokerId, brokerEpoch }),
+      onBrokerReport: (brokerId, brokerEpoch, report) =>
+        health().monitor.onReport(brokerId, brokerEpoch, report),
+      describeHealth: () => health().cluster.report(),
     },
     controllerCommands,
     world.log,

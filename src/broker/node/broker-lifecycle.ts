@@ -5,10 +5,12 @@
  * The broker registers again if the controller no longer knows that epoch. Only the controller decides
  * whether the broker is fenced.
  */
+import type { BrokerReport } from '../../coordination/health/broker-report.ts'
 import { SLUICE_BROKER_MARKER } from '../../coordination/metadata/feature-support.ts'
 import { supportedFeatures } from '../../coordination/metadata/features.ts'
 import { errorCode, errorName } from '../../protocol/errors.ts'
 import {
+  type BrokerHeartbeatRequest,
   type BrokerHeartbeatResponseInput,
   brokerHeartbeat,
 } from '../../protocol/messages/broker-heartbeat.ts'
@@ -24,6 +26,7 @@ import { securityProtocols } from '../../security/security-protocol.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { type Endpoint, isWildcardHost } from '../config/endpoints.ts'
 import { brokerHeartbeatCommand, brokerRegistrationCommand } from '../controller/broker-lifecycle-commands.ts'
+import { writeBrokerReport } from '../controller/broker-report-tag.ts'
 import type { Controller } from '../controller/controller.ts'
 import type { ControllerLease } from '../controller/controller-lease.ts'
 import { writeRelaxedFlush } from '../controller/relaxed-flush-tag.ts'
@@ -48,6 +51,7 @@ export interface LifecycleOptions {
   readonly previousBrokerEpoch: bigint
   /** Directories that accept no new replicas. */
   readonly cordonedDirectoryIds: () => readonly string[]
+  readonly report: () => BrokerReport
   /** `broker.heartbeat.interval.ms` */
   readonly heartbeatIntervalMs: () => number
 }
@@ -58,6 +62,8 @@ export class BrokerLifecycle {
   readonly #backoff = new RetryBackoff()
   #epoch = -1n
   #fenced = true
+  /** The controller has unfenced the broker in its current epoch. */
+  #hasJoined = false
   #phase: 'running' | 'shutting-down' | 'stopped' = 'running'
   #timer: Timer | null = null
   #wakeUp: (() => void) | null = null
@@ -72,6 +78,11 @@ export class BrokerLifecycle {
   /** -1 until the broker is registered. */
   get epoch(): bigint {
     return this.#epoch
+  }
+
+  /** The controller keeps the running broker fenced despite its heartbeats. */
+  get isKeptFenced(): boolean {
+    return this.#fenced && this.#hasJoined && this.#phase === 'running'
   }
 
   /**
@@ -110,8 +121,10 @@ export class BrokerLifecycle {
   }
 
   async #heartbeatLoop(): Promise<void> {
+    const { clock } = this.#options.world
     while (this.#phase !== 'stopped') {
-      const reply = await this.#sendHeartbeat()
+      const sentMs = clock.monotonicMs()
+      const reply = await this.#sendHeartbeat(sentMs)
       this.#backoff.onResponse(reply.errorCode)
       const isUnregistered = this.#isUnregistered(reply.errorCode)
       // An incarnation that the controller no longer knows has no partitions to hand over.
@@ -119,29 +132,25 @@ export class BrokerLifecycle {
         reply.shouldShutDown === true || isUnregistered || reply.errorCode === errorCode.REQUEST_TIMED_OUT
       if (mayShutDown && this.#phase === 'shutting-down') this.#phase = 'stopped'
       else if (isUnregistered) await this.#register()
-      else
-        await this.#pause(
-          this.#needsFastHeartbeats()
-            ? this.#backoff.delayMs(FAST_HEARTBEAT_MS)
-            : this.#options.heartbeatIntervalMs(),
-        )
+      else if (this.#needsFastHeartbeats()) await this.#pause(this.#backoff.delayMs(FAST_HEARTBEAT_MS))
+      // A response waits for earlier commits. On slow disks, a full interval after it would let the session expire.
+      else await this.#pause(Math.max(0, sentMs + this.#options.heartbeatIntervalMs() - clock.monotonicMs()))
     }
     this.#endJoin()
   }
 
   #needsFastHeartbeats(): boolean {
-    return this.#fenced || this.#phase === 'shutting-down'
+    return (this.#fenced && !this.#hasJoined) || this.#phase === 'shutting-down'
   }
 
   #isUnregistered(code: number): boolean {
     return code === errorCode.STALE_BROKER_EPOCH || code === errorCode.BROKER_ID_NOT_REGISTERED
   }
 
-  async #sendHeartbeat(): Promise<BrokerHeartbeatResponseInput> {
-    const { controller, config, quorum, lease, world, cordonedDirectoryIds } = this.#options
-    const sentMs = world.clock.monotonicMs()
+  async #sendHeartbeat(sentMs: number): Promise<BrokerHeartbeatResponseInput> {
+    const { config, quorum, lease, cordonedDirectoryIds, report } = this.#options
     const wasController = quorum.isActive
-    const reply = await controller.call(brokerHeartbeatCommand, brokerHeartbeat.versions.max, {
+    const reply = await this.#call({
       brokerId: config.nodeId,
       brokerEpoch: this.#epoch,
       currentMetadataOffset: BigInt(quorum.appliedOffset - 1),
@@ -149,6 +158,7 @@ export class BrokerLifecycle {
       wantShutDown: this.#phase === 'shutting-down',
       offlineLogDirs: [],
       cordonedLogDirs: cordonedDirectoryIds(),
+      _unknownTaggedFields: writeBrokerReport(report()),
     })
     if (reply.errorCode !== 0) return reply
     this.#setFenced(reply.isFenced ?? true)
@@ -158,12 +168,26 @@ export class BrokerLifecycle {
     return reply
   }
 
+  /** Also times out on this node's own controller, which would otherwise fence this broker while a commit is slow. */
+  async #call(request: BrokerHeartbeatRequest): Promise<BrokerHeartbeatResponseInput> {
+    const { controller, world } = this.#options
+    const { timeoutMs, errorResponse } = brokerHeartbeatCommand
+    const timeout = Promise.withResolvers<BrokerHeartbeatResponseInput>()
+    const response = controller.call(brokerHeartbeatCommand, brokerHeartbeat.versions.max, request)
+    if (request.wantShutDown) return response
+    const timer = world.clock.schedule(timeoutMs(request), () =>
+      timeout.resolve(errorResponse(request, errorCode.REQUEST_TIMED_OUT, '')),
+    )
+    return Promise.race([response, timeout.promise]).finally(() => timer.cancel())
+  }
+
   #setFenced(isFenced: boolean): void {
     if (isFenced !== this.#fenced && this.#phase === 'running')
       this.#options.world.log.info(isFenced ? 'This broker is fenced' : 'This broker is unfenced', {
         epoch: this.#epoch,
       })
     this.#fenced = isFenced
+    this.#hasJoined ||= !isFenced
     if (!isFenced) this.#endJoin()
   }
 
@@ -185,6 +209,7 @@ export class BrokerLifecycle {
       this.#backoff.onResponse(reply.errorCode)
       if (reply.errorCode === 0) {
         this.#epoch = reply.brokerEpoch ?? -1n
+        this.#hasJoined = false
         return
       }
       if (isFatal(reply.errorCode))

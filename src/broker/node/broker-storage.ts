@@ -3,7 +3,9 @@
  *
  * A directory that fails is left out, as long as another one works.
  */
+
 import { type ClusterHistory, encodeHistory, LEGACY_HISTORY } from '../../coordination/cluster-history.ts'
+import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { randomUuid } from '../../runtime/random.ts'
@@ -12,11 +14,12 @@ import { readSmallFile, replaceFileSync } from '../../storage/atomic-file.ts'
 import { CleanupScheduler, type ReplicaRoles } from '../../storage/cleanup/cleanup-scheduler.ts'
 import { METADATA_LOG_NAME, METADATA_TOPIC } from '../../storage/directories/directory-inspection.ts'
 import type { LogDirectory } from '../../storage/directories/log-directory.ts'
-import { LogManager } from '../../storage/directories/log-manager.ts'
+import { LogManager, type StorageWorld } from '../../storage/directories/log-manager.ts'
 import type { MetaProperties } from '../../storage/directories/meta-properties.ts'
 import type { Log } from '../../storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../storage/log/log-config.ts'
 import { MetadataSnapshots } from '../../storage/log/metadata-snapshots.ts'
+import { Volumes } from '../../storage/volumes/volumes.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { cordonedAmong } from '../config/cordoned-directories.ts'
 import type { Settings } from '../config/settings.ts'
@@ -46,7 +49,7 @@ export interface BrokerStorage {
   /** Ties all directories to the history and to each other. Throws `DiskError`. */
   bindTo(history: ClusterHistory): void
   /** Starts retention, compaction and producer expiry. */
-  startMaintenance(roles: ReplicaRoles): void
+  startMaintenance(roles: ReplicaRoles, isAnyDiskFull: () => boolean): void
   /** Flushes and writes the clean shutdown marker. `brokerEpoch` is -1 if the broker never registered. */
   close(brokerEpoch: bigint): Promise<void>
 }
@@ -64,11 +67,24 @@ export const metadataLogConfig: LogConfig = {
   maxMessageBytes: limits.metadataBatchBytesMax,
 }
 
+export function createVolumes(config: BrokerConfig, settings: Settings, world: World): Volumes {
+  const metadataDirectory = separateMetadataDirectory(config)
+  return new Volumes(
+    [...config.logDirectories, ...(metadataDirectory === null ? [] : [metadataDirectory])],
+    world,
+    {
+      reserveBytes: settings.number('disk.reserve.bytes'),
+      stallTimeoutMs: settings.number('disk.stall.timeout.ms'),
+      isInternalTopic,
+    },
+  )
+}
+
 /** `stored` and `rejoin` must have passed their checks. Rejects if the directories are locked or have all failed. */
 export async function openStorage(
   config: BrokerConfig,
   settings: Settings,
-  world: World,
+  world: World & StorageWorld,
   stored: StoredNode = checkDirectories(world.disk, config),
   rejoin: RejoinRequired | null = null,
 ): Promise<BrokerStorage> {
@@ -115,7 +131,7 @@ export async function openStorage(
       },
       logs,
       bindTo: (committed) => bindDirectories(manager, committed),
-      startMaintenance: (roles) => maintenance.start(roles),
+      startMaintenance: (roles, isAnyDiskFull) => maintenance.start(roles, isAnyDiskFull),
       close(brokerEpoch) {
         maintenance.stop()
         return close(brokerEpoch)

@@ -1,4 +1,5 @@
 /** Builds the client listeners, with their limits, their security and the path of a request to its handler. */
+
 import { limits } from '../../runtime/limits.ts'
 import type { Network } from '../../runtime/network.ts'
 import { anyErrorResponse } from '../handlers/any-error-response.ts'
@@ -10,19 +11,26 @@ import { ClientQuotas } from '../quotas/client-quotas.ts'
 import { ConnectionRateQuotas } from '../quotas/connection-rate-quotas.ts'
 import { changeAudit } from '../requests/change-audit.ts'
 import { Dispatcher } from '../requests/dispatcher.ts'
+import type { RequestInterceptor } from '../requests/interceptor.ts'
 import { Throttling } from '../requests/throttling.ts'
 
 export function createListeners(
   services: BrokerServices,
   handlers: readonly Handler[],
   security: ListenerSecurity,
+  guard: RequestInterceptor,
 ): Listeners {
   const { world, metrics, settings, quorum, authorizer, audit } = services
   const quotas = new ClientQuotas(world.clock, metrics, settings, () => quorum.image)
   const throttling = new Throttling(world.clock, quotas, (principal, address) =>
     authorizer.mayActAsNode(principal, address),
   )
-  const dispatcher = new Dispatcher(services, handlers, [throttling, changeAudit(audit)], anyErrorResponse)
+  const dispatcher = new Dispatcher(
+    services,
+    handlers,
+    [guard, throttling, changeAudit(audit)],
+    anyErrorResponse,
+  )
   const { clock, log } = world
   return new Listeners(
     { clock, log, network: listeningNetwork(services) },

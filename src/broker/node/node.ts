@@ -15,6 +15,7 @@ import { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { Listener } from '../../runtime/network.ts'
 import type { PeerTls } from '../../runtime/peers.ts'
 import type { World } from '../../runtime/world.ts'
+import type { Volumes } from '../../storage/volumes/volumes.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { cordonedAmong } from '../config/cordoned-directories.ts'
 import type { Endpoint } from '../config/endpoints.ts'
@@ -23,6 +24,7 @@ import { ClusterCounts } from '../controller/cluster-counts.ts'
 import { ControllerMetrics } from '../controller/controller-metrics.ts'
 import type { Handler } from '../handlers/common/handler.ts'
 import { handlers } from '../handlers/index.ts'
+import type { ServingBroker } from '../health/node-health.ts'
 import { countQuorumTraffic } from '../monitoring/quorum-traffic.ts'
 import type { Listeners } from '../network/listeners.ts'
 import { replicaRoles } from '../partitions/replica-roles.ts'
@@ -36,7 +38,7 @@ import { Authorizer } from '../security/authorizer.ts'
 import { assembleParts, type BrokerParts } from './assembly.ts'
 import { resolveBootstrapServers } from './bootstrap-servers.ts'
 import { BrokerLifecycle } from './broker-lifecycle.ts'
-import { type BrokerStorage, openStorage } from './broker-storage.ts'
+import { type BrokerStorage, createVolumes, openStorage } from './broker-storage.ts'
 import { createListeners } from './client-listeners.ts'
 import { deltaSlices } from './delta-slices.ts'
 import { checkDirectories } from './directory-check.ts'
@@ -76,6 +78,7 @@ export class Node {
   readonly #audit: AuditLog
   readonly #authorizer: Authorizer
   readonly #settings: Settings
+  readonly #volumes: Volumes
   #openingStorage: Promise<BrokerStorage> | null = null
   #openingQuorum: Promise<ClusterQuorum> | null = null
   #security: NodeSecurity | null = null
@@ -93,12 +96,13 @@ export class Node {
     this.#config = config
     this.#rejoin = rejoin
     this.#clusterClock = new ClusterClock(world, this.#metrics)
-    this.#world = { ...world, ...this.#clusterClock.clocks }
     this.#options = options
     this.#audit = new AuditLog(world.clock, world.log, this.#metrics)
     this.#authorizer = new Authorizer(config.statics, () => this.#quorum?.image ?? null, this.#audit)
     for (const warning of this.#authorizer.warnings) world.log.warn(warning)
     this.#settings = new Settings(config.nodeId, config.statics)
+    this.#volumes = createVolumes(config, this.#settings, world)
+    this.#world = { ...world, ...this.#clusterClock.clocks, disk: this.#volumes.disk }
   }
 
   get endpoints(): readonly Endpoint[] {
@@ -151,7 +155,14 @@ export class Node {
     this.#config = await resolveBootstrapServers(config, this.#world, quorumTls, needsVoters, () =>
       this.#throwIfStopped(),
     )
-    this.#storage = await openStorage(this.#config, this.#settings, this.#world, stored, this.#rejoin)
+    this.#storage = await openStorage(
+      this.#config,
+      this.#settings,
+      { ...this.#world, volumes: this.#volumes },
+      stored,
+      this.#rejoin,
+    )
+    this.#volumes.start()
     return this.#storage
   }
 
@@ -203,12 +214,14 @@ export class Node {
         security,
         settings: this.#settings,
         storage,
+        volumes: this.#volumes,
         quorum,
         clusterClock: this.#clusterClock,
       },
       () => this.#lifecycle?.epoch ?? -1n,
     )
     this.#parts = parts
+    parts.health.start(() => this.#servingBroker())
     // Catch up before opening partitions, so that topics deleted during the downtime are not reopened.
     await this.#catchUp(quorum)
     this.#throwIfStopped()
@@ -223,7 +236,7 @@ export class Node {
     storage.logs.removeUnassigned(partitions)
     parts.services.logDirectoryMoves.resume()
     if (config.quorum.roles.includes('broker')) await this.#serve(parts, storage, quorum, security)
-    storage.startMaintenance(replicaRoles(partitions, this.#world.clock))
+    storage.startMaintenance(replicaRoles(partitions, this.#world.clock), () => parts.health.isAnyDiskFull)
     parts.services.health.watch()
     this.#ready = true
     this.#world.log.info('Broker started', {
@@ -323,7 +336,12 @@ export class Node {
     security: NodeSecurity,
   ): Promise<void> {
     const { services } = parts
-    const listeners = createListeners(services, this.#options.handlers ?? handlers, security.listeners)
+    const listeners = createListeners(
+      services,
+      this.#options.handlers ?? handlers,
+      security.listeners,
+      parts.health.guard,
+    )
     this.#listeners = listeners
     const opened = await listeners.open(this.#config.listeners)
     this.#throwIfStopped()
@@ -337,6 +355,7 @@ export class Node {
       directoryIds: storage.directoryIds,
       previousBrokerEpoch: storage.previousBrokerEpoch,
       cordonedDirectoryIds: () => this.#cordonedDirectoryIds(storage),
+      report: () => parts.health.report,
       heartbeatIntervalMs: () => this.#settings.number('broker.heartbeat.interval.ms'),
     })
     this.#lifecycle = lifecycle
@@ -352,6 +371,17 @@ export class Node {
     this.#throwIfStopped()
     services.usage.start()
     listeners.admit()
+  }
+
+  #servingBroker(): ServingBroker | null {
+    const lifecycle = this.#lifecycle
+    if (!this.#ready || lifecycle === null) return null
+    return {
+      epoch: lifecycle.epoch,
+      isFenced: lifecycle.isKeptFenced,
+      connections: this.#listeners?.connections ?? [],
+      heartbeatNow: () => lifecycle.heartbeatNow(),
+    }
   }
 
   #cordonedDirectoryIds({ manager }: BrokerStorage): readonly string[] {
@@ -384,6 +414,7 @@ export class Node {
     await this.#within(STOP_GRACE_MS, this.#parts?.services.usage.close() ?? null)
     this.#parts?.close()
     await this.#quorum?.stop()
+    this.#volumes.stop()
     await this.#storage?.close(this.#lifecycle?.epoch ?? -1n)
     this.#security?.close()
     await this.#observability?.close()

@@ -1,8 +1,10 @@
 /** Opens, creates and removes partition logs as the metadata assigns them to this broker. */
+import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import type { Log as EventLog } from '../../runtime/log.ts'
 import { METADATA_TOPIC } from '../../storage/directories/directory-inspection.ts'
-import type { LogManager } from '../../storage/directories/log-manager.ts'
+import type { LogDirectory } from '../../storage/directories/log-directory.ts'
+import type { CreateOutcome, LogManager } from '../../storage/directories/log-manager.ts'
 import { isTransient } from '../../storage/disk-errors.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
@@ -124,7 +126,11 @@ export class PartitionLogStore implements LogStore {
       })
       return null
     }
-    const created = this.#manager.create(topic, partition, topicId, this.#chooseDirectory())
+    const directory = this.#chooseDirectory()
+    const created: CreateOutcome =
+      directory?.environment.volume.takesNewLogs === false && !isInternalTopic(topic)
+        ? { ok: false, reason: 'no-directory', message: `log directory ${directory.path} is full` }
+        : this.#manager.create(topic, partition, topicId, directory?.properties?.directoryId ?? null)
     if (!created.ok) {
       this.#events.error(`${offline}: its log cannot be created`, {
         topic,
@@ -137,16 +143,14 @@ export class PartitionLogStore implements LogStore {
     return created.log
   }
 
-  /** The id of the uncordoned directory with the fewest logs, or null to leave the choice to the log manager. */
-  #chooseDirectory(): string | null {
+  /** The working directory with the fewest logs. A cordoned one comes last, and a full or slow one before it. */
+  #chooseDirectory(): LogDirectory | undefined {
     const cordoned = this.#cordonedPaths()
-    if (cordoned.length === 0) return null
-    const [emptiest] = this.#manager.directories
-      .filter(
-        ({ path, isOffline, properties }) => !isOffline && properties !== null && !cordoned.includes(path),
-      )
-      .sort((a, b) => a.logs.size - b.logs.size)
-    return emptiest?.properties?.directoryId ?? null
+    const rankOf = ({ path, environment: { volume } }: LogDirectory): number =>
+      cordoned.includes(path) ? 2 : Number(volume.isFull || volume.isSlow)
+    return this.#manager.directories
+      .filter(({ isOffline, properties }) => !isOffline && properties !== null)
+      .sort((a, b) => rankOf(a) - rankOf(b) || a.logs.size - b.logs.size)[0]
   }
 
   #deleteUnused(log: Log): void {

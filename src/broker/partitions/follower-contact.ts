@@ -17,6 +17,11 @@ export class FollowerContact {
   /** One entry per broker that is or was registered. */
   readonly #fetchTimes = new Map<number, FetchTimes>()
 
+  /** The time of the last fetch by any follower. */
+  get lastFetchMs(): number {
+    return Math.max(...[...this.#fetchTimes.values()].map(({ lastMs }) => lastMs))
+  }
+
   /** Records a fetch from a registered broker, for any partition. */
   onFetch(replica: number, nowMs: number): void {
     const known = this.#fetchTimes.get(replica)

@@ -5,6 +5,7 @@
  * Only the registry opens and deletes logs, and starts and stops replica fetching. Request handlers only look
  * partitions up. The registry also passes clock ticks and broker changes to the partition leaders.
  */
+import { impairmentsOf, NO_IMPAIRMENTS } from '../../coordination/health/impairments.ts'
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import {
   type MetadataImage,
@@ -94,6 +95,7 @@ export class PartitionRegistry {
   readonly #unplaced = new Map<string, UnplacedReplica>()
   #placementRetryMs = 0
   #image: MetadataImage | null = null
+  #impairments = NO_IMPAIRMENTS
   /** The epochs of brokers that are neither fenced nor in controlled shutdown. */
   #brokerEpochs: ReadonlyMap<number, bigint> = new Map()
   /** Partitions with more than one replica. Only these need ticks. */
@@ -213,6 +215,7 @@ export class PartitionRegistry {
   applyDelta(image: MetadataImage, delta: MetadataDelta): void {
     const isStart = this.#image === null
     this.#image = image
+    this.#impairments = impairmentsOf(image)
     this.replication.leaderThrottle.applyConfigs(image)
     if (isStart || delta.brokersChanged.length > 0) this.#updateBrokerEpochs(image)
     for (const topic of delta.topicsDeleted) this.#deleteTopic(topic.name)
@@ -355,6 +358,7 @@ export class PartitionRegistry {
         ? new UnverifiedLog(this.#nodeId, this.#store.lostRecords(log), this.#events)
         : null,
       setAside: (replaced) => this.#setAside(replaced),
+      impairments: () => this.#impairments,
     })
     this.#getOrAddTopic(topicName, topicId).partitions.set(index, partition)
     return partition

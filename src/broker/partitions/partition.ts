@@ -4,6 +4,12 @@
  * The metadata image decides who leads. Each leader epoch gets its own `PartitionLeader`. Pending acks fail
  * when the epoch ends, because the next leader may truncate their records.
  */
+import {
+  fullReplicaRefusal,
+  type Impairments,
+  NO_IMPAIRMENTS,
+  replicaImpairment,
+} from '../../coordination/health/impairments.ts'
 import { isOutdated } from '../../coordination/replication/follower-progress.ts'
 import type { LogSummary } from '../../coordination/replication/log-verification.ts'
 import {
@@ -20,39 +26,10 @@ import type { LogListener } from '../../storage/log/log-listener.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { ControllerRequests } from './controller-requests.ts'
 import { FollowerLogStarts } from './follower-log-starts.ts'
-import type { PartitionController } from './partition-controller.ts'
+import type { FollowerFetched, PartitionOptions } from './partition-inputs.ts'
 import { type FollowerListener, PartitionWatchers } from './partition-watchers.ts'
 import { type PendingAck, PendingAcks } from './pending-acks.ts'
 import type { UnverifiedLog } from './unverified-log.ts'
-
-export interface PartitionOptions {
-  readonly nodeId: number
-  readonly topicId: string
-  readonly assigned: LeaderPartition
-  readonly settings: LeaderSettings
-  /** Active brokers and their epochs. */
-  readonly brokerEpochs: ReadonlyMap<number, bigint>
-  readonly controller: PartitionController
-  readonly nowMs: number
-  /** Set for a log that existed before this process. */
-  readonly unverified?: UnverifiedLog | null
-  /** Keeps the log as a stray directory and replaces this partition with an empty one. */
-  readonly setAside?: (partition: Partition) => void
-}
-
-/** The position that a follower reported in one fetch. */
-export interface FollowerFetched {
-  readonly replica: number
-  readonly brokerEpoch: bigint
-  /** The follower has persisted everything below this offset. */
-  readonly persistedOffset: number
-  readonly logEndOffset: number
-  /** -1 if not reported. */
-  readonly logStartOffset: number
-  readonly nowMs: number
-  /** The follower's fetch sequence number, or 0 if not reported. */
-  readonly sequence: number
-}
 
 export class Partition implements LogListener {
   readonly topic: string
@@ -71,13 +48,14 @@ export class Partition implements LogListener {
   /** Verification has found a fuller log, but a pending ISR proposal keeps the leader from resigning. */
   #isYielding = false
   #unverified: UnverifiedLog | null
-  readonly #setAside: PartitionOptions['setAside']
+  readonly #setAside: PartitionOptions<Partition>['setAside']
+  readonly #impairments: () => Impairments
   #follower: FollowerListener | null = null
   readonly #followerLogStarts = new FollowerLogStarts()
   readonly #writtenAcks = new PendingAcks()
   readonly #committedAcks = new PendingAcks()
 
-  constructor(log: PartitionLog, options: PartitionOptions) {
+  constructor(log: PartitionLog, options: PartitionOptions<Partition>) {
     this.topic = log.topic
     this.topicId = options.topicId
     this.index = log.partition
@@ -92,6 +70,7 @@ export class Partition implements LogListener {
     this.#brokerEpochs = options.brokerEpochs
     this.#unverified = options.unverified ?? null
     this.#setAside = options.setAside
+    this.#impairments = options.impairments ?? (() => NO_IMPAIRMENTS)
     log.setListener(this)
     this.#maybeBecomeLeader(options.nowMs)
     if (this.#leader === null) this.#persistAll()
@@ -163,7 +142,11 @@ export class Partition implements LogListener {
     // Leadership may have changed since the caller checked.
     if (this.#leader === null)
       return appendFailure(errorCode.NOT_LEADER_OR_FOLLOWER, 'this broker does not lead the partition')
-    return this.#log.append(records, { ...options, leaderEpoch: this.leaderEpoch })
+    const refusal =
+      options.origin === 'client' ? fullReplicaRefusal(this.#impairments(), this.#assigned) : null
+    if (refusal === null) return this.#log.append(records, { ...options, leaderEpoch: this.leaderEpoch })
+    options.released?.()
+    return appendFailure(errorCode.KAFKA_STORAGE_ERROR, refusal)
   }
 
   /**
@@ -392,6 +375,7 @@ export class Partition implements LogListener {
       epochStartOffset: log.logEndOffset,
       highWatermark: log.highWatermark,
       nowMs,
+      isImpaired: (replica) => replicaImpairment(this.#impairments(), this.#assigned, replica) !== undefined,
     })
     this.#assignLeaderEpoch()
     this.#requests.onBecameLeader()

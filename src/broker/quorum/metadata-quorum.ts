@@ -128,6 +128,8 @@ export interface ClusterQuorum extends MetadataQuorum {
    * `NotController`.
    */
   changeVoters(voters: readonly Voter[]): Promise<void>
+  /** As the leader: resolves when another voter has taken over, or after a short time if none has. */
+  transferLeadership(): Promise<void>
   /** Resolves when this node has applied everything that was committed before it started. */
   whenCaughtUp(): Promise<void>
   /** Called once if this node leaves the quorum. Its image no longer advances. */

@@ -341,9 +341,16 @@ export class RaftQuorum implements ClusterQuorum {
     return this.#stopped
   }
 
+  async transferLeadership(): Promise<void> {
+    if (this.#canTransfer()) await this.#leadership.transferLeadership()
+  }
+
+  #canTransfer(): boolean {
+    return this.#leadership.isLeader && this.#hasConnectedVoter() && this.#failure === null
+  }
+
   async #stop(): Promise<void> {
-    if (this.#leadership.isLeader && this.#hasConnectedVoter() && this.#failure === null)
-      await this.#leadership.transferLeadership()
+    if (this.#canTransfer()) await this.#leadership.transferLeadership()
     this.#close(this.#notController('this node is shutting down'))
     await this.#server?.close()
     this.#world.peers.close()

@@ -309,7 +309,11 @@ export class FollowedPartition implements FollowerListener {
     const isBatch = bytes.length >= BATCH_HEADER_BYTES
     const firstOffset = isBatch ? baseOffset(bytes, 0) : -1
     const nextOffset = isBatch ? firstOffset + lastOffsetDelta(bytes, 0) + 1 : -1
-    if (outcome.errorCode !== errorCode.OFFSET_OUT_OF_RANGE)
+    // A storage error is logged once, where it occurs. A full disk would repeat it here for every partition and fetch.
+    if (
+      outcome.errorCode !== errorCode.OFFSET_OUT_OF_RANGE &&
+      outcome.errorCode !== errorCode.KAFKA_STORAGE_ERROR
+    )
       this.#world.log.warn('Cannot append the records fetched from the leader', {
         ...this.#logFields,
         errorCode: outcome.errorCode,

@@ -67,6 +67,8 @@ export class ReplicaFetcher {
   #waitTimer: Timer | null = null
   #backOffTimer: Timer | null = null
   #failures = 0
+  /** When the first of those failures occurred. */
+  #firstFailureMs = 0
   /** Failures since the last timely response. Each doubles the response timeout. */
   #timeoutDoublings = 0
   #isLongPolling = false
@@ -93,6 +95,11 @@ export class ReplicaFetcher {
 
   get size(): number {
     return this.#partitions.size
+  }
+
+  /** Whether this fetcher has work, and every attempt has failed since `sinceMs` or earlier. */
+  isFailingSince(sinceMs: number): boolean {
+    return this.#failures > 0 && this.#fetchable.size > 0 && this.#firstFailureMs <= sinceMs
   }
 
   /** Adds the partition to the next request, and interrupts a long poll to send it. */
@@ -394,7 +401,8 @@ export class ReplicaFetcher {
 
   #onConnectionError(generation: number, error: unknown): void {
     if (generation !== this.#generation || this.#state === 'stopped') return
-    const { log } = this.#environment.world
+    const { log, clock } = this.#environment.world
+    if (this.#failures === 0) this.#firstFailureMs = clock.monotonicMs()
     if (this.#connection !== null) this.#environment.suspectedLeaders.suspect(this.leader)
     this.#disconnect()
     this.#metrics.failedRequests.add()

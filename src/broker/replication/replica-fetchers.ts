@@ -46,6 +46,13 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
     return lag
   }
 
+  /** The leaders that no fetch has reached for at least `forMs`. */
+  failingLeaders(forMs: number): number[] {
+    const sinceMs = this.#environment.world.clock.monotonicMs() - forMs
+    const failing = [...this.#fetchers.values()].filter((fetcher) => fetcher.isFailingSince(sinceMs))
+    return [...new Set(failing.map(({ leader }) => leader))]
+  }
+
   follow(partition: Partition, leader: number, leaderEpoch: number): void {
     if (this.#stopped) return
     const followed = this.#followed.get(partition) ?? this.#addPartition(partition)

@@ -12,7 +12,11 @@ function healthText(health: DescribeHealthResponse, problems: readonly string[])
   const nodes = health.nodes.map((node) => ({
     node: node.nodeId,
     roles: [node.isBroker && 'broker', node.isVoter && 'voter'].filter(Boolean).join(),
-    state: `${node.isUp ? 'up' : 'down'}${node.isCordoned ? ', cordoned' : ''}`,
+    state: [
+      node.isUp ? 'up' : 'down',
+      ...(node.isCordoned ? ['cordoned'] : []),
+      ...node.impairments.map(({ cause }) => cause),
+    ].join(', '),
     outOfSync: node.outOfSyncCount,
     safeToRestart: node.restartObstacle === null ? 'yes' : `no: ${node.restartObstacle}`,
   }))
@@ -23,11 +27,12 @@ function healthText(health: DescribeHealthResponse, problems: readonly string[])
     replicas: replicas.join(),
     isr: isr.join(),
   }))
-  const omitted =
-    health.offlineCount + health.underMinIsrCount + health.underReplicatedCount - partitions.length
+  const { offlineCount, underMinIsrCount, unwritableCount, underReplicatedCount } = health
+  const omitted = offlineCount + underMinIsrCount + unwritableCount + underReplicatedCount - partitions.length
   const verdict = [
     problems.length === 0 ? 'Healthy' : 'Unhealthy',
     ...problems.map((problem) => `- ${escapeControls(problem)}`),
+    ...health.warnings.map((warning) => `Warning: ${escapeControls(warning)}`),
     ...(health.quorumProblem === null
       ? []
       : [`The metadata of node ${health.reportingNodeId} may be stale.`]),

@@ -23,7 +23,12 @@ export interface HealthFacts
     DescribeHealthResponse,
     'quorumProblem' | 'offlineCount' | 'underMinIsrCount' | 'underReplicatedCount'
   > {
-  readonly nodes: readonly { readonly nodeId: number; readonly isUp: boolean }[]
+  readonly unwritableCount?: number
+  readonly nodes: readonly {
+    readonly nodeId: number
+    readonly isUp: boolean
+    readonly impairments?: readonly { readonly message: string }[]
+  }[]
 }
 
 /** One sentence per problem. Empty if the cluster is healthy. */
@@ -33,8 +38,12 @@ export function healthProblems(health: HealthFacts): string[] {
   return [
     ...(health.quorumProblem === null ? [] : [health.quorumProblem]),
     ...health.nodes.filter(({ isUp }) => !isUp).map(({ nodeId }) => `Node ${nodeId} is down.`),
+    ...health.nodes.flatMap(({ nodeId, impairments = [] }) =>
+      impairments.map(({ message }) => `Node ${nodeId} is impaired: ${message}.`),
+    ),
     ...partitions(health.offlineCount, 'offline'),
     ...partitions(health.underMinIsrCount, 'below min ISR, so writes with acks=all fail'),
+    ...partitions(health.unwritableCount ?? 0, 'unwritable, because too few healthy replicas are in sync'),
     ...partitions(health.underReplicatedCount, 'under-replicated'),
   ]
 }

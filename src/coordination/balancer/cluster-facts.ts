@@ -1,5 +1,7 @@
 /** Combines the metadata image with the brokers' load reports into the planner's input. */
+
 import type { ReportLoadRequest } from '../../protocol/extensions/report-load.ts'
+import { impairmentsOf, isWhollyImpaired } from '../health/impairments.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image/image.ts'
 import { NO_LEADER } from '../metadata/partitions/partition-change.ts'
 import { isCordoned } from '../metadata/partitions/placement.ts'
@@ -45,7 +47,16 @@ export function isUp(image: MetadataImage, brokerId: number): boolean {
 
 export function takesReplicas(image: MetadataImage, brokerId: number): boolean {
   const broker = image.brokers.get(brokerId)
-  return broker !== undefined && isUp(image, brokerId) && !isCordoned(broker)
+  const isImpaired = isWhollyImpaired(impairmentsOf(image), brokerId)
+  return broker !== undefined && isUp(image, brokerId) && !isCordoned(broker) && !isImpaired
+}
+
+/** Whether the broker is up, and all its log directories are full. */
+export function isFull(image: MetadataImage, brokerId: number): boolean {
+  const impairments = impairmentsOf(image).get(brokerId) ?? []
+  return (
+    isUp(image, brokerId) && impairments.some((one) => one.cause === 'disk-full' && one.directoryIds === null)
+  )
 }
 
 /** Takes each partition's largest report, because the reports before and after a leader change both have it. */
@@ -96,13 +107,16 @@ export function* clusterFacts(
   const brokers = brokerIdsOf(image).map((id): BrokerFacts => {
     const report = observations.reports.get(id)
     const capacityBytes = Number(report?.capacityBytes ?? 0n)
-    const isAvailable = report !== undefined && takesReplicas(image, id)
+    // A full broker stays available, to be relieved. Its reserve counts as used, so nothing moves to it.
+    const hasNoRoom = capacityBytes > 0 && isFull(image, id)
+    const isAvailable = report !== undefined && (takesReplicas(image, id) || hasNoRoom)
     return {
       id,
       rack: image.brokers.get(id)?.rack ?? null,
       state: observations.lostBrokers.has(id) ? 'lost' : isAvailable ? 'available' : 'unavailable',
       capacityBytes: capacityBytes > 0 ? capacityBytes : Number.POSITIVE_INFINITY,
-      usedBytes: Number(report?.usedBytes ?? 0n) + (pendingBytes.get(id) ?? 0),
+      usedBytes: (hasNoRoom ? capacityBytes : Number(report?.usedBytes ?? 0n)) + (pendingBytes.get(id) ?? 0),
+      isFull: hasNoRoom,
     }
   })
   return { brokers, partitions, loads }

@@ -8,6 +8,8 @@ export interface BrokerFacts {
   /** Over all log directories, including other users of the disks. The capacity is infinite if it is unknown. */
   readonly capacityBytes: number
   readonly usedBytes: number
+  /** It refuses producers, and has left the ISRs. */
+  readonly isFull?: boolean
 }
 
 export interface PartitionFacts {
@@ -17,7 +19,7 @@ export interface PartitionFacts {
   readonly replicas: readonly number[]
   readonly sizeBytes: number
   readonly bytesInPerSecond: number
-  /** `repair`: only replicas on lost brokers may move. `essential`: not for bytes or traffic, as after a recent move. */
+  /** `repair`: only replicas on lost or full brokers may move. `essential`: not for bytes or traffic, as after a recent move. */
   readonly mobility: 'none' | 'repair' | 'essential' | 'any'
 }
 
@@ -142,7 +144,8 @@ export class ClusterModel {
   /** Whether the move keeps what the goals for racks and disks have achieved. */
   mayMove(partition: ModelPartition, from: ModelBroker, to: ModelBroker): boolean {
     const { mobility } = partition.facts
-    if (mobility === 'none' || mobility === 'repair' || !this.accepts(to, partition, 2)) return false
+    const isPinned = mobility === 'none' || (mobility === 'repair' && from.facts.isFull !== true)
+    if (isPinned || !this.accepts(to, partition, 2)) return false
     return !this.sharesRack(partition, from, to) || this.sharesRack(partition, from, from)
   }
 

@@ -12,7 +12,7 @@ import { topicElection } from '../metadata/partitions/election-rules.ts'
 import { changePartition, type PartitionTarget } from '../metadata/partitions/partition-change.ts'
 import { isReassigning, planReassignment } from '../metadata/partitions/reassignment.ts'
 import type { MetadataRecord } from '../metadata/record.ts'
-import { mobilityOf, takesReplicas } from './cluster-facts.ts'
+import { isFull, mobilityOf, takesReplicas } from './cluster-facts.ts'
 import { allMarks, markOf, markRecord, marksOf } from './marks.ts'
 import type { Move } from './plan.ts'
 
@@ -86,11 +86,12 @@ class Step {
       return 'stale'
     const mobility = mobilityOf(partition, markOf(marksOf(image, topic.id), move.partition), false)
     const removing = move.before.filter((id) => !move.after.includes(id))
+    const isRelief = removing.length > 0 && removing.every((id) => isFull(image, id))
     // A repair is pointless once the broker has returned. It removes no replica that is in sync.
     const mayMove =
       move.reason === 'lost broker'
         ? mobility !== 'none' && removing.every((id) => this.#facts.lostBrokers.has(id))
-        : mobility === 'any'
+        : mobility === 'any' || (mobility === 'repair' && isRelief)
     if (!mayMove || !adding.every((id) => takesReplicas(image, id))) return 'stale'
     this.#reassign(topic, move.partition, partition, move.after)
     if (adding.length > 0) {

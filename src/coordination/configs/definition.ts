@@ -164,6 +164,8 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'balancer.enable': { type: 'BOOLEAN', default: 'false' },
   'balancer.interval.ms': { type: 'INT', default: '30000', valid: '[500,...]' },
   'balancer.throttle.bytes.per.second': { type: 'LONG', default: '52428800', valid: '[1,...]' },
+  'disk.reserve.bytes': { type: 'LONG', default: '-1', valid: '[-1,...]' },
+  'disk.stall.timeout.ms': { type: 'INT', default: '5000', valid: '[1000,...]' },
   'observability.names.enable': { type: 'BOOLEAN', default: 'true' },
   'observability.series.max': { type: 'INT', default: '10000', valid: '[1,...,100000]' },
   'usage.flush.interval.ms': { type: 'INT', default: '60000', valid: '[1000,...,3600000]' },

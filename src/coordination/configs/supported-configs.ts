@@ -37,6 +37,10 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'cordoned.log.dirs': 'Log directories that receive no new replicas.',
   'default.replication.factor': 'Replica count of topics created without one.',
   'delete.topic.enable': 'Allows topics to be deleted.',
+  'disk.reserve.bytes':
+    'Free space of a log directory at which producers are refused; -1 means 128 MiB or a tenth of the disk, whichever is less.',
+  'disk.stall.timeout.ms':
+    'Time after which a pending disk operation, or a metadata log that does not advance, impairs the broker.',
   'fetch.max.bytes': 'Upper bound on the record bytes in one Fetch response.',
   'follower.replication.throttled.rate': 'Bytes per second that throttled followers may fetch.',
   'group.consumer.assignors': 'Server-side assignors, of `uniform` and `range`. The first is the default.',

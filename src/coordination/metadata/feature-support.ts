@@ -7,11 +7,14 @@ export interface FeatureLevel {
   readonly level: number
 }
 
+/** The level of `SLUICE_BROKER_MARKER` from which a broker knows impairments. */
+export const IMPAIRMENTS_LEVEL = 2
+
 /**
  * Brokers after Sluice 0.1.0 add this range to their registration. It is never finalized. Kafka and Sluice
  * 0.1.0 store it and ignore it.
  */
-export const SLUICE_BROKER_MARKER: FeatureRange = { name: 'sluice.broker', min: 0, max: 1 }
+export const SLUICE_BROKER_MARKER: FeatureRange = { name: 'sluice.broker', min: 0, max: IMPAIRMENTS_LEVEL }
 
 /** A node supports only level 0 of a feature that it does not list. */
 export function rangeOf(ranges: readonly FeatureRange[], name: string): FeatureRange {

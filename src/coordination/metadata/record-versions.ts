@@ -47,6 +47,11 @@ export function recordVersion(type: MetadataRecord['type'], features: FinalizedL
   }
 }
 
+/** Whether partition records have the log directory of each replica. */
+export function storesDirectories(features: FinalizedLevels): boolean {
+  return recordVersion('PartitionChangeRecord', features) > 0
+}
+
 /**
  * Resets the fields that the record's version lacks. The active controller must apply this form, because it
  * is what the other nodes read from the log.

@@ -333,7 +333,9 @@ export class PartitionFollower {
     )
       return this.#restartAt(event.firstOffset, true)
     this.#rejectedOffset = logEndOffset
-    return this.#onError(event.errorCode, event.nowMs)
+    // A follower on a full disk frees space only by following the leader's log start offset.
+    const followed = event.errorCode === errorCode.KAFKA_STORAGE_ERROR ? this.#followLeaderOffsets() : []
+    return [...followed, ...this.#onError(event.errorCode, event.nowMs)]
   }
 
   #onLeaderOffsets(event: Extract<FollowerEvent, { type: 'leader-offsets' }>): readonly FollowerEffect[] {

@@ -129,6 +129,7 @@ export class PartitionLeader {
   #wasRejected = false
   #brokerEpochs: ReadonlyMap<number, bigint> = new Map()
   readonly #silent = new Set<number>()
+  readonly #isImpaired: (replica: number) => boolean
 
   constructor(options: {
     readonly nodeId: number
@@ -145,7 +146,10 @@ export class PartitionLeader {
     /** From the checkpoint. It is a lower bound of what is committed. */
     readonly highWatermark: number
     readonly nowMs: number
+    /** Whether the metadata says that the replica cannot work. The next tick notices a change. */
+    readonly isImpaired?: (replica: number) => boolean
   }) {
+    this.#isImpaired = options.isImpaired ?? (() => false)
     this.#nodeId = options.nodeId
     this.#partition = options.partition
     this.#settings = options.settings
@@ -361,6 +365,8 @@ export class PartitionLeader {
   #mayJoinIsr(replica: number, { endOffset, brokerEpoch }: FollowerProgress): boolean {
     if (endOffset === null || this.#partition.isr.includes(replica)) return false
     if (endOffset < Math.max(this.#highWatermark, this.#epochStartOffset)) return false
+    // The controller would remove it again, unless the ISR needs it to reach its minimum.
+    if (this.#hasMinIsr() && this.#isImpaired(replica)) return false
     // The fetch must come from the broker's current incarnation (KIP-903).
     return this.#brokerEpochs.get(replica) === brokerEpoch
   }

@@ -5,9 +5,9 @@ import { api } from '../schema/message.ts'
 export const describeHealth = api({
   key: 1_002,
   name: 'DescribeHealth',
-  versions: [0, 0],
+  versions: [0, 1],
   flexibleSince: 0,
-  listeners: ['broker'],
+  listeners: ['broker', 'controller'],
   request: {},
   response: {
     throttleTimeMs: int32(),
@@ -24,6 +24,7 @@ export const describeHealth = api({
         isCordoned: bool(),
         outOfSyncCount: int32(),
         restartObstacle: string({ nullable: true }),
+        impairments: array(struct({ cause: string(), message: string() }), { since: 1, default: [] }),
       }),
       { default: [] },
     ),
@@ -31,6 +32,7 @@ export const describeHealth = api({
     offlineCount: int32({ default: 0 }),
     underMinIsrCount: int32({ default: 0 }),
     underReplicatedCount: int32({ default: 0 }),
+    unwritableCount: int32({ since: 1, default: 0 }),
     partitions: array(
       struct({
         topic: string(),
@@ -41,6 +43,8 @@ export const describeHealth = api({
       }),
       { default: [] },
     ),
+    /** What needs attention, but does not make the cluster unhealthy. */
+    warnings: array(string(), { since: 1, default: [] }),
   },
 })
 

@@ -86,6 +86,11 @@ export type GroupCause =
   | 'rebalance-completed'
 
 export type ReplicationCause =
+  | 'disk-failed'
+  | 'disk-stalled'
+  | 'disk-full'
+  | 'metadata-stalled'
+  | 'broker-unreachable'
   | 'broker-fenced'
   | 'broker-shutdown'
   | 'replica-removed'

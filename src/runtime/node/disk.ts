@@ -23,6 +23,9 @@ import { FileRemoval } from './file-removal.ts'
 /** IOV_MAX on Linux. */
 const BUFFERS_PER_CALL_MAX = 1024
 
+/** A file system with fewer counts as full. The rest are for the temporary files of checkpoints and votes. */
+const FREE_INODES_MIN = 64
+
 const KNOWN_CODES: ReadonlySet<string> = new Set<DiskErrorCode>([
   'ENOENT',
   'EEXIST',
@@ -279,7 +282,11 @@ export function createNodeDisk(log: Log = silentLog): Disk {
     space(path) {
       return attempt(path, () => {
         const space = fs.statfsSync(path)
-        return { totalBytes: space.blocks * space.bsize, usableBytes: space.bavail * space.bsize }
+        const lacksInodes = space.files > 0 && space.ffree < FREE_INODES_MIN
+        return {
+          totalBytes: space.blocks * space.bsize,
+          usableBytes: lacksInodes ? 0 : space.bavail * space.bsize,
+        }
       })
     },
   }

@@ -4,7 +4,9 @@
  * The work runs in time slices, so it does not delay clients. Compaction takes one log at a time, dirtiest
  * first.
  */
+
 import type { Clock, Timer } from '../../runtime/clock.ts'
+import { limits } from '../../runtime/limits.ts'
 import type { Log as EventLog } from '../../runtime/log.ts'
 import type { LogManager } from '../directories/log-manager.ts'
 import { partitionDirName } from '../directories/partition-dir-names.ts'
@@ -59,13 +61,18 @@ export class CleanupScheduler {
     this.#options = options
   }
 
-  start(roles = UNREPLICATED): void {
+  /** A follower frees only what its leader has deleted, so a full disk on any broker hurries retention on all. */
+  start(roles = UNREPLICATED, isAnyDiskFull: () => boolean = () => false): void {
     this.#roles = roles
     this.#isRunning = true
     const { retentionCheckIntervalMs, producerCheckIntervalMs, cleanerBackoffMs, cleans } = this.#options
     this.#repeat(
       () => retentionCheckIntervalMs,
       () => this.applyRetention(),
+    )
+    this.#repeat(
+      () => limits.fullDiskRetentionMs,
+      async () => isAnyDiskFull() && this.applyRetention(),
     )
     this.#repeat(
       () => producerCheckIntervalMs,

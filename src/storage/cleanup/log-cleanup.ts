@@ -82,7 +82,7 @@ export class LogCleanup {
   /** Returns null if the log is not compacted, or cannot be compacted now. */
   planCleaning(cleanedOffset: number | null): CleaningPlan | null {
     const { state, corruption, lastStableOffset, durableOffset } = this.#log
-    if (!state.config.compacts || corruption !== null) return null
+    if (!state.config.compacts || corruption !== null || state.environment.volume.isStalled) return null
     if (this.#malformedOffset >= state.segments.first.baseOffset) return null
     return this.#tryRun(() =>
       planCleaning({

@@ -29,6 +29,7 @@ export interface RetentionInput {
   /** The log end offset is uncertain. */
   readonly isCorrupt: boolean
   readonly isFollower?: boolean
+  readonly isDiskFull?: boolean
   readonly config: Pick<LogConfig, 'deletes' | 'retentionMs' | 'retentionBytes'>
 }
 
@@ -67,8 +68,8 @@ export function planRetention(input: RetentionInput): RetentionPlan {
   const lastIndex = segments.length - 1
   const appliesConfigs = config.deletes && !isFollower
   // Segments below the log start offset are deleted under any cleanup policy. The active one waits for the retention
-  // configs, which on a follower the leader has applied.
-  const deletesActive = config.deletes && isFollower
+  // configs, which on a follower the leader has applied, unless its space is needed.
+  const deletesActive = (config.deletes && isFollower) || input.isDiskFull === true
   let count = countFrom(
     input,
     0,

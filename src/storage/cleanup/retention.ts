@@ -21,7 +21,16 @@ export interface RetainedLog {
 
 export function retentionInputOf(state: LogState, isCorrupt: boolean, nowMs: number): RetentionInput {
   const { logStartOffset, highWatermark, config } = state
-  return { nowMs, logStartOffset, highWatermark, segments: retainedSegments(state), isCorrupt, config }
+  const isDiskFull = state.environment.volume.isFull
+  return {
+    nowMs,
+    logStartOffset,
+    highWatermark,
+    segments: retainedSegments(state),
+    isCorrupt,
+    isDiskFull,
+    config,
+  }
 }
 
 /**
@@ -55,8 +64,8 @@ function verifiedPlan(
 /** Returns the number of bytes freed. Throws `DiskError`. */
 export function applyRetention(log: RetainedLog, nowMs: number, isFollower: boolean): number {
   const { state, syncer, corruption } = log
-  // Skip this round while appends are queued.
-  if (state.writtenOffset !== state.logEndOffset) return 0
+  // Skip this round while appends are queued, or while the syncs below would block the event loop.
+  if (state.writtenOffset !== state.logEndOffset || state.environment.volume.isStalled) return 0
   const plan = verifiedPlan(state, corruption !== null, nowMs, isFollower)
   if (plan.deleteCount === 0 || !syncOrDropEpochs(state)) return 0
   if (plan.rollsFirst) log.roll(nowMs)

@@ -4,6 +4,7 @@
  * A failure takes the directory's partitions offline, not the broker. The clean-shutdown marker is removed
  * before any log is opened, and written only after every log is closed.
  */
+
 import { type DirectoryLock, type DiskError, joinPath } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
@@ -20,6 +21,8 @@ import type { LogCheckpoints } from '../recovery/log-open.ts'
 import { SYNC_FAILED_FILE } from '../recovery/tail-rewrite.ts'
 import { PooledFile } from '../segment/open-files.ts'
 import { Semaphore } from '../semaphore.ts'
+import { unmonitoredVolume } from '../volumes/log-volume.ts'
+import type { Volumes } from '../volumes/volumes.ts'
 import {
   type CheckpointedOffsets,
   type CheckpointKind,
@@ -35,7 +38,7 @@ import {
 import { partitionDirName } from './partition-dir-names.ts'
 import { NEW_LOG_FILE, StaleCheckpoints } from './stale-checkpoints.ts'
 
-export type DirectoryWorld = Pick<World, 'clock' | 'disk' | 'log'>
+export type DirectoryWorld = Pick<World, 'clock' | 'disk' | 'log'> & { readonly volumes?: Volumes }
 
 export class LogDirectory {
   readonly path: string
@@ -82,6 +85,7 @@ export class LogDirectory {
       ),
       syncs: new Semaphore(limits.syncsPerDirectoryMax),
       writeLatency: new WriteLatency(world.clock),
+      volume: world.volumes?.of(path) ?? unmonitoredVolume(world.clock),
       directorySyncer: new DirectorySyncer(world.disk, path),
       directoryPath: path,
       directoryFailed: (error) => this.fail(error),

@@ -18,7 +18,7 @@ import { OpenFiles } from '../segment/open-files.ts'
 import { PayloadStreams } from '../segment/payload-streams.ts'
 import { isForeignDirectory } from './directory-inspection.ts'
 import { isAhead } from './duplicate-logs.ts'
-import { LogDirectory } from './log-directory.ts'
+import { type DirectoryWorld, LogDirectory } from './log-directory.ts'
 import { type DirectoryDescription, describeDirectory } from './log-directory-description.ts'
 import { loadLogDirectories } from './log-loader.ts'
 import type { MetaProperties } from './meta-properties.ts'
@@ -28,7 +28,7 @@ import { type PartitionDirName, partitionDirName, suffixedDirName } from './part
 import { removeUnfinished } from './stale-checkpoints.ts'
 import { StrayLogs } from './stray-logs.ts'
 
-export type StorageWorld = Pick<World, 'clock' | 'disk' | 'random' | 'log' | 'codecPool'>
+export type StorageWorld = DirectoryWorld & Pick<World, 'random' | 'codecPool'>
 
 export interface LogManagerOptions {
   /** `log.dirs`, without duplicates. */

@@ -1,6 +1,6 @@
 /**
  * Renames the directory of a deleted or stray partition at once, and removes a deleted one after
- * `file.delete.delay.ms`.
+ * `file.delete.delay.ms`, or as soon as the disk is full.
  *
  * Running out of disk space or file descriptors does not fail the log directory, because operators delete
  * topics to free space. The rename is retried, and the next startup removes what remains.
@@ -81,7 +81,7 @@ export class PartitionDeleter {
   }
 
   #removeLater(directory: LogDirectory, log: Log, dir: string): void {
-    this.#world.clock.schedule(log.config.fileDeleteDelayMs, () => {
+    directory.environment.volume.scheduleRemoval(log.config.fileDeleteDelayMs, () => {
       log.closeFiles()
       // Sync the rename first, or a power loss could restore part of the log under its old name. If the
       // process exits before the removal, the next startup does it.

@@ -62,6 +62,8 @@ export class LogAppender {
         'too many appends to this log are waiting for the disk',
       )
     }
+    const refusal = this.#state.environment.volume.admit(this.#state.topic, options.origin, records)
+    if (refusal !== null) return appendFailure(errorCode.KAFKA_STORAGE_ERROR, refusal)
     return options.origin === 'replica'
       ? this.#appendAsFollower(records, options)
       : this.#appendAsLeader(records, options)
@@ -273,10 +275,10 @@ export class LogAppender {
     nowMs: number,
     changes: readonly ProducerChange[],
   ): Segment {
-    const { segments, config, logEndOffset } = this.#state
+    const { segments, config, logEndOffset, environment } = this.#state
     const { active } = segments
     const isFull =
-      active.sizeBytes > config.segmentBytes - sizeBytes ||
+      active.sizeBytes > Math.min(config.segmentBytes, environment.volume.segmentBytesMax) - sizeBytes ||
       active.isIndexFull(config.segmentIndexBytes) ||
       this.#exceedsRollTime(active, first.maxTimestampMs)
     // Roll at the log end offset even if compaction on the leader left a gap, because recovery truncates a

@@ -1,4 +1,5 @@
 /** The resources and callbacks that all logs of one log directory share. */
+
 import type { Clock } from '../../runtime/clock.ts'
 import type { Disk, DiskError } from '../../runtime/disk.ts'
 import type { Log } from '../../runtime/log.ts'
@@ -8,6 +9,7 @@ import type { BufferPool } from '../segment/buffer-pool.ts'
 import type { OpenFiles } from '../segment/open-files.ts'
 import type { PayloadStreams } from '../segment/payload-streams.ts'
 import type { Semaphore } from '../semaphore.ts'
+import type { LogVolume } from '../volumes/log-volume.ts'
 import type { RecentAppends } from './recent-appends.ts'
 import type { WriteLatency } from './write-latency.ts'
 
@@ -21,6 +23,7 @@ export interface LogEnvironment {
   readonly payloads: PayloadStreams
   readonly syncs: Semaphore
   readonly writeLatency: WriteLatency
+  readonly volume: LogVolume
   /** Rate-limited, because a full disk rolls back every append. */
   readonly rollbackWarnings: RateLimitedWarning
   /** Syncs the log directory, which makes new partition directories durable. */

@@ -113,12 +113,12 @@ export class LogWriter {
     const { segment, position } = first
     const sizeBytes = last.position + last.bytes.length - position
     const buffers = run.map((append) => append.bytes)
-    const { clock, writeLatency } = this.#environment
+    const { clock, writeLatency, volume } = this.#environment
     const startedMs = clock.monotonicMs()
     try {
       if (!segment.hasLog) segment.createFile()
       const file = segment.log.use()
-      if (sizeBytes <= limits.syncWriteBytesMax && !writeLatency.isSlow(startedMs)) {
+      if (sizeBytes <= limits.syncWriteBytesMax && !writeLatency.isSlow(startedMs) && !volume.isSlow) {
         file.writeSync(buffers, position)
         writeLatency.onSyncWrite(startedMs)
         this.#succeed(run, sizeBytes)

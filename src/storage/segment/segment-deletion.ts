@@ -1,6 +1,6 @@
 /**
  * Deletes segment files as Kafka does: renames them to `.deleted`, and removes them after
- * `file.delete.delay.ms` so that reads in flight can finish.
+ * `file.delete.delay.ms` so that reads in flight can finish. On a full disk it does not wait.
  */
 import { type Disk, DiskError } from '../../runtime/disk.ts'
 import { isTransient, toDiskError } from '../disk-errors.ts'
@@ -52,10 +52,10 @@ function renameOrRemove(disk: Disk, file: PooledFile): void {
 }
 
 function removeLater(state: LogState, segments: readonly Segment[], paths: readonly string[]): void {
-  const { clock, disk, logger } = state.environment
+  const { volume, disk, logger } = state.environment
   // The partition directory may be renamed before the timer fires.
   const names = paths.map((path) => path.slice(state.dir.length + 1))
-  clock.schedule(state.config.fileDeleteDelayMs, () => {
+  volume.scheduleRemoval(state.config.fileDeleteDelayMs, () => {
     for (const segment of segments) segment.closeFiles()
     try {
       for (const name of names) disk.remove(pathIn(state, name))

@@ -13,6 +13,9 @@ tests:
       - { series: 'kafka_server_replicamanager_underreplicatedpartitions{job="s",instance="a"}', values: 2x60 }
       - { series: 'kafka_controller_controllerstats_uncleanleaderelections_total{job="s",instance="a"}', values: 0x35 1x25 }
       - { series: 'kafka_server_replicamanager_offlinereplicacount{job="s",instance="a"}', values: 2x60 }
+      - { series: 'sluice_node_impaired{job="s",instance="a",cause="disk-full"}', values: 1x60 }
+      - { series: 'sluice_node_impaired{job="s",instance="a",cause="clock-skewed"}', values: 1x60 }
+      - { series: 'sluice_clock_skew_seconds{job="s",instance="a"}', values: -900x60 }
       - { series: 'sluice_log_directory_usable_bytes{job="s",instance="a"}', values: 10x60 }
       - { series: 'sluice_log_directory_total_bytes{job="s",instance="a"}', values: 100x60 }
       - { series: 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{job="s",instance="a"}', values: 0.05x60 }
@@ -32,6 +35,8 @@ tests:
           - { labels: '{alertname="SluiceUnderReplicated"}', value: 1 }
           - { labels: '{alertname="SluiceUncleanElection"}', value: 1 }
           - { labels: '{alertname="SluiceOfflineReplicas"}', value: 1 }
+          - { labels: '{alertname="SluiceNodeImpaired"}', value: 1 }
+          - { labels: '{alertname="SluiceClockSkewed"}', value: 1 }
           - { labels: '{alertname="SluiceDiskFilling"}', value: 1 }
           - { labels: '{alertname="SluiceConsumerStalled"}', value: 1 }
           - { labels: '{alertname="SluiceEventLoopSaturated"}', value: 1 }
@@ -49,6 +54,8 @@ tests:
       - { series: 'kafka_server_replicamanager_underreplicatedpartitions{job="s",instance="a"}', values: 0x35 2x25 }
       - { series: 'kafka_controller_controllerstats_uncleanleaderelections_total{job="s",instance="a"}', values: 1x60 }
       - { series: 'kafka_server_replicamanager_offlinereplicacount{job="s",instance="a"}', values: 0x60 }
+      - { series: 'sluice_node_impaired{job="s",instance="a",cause="disk-full"}', values: 0x60 }
+      - { series: 'sluice_clock_skew_seconds{job="s",instance="a"}', values: 0x60 }
       - { series: 'sluice_log_directory_usable_bytes{job="s",instance="a"}', values: 50x60 }
       - { series: 'sluice_log_directory_total_bytes{job="s",instance="a"}', values: 100x60 }
       - { series: 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{job="s",instance="a"}', values: 0.5x60 }

@@ -1,4 +1,5 @@
 /** A small deterministic environment for storage tests: a memory disk, a manual clock and logs. */
+
 import type { Clock, Timer } from '../../../src/runtime/clock.ts'
 import type { DiskError } from '../../../src/runtime/disk.ts'
 import { limits } from '../../../src/runtime/limits.ts'
@@ -18,6 +19,7 @@ import { BufferPool } from '../../../src/storage/segment/buffer-pool.ts'
 import { OpenFiles } from '../../../src/storage/segment/open-files.ts'
 import { PayloadStreams } from '../../../src/storage/segment/payload-streams.ts'
 import { Semaphore } from '../../../src/storage/semaphore.ts'
+import { unmonitoredVolume } from '../../../src/storage/volumes/log-volume.ts'
 
 interface Scheduled {
   readonly atMs: number
@@ -118,6 +120,7 @@ export class TestWorld {
       ),
       syncs: new Semaphore(limits.syncsPerDirectoryMax),
       writeLatency: new WriteLatency(this.clock),
+      volume: unmonitoredVolume(this.clock),
       directorySyncer: new DirectorySyncer(this.disk, DIRECTORY),
       directoryPath: DIRECTORY,
       directoryFailed: (error) => {

@@ -65,6 +65,13 @@ const REMEDIES: Readonly<Record<Cause, string | null>> = {
   'topics-changed': null,
   'rebalance-completed': null,
 
+  'disk-failed': 'Repair or replace the disk, and restart the broker.',
+  'disk-stalled': 'Check the device or network volume. The broker returns by itself when the disk responds.',
+  'disk-full':
+    'Delete topics or records, lower their retention, or grow the disk. Writes resume by themselves.',
+  'metadata-stalled': "Check the disk of the broker's metadata log, and its connection to the controller.",
+  'broker-unreachable':
+    'Check the network, firewall and credentials between the brokers, in both directions.',
   'broker-fenced': 'Start the broker, or check its connection to the controller. Its log has the reason.',
   'broker-shutdown': 'Start the broker again.',
   'replica-removed': "Check the broker's log for a restart or a failed log directory.",

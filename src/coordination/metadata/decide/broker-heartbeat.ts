@@ -1,15 +1,17 @@
 /**
  * BrokerHeartbeat: unfences a broker, fences it on request, or runs its controlled shutdown.
  *
- * A broker is unfenced once it has applied the metadata log up to its own registration. In a controlled
- * shutdown, its leaderships move first and a later heartbeat permits it to stop. The heartbeat also reports
+ * A broker is unfenced once it has applied the metadata log up to its own registration, unless that log
+ * has stalled since. In a controlled shutdown, its leaderships move first and a later heartbeat permits it to stop. The heartbeat also reports
  * cordoned log directories. `fence-broker.ts` handles expired sessions.
  */
+
 import { errorCode } from '../../../protocol/errors.ts'
 import type {
   BrokerHeartbeatRequest,
   BrokerHeartbeatResponseInput,
 } from '../../../protocol/messages/broker-heartbeat.ts'
+import { hasImpairment, impairmentsOf } from '../../health/impairments.ts'
 import type { NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
 import type { BrokerImage, MetadataImage } from '../image/image.ts'
@@ -69,7 +71,8 @@ function decideBrokerState(
     return accepted(records, { isCaughtUp, isFenced: true, shouldShutDown: false })
   }
   if (!broker.fenced) return accepted([], { isCaughtUp, isFenced: false, shouldShutDown: false })
-  if (!isCaughtUp) return accepted([], { isCaughtUp, isFenced: true, shouldShutDown: false })
+  if (!isCaughtUp || hasImpairment(impairmentsOf(image), broker.id, 'metadata-stalled'))
+    return accepted([], { isCaughtUp: false, isFenced: true, shouldShutDown: false })
   const records = changeRecords(image, node, broker, { fenced: UNFENCE })
   return accepted(records, { isCaughtUp, isFenced: false, shouldShutDown: false })
 }

@@ -1,11 +1,14 @@
-/** Finds the partitions that are not fully replicated, and what stopping a broker would do to them. */
+/** Finds the partitions that are not fully replicated or cannot be written, and what stopping a broker would do to them. */
+
 import { numberValue } from '../../configs/typed-value.ts'
+import { type Impairments, impairmentsOf, replicaImpairment } from '../../health/impairments.ts'
 import { type NodeFacts, topicConfig } from '../config-layers.ts'
 import type { MetadataImage, PartitionImage } from '../image/image.ts'
 import { NO_LEADER } from '../partitions/partition-change.ts'
+import { isInternalTopic } from '../topic-name.ts'
 
-/** From the worst to the mildest. */
-export const partitionStates = ['offline', 'under-min-isr', 'under-replicated'] as const
+/** From the worst to the mildest. `unwritable`: the ISR is large enough only with an impaired replica. */
+export const partitionStates = ['offline', 'under-min-isr', 'unwritable', 'under-replicated'] as const
 export type PartitionState = (typeof partitionStates)[number]
 
 export interface UnhealthyPartition {
@@ -30,7 +33,26 @@ function missingReplicas({ replicas, isr, addingReplicas }: PartitionImage): num
   return replicas.filter((id) => !isr.includes(id) && !addingReplicas.includes(id))
 }
 
-export function partitionHealth(image: MetadataImage, node: NodeFacts): PartitionHealth {
+/** Internal topics use the reserve of a full disk. */
+function isUnwritable(topic: string, partition: PartitionImage, impairments: Impairments): boolean {
+  if (impairments.size === 0) return false
+  return partition.isr.some((id) => {
+    const cause = replicaImpairment(impairments, partition, id)?.cause
+    return cause !== undefined && !(cause === 'disk-full' && isInternalTopic(topic))
+  })
+}
+
+function stateOf({ leader, isr }: PartitionImage, insyncMin: number, hasObstacle: boolean): PartitionState {
+  if (leader === NO_LEADER) return 'offline'
+  if (isr.length < insyncMin) return 'under-min-isr'
+  return hasObstacle ? 'unwritable' : 'under-replicated'
+}
+
+export function partitionHealth(
+  image: MetadataImage,
+  node: NodeFacts,
+  impairments: Impairments = impairmentsOf(image),
+): PartitionHealth {
   const unhealthy: UnhealthyPartition[] = []
   const [outOfSyncCounts, dependentCounts] = [new Map<number, number>(), new Map<number, number>()]
   const count = (counts: Map<number, number>, ids: readonly number[]): void => {
@@ -40,14 +62,14 @@ export function partitionHealth(image: MetadataImage, node: NodeFacts): Partitio
     for (const [index, partition] of partitions) {
       const { replicas, isr, leader, addingReplicas } = partition
       const missing = missingReplicas(partition)
-      if (leader !== NO_LEADER && missing.length === 0) continue
+      const hasObstacle = isUnwritable(name, partition, impairments)
+      if (leader !== NO_LEADER && missing.length === 0 && !hasObstacle) continue
       const configured = numberValue(topicConfig(image, node, name, 'min.insync.replicas'))
       const insyncMin = Math.min(configured, replicas.length - addingReplicas.length)
-      const state =
-        leader === NO_LEADER ? 'offline' : isr.length < insyncMin ? 'under-min-isr' : 'under-replicated'
+      const state = stateOf(partition, insyncMin, hasObstacle)
       unhealthy.push({ topic: name, partition: index, state, replicas, isr })
       count(outOfSyncCounts, missing)
-      if (leader !== NO_LEADER && isr.length <= insyncMin) count(dependentCounts, isr)
+      if (leader !== NO_LEADER && missing.length > 0 && isr.length <= insyncMin) count(dependentCounts, isr)
     }
   unhealthy.sort((a, b) => partitionStates.indexOf(a.state) - partitionStates.indexOf(b.state))
   return { unhealthy, outOfSyncCounts, dependentCounts }

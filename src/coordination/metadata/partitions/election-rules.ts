@@ -3,7 +3,9 @@
  *
  * They are read once per decision. `partition-change.ts` runs the elections.
  */
+
 import { booleanValue, numberValue } from '../../configs/typed-value.ts'
+import { impairmentsOf } from '../../health/impairments.ts'
 import { type NodeFacts, topicConfig } from '../config-layers.ts'
 import type { MetadataImage } from '../image/image.ts'
 import { keepsEligibleLeaders } from './eligible-leaders.ts'
@@ -12,7 +14,7 @@ import type { ChangeFacts, Election } from './partition-change.ts'
 
 export type TopicElection = Pick<
   ChangeFacts,
-  'isActive' | 'insyncReplicasMin' | 'keepsEligible' | 'directoryOf'
+  'isActive' | 'impairments' | 'insyncReplicasMin' | 'keepsEligible' | 'directoryOf'
 > & {
   readonly isStopping: (broker: number) => boolean
   /** `unclean.leader.election.enable` */
@@ -23,6 +25,7 @@ export type TopicElection = Pick<
 export function topicElection(image: MetadataImage, node: NodeFacts, topic: string): TopicElection {
   return {
     isActive: (broker) => isActive(image.brokers.get(broker)),
+    impairments: impairmentsOf(image),
     isStopping: (broker) => isStopping(image.brokers.get(broker)),
     insyncReplicasMin: numberValue(topicConfig(image, node, topic, 'min.insync.replicas')),
     keepsEligible: keepsEligibleLeaders(image),

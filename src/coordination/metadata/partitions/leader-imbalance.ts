@@ -1,4 +1,5 @@
-/** Finds displaced leaders: preferred replicas that are active and in sync, and yet do not lead. */
+/** Finds displaced leaders: preferred replicas that are active, healthy and in sync, and yet do not lead. */
+import { impairmentsOf, replicaImpairment } from '../../health/impairments.ts'
 import type { MetadataImage, PartitionImage } from '../image/image.ts'
 import { isActive } from './new-partition.ts'
 
@@ -19,8 +20,9 @@ function* displaced(image: MetadataImage): Generator<PartitionImage> {
     for (const partition of topic.partitions.values()) {
       const { leader, replicas, isr } = partition
       const preferred = replicas[0] ?? leader
-      if (leader !== preferred && isr.includes(preferred) && isActive(image.brokers.get(preferred)))
-        yield partition
+      if (leader === preferred || !isr.includes(preferred) || !isActive(image.brokers.get(preferred)))
+        continue
+      if (replicaImpairment(impairmentsOf(image), partition, preferred) === undefined) yield partition
     }
 }
 

@@ -6,6 +6,7 @@
 
 import { errorCode } from '../../../protocol/errors.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
+import { impairmentsOf, isWhollyImpaired } from '../../health/impairments.ts'
 import type { Problem } from '../../problem.ts'
 import type { BrokerImage, MetadataImage, PartitionImage } from '../image/image.ts'
 
@@ -22,10 +23,10 @@ export function isStopping(broker: BrokerImage | undefined): boolean {
   return broker !== undefined && !broker.fenced && broker.inControlledShutdown
 }
 
-/** The first active replica becomes the leader. Returns undefined if no replica is active. */
+/** The first active replica becomes the leader, unless it is impaired. Returns undefined if no replica is active. */
 export function newPartition(image: MetadataImage, replicas: readonly number[]): PartitionImage | undefined {
   const isr = replicas.filter((id) => isActive(image.brokers.get(id)))
-  const [leader] = isr
+  const leader = isr.find((id) => !isWhollyImpaired(impairmentsOf(image), id)) ?? isr[0]
   if (leader === undefined) return undefined
   return {
     replicas,

@@ -13,7 +13,9 @@
  *
  * Without a candidate the partition has no leader (-1).
  */
+
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
+import { type Impairments, replicaImpairment } from '../../health/impairments.ts'
 import { insyncReplicasNeeded } from '../../replication/insync-replicas.ts'
 import type { PartitionImage } from '../image/image.ts'
 import type { MetadataRecord, PartitionChangeRecord } from '../record.ts'
@@ -37,6 +39,10 @@ export interface ChangeFacts {
   readonly isActive: (broker: number) => boolean
   /** Whether a broker is in controlled shutdown. It may keep its current leaderships. */
   readonly isStopping?: (broker: number) => boolean
+  /** An impaired replica is elected only if no healthy one can be. */
+  readonly impairments?: Impairments
+  /** Also replace a current leader that is impaired. */
+  readonly relievesLeader?: boolean
   readonly election: Election
   /** `min.insync.replicas` of the topic. */
   readonly insyncReplicasMin: number
@@ -92,7 +98,8 @@ export function changePartition(
     leaderRecoveryState: target.leaderRecoveryState ?? partition.leaderRecoveryState,
   }
   const reassigned = maybeCompleteReassignment(requested, facts.insyncReplicasMin)
-  const withLeader = electLeader(updateElr(partition, reassigned, facts), facts)
+  const candidates = updateElr(partition, reassigned, facts)
+  const withLeader = electLeader(candidates, preferringHealthy(partition, candidates, facts))
   // The election may have added the ISR member that a reassignment was waiting for. No later event would
   // complete it.
   const draft = clearStaleElr(maybeCompleteReassignment(withLeader, facts.insyncReplicasMin), facts)
@@ -160,6 +167,18 @@ function updateElr(before: PartitionImage, draft: Draft, facts: ChangeFacts): Dr
 function lastKnown(before: PartitionImage, draft: Draft): readonly number[] {
   const left = draft.isr.length === 0 && before.isr.length > 0 && before.leader !== NO_LEADER
   return left ? [before.leader] : draft.lastKnown
+}
+
+/** Counts impaired replicas as inactive, if a healthy one has the same claim to lead. */
+function preferringHealthy(partition: PartitionImage, draft: Draft, facts: ChangeFacts): ChangeFacts {
+  const { impairments } = facts
+  if (impairments === undefined || impairments.size === 0) return facts
+  const isHealthy = (id: number): boolean =>
+    facts.isActive(id) && replicaImpairment(impairments, partition, id) === undefined
+  const candidates = draft.isr.length > 0 ? draft.isr : draft.eligible
+  if (!candidates.some(isHealthy)) return facts
+  const keepsLeader = facts.relievesLeader !== true && facts.isActive(draft.leader)
+  return { ...facts, isActive: (id) => isHealthy(id) || (id === draft.leader && keepsLeader) }
 }
 
 function electLeader(draft: Draft, facts: ChangeFacts): Draft {

@@ -5,7 +5,9 @@
  * brokers' totals break ties, so many small topics balance as well as a few large ones. The second replica varies,
  * because it takes over from the leader. Fenced brokers are chosen last and never lead. The result is deterministic.
  */
+
 import { errorCode } from '../../../protocol/errors.ts'
+import { impairmentsOf, isWhollyImpaired } from '../../health/impairments.ts'
 import type { Problem } from '../../problem.ts'
 import type { BrokerImage, MetadataImage } from '../image/image.ts'
 
@@ -23,7 +25,10 @@ export type Placement =
   | { readonly ok: true; readonly assignments: readonly (readonly number[])[] }
   | { readonly ok: false; readonly problem: Problem }
 
-/** Returns the registered brokers that are not cordoned. A broker in controlled shutdown counts as fenced. */
+/**
+ * Returns the registered brokers that are not cordoned. A broker in controlled shutdown counts as fenced. So does an
+ * impaired one, unless all are: the internal topics must be created on full disks too.
+ */
 export function placementBrokers(image: MetadataImage): PlacementBroker[] {
   const brokers: PlacementBroker[] = []
   for (const broker of image.brokers.values()) {
@@ -37,7 +42,12 @@ export function placementBrokers(image: MetadataImage): PlacementBroker[] {
       replicas: load?.replicas ?? 0,
     })
   }
-  return brokers
+  const impairments = impairmentsOf(image)
+  const healthyFirst = brokers.map((one) => ({
+    ...one,
+    fenced: one.fenced || isWhollyImpaired(impairments, one.id),
+  }))
+  return healthyFirst.every(({ fenced }) => fenced) ? brokers : healthyFirst
 }
 
 /** Whether all the broker's log directories are cordoned, so that it accepts no new replicas (KIP-1066). */

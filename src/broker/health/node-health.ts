@@ -1,0 +1,93 @@
+/** Runs this node's periodic checks of itself, and publishes their results as metrics. */
+import type { BrokerReport } from '../../coordination/health/broker-report.ts'
+import {
+  type Impairment,
+  impairmentCauses,
+  impairmentsOf,
+  METADATA_STALLED,
+} from '../../coordination/health/impairments.ts'
+import type { Clock, Timer } from '../../runtime/clock.ts'
+import { limits } from '../../runtime/limits.ts'
+import type { MetricsRegistry } from '../../runtime/metrics.ts'
+import type { MetadataQuorum } from '../quorum/metadata-quorum.ts'
+import type { DirectoryAssignments } from './directory-assignments.ts'
+import type { SelfCheck } from './self-check.ts'
+import type { GuardedBroker, MetadataState, StaleMetadataGuard } from './stale-metadata-guard.ts'
+
+export interface NodeHealthParts {
+  readonly nodeId: number
+  readonly clock: Clock
+  readonly metrics: MetricsRegistry
+  readonly quorum: Pick<MetadataQuorum, 'image'>
+  readonly selfCheck: SelfCheck
+  readonly guard: StaleMetadataGuard
+  readonly assignments: DirectoryAssignments
+}
+
+export interface ServingBroker extends GuardedBroker {
+  readonly epoch: bigint
+  heartbeatNow(): void
+}
+
+const STALE_METADATA: Partial<Record<MetadataState, Impairment>> = {
+  fenced: METADATA_STALLED,
+  'cut-off': {
+    cause: 'broker-unreachable',
+    message: 'it has no contact with the controller or its followers',
+    directoryIds: [],
+  },
+}
+
+export class NodeHealth {
+  readonly guard: StaleMetadataGuard
+  readonly #parts: NodeHealthParts
+  #timer: Timer | null = null
+
+  constructor(parts: NodeHealthParts) {
+    this.guard = parts.guard
+    this.#parts = parts
+    for (const cause of impairmentCauses)
+      parts.metrics.gauge(
+        'sluice_node_impaired',
+        '1 while this node cannot do some of its work for this cause.',
+        () => Number(this.impairments.some((one) => one.cause === cause)),
+        { cause },
+      )
+  }
+
+  get report(): BrokerReport {
+    return this.#parts.selfCheck.report
+  }
+
+  /** What this node has found, and then what the controller has recorded about it. The first needs no quorum. */
+  get impairments(): readonly Impairment[] {
+    const { nodeId, quorum, selfCheck, guard } = this.#parts
+    const stale = STALE_METADATA[guard.state]
+    const own = stale === undefined ? selfCheck.problems : [...selfCheck.problems, stale]
+    const recorded = impairmentsOf(quorum.image).get(nodeId) ?? []
+    return [...own, ...recorded.filter(({ cause }) => !own.some((one) => one.cause === cause))]
+  }
+
+  /** Of this node or of any other broker. */
+  get isAnyDiskFull(): boolean {
+    const recorded = [...impairmentsOf(this.#parts.quorum.image).values()].flat()
+    return [...this.#parts.selfCheck.problems, ...recorded].some(({ cause }) => cause === 'disk-full')
+  }
+
+  /** `serving` returns null on a dedicated controller, and while the broker is starting or stopping. */
+  start(serving: () => ServingBroker | null): void {
+    const { nodeId, clock, quorum, selfCheck, guard, assignments } = this.#parts
+    this.#timer = clock.schedule(limits.volumeTickMs, () => this.start(serving))
+    const hasChanged = selfCheck.refresh()
+    const broker = serving()
+    if (broker === null) return
+
+    if (hasChanged) broker.heartbeatNow()
+    guard.check(broker)
+    void assignments.send(quorum.image, broker.epoch, impairmentsOf(quorum.image).get(nodeId) ?? [])
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+  }
+}

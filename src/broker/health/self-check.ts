@@ -1,0 +1,107 @@
+/** Finds what is wrong with this node, for its log, its metrics and its report to the controller. */
+import type { BrokerReport } from '../../coordination/health/broker-report.ts'
+import type { Impairment, ImpairmentCause } from '../../coordination/health/impairments.ts'
+import { healthLimits } from '../../coordination/health/limits.ts'
+import type { Log } from '../../runtime/log.ts'
+import { METADATA_TOPIC } from '../../storage/directories/directory-inspection.ts'
+import type { LogDirectory } from '../../storage/directories/log-directory.ts'
+import type { LogManager } from '../../storage/directories/log-manager.ts'
+import type { Volumes } from '../../storage/volumes/volumes.ts'
+
+export interface SelfCheckSources {
+  readonly logs: Pick<LogManager, 'directories' | 'allDirectories' | 'log'>
+  readonly volumes: Volumes
+  /** The leaders that this broker has been failing to fetch from for at least `forMs`. */
+  readonly failingLeaders: (forMs: number) => readonly number[]
+  readonly isClockSkewed: () => boolean
+  readonly log: Log
+}
+
+type DiskCause = 'disk-failed' | 'disk-stalled' | 'disk-full'
+
+const DISK_STATES: Readonly<Record<DiskCause, string>> = {
+  'disk-failed': 'has failed',
+  'disk-stalled': 'is on a stalled disk',
+  'disk-full': 'is full',
+}
+
+/** What the log adds when a problem begins. A failed directory and a skewed clock are logged where they are detected. */
+const CONSEQUENCES: Partial<Record<ImpairmentCause, string>> = {
+  'disk-stalled':
+    'An operation has been pending for longer than disk.stall.timeout.ms. Other brokers take over if their disks are faster.',
+  'disk-full':
+    'Producers are refused, and other brokers take over if they have space. Delete topics or records, lower their retention, or grow the disk.',
+}
+
+const CLOCK_SKEWED: Impairment = {
+  cause: 'clock-skewed',
+  message: 'its clock has jumped, or differs from that of other nodes',
+  directoryIds: null,
+}
+
+export class SelfCheck {
+  readonly #sources: SelfCheckSources
+  #problems: readonly Impairment[] = []
+
+  constructor(sources: SelfCheckSources) {
+    this.#sources = sources
+  }
+
+  /** As of the last `refresh`. */
+  get problems(): readonly Impairment[] {
+    return this.#problems
+  }
+
+  get report(): BrokerReport {
+    const { volumes, failingLeaders } = this.#sources
+    return {
+      problems: this.#problems,
+      diskStalledMs: Math.max(...volumes.all.map(({ stalls }) => stalls.stalledMs)),
+      diskDelayMs: Math.max(...volumes.all.map(({ stalls }) => stalls.recentDelayMs)),
+      unreachableBrokers: failingLeaders(healthLimits.unreachableMs),
+    }
+  }
+
+  /** The length of the stall of the disk that holds the metadata log, or 0 if it is not stalled. */
+  get metadataStallMs(): number {
+    const { logs, volumes } = this.#sources
+    const volume = volumes.of(logs.log(METADATA_TOPIC, 0)?.directoryPath ?? '')
+    return volume?.isStalled === true ? volume.stalls.stalledMs : 0
+  }
+
+  /** Returns whether the problems have changed. */
+  refresh(): boolean {
+    const { volumes, isClockSkewed, log } = this.#sources
+    const before = this.#problems
+    this.#problems = [
+      ...this.#diskProblem('disk-failed', ({ isOffline }) => isOffline),
+      ...this.#diskProblem('disk-stalled', ({ path }) => volumes.of(path)?.isStalled === true),
+      ...this.#diskProblem('disk-full', ({ path }) => volumes.of(path)?.isFull === true),
+      ...(isClockSkewed() ? [CLOCK_SKEWED] : []),
+    ]
+
+    const begun = this.#problems.filter((one) => !before.some(({ message }) => message === one.message))
+    const ended = before.filter((one) => !this.#problems.some(({ cause }) => cause === one.cause))
+    for (const { cause, message } of begun)
+      if (cause in CONSEQUENCES)
+        log.warn(`This node is impaired: ${message}. ${CONSEQUENCES[cause]}`, { cause })
+    for (const { cause } of ended)
+      if (cause in CONSEQUENCES) log.info(`This node has recovered from ${cause}`, { cause })
+    return begun.length + ended.length > 0
+  }
+
+  #diskProblem(cause: DiskCause, isAffected: (directory: LogDirectory) => boolean): Impairment[] {
+    const { directories, allDirectories } = this.#sources.logs
+    const affected = allDirectories.filter(isAffected)
+    if (affected.length === 0) return []
+    return [
+      {
+        cause,
+        message: affected.map(({ path }) => `log directory ${path} ${DISK_STATES[cause]}`).join(', and '),
+        directoryIds: directories.every(isAffected)
+          ? null
+          : affected.flatMap(({ properties }) => properties?.directoryId ?? []),
+      },
+    ]
+  }
+}

@@ -1,0 +1,132 @@
+/**
+ * Sends clients away from a broker that cannot learn who has taken over its partitions.
+ *
+ * Such a broker would hold their requests until they time out, and name itself as the leader when they refresh their
+ * metadata. Every client responds to a closed connection by turning to another broker.
+ *
+ * - `fenced`: the controller has said that this broker's metadata is stale. It serves only logins and diagnostics.
+ * - `cut-off`: neither the controller nor any follower is in contact. The others may have moved on or may be down, so the
+ *   broker keeps serving reads, on short-lived connections. It refuses the writes that a successor would discard.
+ */
+import { mayBeElected } from '../../coordination/replication/partition-leader.ts'
+import { describeHealth } from '../../protocol/extensions/describe-health.ts'
+import { apiVersions } from '../../protocol/messages/api-versions.ts'
+import { describeLogDirs } from '../../protocol/messages/describe-log-dirs.ts'
+import { describeQuorum } from '../../protocol/messages/describe-quorum.ts'
+import { type ProduceRequest, produce } from '../../protocol/messages/produce.ts'
+import { saslAuthenticate } from '../../protocol/messages/sasl-authenticate.ts'
+import { saslHandshake } from '../../protocol/messages/sasl-handshake.ts'
+import { limits } from '../../runtime/limits.ts'
+import type { World } from '../../runtime/world.ts'
+import type { Settings } from '../config/settings.ts'
+import type { ControllerLease } from '../controller/controller-lease.ts'
+import type { ClientConnection } from '../network/client-connection.ts'
+import type { Partition } from '../partitions/partition.ts'
+import type { PartitionRegistry } from '../partitions/partition-registry.ts'
+import type { Call } from '../requests/call.ts'
+import type { RequestContext, RequestInterceptor } from '../requests/interceptor.ts'
+
+export type MetadataState = 'current' | 'fenced' | 'cut-off'
+
+export interface GuardSources {
+  readonly nodeId: number
+  readonly world: Pick<World, 'clock' | 'log'>
+  readonly settings: Pick<Settings, 'number'>
+  readonly partitions: PartitionRegistry
+  readonly lease: Pick<ControllerLease, 'holds'>
+}
+
+/** The running broker. */
+export interface GuardedBroker {
+  /** The controller's last response left it fenced. */
+  readonly isFenced: boolean
+  readonly connections: Iterable<ClientConnection>
+}
+
+const SERVED_WHILE_FENCED: ReadonlySet<number> = new Set(
+  [apiVersions, saslHandshake, saslAuthenticate, describeHealth, describeQuorum, describeLogDirs].map(
+    ({ key }) => key,
+  ),
+)
+
+const REASONS: Readonly<Record<Exclude<MetadataState, 'current'>, string>> = {
+  fenced: "this broker's copy of the metadata log does not advance",
+  'cut-off': 'this broker has no contact with the controller or its followers',
+}
+
+export class StaleMetadataGuard implements RequestInterceptor {
+  readonly #sources: GuardSources
+  #state: MetadataState = 'current'
+  /** Consecutive checks that found the metadata stale. After a pause of the process, the first few do. */
+  #staleChecks = 0
+  /** When each connection first sent a request while the broker was cut off. */
+  #firstRequestMs = new WeakMap<ClientConnection, number>()
+
+  constructor(sources: GuardSources) {
+    this.#sources = sources
+  }
+
+  get state(): MetadataState {
+    return this.#state
+  }
+
+  /** Call every `volumeTickMs` while the broker serves clients. */
+  check({ isFenced, connections }: GuardedBroker): void {
+    const found = isFenced ? 'fenced' : this.#isCutOff() ? 'cut-off' : 'current'
+    this.#staleChecks = found === 'current' ? 0 : this.#staleChecks + 1
+    if (found === this.#state || (found !== 'current' && this.#staleChecks < limits.staleMetadataChecksMin))
+      return
+
+    const { log } = this.#sources.world
+    this.#state = found
+    this.#firstRequestMs = new WeakMap()
+    if (found === 'current') log.info('This broker serves all requests again')
+    else {
+      log.warn(`Sending clients to other brokers: ${REASONS[found]}`)
+      for (const connection of connections) connection.close(REASONS[found])
+    }
+  }
+
+  onRequest(request: unknown, call: RequestContext & Call<unknown>): boolean {
+    if (this.#state === 'current') return true
+    const isServed =
+      this.#state === 'fenced'
+        ? SERVED_WHILE_FENCED.has(call.api.key)
+        : this.#isServedWhileCutOff(request, call)
+    if (!isServed) call.disconnect(REASONS[this.#state])
+    return isServed
+  }
+
+  #isServedWhileCutOff(request: unknown, { api, connection }: RequestContext): boolean {
+    const { partitions, world } = this.#sources
+    // A consumer at the end of a log gets no error, and a client that waits for a producer id gets only retriable ones.
+    // Neither would try another broker.
+    const nowMs = world.clock.monotonicMs()
+    const firstRequestMs = this.#firstRequestMs.get(connection) ?? nowMs
+    this.#firstRequestMs.set(connection, firstRequestMs)
+    if (nowMs - firstRequestMs >= limits.cutOffConnectionMs) return false
+
+    if (api.key !== produce.key) return true
+    return (request as ProduceRequest).topicData.every(({ name, topicId, partitionData }) =>
+      partitionData.every(({ index }) => {
+        const partition = name === '' ? partitions.byTopicId(topicId, index) : partitions.byName(name, index)
+        return typeof partition === 'number' || !mayHaveSuccessor(partition)
+      }),
+    )
+  }
+
+  #isCutOff(): boolean {
+    const { nodeId, world, settings, partitions, lease } = this.#sources
+    const nowMs = world.clock.monotonicMs()
+    if (lease.holds(nowMs, settings.number('broker.session.timeout.ms') + limits.cutOffMs)) return false
+    // Followers stop fetching from a broker that leads nothing. While they fetch, only the controller is missing.
+    const silenceMs = settings.number('replica.fetch.wait.max.ms') + limits.cutOffMs
+    if (nowMs - partitions.replication.contact.lastFetchMs < silenceMs) return false
+    // A broker that is alone has nowhere to send its clients.
+    return [...partitions.brokerEpochs.keys()].some((id) => id !== nodeId)
+  }
+}
+
+function mayHaveSuccessor({ isLeader, assigned }: Partition): boolean {
+  return isLeader && assigned.replicas.some((id) => id !== assigned.leader && mayBeElected(assigned, id))
+}

@@ -1,0 +1,63 @@
+/** Constructs the parts that watch the health of this node and of the cluster. */
+import { ClusterHealth } from '../controller/cluster-health.ts'
+import type { Controller } from '../controller/controller.ts'
+import type { ControllerLease } from '../controller/controller-lease.ts'
+import { DirectoryAssignments } from '../health/directory-assignments.ts'
+import { HealthMonitor } from '../health/health-monitor.ts'
+import { NodeHealth } from '../health/node-health.ts'
+import { SelfCheck } from '../health/self-check.ts'
+import { StaleMetadataGuard } from '../health/stale-metadata-guard.ts'
+import type { PartitionRegistry } from '../partitions/partition-registry.ts'
+import type { ReplicaFetchers } from '../replication/replica-fetchers.ts'
+import type { NodeContext } from './node-context.ts'
+
+export interface HealthParts {
+  readonly node: NodeHealth
+  readonly cluster: ClusterHealth
+  readonly monitor: HealthMonitor
+}
+
+export interface WatchedParts {
+  readonly controller: Controller
+  readonly lease: ControllerLease
+  readonly partitions: PartitionRegistry
+  readonly fetchers: ReplicaFetchers
+}
+
+export function assembleHealth(
+  { config, world, metrics, settings, storage, volumes, quorum, clusterClock }: NodeContext,
+  { controller, lease, partitions, fetchers }: WatchedParts,
+): HealthParts {
+  const { nodeId } = config
+  const selfCheck = new SelfCheck({
+    logs: storage.manager,
+    volumes,
+    failingLeaders: (forMs) => fetchers.failingLeaders(forMs),
+    isClockSkewed: () => clusterClock.verdict.state !== 'trusted',
+    log: world.log,
+  })
+  const node = new NodeHealth({
+    nodeId,
+    clock: world.clock,
+    metrics,
+    quorum,
+    selfCheck,
+    guard: new StaleMetadataGuard({ nodeId, world, settings, partitions, lease }),
+    assignments: new DirectoryAssignments(nodeId, storage.manager, controller),
+  })
+  const cluster = new ClusterHealth(quorum, config, world, {
+    impairments: () => node.impairments,
+    leaderRebalancing: () => ({
+      isEnabled: settings.boolean('auto.leader.rebalance.enable'),
+      intervalMs: settings.number('leader.imbalance.check.interval.seconds') * 1_000,
+    }),
+  })
+  const monitor = new HealthMonitor({
+    quorum,
+    node: config,
+    world,
+    stallTimeoutMs: settings.number('disk.stall.timeout.ms'),
+    metadataStallMs: () => selfCheck.metadataStallMs,
+  })
+  return { node, cluster, monitor }
+}

@@ -1,0 +1,36 @@
+/** What a partition receives from the registry that creates it, and from the fetches of its followers. */
+import type { Impairments } from '../../coordination/health/impairments.ts'
+import type { LeaderPartition, LeaderSettings } from '../../coordination/replication/partition-leader.ts'
+import type { PartitionController } from './partition-controller.ts'
+import type { UnverifiedLog } from './unverified-log.ts'
+
+export interface PartitionOptions<Self> {
+  readonly nodeId: number
+  readonly topicId: string
+  readonly assigned: LeaderPartition
+  readonly settings: LeaderSettings
+  /** Active brokers and their epochs. */
+  readonly brokerEpochs: ReadonlyMap<number, bigint>
+  readonly controller: PartitionController
+  readonly nowMs: number
+  /** Set for a log that existed before this process. */
+  readonly unverified?: UnverifiedLog | null
+  /** Keeps the log as a stray directory and replaces this partition with an empty one. */
+  readonly setAside?: (partition: Self) => void
+  /** The impairments in the current metadata. */
+  readonly impairments?: () => Impairments
+}
+
+/** The position that a follower reported in one fetch. */
+export interface FollowerFetched {
+  readonly replica: number
+  readonly brokerEpoch: bigint
+  /** The follower has persisted everything below this offset. */
+  readonly persistedOffset: number
+  readonly logEndOffset: number
+  /** -1 if not reported. */
+  readonly logStartOffset: number
+  readonly nowMs: number
+  /** The follower's fetch sequence number, or 0 if not reported. */
+  readonly sequence: number
+}

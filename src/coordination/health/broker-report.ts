@@ -1,0 +1,13 @@
+/** What a broker reports about its own health with each heartbeat. The controller decides what follows from it. */
+import type { Impairment } from './impairments.ts'
+
+export interface BrokerReport {
+  /** The problems that the broker can see by itself. */
+  readonly problems: readonly Impairment[]
+  /** The age of its oldest pending disk operation. */
+  readonly diskStalledMs: number
+  /** The highest such age in the last half minute or so. */
+  readonly diskDelayMs: number
+  /** The leaders that it has been failing to fetch from. */
+  readonly unreachableBrokers: readonly number[]
+}

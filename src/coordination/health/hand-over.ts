@@ -1,0 +1,94 @@
+/**
+ * Records impairments, and moves the work of impaired brokers to replicas that can do it.
+ *
+ * An impaired replica leaves the ISR, and with it the leadership, only if the healthy members satisfy
+ * `min.insync.replicas`. So when every disk is full, each partition keeps a leader and a high watermark, and
+ * the internal topics stay writable.
+ *
+ * A broker whose metadata does not advance is fenced. It would never learn of a new leader or a revoked ACL.
+ */
+
+import type { NodeFacts } from '../metadata/config-layers.ts'
+import { decideFenceBroker } from '../metadata/decide/fence-broker.ts'
+import { apply } from '../metadata/image/apply.ts'
+import type { MetadataImage, PartitionImage } from '../metadata/image/image.ts'
+import { type TopicElection, topicElection } from '../metadata/partitions/election-rules.ts'
+import { changePartition, NO_LEADER } from '../metadata/partitions/partition-change.ts'
+import { Successors } from '../metadata/partitions/successors.ts'
+import type { MetadataRecord } from '../metadata/record.ts'
+import { insyncReplicasNeeded } from '../replication/insync-replicas.ts'
+import {
+  hasImpairment,
+  type Impairments,
+  impairmentRecords,
+  impairmentsOf,
+  replicaImpairment,
+} from './impairments.ts'
+
+/** Idempotent. The controller repeats it after every change, because a healthy replica may have joined an ISR. */
+export function handOverRecords(
+  image: MetadataImage,
+  wanted: Impairments,
+  node: NodeFacts,
+): MetadataRecord[] {
+  let records = impairmentRecords(image, wanted)
+  let current = applied(image, records)
+
+  const impairments = impairmentsOf(current)
+  for (const { id: brokerId, epoch: brokerEpoch } of image.brokers.values()) {
+    if (!hasImpairment(impairments, brokerId, 'metadata-stalled')) continue
+    const fencing = decideFenceBroker(current, { brokerId, brokerEpoch }, node).records
+    records = records.concat(fencing)
+    current = applied(current, fencing)
+  }
+
+  if (impairments.size === 0) return records
+  const successors = new Successors(current)
+  for (const topic of current.topics.values()) {
+    const rules = topicElection(current, node, topic.name)
+    for (const [index, partition] of topic.partitions) {
+      const isr = relievedIsr(partition, impairments, rules)
+      if (isr === null) continue
+      const chooseLeader = (candidates: readonly number[]) => successors.choose(topic, index, candidates)
+      const record = changePartition(
+        topic.id,
+        index,
+        partition,
+        { isr },
+        { ...rules, election: 'online', relievesLeader: true, chooseLeader },
+      )
+      if (record !== null) records.push(record)
+    }
+  }
+  return records
+}
+
+/** The ISR to elect the leader from, or null if the partition needs no change. */
+function relievedIsr(
+  partition: PartitionImage,
+  impairments: Impairments,
+  rules: TopicElection,
+): readonly number[] | null {
+  const { leader, isr, replicas, eligibleLeaderReplicas } = partition
+  const impairmentOf = (id: number) => replicaImpairment(impairments, partition, id)
+  if (leader === NO_LEADER || !isr.some(impairmentOf)) return null
+
+  const isHealthy = (id: number): boolean => rules.isActive(id) && impairmentOf(id) === undefined
+  const needed = insyncReplicasNeeded(partition, rules.insyncReplicasMin)
+  const healthy = isr.filter(isHealthy)
+  if (healthy.length >= needed) return healthy
+  // A full leader serves reads as well as any other, and no other could accept writes.
+  if (healthy.length > 0) return impairmentOf(leader)?.cause === 'disk-full' ? null : isr
+
+  // The followers cannot catch up with a leader that they cannot reach. An eligible one has every committed record.
+  const isCutOff = impairmentOf(leader)?.cause === 'broker-unreachable'
+  const canRecover = eligibleLeaderReplicas.some(isHealthy) && replicas.filter(isHealthy).length >= needed
+  return isCutOff && canRecover ? [] : null
+}
+
+function applied(image: MetadataImage, records: readonly MetadataRecord[]): MetadataImage {
+  if (records.length === 0) return image
+  const result = apply(image, records)
+  if (!result.ok) throw new Error(`Cannot apply the records of a hand-over: ${result.problem.reason}`)
+  return result.image
+}

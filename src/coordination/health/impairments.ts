@@ -1,0 +1,165 @@
+/**
+ * Impairments: the reasons for which a live broker cannot do its work, as the controller has recorded them.
+ *
+ * They are stored as configs of a private resource type, one resource per broker, which Kafka and earlier versions keep
+ * and ignore. They steer elections and ISR changes, but no guarantee depends on them.
+ *
+ * An earlier version, as the controller, would never clear one. So all of them are void while such a broker is active,
+ * and each ends with the incarnation that it describes.
+ */
+import {
+  IMPAIRMENTS_LEVEL,
+  rangeOf,
+  registeredRanges,
+  SLUICE_BROKER_MARKER,
+} from '../metadata/feature-support.ts'
+import type { BrokerImage, MetadataImage, PartitionImage } from '../metadata/image/image.ts'
+import type { MetadataRecord } from '../metadata/record.ts'
+
+const RESOURCE_TYPE = 101
+
+/** From the most specific cause to the least. */
+export const impairmentCauses = [
+  'disk-failed',
+  'disk-stalled',
+  'disk-full',
+  'metadata-stalled',
+  'broker-unreachable',
+  'disk-slow',
+  'clock-skewed',
+] as const
+export type ImpairmentCause = (typeof impairmentCauses)[number]
+
+export interface Impairment {
+  readonly cause: ImpairmentCause
+  /** A clause about the broker, such as "log directory /data is full". It does not change while the impairment lasts. */
+  readonly message: string
+  /** The log directories whose replicas are affected, or null for all. */
+  readonly directoryIds: readonly string[] | null
+}
+
+export const METADATA_STALLED: Impairment = {
+  cause: 'metadata-stalled',
+  message: 'its copy of the metadata log does not advance',
+  directoryIds: null,
+}
+
+/** By broker id. A broker without impairments has no entry. */
+export type Impairments = ReadonlyMap<number, readonly Impairment[]>
+
+export type ReplicaPlacement = Pick<PartitionImage, 'replicas'> & Partial<Pick<PartitionImage, 'directories'>>
+
+export const NO_IMPAIRMENTS: Impairments = new Map()
+const cache = new WeakMap<
+  MetadataImage['configs'],
+  { brokers: MetadataImage['brokers']; found: Impairments }
+>()
+
+/** Whether every active broker runs a version that knows impairments. */
+export function supportsImpairments(image: MetadataImage): boolean {
+  const supports = (broker: BrokerImage): boolean =>
+    rangeOf(registeredRanges(broker), SLUICE_BROKER_MARKER.name).max >= IMPAIRMENTS_LEVEL
+  return [...image.brokers.values()].every((broker) => broker.fenced || supports(broker))
+}
+
+export function impairmentsOf(image: MetadataImage): Impairments {
+  const cached = cache.get(image.configs)
+  if (cached?.brokers === image.brokers) return cached.found
+  const found = readImpairments(image)
+  cache.set(image.configs, { brokers: image.brokers, found })
+  return found
+}
+
+function readImpairments(image: MetadataImage): Impairments {
+  const found = new Map<number, Impairment[]>()
+  for (const [brokerId, values] of storedValues(image)) {
+    const brokerEpoch = String(image.brokers.get(brokerId)?.epoch)
+    const current = impairmentCauses.flatMap((cause): Impairment[] => {
+      const stored: StoredImpairment | null = JSON.parse(values.get(cause) ?? 'null')
+      if (stored?.brokerEpoch !== brokerEpoch) return []
+      return [{ cause, message: stored.message, directoryIds: stored.directoryIds }]
+    })
+    if (current.length > 0) found.set(brokerId, current)
+  }
+  return found.size > 0 && supportsImpairments(image) ? found : NO_IMPAIRMENTS
+}
+
+interface StoredImpairment extends Omit<Impairment, 'cause'> {
+  readonly brokerEpoch: string
+}
+
+function* storedValues(image: MetadataImage): Generator<[number, ReadonlyMap<string, string>]> {
+  for (const { resource, values } of image.configs.values(`${RESOURCE_TYPE}:`)) {
+    if (resource.type !== RESOURCE_TYPE) return
+    yield [Number(resource.name), new Map(values)]
+  }
+}
+
+export function hasImpairment(impairments: Impairments, brokerId: number, cause: ImpairmentCause): boolean {
+  return impairments.get(brokerId)?.some((impairment) => impairment.cause === cause) === true
+}
+
+/** The other causes move nothing. `disk-slow` is a stall that the other brokers share, and a skewed clock delays only expiry. */
+export type ReplicaImpairment = Impairment & {
+  readonly cause: Exclude<ImpairmentCause, 'disk-slow' | 'clock-skewed'>
+}
+
+function stopsReplicas(impairment: Impairment): impairment is ReplicaImpairment {
+  return impairment.cause !== 'disk-slow' && impairment.cause !== 'clock-skewed'
+}
+
+/** Whether no replica on the broker can work, in any of its log directories. */
+export function isWhollyImpaired(impairments: Impairments, brokerId: number): boolean {
+  const isWhole = (impairment: Impairment): boolean =>
+    stopsReplicas(impairment) && impairment.directoryIds === null
+  return impairments.get(brokerId)?.some(isWhole) === true
+}
+
+/** What keeps the broker's replica of the partition from working, if anything. */
+export function replicaImpairment(
+  impairments: Impairments,
+  { replicas, directories = [] }: ReplicaPlacement,
+  brokerId: number,
+): ReplicaImpairment | undefined {
+  return impairments
+    .get(brokerId)
+    ?.filter(stopsReplicas)
+    .find(({ directoryIds }) => directoryIds?.includes(directories[replicas.indexOf(brokerId)] ?? '') ?? true)
+}
+
+/**
+ * Why a leader must refuse producers, or null. A full replica stays in the ISR only if the others are too few, so the
+ * records could not commit.
+ */
+export function fullReplicaRefusal(
+  impairments: Impairments,
+  partition: ReplicaPlacement & Pick<PartitionImage, 'isr'>,
+): string | null {
+  if (impairments.size === 0) return null
+  const full = partition.isr.find(
+    (id) => replicaImpairment(impairments, partition, id)?.cause === 'disk-full',
+  )
+  return full === undefined
+    ? null
+    : `The disk of broker ${full} is full, and too few other replicas are in sync`
+}
+
+/** The records that make `wanted` the only impairments in the metadata. */
+export function impairmentRecords(image: MetadataImage, wanted: Impairments): MetadataRecord[] {
+  const before = new Map(storedValues(image))
+  const records: MetadataRecord[] = []
+  for (const brokerId of new Set([...before.keys(), ...wanted.keys()])) {
+    const brokerEpoch = String(image.brokers.get(brokerId)?.epoch)
+    const after = new Map<string, string>()
+    for (const { cause, message, directoryIds } of wanted.get(brokerId) ?? [])
+      after.set(cause, JSON.stringify({ brokerEpoch, message, directoryIds } satisfies StoredImpairment))
+
+    for (const name of new Set([...(before.get(brokerId)?.keys() ?? []), ...after.keys()])) {
+      const value = after.get(name) ?? null
+      if (value === (before.get(brokerId)?.get(name) ?? null)) continue
+      const resource = { resourceType: RESOURCE_TYPE, resourceName: String(brokerId) }
+      records.push({ type: 'ConfigRecord', value: { ...resource, name, value } })
+    }
+  }
+  return records
+}

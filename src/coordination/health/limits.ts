@@ -1,0 +1,20 @@
+/** The times and ratios by which the controller judges brokers. */
+export const healthLimits = {
+  /** Time between the controller's checks. */
+  checkIntervalMs: 250,
+  /** A broker whose latest report is older than this is left to the session timeout. */
+  reportValidMs: 3_000,
+  /** How long a problem must last before it counts. Meanwhile followers copy what a full leader has accepted. */
+  settleMs: 500,
+  /** A stall counts only if it is this many times as long as the recent disk delays of the other brokers. */
+  outlierFactor: 4,
+  /** How long the metadata log of a broker whose disk is known to be stalled may stand still. */
+  stalledDiskMetadataMs: 1_000,
+  /** How long a follower fails to reach its leader before it reports that, and how long the report must then last. */
+  unreachableMs: 2_000,
+  /** How long an impairment outlasts its evidence, which an idle broker cannot give. It doubles with each relapse. */
+  holdMs: 10_000,
+  holdMsMax: 300_000,
+  /** An impairment that returns after this time is not a relapse. */
+  relapseMs: 600_000,
+} as const

@@ -1,0 +1,33 @@
+/** What a log needs to know about the disk that holds it. */
+import type { Clock } from '../../runtime/clock.ts'
+import type { AppendOrigin } from '../log/append-outcome.ts'
+
+export interface LogVolume {
+  /** Producers are refused for lack of space. */
+  readonly isFull: boolean
+  /** False once a new log would use the space that internal topics need. */
+  readonly takesNewLogs: boolean
+  /** An operation has been pending for a while, so a synchronous call might block the event loop. */
+  readonly isSlow: boolean
+  /** One has been pending for `disk.stall.timeout.ms`. */
+  readonly isStalled: boolean
+  /** The largest segment that still lets retention free a useful share of the disk. */
+  readonly segmentBytesMax: number
+  /** Returns why the records must not be appended now, or null after it has counted them as written. */
+  admit(topic: string, origin: AppendOrigin, records: Buffer): string | null
+  /** Runs `remove` after `delayMs`, or sooner if the disk is full. */
+  scheduleRemoval(delayMs: number, remove: () => void): void
+}
+
+/** For tools that open logs without running a node. */
+export function unmonitoredVolume(clock: Clock): LogVolume {
+  return {
+    isFull: false,
+    takesNewLogs: true,
+    isSlow: false,
+    isStalled: false,
+    segmentBytesMax: Number.POSITIVE_INFINITY,
+    admit: () => null,
+    scheduleRemoval: (delayMs, remove) => void clock.schedule(delayMs, remove),
+  }
+}
