@@ -27,6 +27,16 @@ export interface SentRecords {
   error: SendError | null
 }
 
+/** An attempt to write to a partition while a lasting fault persists. */
+export interface WriteProbe {
+  readonly fault: string
+  readonly topic: string
+  readonly partition: number
+  readonly startMs: number
+  /** When it succeeded, or Infinity. */
+  endMs: number
+}
+
 export interface SendError {
   readonly code: string
   readonly isRetriable: boolean
@@ -454,6 +464,7 @@ export class History {
   readonly stoppedSegments: StoppedSegment[] = []
   readonly timeLookups: TimeLookup[] = []
   readonly milestones: Milestone[] = []
+  readonly writeProbes: WriteProbe[] = []
   readonly observations: DiskObservation[] = []
   corruptions: readonly Corruption[] = []
   readonly writtenBatches: WrittenBatch[] = []

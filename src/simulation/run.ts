@@ -4,15 +4,19 @@
  *
  * In the fault phase the nemesis injects faults while observers watch the disks and the network. After
  * healing, each liveness condition must hold within its limit: leaders, full ISRs, completed requests and
- * caught-up consumers. The run then reads the logs, shuts the nodes down and checks every invariant. If a
- * liveness condition fails, most invariants cannot be checked. The same seed and code give the same result.
+ * caught-up consumers. In between, some seeds get one lasting fault, during which writes must resume. The run
+ * then reads the logs, shuts the nodes down and checks every invariant. If a liveness condition fails, most
+ * invariants cannot be checked. The same seed and code give the same result.
  */
+
+import { quorumOf } from '../client/admin/cluster.ts'
 import { createTopic } from '../client/admin/topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { sizeOf } from './cluster-size.ts'
 import * as final from './final-state.ts'
 import { History } from './history.ts'
 import { invariants, invariantsWithoutFinalState } from './invariants/index.ts'
+import { WRITABLE_MS_MAX } from './invariants/replication/writable-during-fault.ts'
 import { FaultAtlas } from './nemesis/fault-atlas.ts'
 import { LOST_MAJORITY, loseMajority } from './nemesis/lost-majority.ts'
 import { type FaultKind, Nemesis } from './nemesis/nemesis.ts'
@@ -38,6 +42,7 @@ import {
 import * as transactions from './workload/transactions/final-state.ts'
 import type { Workload } from './workload/workload.ts'
 import { GROUP, workloadsOf } from './workload/workloads.ts'
+import { probeWrites } from './workload/write-probe.ts'
 
 export interface RunOptions {
   readonly seed: number
@@ -76,6 +81,9 @@ const QUERIES_MS_MAX = 60_000
 const STOPPED_MS_MAX = 60_000
 /** Time for the faults in progress to finish. */
 const FAULT_END_MS_MAX = 120_000
+/** The share of seeds that end with a lasting fault, and the cluster size that has a healthy majority during one. */
+const LASTING_SHARE = 0.5
+const LASTING_NODES_MIN = 3
 const OBSERVE_INTERVAL_MS = 50
 const CONFIGS = {
   'offsets.topic.num.partitions': String(OFFSETS.partitions),
@@ -117,6 +125,9 @@ const CHECKPOINT_MS = [5_000, 300] as const
 /** With the short time the balancer replaces the replicas of a broker that is about to return. */
 const BROKER_LOST_MS = [60_000, 1_000] as const
 
+/** With the short timeout a slow disk counts as stalled. */
+const STALL_MS = [5_000, 1_000] as const
+
 function configsOf(seed: number, nodes: number): Readonly<Record<string, string>> {
   const random = new SeededRandom(seed).stream('settings')
   const { replicationFactor, insyncMin } = sizeOf(nodes)
@@ -127,6 +138,7 @@ function configsOf(seed: number, nodes: number): Readonly<Record<string, string>
     'broker.session.timeout.ms': String(random.pick(SESSION_MS_MAX)),
     'replica.high.watermark.checkpoint.interval.ms': String(random.pick(CHECKPOINT_MS)),
     'balancer.broker.lost.ms': String(random.pick(BROKER_LOST_MS)),
+    'disk.stall.timeout.ms': String(random.pick(STALL_MS)),
     'default.replication.factor': String(replicationFactor),
     'offsets.topic.replication.factor': String(replicationFactor),
     'transaction.state.log.replication.factor': String(replicationFactor),
@@ -227,6 +239,7 @@ class SeedRun {
   #running: Promise<unknown> = Promise.resolve()
   #consuming: Promise<unknown> = Promise.resolve()
   #watching: Promise<void> = Promise.resolve()
+  #probing: Promise<unknown> = Promise.resolve()
 
   constructor(simulation: Simulation, history: History, topics: readonly SimulatedTopic[]) {
     this.#simulation = simulation
@@ -299,6 +312,10 @@ class SeedRun {
     )
       return false
     if (hasTransactions(this.#topics) && !(await this.#endTransactions())) return false
+    if (await this.#writeDuringLastingFault(nemesis)) {
+      const what = 'every ISR is full after the lasting fault'
+      if (!(await this.#awaitMilestone(what, this.#probing.then(fullIsr), RESOLVED_MS_MAX))) return false
+    }
     const read = final.awaitConsumers(
       admin,
       this.#history,
@@ -310,6 +327,21 @@ class SeedRun {
       return false
     this.#stopsConsumers = true
     return await this.#awaitMilestone('every consumer has stopped', this.#consuming, RESOLVED_MS_MAX)
+  }
+
+  /** Injects one lasting fault, and ends it when the partitions were writable or should have been. Returns whether it did. */
+  async #writeDuringLastingFault(nemesis: Nemesis): Promise<boolean> {
+    const simulation = this.#simulation
+    if (!simulation.random.stream('lasting fault').chance(LASTING_SHARE)) return false
+    const { quorum } = await simulation.settled(quorumOf(this.#admin))
+    if (Math.min(quorum.currentVoters.length, simulation.nodes.length) < LASTING_NODES_MIN) return false
+    const fault = await simulation.settled(nemesis.beginLasting())
+    if (fault === null) return false
+
+    this.#probing = probeWrites(simulation, this.#history, fault.name, this.#partitions('plain'))
+    await simulation.settled(Promise.race([this.#probing, this.#admin.pause(WRITABLE_MS_MAX + 1)]))
+    fault.end()
+    return true
   }
 
   /** Lets the abandoned transactions time out, then drains the pipeline. Returns false on timeout. */

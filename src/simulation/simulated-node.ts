@@ -7,6 +7,7 @@
 
 import { loadConfig } from '../broker/config/load-config.ts'
 import { type Broker, type BrokerOptions, createBroker } from '../broker/node/broker.ts'
+import { withoutFaults } from './without-faults.ts'
 // The quorum imports this module lazily. That takes real time, which virtual time cannot wait for, so load it
 // up front.
 import '../broker/quorum/transport/peer-codec.ts'
@@ -26,6 +27,7 @@ export const CLIENT_PORT = 9092
 export const CONTROLLER_PORT = 9093
 const DESCRIPTORS = 10_000
 export const DATA = '/data'
+const FOREIGN_FILE = '/foreign'
 
 /** The infrastructure that all nodes of a simulation share. */
 export interface SimulatedMachines {
@@ -80,6 +82,8 @@ export class SimulatedNode {
   disk: MemoryDisk
   /** The maximum extra latency of a disk operation. */
   slowDiskMs = 0
+  /** The operations that hang, and their withheld completions. */
+  #hang: { readonly operations: readonly DiskOperation[]; readonly held: (() => void)[] } | null = null
   #incarnation: Incarnation | null = null
   #incarnations = 0
   #started: Promise<void> = Promise.resolve()
@@ -193,6 +197,32 @@ export class SimulatedNode {
     this.disk.fault = () => null
     this.disk.capacityBytes = Number.POSITIVE_INFINITY
     this.slowDiskMs = 0
+    this.resumeDisk()
+  }
+
+  /** Another program takes all the free space of a disk with a finite capacity. */
+  fillDisk(): void {
+    withoutFaults(this.disk, () => {
+      const file = this.disk.open(FOREIGN_FILE, 'create')
+      file.truncateSync(file.sizeBytes() + (this.disk.space(DATA)?.usableBytes ?? 0))
+      file.close()
+    })
+  }
+
+  /** Reverses `fillDisk`. */
+  freeDisk(): void {
+    withoutFaults(this.disk, () => this.disk.remove(FOREIGN_FILE))
+  }
+
+  /** Asynchronous operations of these kinds do not complete until `resumeDisk`. */
+  hangDisk(operations: readonly DiskOperation[]): void {
+    this.#hang = { operations, held: this.#hang?.held ?? [] }
+  }
+
+  resumeDisk(): void {
+    const held = this.#hang?.held ?? []
+    this.#hang = null
+    for (const complete of held) complete()
   }
 
   /** The concatenated segments of this node's replica. */
@@ -249,7 +279,10 @@ export class SimulatedNode {
   /** Routes disk completions to the incarnation that owns `source`. */
   #attach(source: EventSource): void {
     this.#scheduleCompletion = (callback, operation) => {
-      source.schedule(this.#machines.queue.nowMs + this.#latencyMs(operation), callback)
+      const complete = (): void =>
+        void source.schedule(this.#machines.queue.nowMs + this.#latencyMs(operation), callback)
+      if (this.#hang?.operations.includes(operation)) this.#hang.held.push(complete)
+      else complete()
     }
   }
 

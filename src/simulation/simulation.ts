@@ -121,12 +121,12 @@ export class Simulation {
   }
 
   /** Creates a client on its own host. */
-  client(name: string, options: Omit<ClusterOptions, 'bootstrap'> = {}): Cluster {
+  client(name: string, options: Partial<ClusterOptions> = {}): Cluster {
     return this.#clientOf({ host: name, source: this.#clients }, options)
   }
 
   /** Creates a client that can be frozen and killed. */
-  clientProcess(name: string, options: Omit<ClusterOptions, 'bootstrap'> = {}): ClientProcess {
+  clientProcess(name: string, options: Partial<ClusterOptions> = {}): ClientProcess {
     const incarnation = { host: name, source: this.queue.source(name) }
     return {
       cluster: this.#clientOf(incarnation, options),
@@ -140,7 +140,7 @@ export class Simulation {
 
   #clientOf(
     incarnation: { readonly host: string; readonly source: EventSource },
-    options: Omit<ClusterOptions, 'bootstrap'>,
+    options: Partial<ClusterOptions>,
   ): Cluster {
     const world = {
       clock: new VirtualClock(this.queue, incarnation.source),
@@ -148,7 +148,7 @@ export class Simulation {
       random: this.random.stream(incarnation.host),
     }
     const bootstrap = this.nodes.map(({ host }) => `${host}:${CLIENT_PORT}`)
-    return new Cluster(world, { clientId: incarnation.host, ...options, bootstrap })
+    return new Cluster(world, { clientId: incarnation.host, bootstrap, ...options })
   }
 
   /** An accurate clock, for workloads and faults. */

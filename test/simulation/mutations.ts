@@ -447,4 +447,18 @@ export const mutations: readonly Mutation[] = [
     to: 'of expired) this.#moveTo(archived, range)',
     invariant: 'every record ends accepted or archived',
   },
+  {
+    name: 'an impaired replica keeps its roles',
+    file: 'src/coordination/health/hand-over.ts',
+    from: '  if (impairments.size === 0) return records\n',
+    to: '  if (impairments.size >= 0) return records\n',
+    invariant: 'writable during a lasting fault',
+  },
+  {
+    name: 'a broker with stale metadata keeps its clients',
+    file: 'src/broker/health/node-health.ts',
+    from: '    guard.check(broker)\n',
+    to: '',
+    invariant: 'writable during a lasting fault',
+  },
 ]

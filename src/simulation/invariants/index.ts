@@ -1,4 +1,5 @@
 /** All invariants by name. Each returns a description of every violation in the history. */
+
 import type { History } from '../history.ts'
 import { atLeastOnceDelivery } from './groups/at-least-once-delivery.ts'
 import { committedOffsetsDurable } from './groups/committed-offsets-durable.ts'
@@ -40,6 +41,7 @@ import { noStaleLeaderAcks } from './replication/no-stale-leader-acks.ts'
 import { proposedIsrCompleteness } from './replication/proposed-isr-completeness.ts'
 import { replicasEqual } from './replication/replicas-equal.ts'
 import { sameCommittedState } from './replication/same-committed-state.ts'
+import { writableDuringFault } from './replication/writable-during-fault.ts'
 import { shareInvariants } from './share/index.ts'
 import { checkpointsMatchLog } from './storage/checkpoints-match-log.ts'
 import { cleanupBelowHighWatermark } from './storage/cleanup-below-high-watermark.ts'
@@ -55,6 +57,7 @@ type Invariants = Readonly<Record<string, (history: History) => string[]>>
 /** These also hold for a run that did not recover. */
 export const invariantsWithoutFinalState: Invariants = {
   'a wrong clock deletes no records': noEarlyRetention,
+  'writable during a lasting fault': writableDuringFault,
   liveness,
 }
 

@@ -8,8 +8,8 @@
  */
 import type { DiskErrorCode } from '../../runtime/disk.ts'
 import type { DiskFault, DiskOperation, MemoryDisk } from '../../runtime/memory/memory-disk.ts'
-import { withoutFaults } from '../observers/replica-tracker.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
+import { withoutFaults } from '../without-faults.ts'
 import type { FaultContext } from './fault-context.ts'
 import { flushedSegments } from './flushed-segments.ts'
 import { patrolRead } from './patrol-read.ts'

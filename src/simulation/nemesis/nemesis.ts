@@ -5,6 +5,7 @@
  * The fault atlas limits faults that destroy data. Other faults may hit all nodes at once. Some seeds run two
  * faults concurrently, so that one hits a replica that the other has left lagging.
  */
+
 import type { Corruption } from '../history.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import type { Simulation } from '../simulation.ts'
@@ -12,6 +13,7 @@ import { CLOCK_FAULTS, type ClockFaultKind, ClockFaults } from './clock-faults.t
 import { DISK_FAULTS, type DiskFaultKind, DiskFaults } from './disk-faults.ts'
 import type { FaultAtlas } from './fault-atlas.ts'
 import { FaultContext } from './fault-context.ts'
+import { beginLastingFault, LASTING_FAULTS, type LastingFaultKind } from './lasting-faults.ts'
 import { LOST_MAJORITY } from './lost-majority.ts'
 import { MACHINE_FAULTS, type MachineFaultKind, MachineFaults } from './machine-faults.ts'
 import { NETWORK_FAULTS, type NetworkFaultKind, NetworkFaults } from './network-faults.ts'
@@ -23,6 +25,7 @@ export const FAULTS = [
   ...CLOCK_FAULTS,
   ...DISK_FAULTS,
   ...OPERATOR_FAULTS,
+  ...LASTING_FAULTS,
   LOST_MAJORITY,
 ] as const
 
@@ -33,6 +36,8 @@ type LiveFaultKind = Exclude<FaultKind, typeof LOST_MAJORITY>
 const ON_SHARE = 0.5
 const BETWEEN_MS_MAX = 2_500
 const CONCURRENT_SHARE = 0.4
+/** Among other faults, a lasting one is long enough to be detected. That is expensive, so a run has at most one. */
+const LASTING_MS_MAX = 8_000
 
 export class Nemesis {
   readonly #simulation: Simulation
@@ -43,6 +48,7 @@ export class Nemesis {
   readonly #clocks: ClockFaults
   readonly #disks: DiskFaults
   readonly #kinds: readonly LiveFaultKind[]
+  #hasInjectedLasting = false
   /** Whether the run ends with `loseMajority`. */
   readonly losesMajority: boolean
   /** How often each fault was injected. */
@@ -93,12 +99,41 @@ export class Nemesis {
     }
   }
 
+  /** Begins one of the enabled lasting faults on a healed cluster. Returns null if none is enabled. */
+  async beginLasting(): Promise<{ readonly name: string; readonly end: () => void } | null> {
+    const kinds = LASTING_FAULTS.filter((kind) => this.#kinds.includes(kind))
+    if (kinds.length === 0) return null
+    const kind = this.#random.pick(kinds)
+    const node = this.#random.pick(this.#simulation.nodes)
+    const name = `${kind} ${node.host}`
+    this.#simulation.transcript.note('nemesis', name)
+    const end = await beginLastingFault(this.#context, kind, node)
+    if (end !== null) this.#count(kind)
+    return end && { name, end }
+  }
+
+  async #injectLasting(kind: LastingFaultKind, node: SimulatedNode): Promise<boolean> {
+    if (this.#hasInjectedLasting) return false
+    this.#hasInjectedLasting = true
+    const end = await beginLastingFault(this.#context, kind, node)
+    if (end === null) return false
+    await this.#context.pause(this.#random.between(0, LASTING_MS_MAX))
+    end()
+    // A node may have failed to start on the full disk.
+    this.#context.start(node)
+    return true
+  }
+
+  #count(kind: FaultKind): void {
+    this.counts.set(kind, (this.counts.get(kind) ?? 0) + 1)
+  }
+
   async #injectAndCount(kind: LiveFaultKind): Promise<void> {
     const { nodes, transcript } = this.#simulation
     const node = this.#random.pick(nodes)
     transcript.note('nemesis', `${kind} ${node.host}`)
     const isInjected = await this.#inject(kind, node)
-    if (isInjected !== false) this.counts.set(kind, (this.counts.get(kind) ?? 0) + 1)
+    if (isInjected !== false) this.#count(kind)
   }
 
   /** Returns false if the fault could not be injected. */
@@ -107,6 +142,7 @@ export class Nemesis {
     if (isOneOf<DiskFaultKind>(kind, DISK_FAULTS)) return this.#disks.inject(kind, node)
     if (isOneOf<OperatorFaultKind>(kind, OPERATOR_FAULTS))
       return injectOperatorFault(this.#context, kind, node)
+    if (isOneOf<LastingFaultKind>(kind, LASTING_FAULTS)) return this.#injectLasting(kind, node)
     if (isOneOf<ClockFaultKind>(kind, CLOCK_FAULTS)) return done(this.#clocks.inject(kind, node))
     return this.#network.inject(kind satisfies NetworkFaultKind, node)
   }

@@ -1,8 +1,8 @@
 /** Mistakes that an operator makes on the disk of a stopped node, for example to free space. */
 import { joinPath } from '../../runtime/disk.ts'
 import { inspectDirectory, METADATA_LOG_NAME } from '../../storage/directories/directory-inspection.ts'
-import { withoutFaults } from '../observers/replica-tracker.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'
+import { withoutFaults } from '../without-faults.ts'
 import type { FaultContext } from './fault-context.ts'
 
 export const OPERATOR_FAULTS = ['removed partition', 'shortened log', 'removed metadata log'] as const

@@ -10,7 +10,8 @@ import { decodePurgedOffset, PURGED_OFFSET_FILE } from '../../storage/cleanup/pu
 import { decodeMetaProperties } from '../../storage/directories/meta-properties.ts'
 import type { History, ReplicaObservation } from '../history.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
-import { contentOf, ReplicaTracker, withoutFaults } from './replica-tracker.ts'
+import { withoutFaults } from '../without-faults.ts'
+import { contentOf, ReplicaTracker } from './replica-tracker.ts'
 
 const DATA = '/data'
 export const METADATA_TOPIC = '__cluster_metadata'

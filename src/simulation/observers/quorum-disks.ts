@@ -3,8 +3,9 @@ import { decodeQuorumState } from '../../broker/quorum/log/quorum-state-file.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import { endOf, type ObservedVote } from '../history.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'
+import { readingSynced } from '../without-faults.ts'
 import { METADATA_TOPIC } from './disk-observer.ts'
-import { contentOf, ReplicaTracker, readingSynced } from './replica-tracker.ts'
+import { contentOf, ReplicaTracker } from './replica-tracker.ts'
 
 const DIRECTORY = joinPath(DATA, `${METADATA_TOPIC}-0`)
 const STATE_FILE = joinPath(DIRECTORY, 'quorum-state')

@@ -19,29 +19,10 @@ import { joinPath } from '../../runtime/disk.ts'
 import type { MemoryDisk } from '../../runtime/memory/memory-disk.ts'
 import { PARTITION_METADATA_FILE } from '../../storage/log/metadata-files.ts'
 import type { ObservedBatch } from '../history.ts'
+import { readingSynced } from '../without-faults.ts'
 
 const SWAP = '.swap'
 const SWAPPED = `.log${SWAP}`
-
-/** Runs `read` with disk faults suspended. */
-export function withoutFaults<T>(disk: MemoryDisk, read: () => T): T {
-  return withFault(disk, () => null, read)
-}
-
-/** Like `withoutFaults`, but reads return only synced data. */
-export function readingSynced<T>(disk: MemoryDisk, read: () => T): T {
-  return withFault(disk, (operation) => (operation === 'read' ? { kind: 'stale-read' } : null), read)
-}
-
-function withFault<T>(disk: MemoryDisk, wanted: MemoryDisk['fault'], read: () => T): T {
-  const { fault } = disk
-  disk.fault = wanted
-  try {
-    return read()
-  } finally {
-    disk.fault = fault
-  }
-}
 
 /** Reads a file from `position` up to `endPosition`. Returns null if the file does not exist. */
 export function contentOf(

@@ -1,0 +1,135 @@
+/** A node that sends heartbeats but makes no progress hands over its roles. A cluster that is slow as a whole does not. */
+import { describe, expect, it } from 'vitest'
+import { explainTopic } from '../../../src/client/admin/explain/partitions.ts'
+import { sickCluster, TOPIC } from '../support/sick-cluster.ts'
+
+const SYNCS = ['sync', 'syncDirectory'] as const
+const hangs = { syncs: SYNCS, 'all operations': [...SYNCS, 'write', 'read'] } as const
+
+describe.each(Object.entries(hangs))('when %s of a disk hang', (_name, operations) => {
+  it.each([1, 2, 3])('node %i hands over its roles, and returns afterwards', async (id) => {
+    const cluster = await sickCluster()
+    cluster.simulation.node(id).hangDisk(operations)
+    expect(await cluster.load(30_000)).toBeLessThan(12_000)
+    for (const { isr } of cluster.partitions()) expect(isr).not.toContain(id)
+    expect(await cluster.controller()).not.toBe(id)
+    await cluster.create('later', 1, {}, 2)
+
+    // The stalled node cannot know the new leaders, so it must not report from its own metadata.
+    for (const asked of [1, 2, 3]) {
+      const { problems, unwritableCount } = await cluster.health(asked)
+      expect(problems).toContain(`Node ${id} is impaired: log directory /data is on a stalled disk.`)
+      expect(unwritableCount).toBe(0)
+    }
+    expect(cluster.log(id)).toContain('This node is impaired: log directory /data is on a stalled disk')
+    const { findings } = await cluster.run(explainTopic(cluster.client, TOPIC, 0))
+    expect(findings[0]?.cause).toBe('disk-stalled')
+
+    cluster.simulation.node(id).resumeDisk()
+    await cluster.untilWell(20_000)
+    await cluster.expectEveryRecord()
+  })
+})
+
+it('a single node with a hung disk keeps its roles, and says that nothing can be written', async () => {
+  const cluster = await sickCluster({ nodes: 1 })
+  cluster.simulation.node(1).hangDisk(SYNCS)
+  const waiting = cluster.writeAll()
+  await cluster.simulation.pass(20_000)
+  const { problems } = await cluster.health()
+  expect(problems).toEqual([
+    'Node 1 is impaired: log directory /data is on a stalled disk.',
+    expect.stringMatching(/partitions are unwritable/),
+  ])
+
+  cluster.simulation.node(1).resumeDisk()
+  await cluster.run(waiting)
+  await cluster.untilWell(15_000)
+  expect(cluster.changes).toEqual([])
+})
+
+it.each([1, 2, 3])('nothing changes while all disks hang together (seed %i)', async (seed) => {
+  const cluster = await sickCluster({ seed })
+  for (const hangMs of [5_600, 7_000, 20_000]) {
+    for (const node of cluster.simulation.nodes) node.hangDisk(SYNCS)
+    // A pending commit delays the responses to all heartbeats.
+    const waiting = Promise.all([cluster.writeAll(), cluster.startCreating(`after-${hangMs}`)])
+    await cluster.simulation.pass(hangMs)
+    for (const node of cluster.simulation.nodes) node.resumeDisk()
+    await cluster.run(waiting)
+    await cluster.simulation.pass(3_000)
+  }
+  expect(cluster.changes).toEqual([])
+})
+
+it.each([1, 2, 3])('nothing changes while all disks are equally slow (seed %i)', async (seed) => {
+  const cluster = await sickCluster({ seed })
+  for (const node of cluster.simulation.nodes) node.slowDiskMs = 7_000
+  await cluster.load(120_000)
+  expect(cluster.changes).toEqual([])
+})
+
+it('a healthy node reports that the quorum commits nothing while the two other disks hang', async () => {
+  const cluster = await sickCluster()
+  const healthy = await cluster.controller()
+  for (const node of cluster.simulation.nodes) if (node.id !== healthy) node.hangDisk(SYNCS)
+  const waiting = cluster.writeAll()
+  await cluster.simulation.pass(20_000)
+  expect((await cluster.health(healthy)).quorumProblem).toContain('commits nothing')
+
+  for (const node of cluster.simulation.nodes) node.resumeDisk()
+  await cluster.run(waiting)
+  await cluster.untilWell()
+})
+
+describe('when the network fails only between some nodes', () => {
+  const pairs = [1, 2, 3].flatMap((from) => [1, 2, 3].filter((to) => to !== from).map((to) => [from, to]))
+
+  it.each(pairs)('writes continue with a one-way cut from %i to %i, and nothing flaps', async (from, to) => {
+    const cluster = await sickCluster()
+    cluster.simulation.links.cut(`node-${from}`, `node-${to}`)
+    expect(await cluster.load(30_000)).toBeLessThan(12_000)
+    cluster.changes.length = 0
+    expect(await cluster.load(60_000)).toBeLessThan(100)
+    expect(cluster.changes).toEqual([])
+
+    cluster.simulation.links.heal()
+    await cluster.untilWell()
+    await cluster.expectEveryRecord()
+  })
+
+  it.each([1, 2, 3])('clients leave node %i, which only they can reach', async (id) => {
+    const cluster = await sickCluster()
+    for (const other of [1, 2, 3]) {
+      if (other === id) continue
+      cluster.simulation.links.cut(`node-${id}`, `node-${other}`)
+      cluster.simulation.links.cut(`node-${other}`, `node-${id}`)
+    }
+    expect(await cluster.load(20_000)).toBeLessThan(10_000)
+    expect((await cluster.health(id)).problems.join()).toContain(
+      'no contact with the controller or its followers',
+    )
+
+    cluster.simulation.links.heal()
+    await cluster.untilWell()
+    await cluster.expectEveryRecord()
+  })
+
+  it.each([{}, { 'replica.lag.time.max.ms': '1000' }])(
+    'a leader that reaches only the controller hands over (%o)',
+    async (settings) => {
+      const cluster = await sickCluster({ extraBrokers: 1, settings })
+      const controller = await cluster.controller()
+      const { leader, replicas } =
+        cluster.partitions().find((one) => !one.replicas.includes(controller)) ?? expect.unreachable()
+      for (const follower of replicas)
+        if (follower !== leader) cluster.simulation.links.cut(`node-${leader}`, `node-${follower}`)
+
+      expect(await cluster.load(30_000)).toBeLessThan(12_000)
+      expect(cluster.impairments()).toEqual({ [leader]: ['broker-unreachable'] })
+      cluster.simulation.links.heal()
+      await cluster.untilWell()
+      await cluster.expectEveryRecord()
+    },
+  )
+})
