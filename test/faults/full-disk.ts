@@ -8,7 +8,7 @@
  * Metadata keep working. Once space is freed, everything works again without a restart.
  */
 import { spawnSync } from 'node:child_process'
-import { closeSync, openSync, rmSync, writeSync } from 'node:fs'
+import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { resetOffsets } from '../../src/client/admin/groups.ts'
 import { createTopic, describeTopics } from '../../src/client/admin/topics.ts'
@@ -16,7 +16,7 @@ import type { Cluster } from '../../src/client/cluster.ts'
 import { committedOffsets } from '../../src/client/group/offsets.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
 import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
-import { SmallDisk, whyNoDisks } from './loop-disk.ts'
+import { fillDisk, SmallDisk, whyNoDisks } from './loop-disk.ts'
 import { NumberedWriter, parseNumbered, senderTo } from './support/numbered-writer.ts'
 import { readPartition } from './support/read-partition.ts'
 import { conclude, isProgram, until } from './support/script.ts'
@@ -47,25 +47,9 @@ function smallDisk(): DiskSpaceFault {
   const filler = join(disk.mountPoint, 'filler')
   return {
     dataDirectory: join(disk.mountPoint, 'data'),
-    begin() {
-      const file = openSync(filler, 'w')
-      try {
-        for (const size of [1024 * 1024, 4_096]) fillWith(file, Buffer.alloc(size))
-      } finally {
-        closeSync(file)
-      }
-    },
+    begin: () => fillDisk(filler),
     end: () => rmSync(filler),
     remove: () => disk.remove(),
-  }
-}
-
-/** Writes `bytes` repeatedly until the disk is full. */
-function fillWith(file: number, bytes: Buffer): void {
-  try {
-    for (;;) if (writeSync(file, bytes) < bytes.length) return
-  } catch (error) {
-    if (!(error instanceof Error && 'code' in error && error.code === 'ENOSPC')) throw error
   }
 }
 

@@ -4,7 +4,7 @@
  * They need root, and touch nothing outside their own directory.
  */
 import { spawnSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
@@ -32,6 +32,25 @@ export function whyNoDisks(): string | null {
     return null
   } catch (error) {
     return error instanceof Error ? error.message : String(error)
+  }
+}
+
+/** Writes `bytes` repeatedly until the disk is full. */
+function fillWith(file: number, bytes: Buffer): void {
+  try {
+    for (;;) if (writeSync(file, bytes) < bytes.length) return
+  } catch (error) {
+    if (!(error instanceof Error && 'code' in error && error.code === 'ENOSPC')) throw error
+  }
+}
+
+/** Creates a file that takes all the free space of its file system. */
+export function fillDisk(path: string): void {
+  const file = openSync(path, 'w')
+  try {
+    for (const size of [1024 * 1024, 4_096]) fillWith(file, Buffer.alloc(size))
+  } finally {
+    closeSync(file)
   }
 }
 
