@@ -1,6 +1,6 @@
-/** A rolling upgrade from Sluice 0.1.0, which is built from git history, to this checkout. */
+/** Rolling upgrades to this checkout from the two releases that call themselves 0.1.0. Both are built from git history. */
 import { execFile, execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync, symlinkSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import kafkajs, { type Admin, type Kafka } from 'kafkajs'
@@ -9,37 +9,43 @@ import { BrokerCluster, type ClusterOptions } from '../cluster/support/broker-cl
 import { PROGRAM } from '../cluster/support/broker-process.ts'
 import { kafkaOf, startConsumer } from '../cluster/support/kafkajs-client.ts'
 
-const RELEASE_COMMIT = 'e1ed427'
+const FIRST_RELEASE = 'e1ed427'
+const SECOND_RELEASE = '0710a407'
 const ROOT = resolve(import.meta.dirname, '../..')
 const TOPIC = 'orders'
 const PARTITIONS = [0, 1, 2]
 const WAIT = { timeout: 30_000, interval: 100 }
 const TEST_MS = 180_000
 
-const releaseDirectory = mkdtempSync(join(tmpdir(), 'sluice-release-'))
+const releasesDirectory = mkdtempSync(join(tmpdir(), 'sluice-releases-'))
 
-beforeAll(() => {
-  const archive = join(releaseDirectory, 'source.tar')
+function buildRelease(commit: string): void {
+  const directory = join(releasesDirectory, commit)
+  const archive = `${directory}.tar`
   try {
-    execFileSync('git', ['archive', '--output', archive, RELEASE_COMMIT], { cwd: ROOT, stdio: 'pipe' })
+    execFileSync('git', ['archive', '--output', archive, commit], { cwd: ROOT, stdio: 'pipe' })
   } catch (cause) {
     const advice = 'Run this test in a git clone, after `git fetch --unshallow` if the clone is shallow.'
-    throw new Error(`Cannot read commit ${RELEASE_COMMIT} (Sluice 0.1.0). ${advice}`, { cause })
+    throw new Error(`Cannot read commit ${commit} (Sluice 0.1.0). ${advice}`, { cause })
   }
-  execFileSync('tar', ['xf', archive], { cwd: releaseDirectory })
-  symlinkSync(join(ROOT, 'node_modules'), join(releaseDirectory, 'node_modules'))
-  execFileSync('npm', ['run', '--silent', 'build'], { cwd: releaseDirectory, stdio: 'pipe' })
-})
+  mkdirSync(directory)
+  execFileSync('tar', ['xf', archive], { cwd: directory })
+  symlinkSync(join(ROOT, 'node_modules'), join(directory, 'node_modules'))
+  execFileSync('npm', ['run', '--silent', 'build'], { cwd: directory, stdio: 'pipe' })
+}
 
-afterAll(() => rmSync(releaseDirectory, { recursive: true, force: true }))
+beforeAll(() => [FIRST_RELEASE, SECOND_RELEASE].forEach(buildRelease), TEST_MS)
 
-/** The nodes in `onRelease` run Sluice 0.1.0 from their next start on. */
+afterAll(() => rmSync(releasesDirectory, { recursive: true, force: true }))
+
+/** The nodes in `onRelease` run that release from their next start on. */
 async function startNodes(
+  release: string,
   onRelease: ReadonlySet<number>,
   options: ClusterOptions = {},
 ): Promise<BrokerCluster> {
   const programOf = (node: number) =>
-    onRelease.has(node) ? join(releaseDirectory, 'bin/sluice.js') : undefined
+    onRelease.has(node) ? join(releasesDirectory, release, 'bin/sluice.js') : undefined
   const cluster = await BrokerCluster.start({ ...options, programOf })
   onTestFinished(() => cluster.close())
   return cluster
@@ -141,41 +147,63 @@ async function commitTransaction(kafka: Kafka, value: string): Promise<void> {
   }
 }
 
-it(
-  'upgrades three nodes under load, rolls one back, finalizes and commits a transaction',
-  async () => {
-    const onRelease = new Set([1, 2, 3])
-    const cluster = await startNodes(onRelease)
-    const kafka = kafkaOf(cluster)
-    const admin = kafka.admin()
-    await admin.connect()
-    onTestFinished(() => admin.disconnect())
-    const configEntries = [{ name: 'retention.ms', value: '86400123' }]
-    await admin.createTopics({
-      topics: [{ topic: TOPIC, numPartitions: 3, replicationFactor: 3, configEntries }],
-    })
-    // The empty name means all brokers.
-    const allBrokers = ''
-    expect(
-      await sluice(cluster, `config alter ${allBrokers} -t broker --set message.max.bytes=777777`),
-    ).toMatchObject({ failed: false })
-    const load = new Load(kafka)
-    onTestFinished(() => load.stop())
-    await load.advance()
-    const partitions = PARTITIONS.map((partition) => ({ partition, offset: String(5 + partition) }))
-    await admin.setOffsets({ groupId: 'billing', topic: TOPIC, partitions })
+/** Three nodes of the release with configs, committed offsets and a running producer. */
+async function loadedRelease(release: string, options: ClusterOptions = {}) {
+  const onRelease = new Set([1, 2, 3])
+  const cluster = await startNodes(release, onRelease, options)
+  const kafka = kafkaOf(cluster)
+  const admin = kafka.admin()
+  await admin.connect()
+  onTestFinished(() => admin.disconnect())
+  const configEntries = [{ name: 'retention.ms', value: '86400123' }]
+  await admin.createTopics({
+    topics: [{ topic: TOPIC, numPartitions: 3, replicationFactor: 3, configEntries }],
+  })
+  // The empty name means all brokers.
+  const allBrokers = ''
+  expect(
+    await sluice(cluster, `config alter ${allBrokers} -t broker --set message.max.bytes=777777`),
+  ).toMatchObject({ failed: false })
+  const load = new Load(kafka)
+  onTestFinished(() => load.stop())
+  await load.advance()
+  const partitions = PARTITIONS.map((partition) => ({ partition, offset: String(5 + partition) }))
+  await admin.setOffsets({ groupId: 'billing', topic: TOPIC, partitions })
 
-    const restart = async (node: number, version: 'release' | 'checkout'): Promise<void> => {
-      await cluster.kill(node, 'SIGTERM')
-      if (version === 'release') onRelease.add(node)
-      else onRelease.delete(node)
-      await cluster.startNode(node)
-      await vi.waitUntil(async () => {
-        const { topics } = await admin.fetchTopicMetadata()
-        return topics.every((topic) => topic.partitions.every(({ isr }) => isr.length === 3))
-      }, WAIT)
-      await load.advance()
-    }
+  const restart = async (node: number, version: 'release' | 'checkout', isrSize = 3): Promise<void> => {
+    await cluster.kill(node, 'SIGTERM')
+    if (version === 'release') onRelease.add(node)
+    else onRelease.delete(node)
+    await cluster.startNode(node)
+    await vi.waitUntil(async () => {
+      const { topics } = await admin.fetchTopicMetadata()
+      return topics.every((topic) => topic.partitions.every(({ isr }) => isr.length >= isrSize))
+    }, WAIT)
+    await load.advance()
+  }
+
+  const expectEverything = async (transactional: readonly string[]): Promise<void> => {
+    await load.stop()
+    const expected = [...load.acknowledged, ...transactional]
+    const { consumer, inbox } = await startConsumer(kafka, 'audit', [TOPIC])
+    onTestFinished(() => consumer.disconnect())
+    // A retried send may have stored a record twice.
+    await vi.waitFor(
+      () => expect(new Set(inbox.all.map(({ message }) => String(message.value)))).toEqual(new Set(expected)),
+      WAIT,
+    )
+    expect(await storedState(admin)).toEqual({
+      configs: { 'retention.ms': '86400123', 'max.message.bytes': '777777' },
+      offsets: { 0: '5', 1: '6', 2: '7' },
+    })
+  }
+  return { cluster, kafka, restart, expectEverything }
+}
+
+it(
+  'upgrades three nodes of the first release under load, rolls one back, finalizes and commits a transaction',
+  async () => {
+    const { cluster, kafka, restart, expectEverything } = await loadedRelease(FIRST_RELEASE)
     for (const node of [1, 2, 3]) await restart(node, 'checkout')
     await expect(commitTransaction(kafka, 'refused')).rejects.toThrow()
     expect(logsOf(cluster)).toContain('sluice cluster upgrade')
@@ -191,20 +219,34 @@ it(
     expect(await sluice(cluster, 'cluster upgrade')).toMatchObject({ failed: false })
     expect(await transactionVersion(cluster)).toBe(2)
     await commitTransaction(kafka, 'committed')
-    await load.stop()
+    await expectEverything(['committed'])
+  },
+  TEST_MS,
+)
 
-    const expected = [...load.acknowledged, 'committed']
-    const { consumer, inbox } = await startConsumer(kafka, 'audit', [TOPIC])
-    onTestFinished(() => consumer.disconnect())
-    // A retried send may have stored a record twice.
-    await vi.waitFor(
-      () => expect(new Set(inbox.all.map(({ message }) => String(message.value)))).toEqual(new Set(expected)),
-      WAIT,
-    )
-    expect(await storedState(admin)).toEqual({
-      configs: { 'retention.ms': '86400123', 'max.message.bytes': '777777' },
-      offsets: { 0: '5', 1: '6', 2: '7' },
-    })
+it(
+  'upgrades three nodes of the second release under load, and rolls them back after an impairment',
+  async () => {
+    let isFull = false
+    const settingsOf = (node: number) =>
+      node === 3 && isFull ? { 'disk.reserve.bytes': String(2 ** 50) } : {}
+    const { cluster, kafka, restart, expectEverything } = await loadedRelease(SECOND_RELEASE, { settingsOf })
+    const untilHealth = (text: string) =>
+      vi.waitFor(async () => expect((await sluice(cluster, 'cluster health')).text).toContain(text), WAIT)
+    await commitTransaction(kafka, 'before')
+    for (const node of [1, 2, 3]) {
+      await restart(node, 'checkout')
+      await commitTransaction(kafka, `after node ${node}`)
+      await untilHealth('Healthy')
+    }
+
+    isFull = true
+    await restart(3, 'checkout', 2)
+    await untilHealth('Node 3 is impaired')
+    isFull = false
+    for (const node of [3, 2, 1]) await restart(node, 'release')
+    await untilHealth('Healthy')
+    await expectEverything(['before', 'after node 1', 'after node 2', 'after node 3'])
   },
   TEST_MS,
 )
@@ -215,7 +257,7 @@ it(
     // A majority of the voters includes the release, so it takes part in the first start.
     const onRelease = new Set([2, 3])
     const roles = ['controller', 'controller', 'controller', 'broker'] as const
-    const cluster = await startNodes(onRelease, { nodes: 4, roles })
+    const cluster = await startNodes(FIRST_RELEASE, onRelease, { nodes: 4, roles })
     expect(await transactionVersion(cluster)).toBe(0)
     await cluster.kill(2, 'SIGTERM')
     onRelease.delete(2)
