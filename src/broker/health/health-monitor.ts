@@ -27,7 +27,7 @@ export interface HealthMonitorOptions {
   readonly node: NodeFacts
   readonly world: Pick<World, 'clock' | 'log'>
   /** `disk.stall.timeout.ms` */
-  readonly stallTimeoutMs: number
+  readonly stallTimeoutMs: () => number
   /** See `SelfCheck.metadataStallMs`. */
   readonly metadataStallMs: () => number
 }

@@ -22,6 +22,7 @@ export interface NodeHealthParts {
   readonly selfCheck: SelfCheck
   readonly guard: StaleMetadataGuard
   readonly assignments: DirectoryAssignments
+  readonly hurryRetention: () => void
 }
 
 export interface ServingBroker extends GuardedBroker {
@@ -42,6 +43,7 @@ export class NodeHealth {
   readonly guard: StaleMetadataGuard
   readonly #parts: NodeHealthParts
   #timer: Timer | null = null
+  #retentionDueMs = 0
 
   constructor(parts: NodeHealthParts) {
     this.guard = parts.guard
@@ -68,23 +70,27 @@ export class NodeHealth {
     return [...own, ...recorded.filter(({ cause }) => !own.some((one) => one.cause === cause))]
   }
 
-  /** Of this node or of any other broker. */
-  get isAnyDiskFull(): boolean {
-    const recorded = [...impairmentsOf(this.#parts.quorum.image).values()].flat()
-    return [...this.#parts.selfCheck.problems, ...recorded].some(({ cause }) => cause === 'disk-full')
-  }
-
   /** `serving` returns null on a dedicated controller, and while the broker is starting or stopping. */
   start(serving: () => ServingBroker | null): void {
     const { nodeId, clock, quorum, selfCheck, guard, assignments } = this.#parts
     this.#timer = clock.schedule(limits.volumeTickMs, () => this.start(serving))
     const hasChanged = selfCheck.refresh()
+    this.#maybeHurryRetention()
     const broker = serving()
     if (broker === null) return
 
     if (hasChanged) broker.heartbeatNow()
     guard.check(broker)
     void assignments.send(quorum.image, broker.epoch, impairmentsOf(quorum.image).get(nodeId) ?? [])
+  }
+
+  /** A follower frees only what its leader has deleted, so a full disk on any broker hurries retention on all. */
+  #maybeHurryRetention(): void {
+    const { clock, quorum, selfCheck, hurryRetention } = this.#parts
+    const all = [selfCheck.problems, ...impairmentsOf(quorum.image).values()].flat()
+    if (clock.monotonicMs() < this.#retentionDueMs || !all.some(({ cause }) => cause === 'disk-full')) return
+    this.#retentionDueMs = clock.monotonicMs() + limits.fullDiskRetentionMs
+    hurryRetention()
   }
 
   stop(): void {

@@ -49,7 +49,9 @@ export interface BrokerStorage {
   /** Ties all directories to the history and to each other. Throws `DiskError`. */
   bindTo(history: ClusterHistory): void
   /** Starts retention, compaction and producer expiry. */
-  startMaintenance(roles: ReplicaRoles, isAnyDiskFull: () => boolean): void
+  startMaintenance(roles: ReplicaRoles): void
+  /** Applies retention ahead of its schedule, once maintenance has started. */
+  hurryRetention(): void
   /** Flushes and writes the clean shutdown marker. `brokerEpoch` is -1 if the broker never registered. */
   close(brokerEpoch: bigint): Promise<void>
 }
@@ -73,8 +75,8 @@ export function createVolumes(config: BrokerConfig, settings: Settings, world: W
     [...config.logDirectories, ...(metadataDirectory === null ? [] : [metadataDirectory])],
     world,
     {
-      reserveBytes: settings.number('disk.reserve.bytes'),
-      stallTimeoutMs: settings.number('disk.stall.timeout.ms'),
+      reserveBytes: () => settings.number('disk.reserve.bytes'),
+      stallTimeoutMs: () => settings.number('disk.stall.timeout.ms'),
       isInternalTopic,
     },
   )
@@ -131,7 +133,8 @@ export async function openStorage(
       },
       logs,
       bindTo: (committed) => bindDirectories(manager, committed),
-      startMaintenance: (roles, isAnyDiskFull) => maintenance.start(roles, isAnyDiskFull),
+      startMaintenance: (roles) => maintenance.start(roles),
+      hurryRetention: () => maintenance.hurryRetention(),
       close(brokerEpoch) {
         maintenance.stop()
         return close(brokerEpoch)

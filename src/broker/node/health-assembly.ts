@@ -42,6 +42,7 @@ export function assembleHealth(
     metrics,
     quorum,
     selfCheck,
+    hurryRetention: () => storage.hurryRetention(),
     guard: new StaleMetadataGuard({ nodeId, world, settings, partitions, lease }),
     assignments: new DirectoryAssignments(nodeId, storage.manager, controller),
   })
@@ -56,7 +57,7 @@ export function assembleHealth(
     quorum,
     node: config,
     world,
-    stallTimeoutMs: settings.number('disk.stall.timeout.ms'),
+    stallTimeoutMs: () => settings.number('disk.stall.timeout.ms'),
     metadataStallMs: () => selfCheck.metadataStallMs,
   })
   return { node, cluster, monitor }

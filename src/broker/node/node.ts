@@ -236,7 +236,7 @@ export class Node {
     storage.logs.removeUnassigned(partitions)
     parts.services.logDirectoryMoves.resume()
     if (config.quorum.roles.includes('broker')) await this.#serve(parts, storage, quorum, security)
-    storage.startMaintenance(replicaRoles(partitions, this.#world.clock), () => parts.health.isAnyDiskFull)
+    storage.startMaintenance(replicaRoles(partitions, this.#world.clock))
     parts.services.health.watch()
     this.#ready = true
     this.#world.log.info('Broker started', {

@@ -59,12 +59,12 @@ const DISK_SLOW: Impairment = {
 }
 
 export class Diagnosis {
-  readonly #stallTimeoutMs: number
+  readonly #stallTimeoutMs: () => number
   readonly #brokers = new Map<number, WatchedBroker>()
   #nowMs = 0
 
   /** `stallTimeoutMs` is `disk.stall.timeout.ms`. */
-  constructor(stallTimeoutMs: number) {
+  constructor(stallTimeoutMs: () => number) {
     this.#stallTimeoutMs = stallTimeoutMs
   }
 
@@ -164,7 +164,7 @@ export class Diagnosis {
       return hasStalledDisk || offset < quorum.highWatermark
     if (![...image.brokers.values()].some((other) => other.id !== brokerId && isActive(other))) return false
     if (hasStalledDisk) return stalledMs >= healthLimits.stalledDiskMetadataMs
-    return stalledMs >= this.#stallTimeoutMs && this.isOutlier(brokerId, stalledMs)
+    return stalledMs >= this.#stallTimeoutMs() && this.isOutlier(brokerId, stalledMs)
   }
 
   /** Only links between brokers that both send heartbeats. The session timeout deals with a silent broker. */

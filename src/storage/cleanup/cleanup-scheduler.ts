@@ -6,7 +6,6 @@
  */
 
 import type { Clock, Timer } from '../../runtime/clock.ts'
-import { limits } from '../../runtime/limits.ts'
 import type { Log as EventLog } from '../../runtime/log.ts'
 import type { LogManager } from '../directories/log-manager.ts'
 import { partitionDirName } from '../directories/partition-dir-names.ts'
@@ -53,6 +52,7 @@ export class CleanupScheduler {
   #timers: Timer[] = []
   #isRunning = false
   #isCleaning = false
+  #isHurrying = false
 
   constructor(manager: LogManager, clock: Clock, logger: EventLog, options: CleanupOptions) {
     this.#manager = manager
@@ -61,18 +61,13 @@ export class CleanupScheduler {
     this.#options = options
   }
 
-  /** A follower frees only what its leader has deleted, so a full disk on any broker hurries retention on all. */
-  start(roles = UNREPLICATED, isAnyDiskFull: () => boolean = () => false): void {
+  start(roles = UNREPLICATED): void {
     this.#roles = roles
     this.#isRunning = true
     const { retentionCheckIntervalMs, producerCheckIntervalMs, cleanerBackoffMs, cleans } = this.#options
     this.#repeat(
       () => retentionCheckIntervalMs,
       () => this.applyRetention(),
-    )
-    this.#repeat(
-      () => limits.fullDiskRetentionMs,
-      async () => isAnyDiskFull() && this.applyRetention(),
     )
     this.#repeat(
       () => producerCheckIntervalMs,
@@ -94,19 +89,29 @@ export class CleanupScheduler {
     return this.#isCleaning
   }
 
+  /** Starts an extra round of retention, unless the last one is still running. */
+  hurryRetention(): void {
+    if (!this.#isRunning || this.#isHurrying) return
+    this.#isHurrying = true
+    void this.#run(() => this.applyRetention()).then(() => {
+      this.#isHurrying = false
+    })
+  }
+
+  /** Never rejects. */
+  #run(work: () => Promise<unknown>): Promise<unknown> {
+    return work().catch((error: unknown) =>
+      this.#logger.error('Log cleanup failed; it will run again at the next interval', {
+        error: String(error),
+      }),
+    )
+  }
+
   /** Repeats `work`. Each interval starts when the previous run ends. */
   #repeat(intervalMs: () => number, work: () => Promise<unknown>): void {
     const timer = this.#clock.schedule(intervalMs(), () => {
       this.#timers = this.#timers.filter((pending) => pending !== timer)
-      work().then(
-        () => this.#reschedule(intervalMs, work),
-        (error: unknown) => {
-          this.#logger.error('Log cleanup failed; it will run again at the next interval', {
-            error: String(error),
-          })
-          this.#reschedule(intervalMs, work)
-        },
-      )
+      void this.#run(work).then(() => this.#reschedule(intervalMs, work))
     })
     this.#timers.push(timer)
   }

@@ -28,9 +28,9 @@ export type VolumeWorld = Pick<World, 'clock' | 'disk' | 'random'>
 
 export interface VolumeSettings {
   /** `disk.reserve.bytes`. A negative value derives it from the size of the disk. */
-  readonly reserveBytes: number
+  readonly reserveBytes: () => number
   /** `disk.stall.timeout.ms` */
-  readonly stallTimeoutMs: number
+  readonly stallTimeoutMs: () => number
   readonly isInternalTopic: (topic: string) => boolean
 }
 
@@ -74,7 +74,7 @@ export class Volume implements LogVolume {
   }
 
   get isStalled(): boolean {
-    return this.stalls.stalledMs >= this.#settings.stallTimeoutMs
+    return this.isSlow && this.stalls.stalledMs >= this.#settings.stallTimeoutMs()
   }
 
   get takesNewLogs(): boolean {
@@ -177,7 +177,7 @@ export class Volume implements LogVolume {
       const isKnown = space !== null && space.totalBytes > 0
       this.#totalBytes = isKnown ? space.totalBytes : Number.POSITIVE_INFINITY
       this.#usableBytes = isKnown ? space.usableBytes : Number.POSITIVE_INFINITY
-      this.#reserveBytes = isKnown ? reserveBytesOf(space.totalBytes, this.#settings.reserveBytes) : 0
+      this.#reserveBytes = isKnown ? reserveBytesOf(space.totalBytes, this.#settings.reserveBytes()) : 0
       this.#needsProbe &&= this.#reserveBytes > 0
     })
   }

@@ -54,6 +54,7 @@ function lifecycleOf(controller: OwnController, overrides: readonly (readonly [s
     directoryIds: [],
     previousBrokerEpoch: -1n,
     cordonedDirectoryIds: () => [],
+    report: () => ({ problems: [], diskStalledMs: 0, diskDelayMs: 0, unreachableBrokers: [] }),
     heartbeatIntervalMs: () => 2_000,
   })
 }

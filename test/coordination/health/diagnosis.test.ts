@@ -17,7 +17,7 @@ const stalled = (ms: number) => ({
 
 /** A controller whose decisions commit at once. A report of null is a broker that sends no heartbeat. */
 function controller() {
-  const diagnosis = new Diagnosis(5_000)
+  const diagnosis = new Diagnosis(() => 5_000)
   let image = threeBrokers()
   const run = (
     ms: number,

@@ -38,7 +38,9 @@ it.each(['append-rolled-back', 'append-rejected'] as const)(
     const waitedMs = (): number => {
       answered()
       if (type === 'append-rolled-back') follower.receive({ type: 'appended' })
-      const [backOff] = follower.receive({ type, errorCode: 56, firstOffset: 5, nextOffset: 8, nowMs: 0 })
+      const backOff = follower
+        .receive({ type, errorCode: 56, firstOffset: 5, nextOffset: 8, nowMs: 0 })
+        .at(-1)
       if (backOff?.type !== 'back-off') return expect.unreachable(backOff?.type)
       follower.receive({ type: 'tick', nowMs: backOff.untilMs })
       return backOff.untilMs

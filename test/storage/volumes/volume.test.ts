@@ -19,7 +19,11 @@ function monitored(reserveBytes = -1, capacityBytes = 20 * MB) {
     raw.makeDirectory(`/data/${name}`)
   const world = { clock, disk: raw, random: { bytes: (size: number) => Buffer.alloc(size, 1) } }
   const isInternalTopic = (topic: string) => topic === '__consumer_offsets'
-  const volumes = new Volumes(['/data'], world, { reserveBytes, stallTimeoutMs: 5_000, isInternalTopic })
+  const volumes = new Volumes(['/data'], world, {
+    reserveBytes: () => reserveBytes,
+    stallTimeoutMs: () => 5_000,
+    isInternalTopic,
+  })
   volumes.start()
   clock.advance(1_000)
   const volume = volumes.of('/data')

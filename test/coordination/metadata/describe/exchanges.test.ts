@@ -91,7 +91,7 @@ function withKafkasDefaults(
     ...result,
     // Kafka does not have these configs.
     configs: result.configs
-      .filter(({ name }) => !/^(balancer|observability|usage)\./.test(name))
+      .filter(({ name }) => !/^(balancer|disk|observability|usage)\./.test(name))
       .map((row) => {
         const value = KAFKAS_DEFAULTS[row.name]
         if (value === undefined) return row
