@@ -1,7 +1,9 @@
 /**
  * Puts three real nodes under steady acks=all load, and fails on any ISR shrink or new quorum epoch in `/metrics`.
  *
- *   node test/faults/steady-load.ts --minutes 10
+ *   node test/faults/steady-load.ts --minutes 10 [--saturate]
+ *
+ * With `--saturate`, the writers send large batches without a pause, so that the nodes take all the CPU they can get.
  */
 import { createTopic } from '../../src/client/admin/topics.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
@@ -14,6 +16,9 @@ const TOPIC = 'steady'
 const PARTITIONS = 12
 /** Each partition's writer pauses this long between records. */
 const SEND_INTERVAL_MS = 20
+const SATURATING_BATCH_RECORDS = 64
+/** Bounds the disk space of a saturating run. */
+const RETENTION = { 'retention.bytes': String(32 * 2 ** 20), 'segment.bytes': String(16 * 2 ** 20) }
 const SCRAPE_INTERVAL_MS = 5_000
 const METRICS = ['kafka_server_replicamanager_isrshrinks_total', 'kafka_server_raftmetrics_current_epoch']
 
@@ -32,25 +37,28 @@ async function scrape(ports: readonly number[]): Promise<Map<string, number>> {
 }
 
 const durationMs = numberArgument('minutes', 10) * 60_000
+const saturates = process.argv.includes('--saturate')
 const ports = [await freePort(), await freePort(), await freePort()]
 const cluster = await BrokerCluster.start({
+  settings: { 'log.retention.check.interval.ms': '2000' },
   settingsOf: (node) => ({ 'observability.listener': `127.0.0.1:${ports[node - 1]}` }),
 })
 const client = connectTo(cluster.bootstrap, 60_000)
 const violations: string[] = []
 let acknowledged = 0
 try {
-  await createTopic(client, { name: TOPIC, partitions: PARTITIONS, replicationFactor: 3, configs: {} })
+  await createTopic(client, { name: TOPIC, partitions: PARTITIONS, replicationFactor: 3, configs: RETENTION })
   const producer = new Producer(client)
   const value = Buffer.alloc(1_024, 'x')
   let previous = await scrape(ports)
   const startMs = performance.now()
   const isRunning = (): boolean => performance.now() - startMs < durationMs
   const write = async (partition: number): Promise<void> => {
+    const records = Array(saturates ? SATURATING_BATCH_RECORDS : 1).fill({ partition, value })
     while (isRunning()) {
-      await producer.send(TOPIC, [{ partition, value }])
-      acknowledged++
-      await pause(SEND_INTERVAL_MS)
+      await producer.send(TOPIC, records)
+      acknowledged += records.length
+      if (!saturates) await pause(SEND_INTERVAL_MS)
     }
   }
   const watch = async (): Promise<void> => {
