@@ -73,7 +73,8 @@ function supervise(
           if (text.startsWith(WARNING_PREFIX)) void terminal.write(`${text}\n`)
           // A node prints one such line for each of its listeners.
           if (!text.startsWith('listening on ') || ready.has(node.id)) return
-          void terminal.write(`node ${node.id} ${text}\n`)
+          // On the default address a node binds `localhost`, to accept connections on ::1 too.
+          void terminal.write(`node ${node.id} ${text.replace('localhost:', `${node.address.host}:`)}\n`)
           ready.add(node.id)
           if (ready.size === nodes.length) void onAllReady(node)
         },

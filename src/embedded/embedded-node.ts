@@ -149,7 +149,8 @@ export class EmbeddedNode {
         log: logOf(this.id),
         descriptorsMax: DESCRIPTORS,
       },
-      brokerOptions(this.id),
+      // A test may fake `Date`, and expects the cluster to follow.
+      { ...brokerOptions(this.id), trustsClock: true },
     )
     const { promise: ended, reject: end } = Promise.withResolvers<never>()
     return { broker, ends, events, clocks, network: ownNetwork, storage, ended, end }

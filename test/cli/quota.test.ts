@@ -10,9 +10,9 @@ it('sets, lists and removes quotas', async () => {
   await sluiceIn(world, 'quota set --user alice --default-client-id --request 25')
   await sluiceIn(world, 'quota set --default-ip --connections 100')
   expect(await list(' --user alice')).toEqual([
-    { user: 'alice', clientId: '<default>', ip: null, quota: 'request_percentage', value: 25 },
     { user: 'alice', clientId: null, ip: null, quota: 'consumer_byte_rate', value: 1_024 },
     { user: 'alice', clientId: null, ip: null, quota: 'producer_byte_rate', value: 1_500_000 },
+    { user: 'alice', clientId: '<default>', ip: null, quota: 'request_percentage', value: 25 },
   ])
   await sluiceIn(world, 'quota remove --user alice')
   await sluiceIn(world, 'quota remove --default-ip --connections')

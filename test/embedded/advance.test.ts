@@ -1,5 +1,5 @@
 /** Advancing time expires data and sessions, and leaves the cluster healthy. */
-import { expect, it } from 'vitest'
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { resetOffsets } from '../../src/client/admin/groups.ts'
 import { describePartitions } from '../../src/client/admin/topics.ts'
 import { committedOffsets } from '../../src/client/group/offsets.ts'
@@ -119,5 +119,18 @@ it('counts the time that passed while a node was down', async () => {
     ([found]) => found?.isrNodes.length === 3,
   )
   expect(await beginOf(client, 't')).toBe(2n)
+  await client.close()
+})
+
+it('follows a faked Date', async () => {
+  await using cluster = await startCluster({
+    topics: [{ name: 'day', configs: { 'retention.ms': 86_400_000 } }],
+    records: { day: ['a'] },
+    configs: { 'log.retention.check.interval.ms': '50' },
+  })
+  const client = ownClient(cluster.bootstrap)
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + 2 * 86_400_000 })
+  onTestFinished(() => void vi.useRealTimers())
+  await expect.poll(() => beginOf(client, 'day'), { timeout: 10_000 }).toBe(1n)
   await client.close()
 })

@@ -138,10 +138,12 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
       connection.releaseMemory(reservedBytes)
       const nowMs = this.#call.broker.world.clock.monotonicMs()
       const leftMs = this.#deadlineMs - nowMs
+      const hasMinBytes =
+        outcome.sizeBytes >= this.#minBytes || (outcome.sizeBytes > 0 && reservedBytes < this.#minBytes)
+      // Only a parked fetch is in the queue for memory. A busy partition must not keep it out.
       const enough =
         outcome.failed ||
-        outcome.sizeBytes >= this.#minBytes ||
-        (outcome.sizeBytes > 0 && reservedBytes < this.#minBytes) ||
+        (hasMinBytes && !this.#claim?.isRefused()) ||
         leftMs <= 0 ||
         this.#wanted.length === 0
       if (enough || this.#call.connection.closed) this.#respond(outcome)
@@ -150,7 +152,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
   }
 
   admitsOversized(sizeBytes: number): boolean {
-    this.#claim ??= this.#call.connection.oversizedBatches.claim()
+    this.#claim ??= this.#call.connection.oversizedBatches.claim(this.#call.connection)
     return this.#claim.admitsOversized(sizeBytes)
   }
 

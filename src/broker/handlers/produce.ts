@@ -132,12 +132,12 @@ class ProduceInFlight {
     const { broker, connection } = this.#call
     const { appendOrder } = broker.partitions
     const { config, payloads } = partition.log
-    const nowMs = broker.world.clock.wallMs()
     const headers = validateHeaders(records, 'client', config)
     if (!headers.ok) {
       this.#recordOutcome(part, partition, headers)
       return
     }
+    const nowMs = broker.clusterClock.nearestWallMs(headers.batches[0]?.maxTimestampMs ?? 0)
     const verification = this.#beginVerification(partition, headers)
     if (typeof verification === 'number') {
       part.errorCode = verification

@@ -89,6 +89,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     controller,
     controllerLease: lease,
     health: health.cluster,
+    clusterClock: context.clusterClock,
     isrChanges,
     partitions,
     logs: storage.manager,

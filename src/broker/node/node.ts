@@ -65,6 +65,8 @@ export interface BrokerOptions {
   readonly followed?: (image: MetadataImage, delta: MetadataDelta) => void
   /** Receives the quorum leader whenever it changes; -1 if there is none. */
   readonly leaderKnown?: (leaderId: number, leaderEpoch: number) => void
+  /** Accepts every jump of the wall clock at once. */
+  readonly trustsClock?: boolean
 }
 
 export class Node {
@@ -95,7 +97,7 @@ export class Node {
   constructor(config: BrokerConfig, world: World, options: BrokerOptions, rejoin: RejoinRequired | null) {
     this.#config = config
     this.#rejoin = rejoin
-    this.#clusterClock = new ClusterClock(world, this.#metrics)
+    this.#clusterClock = new ClusterClock(world, this.#metrics, options.trustsClock)
     this.#options = options
     this.#audit = new AuditLog(world.clock, world.log, this.#metrics)
     this.#authorizer = new Authorizer(config.statics, () => this.#quorum?.image ?? null, this.#audit)

@@ -247,6 +247,14 @@ export class Partition implements LogListener {
     return true
   }
 
+  /** As a follower that must copy the log again: keeps the old one if the leader has the only complete copy. */
+  setAsideOutdated(): boolean {
+    const isPartialCopy = this.#log.logEndOffset < this.#log.purgeMark.offset
+    if (this.#assigned.isr.length > 1 || isPartialCopy || this.#setAside === undefined) return false
+    this.#setAside(this)
+    return true
+  }
+
   /** The follower's next fetch is overdue, or has arrived after all. */
   setFollowerSilent(replica: number, isSilent: boolean): void {
     this.#receive({ type: 'follower-silent', replica, isSilent })

@@ -37,6 +37,7 @@ export class ClusterClock implements ClockExchange {
   /** The clocks for the node's world. */
   readonly clocks: Pick<World, 'clock' | 'calendar'>
   readonly #machine: ClockWorld
+  readonly #isAlwaysTrusted: boolean
   readonly #peers = new Map<number, ObservedClock & { readonly receivedMs: number }>()
   /** The machine's clock at the last judgement, as an offset from the monotonic clock. */
   #ownOffsetMs: number
@@ -45,8 +46,9 @@ export class ClusterClock implements ClockExchange {
   #reported: { readonly state: ClockVerdict['state']; readonly atMs: number } = { state: 'trusted', atMs: 0 }
   #timer: Timer | null = null
 
-  constructor(machine: ClockWorld, metrics: MetricsRegistry) {
+  constructor(machine: ClockWorld, metrics: MetricsRegistry, isAlwaysTrusted = false) {
     this.#machine = machine
+    this.#isAlwaysTrusted = isAlwaysTrusted
     this.#ownOffsetMs = machine.clock.wallMs() - this.#steadyMs()
     this.#judgement = judgeClock(this.#ownOffsetMs, [], { offsetMs: this.#ownOffsetMs, isConfirmed: false })
     this.clocks = {
@@ -64,6 +66,17 @@ export class ClusterClock implements ClockExchange {
     this.#readMachineClock()
     const { state, skewMs } = this.#judgement
     return { state, skewMs }
+  }
+
+  /**
+   * The time to check a producer's timestamp against: the node's or the machine's, whichever is closer to it. When all
+   * clocks jump, as after a suspend, the machine's is right although the peers' last readings outvote it.
+   */
+  nearestWallMs(timestampMs: number): number {
+    const judgedMs = this.#wallMs('stampOffsetMs')
+    if (this.#judgement.state === 'trusted') return judgedMs
+    const machineMs = this.#machine.clock.wallMs()
+    return Math.abs(machineMs - timestampMs) < Math.abs(judgedMs - timestampMs) ? machineMs : judgedMs
   }
 
   /** Starts the periodic check, which logs the verdict. */
@@ -120,7 +133,8 @@ export class ClusterClock implements ClockExchange {
     const { clock } = this.#machine
     if (this.#judgement.state !== 'disputed') this.#disputedSinceMs = clock.monotonicMs()
     this.#ownOffsetMs = clock.wallMs() - this.#steadyMs()
-    this.#judgement = judgeClock(this.#ownOffsetMs, [...this.#peers.values()], accepted)
+    if (!this.#isAlwaysTrusted)
+      this.#judgement = judgeClock(this.#ownOffsetMs, [...this.#peers.values()], accepted)
   }
 
   #forgetPeersBefore(receivedMs: number): void {

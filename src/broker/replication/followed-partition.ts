@@ -278,10 +278,10 @@ export class FollowedPartition implements FollowerListener {
     const { topic, index, log } = this.partition
     if (log.sizeBytes === 0) return
     this.#metrics.recopiedLogs.add()
-    this.#world.log.warn(
-      `Copying ${topic}-${index} again from its leader, which has removed tombstones or transaction markers that this replica may have missed`,
-      { ...this.#logFields, logEndOffset: log.logEndOffset, purgedOffset },
-    )
+    const fields = { ...this.#logFields, logEndOffset: log.logEndOffset, purgedOffset }
+    const copying = `Copying ${topic}-${index} again from its leader, which has removed tombstones or transaction markers that this replica may have missed`
+    const kept = 'No other replica is in sync, so the old log is kept as a -stray directory.'
+    this.#world.log.warn(this.partition.setAsideOutdated() ? `${copying}. ${kept}` : copying, fields)
   }
 
   get #logFields() {

@@ -2,15 +2,21 @@
  * Serves the slices of a long request one after another, and joins their results into one response.
  *
  * Other work runs between two slices. Only one long request is served at a time, because a decoded request takes many
- * times the memory of its frame. The others wait as frames.
+ * times the memory of its frame. The others wait as frames. A request whose slice is parked, for example until a replica
+ * catches up, passes its turn on and finishes beside the others.
  */
 import { JoinedArray } from '../../protocol/codec/joined-array.ts'
 import { protocolLimits } from '../../protocol/limits.ts'
 import type { Api } from '../../protocol/schema/message.ts'
-import type { Clock } from '../../runtime/clock.ts'
+import type { Clock, Timer } from '../../runtime/clock.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 
 type Response = Readonly<Record<string, unknown>>
+
+/** A slice that takes longer is waiting for something other than the event loop. */
+const PARKED_MS = 500
+/** Bounds the memory of the requests that have passed their turn on. */
+const PARKED_REQUESTS_MAX = 3
 
 export interface SlicedRequest {
   readonly api: Api
@@ -29,6 +35,7 @@ export class SlicedRequests {
   readonly #clock: Clock
   readonly #waiting: (() => void)[] = []
   #isBusy = false
+  #parkedCount = 0
 
   constructor(clock: Clock) {
     this.#clock = clock
@@ -49,12 +56,22 @@ export class SlicedRequests {
     /** The response's other fields come from the first slice that failed as a whole, or else from the last. */
     let rest: Response = {}
     let hasEnded = false
+    let hasTurn = true
+    let parkTimer: Timer | null = null
     let unsubscribeClose = (): void => {}
+    const park = (): void => {
+      if (!hasTurn || this.#parkedCount >= PARKED_REQUESTS_MAX) return
+      hasTurn = false
+      this.#parkedCount++
+      this.#resumeWaiting()
+    }
     const end = (): void => {
       if (hasEnded) return
       hasEnded = true
       unsubscribeClose()
-      this.#clock.schedule(0, () => this.#resumeWaiting())
+      parkTimer?.cancel()
+      if (hasTurn) this.#clock.schedule(0, () => this.#resumeWaiting())
+      else this.#parkedCount--
     }
 
     const serveFrom = (index: number): void => {
@@ -64,7 +81,9 @@ export class SlicedRequests {
           `the response to ${api.name} exceeds ${protocolLimits.writtenMessageSizeBytesMax} bytes`,
         )
       } else if (index < slices.length) {
+        parkTimer = this.#clock.schedule(PARKED_MS, park)
         request.serveSlice(slices[index], (body) => {
+          parkTimer?.cancel()
           const response = body as Response
           joined.add((response[results] ?? []) as readonly unknown[])
           if (!rest.errorCode) rest = response

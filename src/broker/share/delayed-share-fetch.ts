@@ -52,7 +52,7 @@ export class DelayedShareFetch {
     this.#connection = connection
     this.#leaders = leaders
     this.#params = params
-    this.#claim = connection.oversizedBatches.claim()
+    this.#claim = connection.oversizedBatches.claim(connection)
     this.#isExpired = params.maxWaitMs <= 0
   }
 

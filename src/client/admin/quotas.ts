@@ -54,7 +54,7 @@ export async function listQuotas(cluster: Cluster, filter: QuotaEntity = {}): Pr
         entity.filter(({ entityType }) => entityType === type).map(({ entityName }) => [field, entityName]),
       ),
     ),
-    values: Object.fromEntries(values.map(({ key, value }) => [key, value])),
+    values: Object.fromEntries(values.map(({ key, value }) => [key, value] as const).sort()),
   }))
 }
 

@@ -48,7 +48,8 @@ class DecoderWriter {
     const lines = shape.plain.flatMap((entry, index) => {
       const local = localOf(entry.name)
       const read = `  const ${local} = ${this.#read(entry)}`
-      const isName = entry.field.kind === 'string' && index < lastArray
+      // A subscription's pattern is stored once, not with each of the member's partitions.
+      const isName = entry.field.kind === 'string' && index < lastArray && !entry.name.endsWith('Regex')
       return isName ? [read, `  if (${local} !== null) n += ${local}.length`] : [read]
     })
     for (const [field, absent] of shape.absent)

@@ -1,16 +1,19 @@
 /**
  * Limits the memory of batches that exceed what their fetch has reserved.
  *
- * A fetch returns its first batch whatever the size (KIP-74), and holds it until the consumer has read it. Two rules
+ * A fetch returns its first batch whatever the size (KIP-74), and holds it until the consumer has read it. Three rules
  * keep stalled consumers from taking all memory, and from starving the others:
  *
  * 1. A batch may take at most half of the free bytes, so large batches leave room for smaller ones.
  * 2. One batch at a time is exempt, so a batch of any size is served in its turn.
+ * 3. The turn belongs to the connection, so a consumer keeps its place when its fetch times out.
  */
 import type { OversizedBatchGate } from './read-outcome.ts'
 
 /** The memory of one fetch. What it admits is held until `release`. */
 export interface BatchClaim extends OversizedBatchGate {
+  /** A batch was refused, and its memory is still lacking. */
+  isRefused(): boolean
   /** Gives up what the fetch holds. If a batch was refused, calls back once its memory is held instead. */
   waitIfRefused(admitted: () => void): void
   stopWaiting(): void
@@ -18,6 +21,7 @@ export interface BatchClaim extends OversizedBatchGate {
 }
 
 interface Holder {
+  readonly connection: object
   heldBytes: number
   /** The smallest batch that was refused since the last wait, or 0. */
   refusedBytes: number
@@ -26,8 +30,10 @@ interface Holder {
 export class OversizedBatches {
   #freeBytes: number
   #exempt: Holder | null = null
-  /** Oldest first. */
   readonly #waiting = new Map<Holder, () => void>()
+  /** The queue positions of the connections that were refused since their last oversized batch. */
+  readonly #turns = new WeakMap<object, number>()
+  #nextTurn = 0
   #hasRefused = false
 
   constructor(sizeBytesMax: number) {
@@ -41,15 +47,20 @@ export class OversizedBatches {
     return wasShort
   }
 
-  claim(): BatchClaim {
-    const holder: Holder = { heldBytes: 0, refusedBytes: 0 }
+  claim(connection: object): BatchClaim {
+    const holder: Holder = { connection, heldBytes: 0, refusedBytes: 0 }
     return {
       admitsOversized: (sizeBytes) => {
-        if (this.#tryHold(holder, sizeBytes)) return true
+        if (this.#tryHold(holder, sizeBytes)) {
+          if (holder.refusedBytes === 0) this.#turns.delete(connection)
+          return true
+        }
+        if (!this.#turns.has(connection)) this.#turns.set(connection, this.#nextTurn++)
         holder.refusedBytes = Math.min(holder.refusedBytes || sizeBytes, sizeBytes)
         this.#hasRefused = true
         return false
       },
+      isRefused: () => holder.refusedBytes > 0,
       waitIfRefused: (admitted) => {
         // A fetch that waited with memory in hand could deadlock with another.
         this.#release(holder)
@@ -82,7 +93,9 @@ export class OversizedBatches {
     this.#freeBytes += holder.heldBytes
     holder.heldBytes = 0
     if (this.#exempt === holder) this.#exempt = null
-    for (const [waiter, admitted] of this.#waiting) this.#admitIfFree(waiter, admitted)
+    const turnOf = ({ connection }: Holder): number => this.#turns.get(connection) ?? this.#nextTurn
+    const inTurn = [...this.#waiting].sort(([a], [b]) => turnOf(a) - turnOf(b))
+    for (const [waiter, admitted] of inTurn) this.#admitIfFree(waiter, admitted)
   }
 
   #admitIfFree(waiter: Holder, admitted: () => void): void {

@@ -1,8 +1,10 @@
 /** Requests with long lists or long names, which are within their budgets. */
+
 import { expect, it } from 'vitest'
 import { startSimulation } from '../../../src/embedded/testing.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
+import { deleteRecords } from '../../../src/protocol/messages/delete-records.ts'
 import { describeConfigs } from '../../../src/protocol/messages/describe-configs.ts'
 import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
 import { listOffsets } from '../../../src/protocol/messages/list-offsets.ts'
@@ -13,6 +15,7 @@ import { offsetFetch } from '../../../src/protocol/messages/offset-fetch.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import { limits } from '../../../src/runtime/limits.ts'
+import { replicaCluster } from '../../simulation/scenarios/replica-cluster.ts'
 
 const namesOf = (count: number): string[] => Array.from({ length: count }, (_, index) => `name-${index}`)
 const topicOf = (name: string) => ({
@@ -101,4 +104,21 @@ it('shortens an error message that quotes the longest name', async () => {
   expect(topics).toMatchObject([
     { errorCode: errorCode.INVALID_TOPIC_EXCEPTION, errorMessage: expect.stringMatching(/n…$/) },
   ])
+})
+
+it('serves a long request while another one waits for a replica', async () => {
+  const settings = { 'broker.session.timeout.ms': '60000' }
+  const { simulation, write } = await replicaCluster({ nodes: 3, replicas: [1, 2], settings })
+  await write('key', 'value')
+  simulation.node(2).freeze(simulation.queue.nowMs + 20_000)
+  const names = namesOf(limits.entriesPerSliceMax + 1)
+  const topics = ['t', ...names].map((name) => ({ name, partitions: [{ partitionIndex: 0, offset: -1n }] }))
+  let isDeleting = true
+  const deletion = simulation.client('deleter').request(1, deleteRecords, { topics, timeoutMs: 20_000 })
+  void deletion.finally(() => (isDeleting = false)).catch(() => {})
+  await simulation.pass(100)
+
+  const body = { topics: names.map((name) => ({ name })), allowAutoTopicCreation: false }
+  const described = await simulation.settled(simulation.client('other').request(1, metadata, body))
+  expect([described.topics.length, isDeleting]).toEqual([names.length, true])
 })

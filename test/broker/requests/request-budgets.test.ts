@@ -1,9 +1,11 @@
 /** The budgets admit what a cluster of 100,000 partitions needs, and refuse what would cost far more. */
+
 import { describe, expect, it } from 'vitest'
 import { requestBudget } from '../../../src/broker/requests/request-budgets.ts'
 import { compile, encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
 import { Reader } from '../../../src/protocol/codec/reader.ts'
 import { alterPartitionReassignments } from '../../../src/protocol/messages/alter-partition-reassignments.ts'
+import { consumerGroupHeartbeat } from '../../../src/protocol/messages/consumer-group-heartbeat.ts'
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
@@ -82,4 +84,15 @@ it('charges a long group id for each of its partitions', () => {
   })
   expect(decode(offsetCommit, 8, commit(100))).toBe('admitted')
   expect(decode(offsetCommit, 8, commit(3_000))).toContain('long names')
+})
+
+it('admits the longest subscription pattern with any number of owned partitions', () => {
+  const heartbeat = {
+    groupId: 'g',
+    memberId: 'm',
+    memberEpoch: 1,
+    subscribedTopicRegex: 'a'.repeat(4_096),
+    topicPartitions: [{ topicId, partitions: times(PARTITIONS, 0) }],
+  }
+  expect(decode(consumerGroupHeartbeat, 1, heartbeat)).toBe('admitted')
 })

@@ -78,3 +78,11 @@ it('bounds the memory of ShareFetch', async () => {
   await expectOthersServed()
   expect(peakMegabytes(broker) - before).toBeLessThanOrEqual(ADDED_MEGABYTES_MAX)
 })
+
+it('waits for the memory of a large batch, although another partition has records', async () => {
+  await stall(Array(8).fill(encodeRequest(fetch, 11, 1, 'stalled', fetchBody(queue.name, USUAL_LIMITS))))
+  const body = fetchBody(queue.name, { ...USUAL_LIMITS, maxWaitMs: 40_000 })
+  const topics = [...body.topics, ...fetchBody('medium').topics]
+  const { responses } = await queue.admin.request(fetch, 11, { ...body, topics })
+  expect(responses[0].partitions[0].records?.length).toBeGreaterThan(LARGE_BYTES)
+})

@@ -274,6 +274,17 @@ const breaks: readonly (readonly [string, (history: History) => void])[] = [
       metadataChanges.push({ what: { kind: 'delete', topic: 't' }, invokedMs: 2, confirmedMs: 3 }),
   ],
   [
+    'writable during a lasting fault',
+    ({ writeProbes }) =>
+      writeProbes.push({
+        fault: 'hung disk',
+        topic: 't',
+        partition: 0,
+        startMs: 1,
+        endMs: Number.POSITIVE_INFINITY,
+      }),
+  ],
+  [
     'committed offsets are durable',
     (history) => history.offsetReads.push({ group: 'g', offset: 2, invokedMs: 9 }),
   ],

@@ -212,3 +212,18 @@ it('after an unclean election, a replica regains the value that it compacted awa
   await cluster.untilInSync(1)
   expect(committedStateOf(leader.segmentBytes('t', 0)).values.get('user')).toBe('older')
 })
+
+it.each([
+  [[3, 1], 1],
+  [[3, 1, 2], 0],
+])('with replicas %j, %i outdated log is kept in case the leader fails', async (replicas, count) => {
+  const cluster = await compactedCluster({ replicas, configs: { 'min.insync.replicas': '1' } })
+  const returning = cluster.simulation.node(3)
+  await cluster.write('kept', 'value')
+  await cluster.write('user', 'secret')
+  await cluster.simulation.settled(returning.stop())
+  await cluster.write('user', null)
+  await writeUntilPurged(cluster, replicas.slice(1))
+  await expectUserStaysDeleted(cluster)
+  expect(returning.disk.list('/data').filter(({ name }) => name.endsWith('-stray'))).toHaveLength(count)
+})

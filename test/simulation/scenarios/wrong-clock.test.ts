@@ -132,6 +132,15 @@ describe('in a cluster of three', () => {
     )
   })
 
+  it('accepts the new time from producers as soon as all clocks have jumped', async () => {
+    const { simulation, client, setSkew, write } = await clockCluster()
+    await write('key', 'value')
+    for (const { id } of simulation.nodes) setSkew(id, MONTH_MS)
+    const timestampMs = Math.floor(simulation.clientClock().wallMs()) + MONTH_MS
+    const sent = new Producer(client).send('t', { value: 'later', timestampMs })
+    expect(await simulation.settled(sent)).toMatchObject({ offset: 1 })
+  })
+
   it('data expires when all clocks move ahead', async () => {
     const cluster = await clockCluster()
     await cluster.fill()

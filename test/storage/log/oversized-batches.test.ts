@@ -1,8 +1,8 @@
 import { expect, it } from 'vitest'
 import { OversizedBatches } from '../../../src/storage/log/oversized-batches.ts'
 
-function hold(batches: OversizedBatches, sizeBytes: number) {
-  const claim = batches.claim()
+function hold(batches: OversizedBatches, sizeBytes: number, connection = {}) {
+  const claim = batches.claim(connection)
   return { claim, isAdmitted: claim.admitsOversized(sizeBytes) }
 }
 
@@ -25,4 +25,27 @@ it('serves batches above the whole limit one at a time, in the order of their wa
   expect(claims[1].admitsOversized(100)).toBe(true)
   claims[1].release()
   expect(woken).toEqual([1, 3])
+})
+
+it("keeps a connection's place from one fetch to the next, until it is served", () => {
+  const batches = new OversizedBatches(40)
+  const [impatient, patient] = [{}, {}]
+  const woken: object[] = []
+  const queue = (connection: object) => {
+    const { claim } = hold(batches, 100, connection)
+    claim.waitIfRefused(() => woken.push(connection))
+    return claim
+  }
+  const served = hold(batches, 100).claim
+  const timedOut = queue(impatient)
+  queue(patient)
+  timedOut.release()
+  const second = queue(impatient)
+  served.release()
+  expect(woken[0]).toBe(impatient)
+
+  expect(second.admitsOversized(100)).toBe(true)
+  queue(impatient)
+  second.release()
+  expect(woken[1]).toBe(patient)
 })

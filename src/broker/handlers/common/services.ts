@@ -19,6 +19,7 @@ import type { FetchSessions } from '../../fetch/fetch-sessions.ts'
 import type { TopicTraffic } from '../../monitoring/topic-traffic.ts'
 import type { LogDirectoryMoves } from '../../partitions/log-directory-moves.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
+import type { ClusterClock } from '../../quorum/cluster-clock.ts'
 import type { MetadataQuorum } from '../../quorum/metadata-quorum.ts'
 import type { SuspectedLeaders } from '../../replication/suspected-leaders.ts'
 import type { SupportedApi } from '../../requests/call.ts'
@@ -43,6 +44,7 @@ export interface BrokerServices {
   readonly controller: Controller
   readonly controllerLease: ControllerLease
   readonly health: ClusterHealth
+  readonly clusterClock: Pick<ClusterClock, 'nearestWallMs'>
   readonly isrChanges: Pick<IsrChangeLog, 'historyOf'>
   readonly partitions: PartitionRegistry
   readonly logDirectoryMoves: LogDirectoryMoves
