@@ -8,6 +8,7 @@
  * - `cut-off`: neither the controller nor any follower is in contact. The others may have moved on or may be down, so the
  *   broker keeps serving reads, on short-lived connections. It refuses the writes that a successor would discard.
  */
+
 import { mayBeElected } from '../../coordination/replication/partition-leader.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
@@ -23,6 +24,7 @@ import type { ControllerLease } from '../controller/controller-lease.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
+import type { MajorityContact } from '../quorum/voters/majority-contact.ts'
 import type { Call } from '../requests/call.ts'
 import type { RequestContext, RequestInterceptor } from '../requests/interceptor.ts'
 
@@ -34,6 +36,7 @@ export interface GuardSources {
   readonly settings: Pick<Settings, 'number'>
   readonly partitions: PartitionRegistry
   readonly lease: Pick<ControllerLease, 'holds'>
+  readonly majority: Pick<MajorityContact, 'wasFollowed'>
 }
 
 /** The running broker. */
@@ -116,9 +119,11 @@ export class StaleMetadataGuard implements RequestInterceptor {
   }
 
   #isCutOff(): boolean {
-    const { nodeId, world, settings, partitions, lease } = this.#sources
+    const { nodeId, world, settings, partitions, lease, majority } = this.#sources
     const nowMs = world.clock.monotonicMs()
-    if (lease.holds(nowMs, settings.number('broker.session.timeout.ms') + limits.cutOffMs)) return false
+    const contactMs = settings.number('broker.session.timeout.ms') + limits.cutOffMs
+    // The controller's own lease also lapses while it applies a large change.
+    if (lease.holds(nowMs, contactMs) || majority.wasFollowed(nowMs, contactMs)) return false
     // Followers stop fetching from a broker that leads nothing. While they fetch, only the controller is missing.
     const silenceMs = settings.number('replica.fetch.wait.max.ms') + limits.cutOffMs
     if (nowMs - partitions.replication.contact.lastFetchMs < silenceMs) return false

@@ -73,8 +73,9 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     world.log,
   )
   const reporter = reportLoad(context, controller, partitions, brokerEpoch)
-  const lease = createControllerLease(quorum, new MajorityContact(config.nodeId, quorum, world.clock))
-  const health: HealthParts = assembleHealth(context, { controller, lease, partitions, fetchers })
+  const majority = new MajorityContact(config.nodeId, quorum, world.clock)
+  const lease = createControllerLease(quorum, majority)
+  const health: HealthParts = assembleHealth(context, { controller, lease, majority, partitions, fetchers })
   const slabs = new SlabPool()
   const services: BrokerServices = {
     world,

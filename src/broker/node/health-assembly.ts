@@ -1,4 +1,5 @@
 /** Constructs the parts that watch the health of this node and of the cluster. */
+
 import { ClusterHealth } from '../controller/cluster-health.ts'
 import type { Controller } from '../controller/controller.ts'
 import type { ControllerLease } from '../controller/controller-lease.ts'
@@ -8,6 +9,7 @@ import { NodeHealth } from '../health/node-health.ts'
 import { SelfCheck } from '../health/self-check.ts'
 import { StaleMetadataGuard } from '../health/stale-metadata-guard.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
+import type { MajorityContact } from '../quorum/voters/majority-contact.ts'
 import type { ReplicaFetchers } from '../replication/replica-fetchers.ts'
 import type { NodeContext } from './node-context.ts'
 
@@ -20,13 +22,14 @@ export interface HealthParts {
 export interface WatchedParts {
   readonly controller: Controller
   readonly lease: ControllerLease
+  readonly majority: MajorityContact
   readonly partitions: PartitionRegistry
   readonly fetchers: ReplicaFetchers
 }
 
 export function assembleHealth(
   { config, world, metrics, settings, storage, volumes, quorum, clusterClock }: NodeContext,
-  { controller, lease, partitions, fetchers }: WatchedParts,
+  { controller, lease, majority, partitions, fetchers }: WatchedParts,
 ): HealthParts {
   const { nodeId } = config
   const selfCheck = new SelfCheck({
@@ -43,7 +46,7 @@ export function assembleHealth(
     quorum,
     selfCheck,
     hurryRetention: () => storage.hurryRetention(),
-    guard: new StaleMetadataGuard({ nodeId, world, settings, partitions, lease }),
+    guard: new StaleMetadataGuard({ nodeId, world, settings, partitions, lease, majority }),
     assignments: new DirectoryAssignments(nodeId, storage.manager, controller),
   })
   const cluster = new ClusterHealth(quorum, config, world, {

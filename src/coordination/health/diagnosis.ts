@@ -10,7 +10,7 @@
 import type { BrokerImage, MetadataImage } from '../metadata/image/image.ts'
 import { isActive } from '../metadata/partitions/new-partition.ts'
 import { type BrokenLink, brokersToRelieve } from './broken-links.ts'
-import type { BrokerReport } from './broker-report.ts'
+import { type BrokerReport, IDLE_DISK } from './broker-report.ts'
 import {
   hasImpairment,
   type Impairment,
@@ -49,8 +49,20 @@ interface WatchedBroker {
   readonly episodes: Map<ImpairmentCause, Episode>
 }
 
+interface HoldRule {
+  readonly holdMs: number
+  readonly relapseMs: number
+}
+
+const NO_HOLD: HoldRule = { holdMs: 0, relapseMs: 0 }
+
 /** A broker without work cannot show that these have ended. */
-const HELD_CAUSES: readonly ImpairmentCause[] = ['disk-stalled', 'disk-slow', 'broker-unreachable']
+const HOLD_RULES: Partial<Record<ImpairmentCause, HoldRule>> = {
+  'disk-stalled': healthLimits.hold,
+  'disk-slow': healthLimits.hold,
+  'broker-unreachable': healthLimits.hold,
+  'metadata-stalled': healthLimits.fenceHold,
+}
 
 const DISK_SLOW: Impairment = {
   cause: 'disk-slow',
@@ -92,11 +104,12 @@ export class Diagnosis {
     return this.#nowMs > healthLimits.settleMs
   }
 
-  /** Whether a stall of this length on the node is far beyond what the other brokers have seen recently. */
+  /** Whether a stall of this length on the node is far beyond what the other busy brokers have seen recently. */
   isOutlier(nodeId: number, stalledMs: number): boolean {
     const delaysMs = [...this.#brokers]
       .filter(([id, other]) => id !== nodeId && this.#isCurrent(other))
       .map(([, { report }]) => report.diskDelayMs)
+      .filter((delayMs) => delayMs !== IDLE_DISK)
       .sort((a, b) => a - b)
     const medianMs = delaysMs[(delaysMs.length - 1) >> 1] ?? 0
     return stalledMs >= healthLimits.outlierFactor * medianMs
@@ -115,7 +128,7 @@ export class Diagnosis {
       let impairments = recorded.get(broker.id) ?? []
       if (watched !== undefined) {
         const seen = [
-          ...this.#ownProblems(broker.id, watched, recorded),
+          ...this.#ownProblems(broker.id, watched),
           ...(this.#isMetadataStalled(broker.id, watched, image, quorum) ? [METADATA_STALLED] : []),
           ...unreachableImpairment(unreachable.get(broker.id)),
         ]
@@ -137,9 +150,8 @@ export class Diagnosis {
       : undefined
   }
 
-  #ownProblems(brokerId: number, { report }: WatchedBroker, recorded: Impairments): readonly Impairment[] {
-    const countsStall =
-      hasImpairment(recorded, brokerId, 'disk-stalled') || this.isOutlier(brokerId, report.diskStalledMs)
+  #ownProblems(brokerId: number, { report }: WatchedBroker): readonly Impairment[] {
+    const countsStall = this.isOutlier(brokerId, report.diskStalledMs)
     return report.problems.map((problem) =>
       problem.cause === 'disk-stalled' && !countsStall ? DISK_SLOW : problem,
     )
@@ -158,12 +170,10 @@ export class Diagnosis {
     const stalledMs = this.#nowMs - watched.progressMs
 
     const recorded = impairmentsOf(image)
-    const hasStalledDisk = hasImpairment(recorded, brokerId, 'disk-stalled')
-    // The record that unfences the broker would stall on the same disk, and fence it again.
-    if (hasImpairment(recorded, brokerId, 'metadata-stalled'))
-      return hasStalledDisk || offset < quorum.highWatermark
+    if (hasImpairment(recorded, brokerId, 'metadata-stalled')) return stalledMs > 0
     if (![...image.brokers.values()].some((other) => other.id !== brokerId && isActive(other))) return false
-    if (hasStalledDisk) return stalledMs >= healthLimits.stalledDiskMetadataMs
+    if (hasImpairment(recorded, brokerId, 'disk-stalled'))
+      return stalledMs >= healthLimits.stalledDiskMetadataMs
     return stalledMs >= this.#stallTimeoutMs() && this.isOutlier(brokerId, stalledMs)
   }
 
@@ -189,14 +199,14 @@ export class Diagnosis {
     const nowMs = this.#nowMs
     return impairmentCauses.flatMap((cause) => {
       const [now, before] = [seen, recorded].map((list) => list.find((one) => one.cause === cause))
-      const isHeld = HELD_CAUSES.includes(cause)
-      const episode = episodes.get(cause) ?? newEpisode(nowMs)
+      const rule = HOLD_RULES[cause] ?? NO_HOLD
+      const episode = episodes.get(cause) ?? newEpisode(rule, nowMs)
       episodes.set(cause, episode)
 
       if (now === undefined) {
         episode.seenSinceMs = null
         if (before === undefined) return []
-        if (isHeld && nowMs - episode.lastSeenMs < episode.holdMs) return [before]
+        if (nowMs - episode.lastSeenMs < episode.holdMs) return [before]
         episode.clearedMs = nowMs
         return []
       }
@@ -206,26 +216,33 @@ export class Diagnosis {
       if (before !== undefined) return [cause === 'broker-unreachable' ? before : now]
       const settleMs = cause === 'broker-unreachable' ? healthLimits.unreachableMs : healthLimits.settleMs
       if (nowMs - episode.seenSinceMs < settleMs) return []
-      countRelapse(episode, nowMs)
+      countRelapse(episode, rule, nowMs)
       return [now]
     })
   }
 }
 
-function newEpisode(nowMs: number): Episode {
-  return { seenSinceMs: null, lastSeenMs: nowMs, holdMs: healthLimits.holdMs, clearedMs: null }
+function newEpisode({ holdMs }: HoldRule, nowMs: number): Episode {
+  return { seenSinceMs: null, lastSeenMs: nowMs, holdMs, clearedMs: null }
 }
 
 /** Every relapse costs a pause in writes, so each one doubles the hold. */
-function countRelapse(episode: Episode, nowMs: number): void {
+function countRelapse(episode: Episode, { holdMs, relapseMs }: HoldRule, nowMs: number): void {
   if (episode.clearedMs === null) return
-  const isRelapse = nowMs - episode.clearedMs < healthLimits.relapseMs
-  episode.holdMs = isRelapse ? Math.min(2 * episode.holdMs, healthLimits.holdMsMax) : healthLimits.holdMs
+  const isRelapse = nowMs - episode.clearedMs < relapseMs
+  episode.holdMs = isRelapse ? Math.min(2 * episode.holdMs, healthLimits.holdMsMax) : holdMs
   episode.clearedMs = null
 }
 
 function unreachableImpairment(peers: readonly number[] | undefined): Impairment[] {
   if (peers === undefined) return []
   const others = `${peers.length === 1 ? 'broker' : 'brokers'} ${peers.join(', ')}`
-  return [{ cause: 'broker-unreachable', message: `its connections with ${others} fail`, directoryIds: null }]
+  return [
+    {
+      cause: 'broker-unreachable',
+      message: `its connections with ${others} fail`,
+      directoryIds: null,
+      peers,
+    },
+  ]
 }

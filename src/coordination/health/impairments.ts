@@ -36,6 +36,8 @@ export interface Impairment {
   readonly message: string
   /** The log directories whose replicas are affected, or null for all. */
   readonly directoryIds: readonly string[] | null
+  /** For `broker-unreachable`: the brokers at the other end of the broken links. */
+  readonly peers?: readonly number[]
 }
 
 export const METADATA_STALLED: Impairment = {
@@ -77,7 +79,8 @@ function readImpairments(image: MetadataImage): Impairments {
     const current = impairmentCauses.flatMap((cause): Impairment[] => {
       const stored: StoredImpairment | null = JSON.parse(values.get(cause) ?? 'null')
       if (stored?.brokerEpoch !== brokerEpoch) return []
-      return [{ cause, message: stored.message, directoryIds: stored.directoryIds }]
+      const { message, directoryIds, peers } = stored
+      return [{ cause, message, directoryIds, ...(peers && { peers }) }]
     })
     if (current.length > 0) found.set(brokerId, current)
   }
@@ -151,8 +154,8 @@ export function impairmentRecords(image: MetadataImage, wanted: Impairments): Me
   for (const brokerId of new Set([...before.keys(), ...wanted.keys()])) {
     const brokerEpoch = String(image.brokers.get(brokerId)?.epoch)
     const after = new Map<string, string>()
-    for (const { cause, message, directoryIds } of wanted.get(brokerId) ?? [])
-      after.set(cause, JSON.stringify({ brokerEpoch, message, directoryIds } satisfies StoredImpairment))
+    for (const { cause, ...details } of wanted.get(brokerId) ?? [])
+      after.set(cause, JSON.stringify({ brokerEpoch, ...details } satisfies StoredImpairment))
 
     for (const name of new Set([...(before.get(brokerId)?.keys() ?? []), ...after.keys()])) {
       const value = after.get(name) ?? null

@@ -12,9 +12,12 @@ export const healthLimits = {
   stalledDiskMetadataMs: 1_000,
   /** How long a follower fails to reach its leader before it reports that, and how long the report must then last. */
   unreachableMs: 2_000,
-  /** How long an impairment outlasts its evidence, which an idle broker cannot give. It doubles with each relapse. */
-  holdMs: 10_000,
+  /**
+   * How long an impairment outlasts its evidence, which an idle broker cannot give. The hold doubles each time the
+   * impairment returns within `relapseMs`.
+   */
+  hold: { holdMs: 10_000, relapseMs: 600_000 },
+  /** A fence can keep partitions offline, so it grows only if the record that lifts it stalls too. */
+  fenceHold: { holdMs: 1_000, relapseMs: 15_000 },
   holdMsMax: 300_000,
-  /** An impairment that returns after this time is not a relapse. */
-  relapseMs: 600_000,
 } as const

@@ -121,7 +121,13 @@ export class Compaction {
     finishSwaps(this.#state)
     const dirtyKeys = await this.#buildOffsetMap(this.#plan, mapBytes)
     if (dirtyKeys === null) return this.#result(null)
-    const groups = groupSegments(cleanableSegments(this.#state), dirtyKeys.endOffset, this.#state.config)
+    const { config, environment } = this.#state
+    // A group is copied before it is deleted, so on a small disk it must stay small.
+    const segmentBytes = Math.min(config.segmentBytes, environment.volume.segmentBytesMax)
+    const groups = groupSegments(cleanableSegments(this.#state), dirtyKeys.endOffset, {
+      ...config,
+      segmentBytes,
+    })
     // A queued abort marker is not indexed yet, so the cleaned segment's transaction index would miss it.
     if (groups.flat().some(({ segment }) => segment.writtenBytes < segment.sizeBytes))
       return this.#result(null)

@@ -15,10 +15,12 @@ export interface Cohort {
 export class StallDetector {
   #nowMs = 0
   #current: Cohort = { startMs: 0, pending: 0 }
+  /** An operation has started since the last tick. */
+  #hasStarted = false
   /** Earlier cohorts with pending operations, oldest first. */
   #older: Cohort[] = []
-  /** The longest stall of this window and of the previous one. */
-  #peaksMs: [number, number] = [0, 0]
+  /** The longest stall of this window and of the previous one, or -1 without any operation. */
+  #peaksMs: [number, number] = [-1, -1]
 
   /** The age of the oldest pending operation, rounded down to ticks. */
   get stalledMs(): number {
@@ -27,13 +29,14 @@ export class StallDetector {
     return 0
   }
 
-  /** The longest stall in the last one to two `diskDelayWindowMs`. */
+  /** The longest stall in the last one to two `diskDelayWindowMs`, or -1 if the disk has been idle. */
   get recentDelayMs(): number {
     return Math.max(...this.#peaksMs)
   }
 
   onStarted(): Cohort {
     this.#current.pending++
+    this.#hasStarted = true
     return this.#current
   }
 
@@ -42,7 +45,9 @@ export class StallDetector {
     this.#older = [...this.#older, this.#current].filter(({ pending }) => pending > 0)
     this.#current = { startMs: this.#nowMs, pending: 0 }
 
-    if (this.#nowMs % limits.diskDelayWindowMs === 0) this.#peaksMs = [0, this.#peaksMs[0]]
-    this.#peaksMs[0] = Math.max(this.#peaksMs[0], this.stalledMs)
+    if (this.#nowMs % limits.diskDelayWindowMs === 0) this.#peaksMs = [-1, this.#peaksMs[0]]
+    if (this.#hasStarted || this.#older.length > 0)
+      this.#peaksMs[0] = Math.max(this.#peaksMs[0], this.stalledMs)
+    this.#hasStarted = false
   }
 }

@@ -67,7 +67,7 @@ it('holds a stall after it has ended, and twice as long after a relapse', () => 
     expect(run(holdMs - 250)).toEqual({ 1: 'disk-stalled' })
     expect(run(250)).toEqual({})
   }
-  run(healthLimits.relapseMs)
+  run(healthLimits.hold.relapseMs)
   run(1_000, { 1: stalled(6_000) })
   expect(run(10_000)).toEqual({})
 })
@@ -76,7 +76,7 @@ it('finds a metadata log that stands still, until it has caught up', () => {
   const run = controller()
   expect(run(5_000, {}, [2])).toEqual({})
   expect(run(750, {}, [2])).toEqual({ 2: 'metadata-stalled' })
-  expect(run(250)).toEqual({})
+  expect(run(1_000)).toEqual({})
 })
 
 it('gives the metadata log more time while the other disks are slow', () => {
@@ -86,11 +86,14 @@ it('gives the metadata log more time while the other disks are slow', () => {
   expect(run(750, slow, [2])).toEqual({ 2: 'metadata-stalled' })
 })
 
-it('fences a broker with a stalled disk soon, and not again and again', () => {
+it('fences a broker with a stalled disk soon, and for longer each time that it stalls again at once', () => {
   const run = controller()
-  expect(run(2_000, { 1: stalled(6_000) }, [1])).toEqual({ 1: 'disk-stalled,metadata-stalled' })
-  expect(run(9_000)).toEqual({ 1: 'disk-stalled,metadata-stalled' })
-  expect(run(1_500)).toEqual({})
+  const [fenced, unfenced] = [{ 1: 'disk-stalled,metadata-stalled' }, { 1: 'disk-stalled' }]
+  for (const holdMs of [1_000, 2_000, 4_000]) {
+    expect(run(2_000, { 1: stalled(6_000) }, [1])).toEqual(fenced)
+    expect(run(holdMs - 250)).toEqual(fenced)
+    expect(run(250)).toEqual(unfenced)
+  }
 })
 
 it('leaves a silent broker to the session timeout, and gives it time when it returns', () => {

@@ -190,3 +190,15 @@ it('a full log directory costs a broker only the replicas in it', async () => {
   disk.space = space
   await cluster.untilWell(5_000)
 })
+
+it('compaction keeps up when the live keys take a third of a small disk', async () => {
+  const cluster = await sickCluster({ nodes: 1, settings: { 'log.cleaner.backoff.ms': '1000' } })
+  await cluster.create('table', 1, { 'cleanup.policy': 'compact' }, 1)
+  const producer = new Producer(cluster.client)
+  const value = Buffer.alloc(100_000)
+  for (let offset = 0; offset < 300; offset++) {
+    const sent = producer.send('table', { key: `key-${offset % 50}`, value })
+    expect(await cluster.run(sent)).toMatchObject({ offset })
+    await cluster.simulation.pass(100)
+  }
+})

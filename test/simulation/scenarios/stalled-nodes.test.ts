@@ -1,6 +1,8 @@
 /** A node that sends heartbeats but makes no progress hands over its roles. A cluster that is slow as a whole does not. */
+
 import { describe, expect, it } from 'vitest'
 import { explainTopic } from '../../../src/client/admin/explain/partitions.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
 import { sickCluster, TOPIC } from '../support/sick-cluster.ts'
 
 const SYNCS = ['sync', 'syncDirectory'] as const
@@ -69,6 +71,32 @@ it.each([1, 2, 3])('nothing changes while all disks are equally slow (seed %i)',
   expect(cluster.changes).toEqual([])
 })
 
+it('nothing changes while equally slow disks have work on only three of six brokers', async () => {
+  const cluster = await sickCluster({ extraBrokers: 3, settings: { 'balancer.enable': 'false' } })
+  await cluster.create('busy', 1, {}, 3)
+  await cluster.simulation.pass(45_000)
+  for (const node of cluster.simulation.nodes) node.slowDiskMs = 7_000
+  cluster.changes.length = 0
+  for (let index = 0; index < 4; index++) await cluster.attempt('busy', 0, 100)
+  expect(cluster.changes).toEqual([])
+})
+
+it('a partition without another replica is back within seconds after each of several stalls', async () => {
+  const cluster = await sickCluster({ extraBrokers: 1, settings: { 'balancer.enable': 'false' } })
+  await cluster.create('alone', 4, {}, 1)
+  const partition = cluster.partitions('alone').findIndex(({ leader }) => leader === 4)
+  const leader = () => cluster.partitions('alone')[partition]?.leader
+  const node = cluster.simulation.node(4)
+  for (let round = 0; round < 3; round++) {
+    node.hangDisk(SYNCS)
+    void new Producer(cluster.client).send('alone', { partition, value: 'x' }).catch(() => {})
+    await cluster.until('the broker is fenced', 15_000, () => leader() === -1)
+    node.resumeDisk()
+    await cluster.until('the partition is online', 3_000, () => leader() === 4)
+    await cluster.simulation.pass(25_000)
+  }
+})
+
 it('a healthy node reports that the quorum commits nothing while the two other disks hang', async () => {
   const cluster = await sickCluster()
   const healthy = await cluster.controller()
@@ -96,6 +124,18 @@ describe('when the network fails only between some nodes', () => {
     cluster.simulation.links.heal()
     await cluster.untilWell()
     await cluster.expectEveryRecord()
+  })
+
+  it('health does not call a partition unwritable whose ISR has no broken link', async () => {
+    const cluster = await sickCluster({ settings: { 'balancer.enable': 'false' } })
+    await cluster.create('alone', 3, {}, 1)
+    const controller = await cluster.controller()
+    const [from, to] = [1, 2, 3].filter((id) => id !== controller)
+    cluster.simulation.links.cut(`node-${from}`, `node-${to}`)
+    await cluster.load(15_000)
+    const { problems } = await cluster.health(controller)
+    expect(problems.join()).toContain('is impaired')
+    expect(problems.join()).not.toContain('unwritable')
   })
 
   it.each([1, 2, 3])('clients leave node %i, which only they can reach', async (id) => {

@@ -160,5 +160,5 @@ it('measures a stall, remembers it for a while, and bounds what followers queue 
   clock.advance(250)
   expect([volume.isStalled, volume.stalls.recentDelayMs, admits('replica', 1)]).toEqual([false, 5_000, true])
   clock.advance(40_000)
-  expect(volume.stalls.recentDelayMs).toBe(0)
+  expect(volume.stalls.recentDelayMs).toBe(-1)
 })

@@ -32,9 +32,13 @@ export class MajorityContact {
     quorum.onStatus((status) => this.#onStatus(status))
   }
 
+  wasFollowed(nowMs: number, withinMs: number): boolean {
+    return nowMs - this.#followedMs < withinMs
+  }
+
   /** Whether a majority followed within `withinMs`, and this node has applied everything committed. */
   hasRecentMajority(nowMs: number, withinMs: number): boolean {
-    return nowMs - this.#followedMs < withinMs && this.#quorum.appliedOffset >= this.#highWatermark
+    return this.wasFollowed(nowMs, withinMs) && this.#quorum.appliedOffset >= this.#highWatermark
   }
 
   #onStatus({ role, epoch, highWatermark, voters, progress }: RaftStatus): void {

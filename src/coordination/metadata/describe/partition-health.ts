@@ -33,11 +33,12 @@ function missingReplicas({ replicas, isr, addingReplicas }: PartitionImage): num
   return replicas.filter((id) => !isr.includes(id) && !addingReplicas.includes(id))
 }
 
-/** Internal topics use the reserve of a full disk. */
+/** Internal topics use the reserve of a full disk, and a broken link matters only within the ISR. */
 function isUnwritable(topic: string, partition: PartitionImage, impairments: Impairments): boolean {
   if (impairments.size === 0) return false
   return partition.isr.some((id) => {
-    const cause = replicaImpairment(impairments, partition, id)?.cause
+    const { cause, peers } = replicaImpairment(impairments, partition, id) ?? {}
+    if (peers !== undefined) return peers.some((peer) => partition.isr.includes(peer))
     return cause !== undefined && !(cause === 'disk-full' && isInternalTopic(topic))
   })
 }
