@@ -131,6 +131,7 @@ export class ReplicaNode {
       fetchSessions: new FetchSessions(random, () => 100),
       suspectedLeaders,
       traffic: new TopicTraffic(this.metrics, image),
+      clusterClock: { nearestWallMs: () => clock.wallMs() },
       rejectedBatches: { warn() {} },
       usage: { onProduced() {}, onFetched() {} },
       quorum: {
