@@ -48,7 +48,7 @@ export interface LocalFacts {
 
 const isMajority = (count: number, of: number): boolean => 2 * count > of
 
-/** A node with a skewed clock does all its work. So does a laptop that was suspended. */
+/** A node with a skewed clock still does all its work, so it does not make the cluster unhealthy. */
 const isWarning = ({ cause }: Impairment): boolean => cause === 'clock-skewed'
 
 export class ClusterHealth {

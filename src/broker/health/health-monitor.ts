@@ -11,6 +11,7 @@ import {
   type Impairments,
   impairmentRecords,
   impairmentsOf,
+  NO_IMPAIRMENTS,
   supportsImpairments,
 } from '../../coordination/health/impairments.ts'
 import { healthLimits } from '../../coordination/health/limits.ts'
@@ -82,7 +83,7 @@ export class HealthMonitor {
     if (stallMs > 0 && diagnosis.hasSettled && diagnosis.isOutlier(node.nodeId, stallMs))
       void this.#transfer()
 
-    const wanted: Impairments = this.#isSupported(image) ? found : new Map()
+    const wanted = this.#isSupported(image) ? found : NO_IMPAIRMENTS
     const mayHaveWork = wanted.size > 0 && image !== this.#relieved
     if (mayHaveWork || impairmentRecords(image, wanted).length > 0) void this.#commit(image, wanted)
   }

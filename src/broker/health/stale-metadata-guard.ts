@@ -1,5 +1,5 @@
 /**
- * Sends clients away from a broker that cannot learn who has taken over its partitions.
+ * Disconnects the clients of a broker whose metadata is stale, because its partitions may have new leaders.
  *
  * Such a broker would hold their requests until they time out, and name itself as the leader when they refresh their
  * metadata. Every client responds to a closed connection by turning to another broker.

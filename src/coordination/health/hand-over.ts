@@ -77,7 +77,7 @@ function relievedIsr(
   const needed = insyncReplicasNeeded(partition, rules.insyncReplicasMin)
   const healthy = isr.filter(isHealthy)
   if (healthy.length >= needed) return healthy
-  // A full leader serves reads as well as any other, and no other could accept writes.
+  // A leader with a full disk stays: it still serves reads, and a successor would have to refuse writes too.
   if (healthy.length > 0) return impairmentOf(leader)?.cause === 'disk-full' ? null : isr
 
   // The followers cannot catch up with a leader that they cannot reach. An eligible one has every committed record.

@@ -1,5 +1,5 @@
 /**
- * The disk of one log directory: its free space, the space reserved for the way out, and its stalls.
+ * The disk of one log directory: its free space, the space reserved for metadata and offsets, and its stalls.
  *
  * As the space runs out:
  *

@@ -2,8 +2,8 @@
  * BrokerHeartbeat: unfences a broker, fences it on request, or runs its controlled shutdown.
  *
  * A broker is unfenced once it has applied the metadata log up to its own registration, unless that log
- * has stalled since. In a controlled shutdown, its leaderships move first and a later heartbeat permits it to stop. The heartbeat also reports
- * cordoned log directories. `fence-broker.ts` handles expired sessions.
+ * has stalled since. In a controlled shutdown, its leaderships move first and a later heartbeat permits it to
+ * stop. The heartbeat also reports cordoned log directories. `fence-broker.ts` handles expired sessions.
  */
 
 import { errorCode } from '../../../protocol/errors.ts'
