@@ -12,8 +12,9 @@ const FOLDER_FILES_MAX = 25
 /** Folders that list many files of one kind, and are exempt from `FOLDER_FILES_MAX`. */
 const LIST_FOLDERS = ['src/protocol/messages', 'src/broker/handlers', 'src/simulation/invariants']
 
-/** The other modules that each module may import. `main` stands for the entry points directly under `src`. */
+/** The other modules that each module may import, beside `common`, which all may. `main` stands for the entry points directly under `src`. */
 const MAY_IMPORT: Record<string, readonly string[]> = {
+  common: [],
   runtime: [],
   protocol: [],
   storage: ['protocol', 'runtime'],
@@ -200,7 +201,7 @@ describe('tidy', () => {
     const violations = sources.flatMap((source) =>
       localImportsOf(source)
         .map(moduleOf)
-        .filter((target) => target !== source.module && !MAY_IMPORT[source.module]?.includes(target))
+        .filter((target) => ![source.module, 'common', ...(MAY_IMPORT[source.module] ?? [])].includes(target))
         .map((target) => `${source.name} imports ${target}`),
     )
     expect(violations).toEqual([])

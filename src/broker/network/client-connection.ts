@@ -7,12 +7,12 @@
  * request, so other connections are unaffected.
  */
 
+import { SlotSet } from '../../common/slot-set.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Log } from '../../runtime/log.ts'
 import type { Counter } from '../../runtime/metrics.ts'
 import type { Connection } from '../../runtime/network.ts'
-import { SlotSet } from '../../runtime/slot-set.ts'
 import { ANONYMOUS } from '../../security/security-protocol.ts'
 import type { OversizedBatches } from '../../storage/log/oversized-batches.ts'
 import type { SaslSession } from '../security/sasl-session.ts'

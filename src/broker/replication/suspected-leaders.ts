@@ -6,9 +6,10 @@
  * 0.1 s failover. Such a response therefore waits until the metadata names another leader, the suspicion
  * expires or another request is queued behind it.
  */
+
+import { SlotSet } from '../../common/slot-set.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
-import { SlotSet } from '../../runtime/slot-set.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { Call } from '../requests/call.ts'
 

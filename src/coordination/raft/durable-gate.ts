@@ -4,7 +4,7 @@
  *
  * A message waits for every state change made before it, and for no later one.
  */
-import { assert } from './assert.ts'
+import { assert } from '../../common/assert.ts'
 import type { RaftEffect } from './effect.ts'
 import type { DurableState } from './event.ts'
 import { raftLimits } from './limits.ts'

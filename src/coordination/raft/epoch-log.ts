@@ -5,7 +5,7 @@
  * Everything before the start offset is in a snapshot and therefore committed. It cannot conflict with a
  * leader's log and is never truncated.
  */
-import { assert } from './assert.ts'
+import { assert } from '../../common/assert.ts'
 import type { EntrySpan, LogEnd, SnapshotId } from './message.ts'
 
 export class EpochLog {

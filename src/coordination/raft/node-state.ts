@@ -5,7 +5,7 @@
  * message is sent only after the state it reflects is synced. The high watermark never decreases, and nothing
  * below it is truncated.
  */
-import { assert } from './assert.ts'
+import { assert } from '../../common/assert.ts'
 import { DurableGate } from './durable-gate.ts'
 import type { RaftEffect } from './effect.ts'
 import { EpochLog } from './epoch-log.ts'

@@ -3,7 +3,7 @@
  *
  * A truncation can restore an earlier set, so sets are kept until a snapshot covers them.
  */
-import { assert } from './assert.ts'
+import { assert } from '../../common/assert.ts'
 import type { Voter } from './message.ts'
 
 interface VoterEntry {

@@ -1,7 +1,9 @@
 /** What every service receives and returns, and how it connects to Kafka. */
+
 import { Cluster, type ClusterOptions } from '../../client/cluster.ts'
 import type { Remedies } from '../../client/network/remedies.ts'
 import { createNodeClientWorld } from '../../client/node-world.ts'
+import { closeQuietly, Resources } from '../../common/resources.ts'
 import type { Log } from '../../runtime/log.ts'
 import { readHostFile } from '../../runtime/node/host-files.ts'
 import { nodeHttpClient } from '../../runtime/node/http/client.ts'
@@ -70,32 +72,6 @@ export function connectCluster(options: ClusterOptions, remedies?: Remedies): Cl
   return new Cluster(createNodeClientWorld(), options, remedies)
 }
 
-/** Closes what a service has opened, in reverse order. A failed start uses it too. */
-export class Resources {
-  readonly #closers: (() => unknown)[] = []
-  #closing: Promise<void> | null = null
-
-  add<Resource extends { close(): unknown }>(resource: Resource): Resource {
-    this.#closers.push(() => resource.close())
-    return resource
-  }
-
-  /** Closes every resource, even if one fails, and then rejects with the first failure. */
-  close(): Promise<void> {
-    this.#closing ??= this.#closeAll()
-    return this.#closing
-  }
-
-  async #closeAll(): Promise<void> {
-    const failures: unknown[] = []
-    for (const close of this.#closers.toReversed())
-      await Promise.resolve()
-        .then(close)
-        .catch((error: unknown) => failures.push(error))
-    if (failures.length > 0) throw failures[0]
-  }
-}
-
 export async function runService(
   open: (resources: Resources) => Promise<Pick<RunningService, 'url' | 'addresses' | 'failure'>>,
 ): Promise<RunningService> {
@@ -104,7 +80,7 @@ export async function runService(
   try {
     return { ...(await open(resources)), close, [Symbol.asyncDispose]: close }
   } catch (error) {
-    await close().catch(() => {})
+    await closeQuietly(resources)
     throw error
   }
 }

@@ -2,6 +2,7 @@
 import { sharedAbortController } from '../../client/abort.ts'
 import { Client } from '../../client/client.ts'
 import { ClientError } from '../../client/client-error.ts'
+import { Resources } from '../../common/resources.ts'
 import { decodeProperties, parseProperties } from '../../runtime/properties.ts'
 import { readConfigFile } from '../common/config.ts'
 import { TooManyWritesError, WriteError } from '../common/fenced-writer.ts'
@@ -13,7 +14,6 @@ import { createHttpServer } from '../common/http/server.ts'
 import {
   connectCluster,
   kafkaConnection,
-  Resources,
   type RunningService,
   runService,
   type ServiceContext,

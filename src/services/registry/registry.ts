@@ -1,6 +1,7 @@
 /** Assembles the Schema Registry. It serves reads once it has loaded `_schemas`, and writes once there is a leader. */
 import { Gauge } from 'prom-client'
 import { Client } from '../../client/client.ts'
+import { Resources } from '../../common/resources.ts'
 import type { Log } from '../../runtime/log.ts'
 import { ensureCompactedTopic, whenReachable } from '../common/compacted-topic.ts'
 import type { ServiceConfig } from '../common/config.ts'
@@ -12,7 +13,6 @@ import { LeaderElection } from '../common/leader-election.ts'
 import {
   connectCluster,
   kafkaConnection,
-  Resources,
   type RunningService,
   runService,
   type ServiceContext,

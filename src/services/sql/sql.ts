@@ -1,5 +1,6 @@
 /** Assembles a SQL server. */
 import { Client } from '../../client/client.ts'
+import type { Resources } from '../../common/resources.ts'
 import { ensureCompactedTopic, whenReachable } from '../common/compacted-topic.ts'
 import { acceptJson } from '../common/http/json-body.ts'
 import { createHttpServer } from '../common/http/server.ts'
@@ -7,7 +8,6 @@ import { registryClientOf } from '../common/registry-client.ts'
 import {
   connectCluster,
   kafkaConnection,
-  type Resources,
   type RunningService,
   runService,
   type ServiceContext,

@@ -5,7 +5,7 @@
  * that needs entries before the log start offset receives a snapshot in chunks. Every heartbeat names the log
  * end that the peer should have reached, so a lost request shows up as a divergence.
  */
-import { assert } from '../assert.ts'
+import { assert } from '../../../common/assert.ts'
 import { raftLimits } from '../limits.ts'
 import type { LogEnd, SnapshotId } from '../message.ts'
 import type { NodeState } from '../node-state.ts'

@@ -4,8 +4,8 @@
  * It gets the flow from the process and not from its properties, so that no credential reaches the config topic.
  */
 import { abortable } from '../../../client/abort.ts'
+import { Resources } from '../../../common/resources.ts'
 import { ensureCompactedTopic } from '../../common/compacted-topic.ts'
-import { Resources } from '../../common/service.ts'
 import {
   type ConnectorContext,
   type ConnectorInstance,

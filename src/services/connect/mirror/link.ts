@@ -1,7 +1,8 @@
 /** The two clusters of a flow, and the compacted topics in which it keeps state. */
 import { Client } from '../../../client/client.ts'
 import { ClientError } from '../../../client/client-error.ts'
-import { connectCluster, type KafkaConnection, type Resources } from '../../common/service.ts'
+import type { Resources } from '../../../common/resources.ts'
+import { connectCluster, type KafkaConnection } from '../../common/service.ts'
 import { TopicReader } from '../../common/topic-reader.ts'
 import type { Flow } from './flow-config.ts'
 

@@ -1,10 +1,11 @@
 /** Assembles `sluice mirror`: a Connect worker in the target of each flow, and one HTTP server for their metrics. */
 import { isDeepStrictEqual } from 'node:util'
 import { Client } from '../../../client/client.ts'
+import { Resources } from '../../../common/resources.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { ServiceConfig } from '../../common/config.ts'
 import { createHttpServer } from '../../common/http/server.ts'
-import { connectCluster, Resources, type RunningService, runService } from '../../common/service.ts'
+import { connectCluster, type RunningService, runService } from '../../common/service.ts'
 import { WorkerGroup } from '../cluster/worker-group.ts'
 import { AllowedDirectories } from '../config/allowed-directories.ts'
 import { ConfigProviders } from '../config/providers.ts'

@@ -1,7 +1,7 @@
 /** Judges whether clients can move to the target. It only reads the two clusters, so it also works while the mirror is down. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { partitionName } from '../../../client/group/partitions.ts'
-import { Resources } from '../../common/service.ts'
+import { Resources } from '../../../common/resources.ts'
 import { OffsetState as StoredOffsets } from '../storage/offset-state.ts'
 import { missingAcls } from './acls.ts'
 import { type Flow, namesOf } from './flow-config.ts'

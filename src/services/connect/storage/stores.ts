@@ -1,9 +1,9 @@
 /** Opens the three stores of a distributed or a standalone worker. */
 import type { Client } from '../../../client/client.ts'
+import type { Resources } from '../../../common/resources.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { type CompactedTopic, whenReachable } from '../../common/compacted-topic.ts'
 import { FencedWriter } from '../../common/fenced-writer.ts'
-import type { Resources } from '../../common/service.ts'
 import type { TopicReader } from '../../common/topic-reader.ts'
 import type { WorkerConfig } from '../config/worker-config.ts'
 import type { Stores } from '../runtime/worker-context.ts'

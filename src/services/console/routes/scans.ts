@@ -1,8 +1,9 @@
 /** The endpoints that stream records: scans, live tails and exports. */
+
+import { Resources } from '../../../common/resources.ts'
 import type { Log } from '../../../runtime/log.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import { HttpError } from '../../common/http/errors.ts'
-import { Resources } from '../../common/service.ts'
 import type { ScanEvent, ScanInput } from '../api/records.ts'
 import { mapConsoleError } from '../errors.ts'
 import { consoleLimits } from '../limits.ts'

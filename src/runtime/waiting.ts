@@ -1,0 +1,40 @@
+/** Promises and signals on a `Clock`, so that code that waits also runs in virtual time. */
+import type { Clock, Timer } from './clock.ts'
+
+/** Rounds up, because a remainder of less than a millisecond might not advance a simulated clock. */
+function scheduleAfter(clock: Clock, delayMs: number, callback: () => void): Timer | null {
+  return Number.isFinite(delayMs) ? clock.schedule(Math.max(0, Math.ceil(delayMs)), callback) : null
+}
+
+/** Resolves after the delay, or as soon as the signal aborts. It never rejects, so the caller checks the signal. */
+export function pause(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
+  if (signal?.aborted) return Promise.resolve()
+  return new Promise((resolve) => {
+    const resume = (): void => {
+      timer?.cancel()
+      signal?.removeEventListener('abort', resume)
+      resolve()
+    }
+    const timer = scheduleAfter(clock, delayMs, resume)
+    signal?.addEventListener('abort', resume)
+  })
+}
+
+/** Like `AbortSignal.timeout`. Its timer cannot be cancelled, so pass a clock that does not keep the process alive. */
+export function timeoutSignal(clock: Clock, timeoutMs: number): AbortSignal {
+  const controller = new AbortController()
+  scheduleAfter(clock, timeoutMs, () =>
+    controller.abort(new DOMException('The operation was aborted due to timeout', 'TimeoutError')),
+  )
+  return controller.signal
+}
+
+/** Like `setInterval`. */
+export function repeat(clock: Clock, intervalMs: number, callback: () => void): Timer {
+  const run = (): void => {
+    timer = clock.schedule(intervalMs, run)
+    callback()
+  }
+  let timer = clock.schedule(intervalMs, run)
+  return { cancel: () => timer.cancel() }
+}
