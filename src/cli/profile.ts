@@ -1,6 +1,6 @@
 /** Finds and reads the client properties of a command: a `--command-config` file, or a named profile. */
 import type { ClusterOptions } from '../client/cluster.ts'
-import { decodeProperties, parseProperties } from '../runtime/properties.ts'
+import { decodeProperties, parseProperties } from '../common/properties.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { type ClientSettings, clientSettings } from '../security/client-properties.ts'
 import { jaasFileIn } from '../security/sasl/login-modules.ts'

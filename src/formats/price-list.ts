@@ -5,7 +5,7 @@
  */
 import { parse } from 'csv-parse/sync'
 import type { UsageRow } from '../client/admin/usage.ts'
-import { decodeProperties } from '../runtime/properties.ts'
+import { decodeProperties } from '../common/properties.ts'
 import { escapeControls } from './escape-controls.ts'
 
 const PRICE_COLUMNS = ['per_gib_in', 'per_gib_out', 'per_gib_month'] as const

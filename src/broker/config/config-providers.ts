@@ -1,7 +1,8 @@
 /** Resolves `${provider:[path:]key}` with Kafka's built-in config providers (KIP-297, KIP-632, KIP-887, KIP-993). */
+
+import { decodeProperties, parseProperties } from '../../common/properties.ts'
 import { brokerDefinition } from '../../coordination/configs/definition.ts'
 import { isSupportedBrokerConfig } from '../../coordination/configs/supported-configs.ts'
-import { decodeProperties, parseProperties } from '../../runtime/properties.ts'
 import type { ConfigEntries, ConfigEntry, Environment, ReadFile } from './config-entry.ts'
 import { configList } from './config-list.ts'
 

@@ -1,6 +1,6 @@
 /** Merges the user's configs. From lowest to highest precedence: properties file, environment, command line. */
 
-import { decodeProperties, parseProperties } from '../../runtime/properties.ts'
+import { decodeProperties, parseProperties } from '../../common/properties.ts'
 import {
   COMMAND_LINE,
   type ConfigEntries,

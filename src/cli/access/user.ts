@@ -7,6 +7,7 @@ import {
   type UserCredential,
 } from '../../client/admin/users.ts'
 import type { Cluster } from '../../client/cluster.ts'
+import { decodeProperties } from '../../common/properties.ts'
 import {
   SCRAM_ITERATIONS_MAX,
   SCRAM_ITERATIONS_MIN,
@@ -14,7 +15,6 @@ import {
   scramMechanismByName,
   scramMechanisms,
 } from '../../protocol/scram-mechanisms.ts'
-import { decodeProperties } from '../../runtime/properties.ts'
 import {
   type CliContext,
   type ClusterFlags,

@@ -1,6 +1,6 @@
 /** `sluice connector`: the commands for Connect's REST API. */
 import type { Command } from 'commander'
-import { parseProperties } from '../../runtime/properties.ts'
+import { parseProperties } from '../../common/properties.ts'
 import { type CliContext, collectPair, outputOption } from '../context.ts'
 import { escapeControls, type OutputFormat, printResult, printRows, type Row } from '../output.ts'
 import { readText } from '../schema/schema-file.ts'

@@ -10,8 +10,8 @@ import {
 } from '../../client/admin/reassignment-plan.ts'
 import { describeTopics } from '../../client/admin/topics.ts'
 import type { Cluster } from '../../client/cluster.ts'
+import { decodeProperties } from '../../common/properties.ts'
 import { errorName } from '../../protocol/errors.ts'
-import { decodeProperties } from '../../runtime/properties.ts'
 import {
   type CliContext,
   type ClusterFlags,

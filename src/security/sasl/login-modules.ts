@@ -1,5 +1,5 @@
 /** Finds the JAAS login module of a mechanism, in a config or in a file. Errors name the config or the file. */
-import { decodeProperties } from '../../runtime/properties.ts'
+import { decodeProperties } from '../../common/properties.ts'
 import { type LoginModule, parseJaasConfig, parseJaasFile } from './jaas.ts'
 import type { SaslMechanism } from './sasl-options.ts'
 

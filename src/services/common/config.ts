@@ -1,6 +1,7 @@
 /** The configs of a service, under the original's names: from a properties file, then the environment, then `--set`. */
+
+import { decodeProperties, parseProperties } from '../../common/properties.ts'
 import { readHostFile } from '../../runtime/node/host-files.ts'
-import { decodeProperties, parseProperties } from '../../runtime/properties.ts'
 
 export interface ConfigSources {
   readonly file: string | null

@@ -1,7 +1,7 @@
 /** Resolves placeholders such as `${file:/etc/db.properties:password}`, so that secrets stay out of the config topic. */
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { decodeProperties, parseProperties } from '../../../runtime/properties.ts'
+import { decodeProperties, parseProperties } from '../../../common/properties.ts'
 import type { ServiceConfig } from '../../common/config.ts'
 import { ConfigError, type Properties } from '../api/index.ts'
 import { AllowedDirectories } from './allowed-directories.ts'
