@@ -25,3 +25,10 @@ export function reportedElsewhere(work: Promise<unknown>): Promise<void> {
   const ignore = (): void => {}
   return work.then(ignore, ignore)
 }
+
+const EXCERPT_LENGTH_MAX = 100
+
+/** User data for a message: quoted, escaped and short. */
+export function excerpt(text: string): string {
+  return JSON.stringify(text.length > EXCERPT_LENGTH_MAX ? `${text.slice(0, EXCERPT_LENGTH_MAX)}…` : text)
+}

@@ -4,6 +4,7 @@
  * Surrounding whitespace is ignored. Lists are split at commas and deduplicated. `resolve.ts` handles
  * defaults and synonyms.
  */
+import { javaDouble } from '../../common/java-number.ts'
 import type { ConfigDefinition, ConfigType } from './definition.ts'
 import { type ConfigValue, invalid, validationProblem } from './validator.ts'
 
@@ -34,15 +35,7 @@ export function parseConfigValue(definition: ConfigDefinition, text: string): Pa
 export function canonicalText(definition: ConfigDefinition, text: string): string {
   const typed = parseTyped(definition.name, definition.type, text)
   if (!typed.ok) return text
-  return definition.type === 'DOUBLE' ? formatDouble(Number(typed.value)) : String(typed.value)
-}
-
-/** Java's `Double.toString`: always a fraction, and an exponent outside [10^-3, 10^7). */
-function formatDouble(value: number): string {
-  const magnitude = Math.abs(value)
-  const isPlain = magnitude === 0 || (magnitude >= 1e-3 && magnitude < 1e7)
-  const text = isPlain ? String(value) : value.toExponential().replace(/e\+?/, 'E')
-  return text.replace(/^-?\d+(?=E|$)/, '$&.0')
+  return definition.type === 'DOUBLE' ? javaDouble(Number(typed.value)) : String(typed.value)
 }
 
 function withDecimalPoint(problem: string): string {

@@ -1,4 +1,5 @@
 /** Prints an Avro schema as Java's `Schema.toString` does, so that ids agree with those of Confluent's registry. */
+import { javaDouble } from '../../common/java-number.ts'
 import { type Json, type JsonNumber, type JsonObject, printJson } from '../json.ts'
 import { WorkBudget } from '../work-budget.ts'
 import { type AvroType, type Field, isNamed, type NamedType, namespaceOf, simpleName } from './types.ts'
@@ -109,14 +110,8 @@ function relativeAlias(alias: string, namespace: string): string {
   return namespace !== '' && !alias.includes('.') ? `.${alias}` : relativeName(alias, namespace)
 }
 
-/** Java's `Double.toString` always has a fraction, and an exponent outside of 0.001 to 10,000,000. */
 function javaNumber(number: JsonNumber): string {
   if (number.isInteger) return number.text === '-0' ? '0' : number.text
   const value = Number(number.text)
-  if (!Number.isFinite(value)) return `"${value}"`
-  if (value === 0) return Object.is(value, -0) ? '-0.0' : '0.0'
-  if (Math.abs(value) >= 1e-3 && Math.abs(value) < 1e7)
-    return Number.isInteger(value) ? `${value}.0` : String(value)
-  const [mantissa = '', exponent] = value.toExponential().split('e')
-  return `${mantissa.includes('.') ? mantissa : `${mantissa}.0`}E${Number(exponent)}`
+  return Number.isFinite(value) ? javaDouble(value) : `"${value}"`
 }

@@ -1,4 +1,5 @@
 /** The errors of statements and of expressions. */
+import { TimeError } from '../../common/time-zone.ts'
 import { SerdeError } from '../../serde/schema.ts'
 
 /** A mistake in a statement. The API responds with status 400. */
@@ -11,14 +12,7 @@ export class EvaluationError extends Error {
   override readonly name = 'EvaluationError'
 }
 
-const EXCERPT_LENGTH_MAX = 100
-
-/** User data for a message: quoted, escaped and short. */
-export function excerpt(text: string): string {
-  return JSON.stringify(text.length > EXCERPT_LENGTH_MAX ? `${text.slice(0, EXCERPT_LENGTH_MAX)}…` : text)
-}
-
 /** An expression can also fail while its statement is planned, if it is a constant. */
 export function isUserError(error: unknown): error is Error {
-  return error instanceof SqlError || error instanceof EvaluationError || error instanceof SerdeError
+  return [SqlError, EvaluationError, TimeError, SerdeError].some((kind) => error instanceof kind)
 }

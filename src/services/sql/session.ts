@@ -1,7 +1,9 @@
 /** The properties and variables of a sequence of statements. */
+
+import { excerpt } from '../../common/errors.ts'
 import type { Catalog } from './catalog/catalog.ts'
 import type { Config } from './catalog/declared-source.ts'
-import { excerpt, SqlError } from './errors.ts'
+import { SqlError } from './errors.ts'
 import { FORMAT_NAMES } from './formats/format.ts'
 import type { Statement, StatementOf } from './syntax/ast.ts'
 import { substituteVariables } from './syntax/lexer.ts'

@@ -57,6 +57,12 @@
       </dependencies>
     </profile>
     <profile>
+      <id>TextOracle</id>
+      <dependencies>
+        <dependency><groupId>joda-time</groupId><artifactId>joda-time</artifactId><version>2.14.0</version></dependency>
+      </dependencies>
+    </profile>
+    <profile>
       <id>AvroOracle</id>
       <dependencies>
         <dependency><groupId>org.apache.avro</groupId><artifactId>avro</artifactId><version>1.12.2</version></dependency>

@@ -1,7 +1,9 @@
 /** What must hold for every stream and table, however it was created. */
-import { EvaluationError, excerpt, SqlError } from '../errors.ts'
+
+import { excerpt } from '../../../common/errors.ts'
+import { isUserError, SqlError } from '../errors.ts'
 import { checkLayout } from '../formats/serializers.ts'
-import { TimePattern } from '../functions/time-patterns.ts'
+import { parseTimePattern } from '../functions/time-patterns.ts'
 import { Cursor } from '../syntax/cursor.ts'
 import { type Field, printField, printType, quoteName, typesIn } from '../types/sql-types.ts'
 import { columnsOf, isSystemColumn, layoutOf, type Source } from './source.ts'
@@ -60,9 +62,9 @@ export function timestampOf(clause: WithClause, columns: readonly Field[]): Sour
   if ((kind === 'STRING') !== (pattern !== null))
     throw new SqlError('TIMESTAMP_FORMAT must be set if the TIMESTAMP column is a STRING, and only then')
   try {
-    if (pattern !== null) new TimePattern(pattern)
+    if (pattern !== null) parseTimePattern(pattern)
   } catch (error) {
-    throw error instanceof EvaluationError ? new SqlError(`TIMESTAMP_FORMAT: ${error.message}`) : error
+    throw isUserError(error) ? new SqlError(`TIMESTAMP_FORMAT: ${error.message}`) : error
   }
   return { column: name, pattern }
 }

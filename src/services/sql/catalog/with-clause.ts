@@ -1,5 +1,7 @@
 /** The properties in the WITH clause of a CREATE statement. */
-import { excerpt, SqlError } from '../errors.ts'
+
+import { excerpt } from '../../../common/errors.ts'
+import { SqlError } from '../errors.ts'
 import {
   FORMAT_NAMES,
   type Format,

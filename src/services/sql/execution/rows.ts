@@ -1,5 +1,6 @@
 /** The steps that need no state, as functions of a row. Topologies, push queries and pull queries all use them. */
 import type { RecordHeaders } from '../../../client/types.ts'
+import { UTC } from '../../../common/time-zone.ts'
 import type { Config } from '../catalog/declared-source.ts'
 import { columnsOf, type Source } from '../catalog/source.ts'
 import { EvaluationError } from '../errors.ts'
@@ -8,12 +9,11 @@ import type { Column, Evaluator, Scope } from '../expressions/compiled.ts'
 import { compile } from '../expressions/compiler.ts'
 import type { ScalarFunction } from '../functions/definition.ts'
 import type { FunctionLibrary } from '../functions/library.ts'
-import { TimePattern } from '../functions/time-patterns.ts'
+import { parseTimePattern } from '../functions/time-patterns.ts'
 import type { Output, Step, StepOf } from '../planner/plan.ts'
 import type { Expression } from '../syntax/ast.ts'
 import { columnsIn, NULL_LITERAL, printExpression, sameExpression } from '../syntax/expressions.ts'
 import type { Row, SqlValue } from '../types/sql-types.ts'
-import { UTC } from '../types/time-zones.ts'
 import { boundsOfKey, type Key, keyOfRow, rowOfKey } from './keys.ts'
 
 export interface Environment {
@@ -111,7 +111,7 @@ export class TimestampError extends EvaluationError {}
 export function timestampReader(source: Source): ((record: InputRecord) => number) | null {
   if (source.timestamp === null) return null
   const { column: name, pattern } = source.timestamp
-  const [read, parser] = [rowReader(source, [{ name }]), pattern === null ? null : new TimePattern(pattern)]
+  const [read, parser] = [rowReader(source, [{ name }]), pattern === null ? null : parseTimePattern(pattern)]
   return (record) => {
     const [value = null] = read(record, null)
     if (value === null && record.value === null) return record.timestampMs

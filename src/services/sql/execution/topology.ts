@@ -1,6 +1,7 @@
 /** Compiles a plan to a topology of `sluice/streams`. */
 import { partitionOfKey } from '../../../client/producer/partitioner.ts'
 import type { Serializer, Topic } from '../../../client/topic.ts'
+import { DAY_MS } from '../../../common/time-zone.ts'
 import { StreamsBuilder } from '../../../streams/dsl/builder.ts'
 import type { KStream, KTable } from '../../../streams/dsl/fluent.ts'
 import type { RecordError } from '../../../streams/errors.ts'
@@ -12,7 +13,6 @@ import type { SchemaStore } from '../formats/schema-store.ts'
 import { openReader } from '../formats/serializers.ts'
 import type { Plan, Step, StepOf } from '../planner/plan.ts'
 import type { Row, SqlValue } from '../types/sql-types.ts'
-import { DAY_MS } from '../types/time-zones.ts'
 import { aggregateStream, aggregateTable } from './aggregation.ts'
 import { type Key, keyOfRow, keySerializer, rowOfKey } from './keys.ts'
 import {

@@ -1,6 +1,8 @@
 /** Maps between JSON Schema and SQL as Kafka Connect's converter does, which ksqlDB uses. */
+
+import { excerpt } from '../../../common/errors.ts'
 import type { Dependency } from '../../../serde/schema.ts'
-import { excerpt, SqlError } from '../errors.ts'
+import { SqlError } from '../errors.ts'
 import { NESTING_MAX } from '../limits.ts'
 import {
   BIGINT,

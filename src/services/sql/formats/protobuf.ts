@@ -1,5 +1,6 @@
 /** Maps between Protobuf and SQL as Kafka Connect's converter does, which ksqlDB uses. */
 import { type DescField, type DescMessage, getOption, type Registry, ScalarType } from '@bufbuild/protobuf'
+import { DAY_MS, epochDayOf } from '../../../common/time-zone.ts'
 import type { ProtobufCodec } from '../../../serde/protobuf/codec.ts'
 import { is64Bit } from '../../../serde/protobuf/from-message.ts'
 import type { Codec } from '../../../serde/schema.ts'
@@ -20,7 +21,6 @@ import {
   TIME,
   TIMESTAMP,
 } from '../types/sql-types.ts'
-import { DAY_MS, epochDayOf } from '../types/time-zones.ts'
 import type { Format } from './format.ts'
 import { mapShape, type Shape, type ShapeField } from './shape.ts'
 

@@ -1,5 +1,7 @@
 /** Functions on arrays and maps, on nulls, and the table functions. */
-import { EvaluationError, excerpt } from '../errors.ts'
+
+import { excerpt } from '../../../common/errors.ts'
+import { EvaluationError } from '../errors.ts'
 import { GENERATED_LENGTH_MAX } from '../limits.ts'
 import { arrayType, type SqlMap, type SqlValue, STRING, structType, type TypeOf } from '../types/sql-types.ts'
 import { printValue } from '../types/text.ts'

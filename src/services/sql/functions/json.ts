@@ -1,6 +1,8 @@
 /** Functions on JSON in strings. */
+
+import { excerpt } from '../../../common/errors.ts'
 import { isJsonObject, type Json, JsonNumber, type JsonObject, printJson } from '../../../serde/json.ts'
-import { EvaluationError, excerpt } from '../errors.ts'
+import { EvaluationError } from '../errors.ts'
 import { readJson } from '../types/json-readers.ts'
 import { jsonWriter } from '../types/json-writers.ts'
 import { NULL, type SqlValue } from '../types/sql-types.ts'

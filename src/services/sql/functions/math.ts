@@ -1,6 +1,8 @@
 /** Functions on numbers. */
+
+import { excerpt } from '../../../common/errors.ts'
 import { Decimal } from '../../../serde/values.ts'
-import { EvaluationError, excerpt } from '../errors.ts'
+import { EvaluationError } from '../errors.ts'
 import { DECIMAL_PRECISION_MAX } from '../limits.ts'
 import { saturate } from '../types/casts.ts'
 import { fitDecimal, type Rounding, rescale } from '../types/decimals.ts'

@@ -1,6 +1,7 @@
 /** Regular expressions and LIKE. They run on RE2, in time linear in the text, so that no row can stall the server. */
 import { RE2JS } from 're2js'
-import { EvaluationError, excerpt } from '../errors.ts'
+import { excerpt } from '../../../common/errors.ts'
+import { EvaluationError } from '../errors.ts'
 import { type Implementation, type ScalarFunction, scalar } from './definition.ts'
 
 const PATTERN_LENGTH_MAX = 10_000

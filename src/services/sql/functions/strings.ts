@@ -1,6 +1,7 @@
 /** Functions on text and bytes. As in Java, positions count UTF-16 code units. */
 import { createHash, randomUUID } from 'node:crypto'
-import { EvaluationError, excerpt } from '../errors.ts'
+import { excerpt } from '../../../common/errors.ts'
+import { EvaluationError } from '../errors.ts'
 import { GENERATED_LENGTH_MAX } from '../limits.ts'
 import type { SqlValue } from '../types/sql-types.ts'
 import { parseBase64 } from '../types/text.ts'

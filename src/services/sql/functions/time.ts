@@ -1,36 +1,37 @@
 /** Functions on dates and times. Without a zone they use UTC, so that all servers agree. */
+import type { DatePattern } from '../../../common/date-pattern.ts'
+import { DAY_MS, floorModulo, instantOf, timeZone, UTC } from '../../../common/time-zone.ts'
 import { EvaluationError } from '../errors.ts'
 import type { SqlValue } from '../types/sql-types.ts'
-import { DAY_MS, floorModulo, instantOf, timeZone, UTC } from '../types/time-zones.ts'
 import { overload, type ScalarFunction, scalar, simple } from './definition.ts'
 import { rememberLast } from './patterns.ts'
-import { TimePattern } from './time-patterns.ts'
+import { parseTimePattern } from './time-patterns.ts'
 
-type PatternUser = (value: never, pattern: TimePattern, zone?: string) => SqlValue
+type PatternUser = (value: never, pattern: DatePattern, zone?: string) => SqlValue
 
 function withPattern(name: string, signature: string, description: string, run: PatternUser): ScalarFunction {
   return scalar(name, description, {
     signature,
     create() {
-      const patternOf = rememberLast((text) => new TimePattern(text))
+      const patternOf = rememberLast(parseTimePattern)
       return (value: never, pattern: string, zone?: string) => run(value, patternOf(pattern), zone)
     },
   })
 }
 
-function without(pattern: TimePattern, part: 'hasDate' | 'hasTime'): TimePattern {
+function without(pattern: DatePattern, part: 'hasDate' | 'hasTime'): DatePattern {
   if (pattern[part])
     throw new EvaluationError(`The pattern must not have fields of a ${part === 'hasDate' ? 'date' : 'time'}`)
   return pattern
 }
 
-const formatDate = (days: number, pattern: TimePattern): string =>
+const formatDate = (days: number, pattern: DatePattern): string =>
   without(pattern, 'hasTime').print(days * DAY_MS, UTC)
-const parseDate = (text: string, pattern: TimePattern): number =>
+const parseDate = (text: string, pattern: DatePattern): number =>
   Math.floor(pattern.parse(text, UTC) / DAY_MS)
-const formatTimestamp = (ms: number | bigint, pattern: TimePattern, zone = 'UTC'): string =>
+const formatTimestamp = (ms: number | bigint, pattern: DatePattern, zone = 'UTC'): string =>
   pattern.print(Number(ms), timeZone(zone))
-const parseTimestamp = (text: string, pattern: TimePattern, zone = 'UTC'): number =>
+const parseTimestamp = (text: string, pattern: DatePattern, zone = 'UTC'): number =>
   pattern.parse(text, timeZone(zone))
 
 /** The value of a unit is its length in milliseconds. */

@@ -1,5 +1,7 @@
 /** Functions on URLs. `new URL` is not used, because it normalizes its input and refuses relative references. */
-import { EvaluationError, excerpt } from '../errors.ts'
+
+import { excerpt } from '../../../common/errors.ts'
+import { EvaluationError } from '../errors.ts'
 import { type ScalarFunction, simple } from './definition.ts'
 
 /** RFC 3986, appendix B, with the authority divided. */

@@ -1,4 +1,6 @@
 /** Plans the steps that replace calls in SELECT by columns: aggregates, and table functions. */
+
+import { DAY_MS } from '../../../common/time-zone.ts'
 import { WINDOW_COLUMNS } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
 import { compileAggregate, compileCall } from '../expressions/calls.ts'
@@ -7,7 +9,6 @@ import { compile } from '../expressions/compiler.ts'
 import type { AggregateFunction, ScalarFunction, SqlFunction } from '../functions/definition.ts'
 import type { Call, Expression, Query, WindowClause } from '../syntax/ast.ts'
 import { column, partsOf, printExpression, rewrite } from '../syntax/expressions.ts'
-import { DAY_MS } from '../types/time-zones.ts'
 import type { Selected } from './analysis.ts'
 import { outputOf, type StepOf } from './plan.ts'
 import { filter, isKeyedBy, keyTypesOf, type Planning, type Relation } from './relation.ts'

@@ -1,6 +1,6 @@
 /** Turns the columns and values of an insert into a record. */
 import { columnsOf, describeKind, type Source } from '../catalog/source.ts'
-import { EvaluationError, SqlError } from '../errors.ts'
+import { isUserError, SqlError } from '../errors.ts'
 import { constantFor } from '../expressions/coercion.ts'
 import { compile } from '../expressions/compiler.ts'
 import type { FunctionLibrary } from '../functions/library.ts'
@@ -65,9 +65,7 @@ export function evaluateValues(
       try {
         return [name, constantFor(expression, type, { columns: [], functions }, compile).evaluate([])]
       } catch (error) {
-        throw error instanceof SqlError || error instanceof EvaluationError
-          ? new SqlError(`Column ${quoteName(name)}: ${error.message}`)
-          : error
+        throw isUserError(error) ? new SqlError(`Column ${quoteName(name)}: ${error.message}`) : error
       }
     }),
   )

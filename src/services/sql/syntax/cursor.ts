@@ -1,5 +1,7 @@
 /** The parser's position in the tokens of one statement. */
-import { excerpt, SqlError } from '../errors.ts'
+
+import { excerpt } from '../../../common/errors.ts'
+import { SqlError } from '../errors.ts'
 import { NESTING_MAX } from '../limits.ts'
 import type { SqlType } from '../types/sql-types.ts'
 import { positionOf, type Token, tokenize } from './lexer.ts'

@@ -1,5 +1,7 @@
 /** Splits SQL into tokens and statements, and substitutes variables. */
-import { excerpt, SqlError } from '../errors.ts'
+
+import { excerpt } from '../../../common/errors.ts'
+import { SqlError } from '../errors.ts'
 import { SQL_LENGTH_MAX } from '../limits.ts'
 
 export interface Token {

@@ -1,4 +1,6 @@
 /** CAST. */
+
+import { DAY_MS, floorModulo } from '../../../common/time-zone.ts'
 import { Decimal } from '../../../serde/values.ts'
 import { fitDecimal, rescale } from './decimals.ts'
 import {
@@ -19,7 +21,6 @@ import {
   parseTimestamp,
   printValue,
 } from './text.ts'
-import { DAY_MS, floorModulo } from './time-zones.ts'
 
 export type Conversion = (value: SqlValue) => SqlValue
 /** Receives a value that is not null. */

@@ -1,13 +1,15 @@
 /** Reads JSON as the values of columns, without rounding. */
+
+import { excerpt } from '../../../common/errors.ts'
+import { DAY_MS } from '../../../common/time-zone.ts'
 import { isJsonObject, type Json, JsonNumber, parseJson, printJson } from '../../../serde/json.ts'
 import { VALUE_DEPTH_MAX } from '../../../serde/limits.ts'
 import { Decimal } from '../../../serde/values.ts'
-import { EvaluationError, excerpt } from '../errors.ts'
+import { EvaluationError } from '../errors.ts'
 import { castOf } from './casts.ts'
 import { fitDecimal } from './decimals.ts'
 import { type Field, printType, type SqlType, type SqlValue, STRING, typesIn } from './sql-types.ts'
 import { parseBase64, parseInteger } from './text.ts'
-import { DAY_MS } from './time-zones.ts'
 
 export type JsonReader = (json: Json | undefined) => SqlValue
 /** For a type that is not nested, and JSON that is not null. */

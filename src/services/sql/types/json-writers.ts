@@ -1,6 +1,7 @@
 /** Writes values as JSON, with exact numbers. */
+import { javaDouble } from '../../../common/java-number.ts'
 import { type Field, isTemporal, type SqlMap, type SqlType, type SqlValue, type Struct } from './sql-types.ts'
-import { printDouble, printValue } from './text.ts'
+import { printValue } from './text.ts'
 
 export type JsonWriter = (value: SqlValue) => string
 
@@ -33,7 +34,7 @@ function presentWriter(type: SqlType, times: 'numbers' | 'text', spell: Spelling
     case 'STRING':
       return JSON.stringify
     case 'DOUBLE':
-      return (value: number) => (Number.isFinite(value) ? printDouble(value) : `"${value}"`)
+      return (value: number) => (Number.isFinite(value) ? javaDouble(value) : `"${value}"`)
     case 'BYTES':
       return (value: Buffer) => `"${value.toString('base64')}"`
     case 'ARRAY': {

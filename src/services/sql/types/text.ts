@@ -1,7 +1,10 @@
 /** Values as text and back, as CAST does it. */
-import { EvaluationError, excerpt } from '../errors.ts'
+
+import { excerpt } from '../../../common/errors.ts'
+import { javaDouble } from '../../../common/java-number.ts'
+import { DAY_MS, epochDayOf, instantOf, timeZone } from '../../../common/time-zone.ts'
+import { EvaluationError } from '../errors.ts'
 import type { SqlMap, SqlType, SqlValue, Struct } from './sql-types.ts'
-import { DAY_MS, epochDayOf, instantOf, timeZone } from './time-zones.ts'
 
 const DATE_TEXT = /^(\d{4})(?:-(\d\d)(?:-(\d\d))?)?$/
 const TIME_TEXT = /^(\d\d)(?::(\d\d)(?::(\d\d)(?:\.(\d{1,9}))?)?)?$/
@@ -52,24 +55,11 @@ export function printTime(ms: number): string {
   return printTimestamp(ms).slice(-12, -4).replace(/:00$/, '')
 }
 
-/** Java's notation: at least one decimal place, and an exponent outside 0.001 to 10,000,000. */
-export function printDouble(value: number): string {
-  if (!Number.isFinite(value)) return String(value)
-  if (value === 0) return Object.is(value, -0) ? '-0.0' : '0.0'
-  const size = Math.abs(value)
-  const [digits = '', exponent] = (size >= 1e-3 && size < 1e7 ? String(value) : value.toExponential()).split(
-    'e',
-  )
-  return (
-    (digits.includes('.') ? digits : `${digits}.0`) + (exponent === undefined ? '' : `E${Number(exponent)}`)
-  )
-}
-
 export function printValue(value: SqlValue, type: SqlType): string {
   if (value === null) return 'null'
   switch (type.kind) {
     case 'DOUBLE':
-      return printDouble(value as number)
+      return javaDouble(value as number)
     case 'DATE':
       return printDate(value as number)
     case 'TIME':

@@ -1,7 +1,7 @@
 /** What the connectors decide without a server. `test/integration/connectors` has the rest. */
 import { describe, expect, it } from 'vitest'
+import { instantOf, timeZone } from '../../../../src/common/time-zone.ts'
 import { validateConfig } from '../../../../src/services/connect/api/index.ts'
-import { TimeZone } from '../../../../src/services/connect/connectors/common/time-zone.ts'
 import { elasticsearchConfig } from '../../../../src/services/connect/connectors/elasticsearch/config.ts'
 import { parseJdbcUrl } from '../../../../src/services/connect/connectors/jdbc/database/url.ts'
 import { sinkConfig } from '../../../../src/services/connect/connectors/jdbc/sink/config.ts'
@@ -101,5 +101,5 @@ it.each([
   ['2024-03-31T02:30', '2024-03-31T01:30'],
   ['2024-03-31T03:30', '2024-03-31T01:30'],
 ])('reads %s in Berlin as %s UTC', (wall, utc) => {
-  expect(new TimeZone('Europe/Berlin').toEpochMs(Date.parse(`${wall}Z`))).toBe(Date.parse(`${utc}Z`))
+  expect(instantOf(Date.parse(`${wall}Z`), timeZone('Europe/Berlin'))).toBe(Date.parse(`${utc}Z`))
 })

@@ -1,7 +1,9 @@
 /** The configs of the S3 sink. */
+
+import { JODA_TIME } from '../../../../common/date-dialects.ts'
+import { datePatternProblem } from '../../../../common/date-pattern.ts'
+import { timeZoneProblem } from '../../../../common/time-zone.ts'
 import { type ConfigOf, defineConfig, key } from '../../api/index.ts'
-import { checkTimeZone } from '../common/time-zone.ts'
-import { checkPathFormat } from './path-format.ts'
 
 const MIB = 2 ** 20
 
@@ -149,9 +151,13 @@ export const s3Config = defineConfig(
     'path.format': key.string({
       doc: "Such as 'year'=YYYY/'month'=MM/'day'=dd/'hour'=HH.",
       default: '',
-      check: (format) => checkPathFormat(format) ?? checkDirectory(format.replaceAll("'", '')),
+      check: (format) => datePatternProblem(format, JODA_TIME) ?? checkDirectory(format.replaceAll("'", '')),
     }),
-    timezone: key.string({ doc: 'For directories and the schedule.', default: 'UTC', check: checkTimeZone }),
+    timezone: key.string({
+      doc: 'For directories and the schedule.',
+      default: 'UTC',
+      check: timeZoneProblem,
+    }),
     'timestamp.extractor': key.choice(['Wallclock', 'Record', 'RecordField'], {
       doc: "Where a record's time comes from.",
       default: 'Wallclock',

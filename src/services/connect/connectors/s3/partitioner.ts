@@ -1,11 +1,12 @@
 /** Chooses the directory and the name of the object that a record goes to. */
+
+import { JODA_TIME } from '../../../../common/date-dialects.ts'
+import { DatePattern } from '../../../../common/date-pattern.ts'
+import { DAY_MS, type TimeZone, timeZone } from '../../../../common/time-zone.ts'
 import { type Data, DataError, getField, isStruct, type SinkRecord, Timestamp } from '../../api/index.ts'
-import { TimeZone } from '../common/time-zone.ts'
 import type { S3Config } from './config.ts'
-import { formatPath } from './path-format.ts'
 
 const HOUR_MS = 3_600_000
-const DAY_MS = 24 * HOUR_MS
 const YEAR_10000_MS = 253_402_300_800_000
 /** S3 allows 1024 for the whole key. */
 const KEY_BYTES_MAX = 1000
@@ -37,21 +38,25 @@ function fieldTimeMs(value: Data, path: string): number {
 export class Partitioner {
   readonly #config: S3Config
   readonly #zone: TimeZone
-  readonly #period: { readonly durationMs: number; readonly format: string } | null
+  readonly #period: { readonly durationMs: number; readonly pattern: DatePattern } | null
   /** Formatting costs more than the rest of a record, and most records share the time of their predecessor. */
   #last = { timeMs: Number.NaN, path: '' }
 
   constructor(config: S3Config) {
     this.#config = config
-    this.#zone = new TimeZone(config.timezone)
+    this.#zone = timeZone(config.timezone)
     const daily = "'year'=YYYY/'month'=MM/'day'=dd"
-    this.#period = {
+    const period = {
       DefaultPartitioner: null,
       FieldPartitioner: null,
       TimeBasedPartitioner: { durationMs: config['partition.duration.ms'], format: config['path.format'] },
       DailyPartitioner: { durationMs: DAY_MS, format: daily },
       HourlyPartitioner: { durationMs: HOUR_MS, format: `${daily}/'hour'=HH` },
     }[config['partitioner.class']]
+    this.#period = period && {
+      durationMs: period.durationMs,
+      pattern: new DatePattern(period.format, JODA_TIME),
+    }
   }
 
   /** Null with the Wallclock extractor. */
@@ -100,10 +105,10 @@ export class Partitioner {
     if (this.#config['partitioner.class'] === 'FieldPartitioner')
       return this.#config['partition.field.name'].map((name) => fieldDirectory(value, name))
     if (this.#period === null) return [`partition=${partition}`]
-    const { durationMs, format } = this.#period
+    const { durationMs, pattern } = this.#period
     if (timeMs !== this.#last.timeMs) {
       const wallMs = timeMs + this.#zone.offsetMsAt(timeMs)
-      this.#last = { timeMs, path: formatPath(format, Math.floor(wallMs / durationMs) * durationMs) }
+      this.#last = { timeMs, path: pattern.print(Math.floor(wallMs / durationMs) * durationMs) }
     }
     return this.#last.path.split('/')
   }

@@ -1,4 +1,6 @@
 /** The configs that the JDBC source and sink share. */
+
+import { timeZoneProblem } from '../../../../../common/time-zone.ts'
 import {
   type ConfigOf,
   type ConfigProblems,
@@ -7,7 +9,6 @@ import {
   type Properties,
   withPrefix,
 } from '../../../api/index.ts'
-import { checkTimeZone } from '../../common/time-zone.ts'
 import { type JdbcUrl, parseJdbcUrl } from './url.ts'
 
 export const connectionConfig = defineConfig({
@@ -17,7 +18,7 @@ export const connectionConfig = defineConfig({
   'db.timezone': key.string({
     doc: 'The zone of the columns that have none: DATETIME in MySQL, TIMESTAMP in PostgreSQL.',
     default: 'UTC',
-    check: checkTimeZone,
+    check: timeZoneProblem,
   }),
   'quote.sql.identifiers': key.choice(['always', 'never'], {
     doc: 'Names are always quoted. With never, they are first folded to lower case for PostgreSQL.',

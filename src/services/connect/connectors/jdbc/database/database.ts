@@ -1,5 +1,6 @@
 /** A connection that is opened on demand, and whose failures become the errors that the worker understands. */
 import { readFile } from 'node:fs/promises'
+import { type TimeZone, timeZone } from '../../../../../common/time-zone.ts'
 import {
   type ConfigProblems,
   DataError,
@@ -7,7 +8,6 @@ import {
   type PluginContext,
   RetriableError,
 } from '../../../api/index.ts'
-import { TimeZone } from '../../common/time-zone.ts'
 import { loadTls } from '../../common/tls.ts'
 import { type ConnectionConfig, urlOf } from './config.ts'
 import type { Dialect, Session, TlsPolicy } from './dialect.ts'
@@ -32,7 +32,7 @@ export class Database {
   constructor(config: ConnectionConfig, context: PluginContext) {
     this.url = urlOf(config, context.properties)
     this.dialect = this.url.dialect === 'mysql' ? mysqlDialect : postgresDialect
-    this.zone = new TimeZone(config['db.timezone'])
+    this.zone = timeZone(config['db.timezone'])
     this.#context = context
     this.#foldsNames = config['quote.sql.identifiers'] === 'never' && this.url.dialect === 'postgresql'
     context.signal.addEventListener('abort', () => setTimeout(() => this.close(), STOP_GRACE_MS).unref())

@@ -1,6 +1,7 @@
 /** Reads and writes SQL's dates and times as text, without losing fractions of a millisecond. */
+
+import { instantOf, type TimeZone } from '../../../../../common/time-zone.ts'
 import { DataError, Timestamp } from '../../../api/index.ts'
-import type { TimeZone } from '../../common/time-zone.ts'
 
 const DATETIME = /^(\d{4}-\d\d-\d\d)(?: (\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(?:\+00)?)?$/
 const TIME = /^(-?)(\d+):(\d\d):(\d\d)(?:\.(\d{1,9}))?$/
@@ -21,7 +22,7 @@ export function parseDatetime(text: string, zone: TimeZone): Timestamp {
   const [, date, time = '00:00:00', fraction = ''] = DATETIME.exec(text) ?? []
   const wallMs = Date.parse(`${date}T${time}Z`)
   if (Number.isNaN(wallMs)) throw new DataError('it is not a date in the years 1 to 9999')
-  return new Timestamp(BigInt(zone.toEpochMs(wallMs)) * NANOS_PER_MS + nanosOf(fraction))
+  return new Timestamp(BigInt(instantOf(wallMs, zone)) * NANOS_PER_MS + nanosOf(fraction))
 }
 
 /** MySQL's TIME is a duration: it may be negative, or longer than a day. */

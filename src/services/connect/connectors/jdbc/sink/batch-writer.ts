@@ -1,6 +1,7 @@
 /** Writes a batch of records in one transaction, and isolates the records that the database refuses. */
+
+import { UTC } from '../../../../../common/time-zone.ts'
 import { DataError, type SinkRecord, type SinkTaskContext } from '../../../api/index.ts'
-import { UTC } from '../../common/time-zone.ts'
 import type { Database } from '../database/database.ts'
 import { type Session, tableLabel } from '../database/dialect.ts'
 import type { SinkConfig } from './config.ts'

@@ -1,4 +1,6 @@
 /** Turns the rows of a result into structs. */
+
+import { UTC } from '../../../../../common/time-zone.ts'
 import {
   type Data,
   DataError,
@@ -11,7 +13,6 @@ import {
   setField,
   Timestamp,
 } from '../../../api/index.ts'
-import { UTC } from '../../common/time-zone.ts'
 import type { Database } from '../database/database.ts'
 import type { ColumnType, ResultColumn, SqlValue } from '../database/dialect.ts'
 import { formatDatetime, parseDatetime, parseTime } from '../database/temporal.ts'

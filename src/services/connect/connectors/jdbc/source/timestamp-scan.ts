@@ -2,8 +2,9 @@
  * The timestamp modes: reads the rows between the offset and the database's time through a cursor. Pages would sort a table
  * without a suitable index once each, and could not split the rows of one timestamp.
  */
+
+import { type TimeZone, UTC } from '../../../../../common/time-zone.ts'
 import { type SourceOffset, schemas, Timestamp } from '../../../api/index.ts'
-import { type TimeZone, UTC } from '../../common/time-zone.ts'
 import type { ResultColumn, Session, SqlValue } from '../database/dialect.ts'
 import { formatDatetime, parseDatetime } from '../database/temporal.ts'
 import { type Batch, columnIndex, idOf, type Scan, type ScanTarget } from './scan.ts'

@@ -1,10 +1,16 @@
-/** Time zones, from the runtime's own database. */
-import { EvaluationError, excerpt } from '../errors.ts'
+/** Days and time zones, from the runtime's own database. A local time is a wall-clock time, read as if it were UTC. */
+import { excerpt } from './errors.ts'
 
 export const DAY_MS = 86_400_000
 
+/** An invalid zone or pattern, or a time that does not fit its pattern. */
+export class TimeError extends RangeError {
+  override readonly name = 'TimeError'
+}
+
 export interface TimeZone {
   readonly id: string
+  /** What to add to UTC at that instant. */
   offsetMsAt(epochMs: number): number
   /** Such as `PDT`. */
   nameAt(epochMs: number, style: 'short' | 'long'): string
@@ -18,14 +24,15 @@ function parseOffsetMs(text: string): number | null {
   const match = OFFSET.exec(text)
   if (match === null || text === '') return null
   const [, sign, hours = 0, minutes = 0, seconds = 0] = match
-  if (Number(hours) > 18 || Number(minutes) > 59) return null
+  if (Number(hours) > 23 || Number(minutes) > 59) return null
   return (sign === '-' ? -1_000 : 1_000) * (Number(hours) * 3_600 + Number(minutes) * 60 + Number(seconds))
 }
 
 function regionZone(id: string): TimeZone {
   const namer = (timeZoneName: 'short' | 'long' | 'longOffset'): ((epochMs: number) => string) => {
     const format = new Intl.DateTimeFormat('en-US', { timeZone: id, timeZoneName })
-    return (epochMs) => format.formatToParts(epochMs).find(({ type }) => type === 'timeZoneName')?.value ?? id
+    // The name follows the date and a comma. `formatToParts` takes three times as long.
+    return (epochMs) => format.format(epochMs).replace(/^.*?, /, '')
   }
   try {
     const names = { short: namer('short'), long: namer('long'), offset: namer('longOffset') }
@@ -34,12 +41,12 @@ function regionZone(id: string): TimeZone {
       offsetMsAt: (epochMs) => parseOffsetMs(names.offset(epochMs)) ?? 0,
       nameAt: (epochMs, style) => names[style](epochMs),
     }
-  } catch {
-    throw new EvaluationError(`Unknown time zone ${excerpt(id)}`)
+  } catch (cause) {
+    throw new TimeError(`Unknown time zone ${excerpt(id)}`, { cause })
   }
 }
 
-/** `id` is a region, such as `Europe/Paris`, or an offset. */
+/** `id` is a region, such as `Europe/Paris`, or an offset. Throws a `TimeError` for anything else. */
 export function timeZone(id: string): TimeZone {
   let zone = zones.get(id)
   if (zone === undefined) {
@@ -53,14 +60,23 @@ export function timeZone(id: string): TimeZone {
 
 export const UTC = timeZone('UTC')
 
+/** For checking a config. */
+export function timeZoneProblem(id: string): string | undefined {
+  try {
+    return void timeZone(id)
+  } catch {
+    // The problem says more than the error.
+    return 'expected a time zone such as UTC or Europe/Berlin'
+  }
+}
+
 /** As in Java, a repeated local time is the earlier instant, and a skipped one moves forward by the gap. */
 export function instantOf(localMs: number, zone: TimeZone): number {
-  const [before, after] = [zone.offsetMsAt(localMs - DAY_MS), zone.offsetMsAt(localMs + DAY_MS)]
-  const isAfter =
-    before !== after &&
-    zone.offsetMsAt(localMs - before) !== before &&
-    zone.offsetMsAt(localMs - after) === after
-  return localMs - (isAfter ? after : before)
+  const before = zone.offsetMsAt(localMs - DAY_MS)
+  if (zone.offsetMsAt(localMs - before) === before) return localMs - before
+
+  const after = zone.offsetMsAt(localMs + DAY_MS)
+  return localMs - (zone.offsetMsAt(localMs - after) === after ? after : before)
 }
 
 /** Returns NaN for a day that the month does not have. */
