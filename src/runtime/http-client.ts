@@ -1,19 +1,48 @@
-/** The interface to outgoing HTTP requests, for identity providers and schema registries. */
+/** The interface to outgoing HTTP requests. No request follows a redirect, which could lead credentials to another host. */
 import type { TlsClientOptions } from './tls.ts'
 
-export interface HttpRequest {
+interface HttpMessage {
   readonly url: string
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
   readonly headers: Readonly<Record<string, string>>
-  readonly body?: string
+  readonly body?: string | Uint8Array | undefined
   /** For an https URL. Requests with the same object share connections. */
-  readonly tls?: TlsClientOptions
+  readonly tls?: TlsClientOptions | undefined
+}
+
+export interface HttpRequest extends HttpMessage {
   /** For the whole exchange. */
   readonly timeoutMs: number
   readonly responseBytesMax: number
 }
 
+export interface StreamRequest extends HttpMessage {
+  /** Ends the exchange, also while the response's body arrives. */
+  readonly signal: AbortSignal
+  /** Replaces the URL's path and query, and is sent without normalization. */
+  readonly target?: string
+  /** Uses a connection of its own, so that a dead server always shows as `NotSentError`. */
+  readonly isIsolated?: boolean
+}
+
+export interface HttpResponse<Body> {
+  readonly status: number
+  /** By their names in lower case. */
+  readonly headers: Readonly<Record<string, string | string[] | undefined>>
+  readonly body: Body
+}
+
+/** No connection was established, so the server has not executed the request. */
+export class NotSentError extends Error {
+  override readonly name = 'NotSentError'
+}
+
 export interface HttpClient {
-  /** Resolves with any status, and follows no redirect. Rejects with a reason that contains no header or body. */
-  request(request: HttpRequest): Promise<{ readonly status: number; readonly body: string }>
+  /** Resolves with any status. Rejects with a reason that contains no header or body. */
+  request(request: HttpRequest): Promise<HttpResponse<string>>
+}
+
+export interface StreamingHttpClient extends HttpClient {
+  /** Resolves when the headers have arrived. The caller reads the body to its end, leaves the loop, or aborts the signal. */
+  open(request: StreamRequest): Promise<HttpResponse<AsyncIterable<Buffer>>>
 }

@@ -1,0 +1,62 @@
+/** Sends one HTTP request, and receives the head of its response. */
+import { type Agent, request as httpRequest, type IncomingMessage, type RequestOptions } from 'node:http'
+import { request as httpsRequest, Agent as TlsAgent } from 'node:https'
+import { type HttpResponse, NotSentError, type StreamRequest } from '../../http-client.ts'
+import type { TlsClientOptions } from '../../tls.ts'
+import { secureContextOf } from '../tls/handshake.ts'
+
+const agents = new WeakMap<TlsClientOptions, Agent>()
+
+function tlsAgentOf(tls: TlsClientOptions, keepAlive: boolean): Agent {
+  return new TlsAgent({
+    secureContext: secureContextOf(tls),
+    keepAlive,
+    ...(tls.verifyHostName === false && { checkServerIdentity: () => undefined }),
+  })
+}
+
+/** Undefined selects the global agent, which follows the proxy variables if Node.js is told to. */
+function agentOf({ url, tls, isIsolated }: StreamRequest): RequestOptions['agent'] {
+  if (tls === undefined || !/^https:/i.test(url)) return isIsolated ? false : undefined
+  if (isIsolated) return tlsAgentOf(tls, false)
+
+  const agent = agents.get(tls) ?? tlsAgentOf(tls, true)
+  agents.set(tls, agent)
+  return agent
+}
+
+export function openExchange(
+  request: StreamRequest,
+  agent = agentOf(request),
+): Promise<HttpResponse<IncomingMessage>> {
+  const { url, method, body, signal, target } = request
+  const length = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) }
+  const options = {
+    method,
+    headers: { 'user-agent': 'sluice', ...length, ...request.headers },
+    ...(target !== undefined && { path: target }),
+    signal,
+    agent,
+    // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable it.
+    rejectUnauthorized: true,
+  }
+
+  return new Promise((resolve, reject) => {
+    let hasConnected = false
+    const onConnected = (): void => {
+      hasConnected = true
+    }
+
+    const send = /^https:/i.test(url) ? httpsRequest : httpRequest
+    send(url, options, (response) =>
+      resolve({ status: response.statusCode ?? 0, headers: response.headers, body: response }),
+    )
+      .on('socket', (socket) => (socket.connecting ? socket.once('connect', onConnected) : onConnected()))
+      .on('error', (cause: NodeJS.ErrnoException) => {
+        // The error for a name with several addresses has only a code.
+        const message = cause.message || cause.code
+        reject(hasConnected ? new Error(message, { cause }) : new NotSentError(message, { cause }))
+      })
+      .end(body)
+  })
+}
