@@ -4,13 +4,19 @@
  * `listening on HOST:PORT` goes to standard output once it serves. SIGTERM and SIGINT stop it gracefully. An invalid
  * configuration or a fatal error gives exit code 1.
  */
+
 import type { ServiceName, ServiceOptions } from './cli/services/services.ts'
 import { LOG_LEVELS, type Log } from './runtime/log.ts'
+import { createNodeClock } from './runtime/node/clock.ts'
 import { createNodeLog } from './runtime/node/log.ts'
 import { onSupervisorExit } from './runtime/processes.ts'
 import type { Terminal } from './runtime/terminal.ts'
+import { repeat } from './runtime/waiting.ts'
 import { ServiceConfig } from './services/common/config.ts'
 import type { RunningService, ServiceDefinition } from './services/common/service.ts'
+import { nodeServiceWorld } from './services/common/world.ts'
+
+const KEEP_ALIVE_MS = 3_600_000
 
 const SERVICES: Readonly<Record<ServiceName, () => Promise<ServiceDefinition>>> = {
   registry: async () => (await import('./services/registry/registry.ts')).registryService,
@@ -31,7 +37,7 @@ export async function startServiceProcess(
   const sources = { file: options.configFile, environment: terminal.environment, overrides }
   const config = ServiceConfig.load(sources, definition.environmentPrefix)
   await serve(terminal, name, config, (log) =>
-    definition.start({ config, log, connection: options.connection }),
+    definition.start({ config, log, world: nodeServiceWorld, connection: options.connection }),
   )
 }
 
@@ -43,6 +49,9 @@ export async function serve(
 ): Promise<void> {
   const level = config.choice(['log.level'], LOG_LEVELS, 'info')
   const log = await createNodeLog({ level }, terminal.errorIsTerminal, { service: name })
+  // A service's timers keep no process alive, and it may wait for its brokers before it listens.
+  repeat(createNodeClock({ keepsAlive: true }), KEEP_ALIVE_MS, () => {})
+
   let service: RunningService | undefined
   const fail = (error: Error): void => {
     log.error(`Stopping: ${error.message}`)

@@ -44,7 +44,7 @@ class VirtualWorld implements ClusterWorld {
   readonly rules = new FaultRules()
   readonly #calendar: Calendar
 
-  constructor(options: TestClusterOptions) {
+  constructor(options: TestClusterOptions, turn: () => Promise<void>) {
     const count = nodeCount(options)
     const hosts = new Set(Array.from({ length: count }, (_, index) => hostOf(index + 1)))
     const handlers = faultyHandlers(this.rules, (address) => hosts.has(address))
@@ -57,7 +57,7 @@ class VirtualWorld implements ClusterWorld {
         brokerOptions: () => ({ handlers, ...this.history.brokerHooks }),
         wrapClocks: (machine) => this.#calendar.clocksOver(machine),
       },
-      hostTurn,
+      hostTurn: turn,
     })
     this.nodes = this.simulation.nodes.map((node) => new VirtualNode(node))
     this.#calendar = new Calendar(this.simulation.clientClock(), () => this.simulation.pass(SETTLE_MS))
@@ -112,15 +112,23 @@ class VirtualCluster extends ControlledCluster implements SimulatedCluster {
 
 /** Like `startCluster`, but without sockets. The default `seed` is 1. */
 export async function startSimulation(options: TestClusterOptions = {}): Promise<SimulatedCluster> {
+  return (await openSimulation(options, hostTurn)).cluster
+}
+
+/** Also returns the simulation, for tests that run processes of their own in it. See `EventQueue` for `turn`. */
+export async function openSimulation(
+  options: TestClusterOptions,
+  turn: () => Promise<void>,
+): Promise<{ readonly cluster: SimulatedCluster; readonly simulation: Simulation }> {
   validateOptions(options)
   // Hashing, TLS and HTTP run in real time, and would break the determinism.
   const real = ['tls', 'users', 'acls', 'registry'].find((name) => name in options)
   if (real !== undefined) throw new TypeError(`options.${real} works only with startCluster`)
-  const world = new VirtualWorld(options)
+  const world = new VirtualWorld(options, turn)
   await world.simulation.start()
   if (hasInitialData(options))
     await world.settled(makeInitialData(world.simulation.client('initial-data'), options))
   const count = world.nodes.length
   world.history.record(count === 1 ? 'one node serves' : `${count} nodes serve`)
-  return new VirtualCluster(world)
+  return { cluster: new VirtualCluster(world), simulation: world.simulation }
 }

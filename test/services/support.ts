@@ -1,10 +1,12 @@
 /** Starts services in the test's process or as child processes, and calls them. */
+
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { resolve } from 'node:path'
 import { createInterface } from 'node:readline'
 import { silentLog } from '../../src/runtime/log.ts'
 import { ServiceConfig } from '../../src/services/common/config.ts'
+import { nodeServiceWorld } from '../../src/services/common/world.ts'
 
 const SLUICE = resolve(import.meta.dirname, '../../bin/sluice.js')
 
@@ -13,14 +15,14 @@ export function serviceContext(cluster, configs = {}, log = silentLog) {
   const { brokers, ssl, sasl } = cluster.clientOptions()
   const entries = Object.entries({ listeners: 'http://127.0.0.1:0', ...configs })
   const config = new ServiceConfig(entries.map(([name, value]) => [name, String(value)]))
-  return { config, log, connection: { bootstrap: brokers, ssl, sasl } }
+  return { config, log, world: nodeServiceWorld, connection: { bootstrap: brokers, ssl, sasl } }
 }
 
 /** Returns a function that takes a request such as `GET /subjects`. A body that is not a string is sent as JSON. */
-export function httpClient(url: string, defaultHeaders = {}) {
+export function httpClient(url: string, defaultHeaders = {}, send = fetch) {
   return async (request: string, body?: unknown, headers = {}) => {
     const [method, path] = request.split(' ')
-    const response = await fetch(url + path, {
+    const response = await send(url + path, {
       method,
       headers: { 'content-type': 'application/json', ...defaultHeaders, ...headers },
       body:

@@ -1,8 +1,10 @@
 /** Creates the topic that holds a service's state, or checks that an existing one cannot lose it. */
-import { setTimeout as sleep } from 'node:timers/promises'
+
 import type { Client } from '../../client/client.ts'
 import { ClientError } from '../../client/client-error.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import type { Log } from '../../runtime/log.ts'
+import { pause, timeoutSignal } from '../../runtime/waiting.ts'
 
 export interface CompactedTopic {
   readonly name: string
@@ -53,15 +55,20 @@ export async function ensureCompactedTopic(client: Client, topic: CompactedTopic
 const RETRY_MS = 500
 
 /** Repeats `work` while the cluster is unreachable, because a service often starts together with its brokers. */
-export async function whenReachable<T>(work: () => Promise<T>, timeoutMs: number, log: Log): Promise<T> {
-  const deadline = AbortSignal.timeout(timeoutMs)
+export async function whenReachable<T>(
+  work: () => Promise<T>,
+  timeoutMs: number,
+  clock: Clock,
+  log: Log,
+): Promise<T> {
+  const deadline = timeoutSignal(clock, timeoutMs)
   for (;;) {
     try {
       return await work()
     } catch (error) {
       if (!(error instanceof ClientError && error.retriable) || deadline.aborted) throw error
       log.warn(`Waiting for the cluster: ${error.message}`)
-      await sleep(RETRY_MS)
+      await pause(clock, RETRY_MS)
     }
   }
 }

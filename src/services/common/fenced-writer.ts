@@ -9,9 +9,12 @@
  *
  * After any failure it starts again at 1, which also settles a commit whose outcome is unknown.
  */
+
 import { abortable } from '../../client/abort.ts'
 import type { Client } from '../../client/client.ts'
 import type { Producer } from '../../client/producer/producer.ts'
+import { messageOf, reportedElsewhere } from '../../common/errors.ts'
+import { closeQuietly } from '../../common/resources.ts'
 import type { TopicReader } from './topic-reader.ts'
 
 export interface StateRecord {
@@ -69,7 +72,7 @@ export class FencedWriter {
       if (records.length > 0) await this.#guarded(() => this.#commit(producer, records, deadline))
       return result
     })
-    this.#queue = written.catch(() => {}).finally(() => this.#waitingCount--)
+    this.#queue = reportedElsewhere(written).finally(() => this.#waitingCount--)
     return await written
   }
 
@@ -83,12 +86,13 @@ export class FencedWriter {
       return await work()
     } catch (error) {
       this.#abandonSession()
-      throw new WriteError((error as Error).message, { cause: error })
+      throw new WriteError(messageOf(error), { cause: error })
     }
   }
 
   #abandonSession(): void {
-    this.#session?.producer.close({ signal: AbortSignal.abort() }).catch(() => {})
+    const producer = this.#session?.producer
+    void closeQuietly({ close: () => producer?.close({ signal: AbortSignal.abort() }) })
     this.#session = null
   }
 

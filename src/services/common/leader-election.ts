@@ -3,7 +3,7 @@
  *
  * The result only says where to send writes. A paused leader still believes that it leads, so the store must fence it.
  */
-import { setTimeout as sleep } from 'node:timers/promises'
+
 import { sharedAbortController } from '../../client/abort.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -14,7 +14,11 @@ import {
   type JoinedGroup,
   type JoinProtocol,
 } from '../../client/group/classic-member.ts'
+import { toError } from '../../common/errors.ts'
+import { closeQuietly } from '../../common/resources.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import type { Log } from '../../runtime/log.ts'
+import { pause } from '../../runtime/waiting.ts'
 
 export interface ElectionOptions {
   readonly groupId: string
@@ -59,6 +63,7 @@ async function assign({ members }: JoinedGroup): Promise<Map<string, Buffer>> {
 export class LeaderElection {
   readonly #member: ClassicMember
   readonly #options: ElectionOptions
+  readonly #clock: Clock
   readonly #log: Log
   readonly #stop = new AbortController()
   readonly #running: Promise<void>
@@ -67,7 +72,7 @@ export class LeaderElection {
   #ledGeneration = -1
   #problem = 'the election has not finished'
 
-  constructor(cluster: Cluster, options: ElectionOptions, log: Log) {
+  constructor(cluster: Cluster, options: ElectionOptions, clock: Clock, log: Log) {
     const { groupId, sessionTimeoutMs } = options
     const rebalanceTimeoutMs = sessionTimeoutMs
     this.#member = new ClassicMember(cluster, {
@@ -77,6 +82,7 @@ export class LeaderElection {
       rebalanceTimeoutMs,
     })
     this.#options = options
+    this.#clock = clock
     this.#log = log
     this.#running = this.#run()
   }
@@ -95,8 +101,8 @@ export class LeaderElection {
     this.#stop.abort()
     this.#member.link.reconnect()
     // Both may be waiting for a cluster that is down.
-    const left = this.#running.then(() => this.#member.leave()).catch(() => {})
-    await Promise.race([left, sleep(HEARTBEAT_INTERVAL_MS, undefined, { ref: false })])
+    const left = this.#running.then(() => closeQuietly({ close: () => this.#member.leave() }, this.#log))
+    await Promise.race([left, pause(this.#clock, HEARTBEAT_INTERVAL_MS)])
     this.#member.link.close()
     this.#setLeader(null)
   }
@@ -113,9 +119,9 @@ export class LeaderElection {
         mustJoin ||= isFenced(error) || isRebalancing(error)
         if (isFenced(error)) this.#setLeader(null)
         delayMs = isFenced(error) || isRebalancing(error) ? 0 : RETRY_MS
-        if (delayMs > 0 && !signal.aborted) this.#report(error as Error)
+        if (delayMs > 0 && !signal.aborted) this.#report(toError(error))
       }
-      await sleep(delayMs, undefined, { signal }).catch(() => {})
+      await pause(this.#clock, delayMs, signal)
     }
   }
 

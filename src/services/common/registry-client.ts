@@ -1,14 +1,19 @@
 /** Connects a service to a Schema Registry, with the config names of Confluent's serializers. */
+
 import { readHostFile } from '../../runtime/node/host-files.ts'
 import { clientTlsOptions } from '../../security/tls/client-options.ts'
 import { RegistryClient } from '../../serde/registry/client.ts'
 import type { ServiceConfig } from './config.ts'
+import type { ServiceWorld } from './world.ts'
 
 /** A caller is waiting, and can retry by itself. */
 const REQUEST = { retries: 1, requestTimeoutMs: 10_000 } as const
 
 /** Null if `schema.registry.url` is not set. */
-export async function registryClientOf(config: ServiceConfig): Promise<RegistryClient | null> {
+export async function registryClientOf(
+  config: ServiceConfig,
+  world: Pick<ServiceWorld, 'clock' | 'http'>,
+): Promise<RegistryClient | null> {
   const url = config.text('schema.registry.url')
   if (!url) return null
   config.choice(
@@ -23,10 +28,13 @@ export async function registryClientOf(config: ServiceConfig): Promise<RegistryC
   const tls = config.section('schema.registry.', /^ssl\./)
   const { ca, cert, key } =
     tls.size === 0 ? ({} as Record<string, undefined>) : await clientTlsOptions(tls, readHostFile)
-  return new RegistryClient({
-    ...REQUEST,
-    url,
-    auth: username === undefined ? undefined : { username, password },
-    ssl: tls.size === 0 ? undefined : { ca, cert, key },
-  })
+  return new RegistryClient(
+    {
+      ...REQUEST,
+      url,
+      auth: username === undefined ? undefined : { username, password },
+      ssl: tls.size === 0 ? undefined : { ca, cert, key },
+    },
+    world,
+  )
 }

@@ -1,20 +1,20 @@
 /** What every service receives and returns, and how it connects to Kafka. */
 
-import { Cluster, type ClusterOptions } from '../../client/cluster.ts'
+import type { Cluster, ClusterOptions } from '../../client/cluster.ts'
 import type { Remedies } from '../../client/network/remedies.ts'
-import { createNodeClientWorld } from '../../client/node-world.ts'
 import { closeQuietly, Resources } from '../../common/resources.ts'
 import type { Log } from '../../runtime/log.ts'
 import { readHostFile } from '../../runtime/node/host-files.ts'
-import { nodeHttpClient } from '../../runtime/node/http/client.ts'
 import { clientSettings } from '../../security/client-properties.ts'
 import type { ServiceConfig } from './config.ts'
+import { nodeServiceWorld, type ServiceWorld } from './world.ts'
 
 export type KafkaConnection = Pick<ClusterOptions, 'bootstrap' | 'ssl' | 'sasl'>
 
 export interface ServiceContext {
   readonly config: ServiceConfig
   readonly log: Log
+  readonly world: ServiceWorld
   /** For what the configs leave unset. It comes from the command line's `--bootstrap` and profile. */
   readonly connection: KafkaConnection
 }
@@ -40,7 +40,7 @@ export interface ServiceDefinition {
 
 /** `prefix` precedes Kafka's client properties, as in `kafkastore.security.protocol`. `omitsLogin` is for a service whose callers log in. */
 export async function kafkaConnection(
-  { config, connection }: ServiceContext,
+  { config, connection, world }: Omit<ServiceContext, 'log'>,
   prefix: string,
   bootstrapConfig = `${prefix}bootstrap.servers`,
   { omitsLogin = false } = {},
@@ -52,11 +52,10 @@ export async function kafkaConnection(
   const protocol = properties.get('security.protocol')
   if (omitsLogin && protocol !== undefined)
     properties.set('security.protocol', protocol.replace(/^SASL_/i, ''))
-  const world = { ...createNodeClientWorld(), http: nodeHttpClient, readFile: readHostFile }
   const { ssl, sasl } =
     properties.size === 0
       ? connection
-      : await clientSettings(properties, world).catch((error: Error) => {
+      : await clientSettings(properties, { ...world, readFile: readHostFile }).catch((error: Error) => {
           throw new Error(`${prefix}*: ${error.message}`)
         })
   const configured = config.list(bootstrapConfig).map((address) => address.replace(/^\w+:\/\//, ''))
@@ -67,9 +66,9 @@ export async function kafkaConnection(
   }
 }
 
-/** Pass it to `new Client()`, and close it after that client. */
+/** @deprecated Use `world.connect`. */
 export function connectCluster(options: ClusterOptions, remedies?: Remedies): Cluster {
-  return new Cluster(createNodeClientWorld(), options, remedies)
+  return nodeServiceWorld.connect(options, remedies)
 }
 
 export async function runService(

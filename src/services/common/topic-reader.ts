@@ -1,21 +1,27 @@
 /** Follows a topic from its start, and passes each committed record to a state. */
-import { setTimeout as sleep } from 'node:timers/promises'
+
 import { abortable } from '../../client/abort.ts'
 import type { Client } from '../../client/client.ts'
 import type { Consumer } from '../../client/consumer/consumer.ts'
 import type { ConsumerRecord } from '../../client/consumer/consumer-record.ts'
 import type { PartitionOffset, TopicPartition } from '../../client/types.ts'
+import { backoffMs } from '../../common/backoff.ts'
+import { reportedElsewhere } from '../../common/errors.ts'
+import type { Clock } from '../../runtime/clock.ts'
+import { pause } from '../../runtime/waiting.ts'
 
 type Isolation = 'read_committed' | 'read_uncommitted'
 
 /** The position also passes transaction markers, which wake no reader, so it is polled. */
-const POSITION_POLL_MS = 1
+const POSITION_POLL = { initialMs: 1, maxMs: 32 }
+const POLLS_PER_DOUBLING = 20
 const RECORDS_PER_POLL_MAX = 5_000
 
 export class TopicReader {
   /** Rejects if reading has failed for good. The state is stale from then on. */
   readonly failure: Promise<never>
   readonly #client: Client
+  readonly #clock: Clock
   readonly #topic: string
   readonly #partitionCount: number
   readonly #consumer: Consumer
@@ -23,8 +29,15 @@ export class TopicReader {
   #lookup: Promise<unknown> = Promise.resolve()
   #nextLookup: Promise<PartitionOffset[]> | null = null
 
-  constructor(client: Client, topic: string, apply: (record: ConsumerRecord) => void, partitionCount = 1) {
+  constructor(
+    client: Client,
+    clock: Clock,
+    topic: string,
+    apply: (record: ConsumerRecord) => void,
+    partitionCount = 1,
+  ) {
     this.#client = client
+    this.#clock = clock
     this.#topic = topic
     this.#partitionCount = partitionCount
     // A truncated log must stop the service, because the state would have records that the log has lost.
@@ -37,7 +50,8 @@ export class TopicReader {
         reject(error)
       })
     })
-    this.failure.catch(() => {})
+    // `reach` throws the same error.
+    void reportedElsewhere(this.failure)
   }
 
   /**
@@ -52,10 +66,11 @@ export class TopicReader {
 
   /** Resolves when every record below `offset` has been applied. */
   async reach(offset: number, deadline: AbortSignal, partition = 0): Promise<void> {
-    while ((this.#consumer.position({ topic: this.#topic, partition }) ?? 0) < offset) {
+    const position = (): number => this.#consumer.position({ topic: this.#topic, partition }) ?? 0
+    for (let polls = 0; position() < offset; polls++) {
       this.#stop.signal.throwIfAborted()
       deadline.throwIfAborted()
-      await sleep(POSITION_POLL_MS)
+      await pause(this.#clock, backoffMs(POSITION_POLL, Math.floor(polls / POLLS_PER_DOUBLING)))
     }
   }
 
@@ -76,7 +91,7 @@ export class TopicReader {
         this.#nextLookup = null
         return this.#endOffsets('read_committed')
       })
-      this.#lookup = this.#nextLookup.catch(() => {})
+      this.#lookup = reportedElsewhere(this.#nextLookup)
     }
     return this.#nextLookup
   }

@@ -12,7 +12,6 @@ import { acceptJson } from '../common/http/json-body.ts'
 import { isLoopback } from '../common/http/listener.ts'
 import { createHttpServer } from '../common/http/server.ts'
 import {
-  connectCluster,
   kafkaConnection,
   type RunningService,
   runService,
@@ -100,7 +99,7 @@ export function startConnect(service: ServiceContext): Promise<RunningService> {
     const { log } = service
     const config = workerConfigOf(service.config)
     const { connection, connections } = await connectionsOf(service)
-    const cluster = resources.add(connectCluster({ ...connection, clientId: 'sluice-connect' }))
+    const cluster = resources.add(service.world.connect({ ...connection, clientId: 'sluice-connect' }))
     const client = new Client(cluster)
     // Tasks have waited for their own writes, and the cluster may be down.
     resources.add({ close: () => client.close({ signal: AbortSignal.abort() }) })
@@ -129,7 +128,7 @@ export function startConnect(service: ServiceContext): Promise<RunningService> {
     const metrics = new ConnectMetrics(server.metrics)
     const context = { ...stores, config, log, plugins, providers, directories, metrics, client, connections }
     let worker: Worker | null = null
-    const forwarder = background.add(new Forwarder(server.listener))
+    const forwarder = new Forwarder(service.world.http, server.listener)
     acceptJson(server.app, /^application\/json\b/, parseExactJson)
     addRoutes(new Router(server.app, context, forwarder, () => worker?.assignment ?? NO_ASSIGNMENT), context)
     const bound = await server.listen()

@@ -52,7 +52,7 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
   return runService(async (resources) => {
     const { config, log } = context
     const access = await kafkaAccess(context)
-    const registry = await registryClientOf(config)
+    const registry = await registryClientOf(config, context.world)
     const connect = await connectClientOf(config)
     const sql = await serviceAddressOf(config, 'sql', 8088)
     const prices = readPrices(config)

@@ -1,8 +1,9 @@
 /** Assembles the Schema Registry. It serves reads once it has loaded `_schemas`, and writes once there is a leader. */
 import { Gauge } from 'prom-client'
 import { Client } from '../../client/client.ts'
+import { messageOf } from '../../common/errors.ts'
 import { Resources } from '../../common/resources.ts'
-import type { Log } from '../../runtime/log.ts'
+import { timeoutSignal } from '../../runtime/waiting.ts'
 import { ensureCompactedTopic, whenReachable } from '../common/compacted-topic.ts'
 import type { ServiceConfig } from '../common/config.ts'
 import { FencedWriter } from '../common/fenced-writer.ts'
@@ -11,7 +12,6 @@ import { acceptJson } from '../common/http/json-body.ts'
 import { createHttpServer, type HttpServer } from '../common/http/server.ts'
 import { LeaderElection } from '../common/leader-election.ts'
 import {
-  connectCluster,
   kafkaConnection,
   type RunningService,
   runService,
@@ -51,12 +51,17 @@ function optionsOf(config: ServiceConfig) {
 }
 
 /** A record that no registry can have written is skipped, because nothing could remove it while the registry is down. */
-function readInto(state: RegistryState, client: Client, topic: string, log: Log): TopicReader {
-  return new TopicReader(client, topic, ({ key, value, offset }) => {
+function readInto(
+  state: RegistryState,
+  client: Client,
+  topic: string,
+  { world, log }: ServiceContext,
+): TopicReader {
+  return new TopicReader(client, world.clock, topic, ({ key, value, offset }) => {
     try {
       state.apply(key?.toString() ?? '', value?.toString() ?? null)
     } catch (error) {
-      const reason = error instanceof SyntaxError ? 'it is not JSON' : (error as Error).message
+      const reason = error instanceof SyntaxError ? 'it is not JSON' : messageOf(error)
       log.error(`Skipped the record at offset ${offset} of ${topic}: ${reason}`)
     }
   })
@@ -82,10 +87,11 @@ function addRoutes({ app }: HttpServer, context: RouteContext, isModeMutable: bo
 
 export function startRegistry(context: ServiceContext): Promise<RunningService> {
   return runService(async (resources) => {
-    const { config, log } = context
+    const { config, log, world } = context
+    const { clock } = world
     const { topic, groupId, ...options } = optionsOf(config)
     const connection = await kafkaConnection(context, 'kafkastore.')
-    const cluster = resources.add(connectCluster({ ...connection, clientId: 'sluice-registry' }))
+    const cluster = resources.add(world.connect({ ...connection, clientId: 'sluice-registry' }))
     const client = resources.add(new Client(cluster))
     // Closed after the server, so that requests in progress still have a leader and a reader.
     const background = resources.add(new Resources())
@@ -102,17 +108,18 @@ export function startRegistry(context: ServiceContext): Promise<RunningService> 
     server.checkConfigs()
     const ensureTopic = (): Promise<number> =>
       ensureCompactedTopic(client, { name: topic, replicationFactor: options.replicationFactor }, log)
-    await whenReachable(ensureTopic, options.startTimeoutMs, log)
+    await whenReachable(ensureTopic, options.startTimeoutMs, clock, log)
     const state = new RegistryState()
-    const reader = background.add(readInto(state, client, topic, log))
-    await reader.catchUp(AbortSignal.timeout(options.startTimeoutMs))
+    const reader = background.add(readInto(state, client, topic, context))
+    await reader.catchUp(timeoutSignal(clock, options.startTimeoutMs))
     const store = new RegistryStore({
       reader,
       // The id follows the topic and not the group, so that instances in different groups fence each other too.
       writer: background.add(
         new FencedWriter(client, reader, { topic, transactionalId: `schema-registry-${topic}` }),
       ),
-      forwarder: background.add(new Forwarder(server.listener)),
+      forwarder: new Forwarder(world.http, server.listener),
+      clock,
       election: () => election,
       writeTimeoutMs: options.writeTimeoutMs,
     })
@@ -132,7 +139,7 @@ export function startRegistry(context: ServiceContext): Promise<RunningService> 
     })
     const bound = await server.listen()
     election = background.add(
-      new LeaderElection(cluster, { ...options, groupId, protocolType: 'sr', url: bound.url }, log),
+      new LeaderElection(cluster, { ...options, groupId, protocolType: 'sr', url: bound.url }, clock, log),
     )
     return { ...bound, failure: reader.failure }
   })

@@ -38,7 +38,7 @@ export function startRestProxy(context: ServiceContext): Promise<RunningService>
   return runService(async (resources) => {
     const { config, log } = context
     const access = await kafkaAccessOf(context)
-    const registry = await registryClientOf(config)
+    const registry = await registryClientOf(config, context.world)
     const encoders = registry && new SchemaEncoders(registry)
     const callers = resources.add(new Callers(access))
     const instances = resources.add(

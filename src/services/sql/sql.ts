@@ -6,7 +6,6 @@ import { acceptJson } from '../common/http/json-body.ts'
 import { createHttpServer } from '../common/http/server.ts'
 import { registryClientOf } from '../common/registry-client.ts'
 import {
-  connectCluster,
   kafkaConnection,
   type RunningService,
   runService,
@@ -39,13 +38,14 @@ async function open(
   context: ServiceContext,
   resources: Resources,
 ): Promise<Pick<RunningService, 'url' | 'addresses' | 'failure'>> {
-  const { log } = context
+  const { log, world } = context
   const config = sqlConfigOf(context.config)
   // Without `security.protocol`, the plain `ssl.*` configs are only the listener's.
   const clientPrefix = context.config.text('security.protocol') ? '' : 'ksql.streams.'
   const connection = await kafkaConnection(context, clientPrefix, 'bootstrap.servers')
   const registry = await registryClientOf(
     context.config.alsoWithout('ksql.', /^schema\.registry\.(url|basic\.auth\.|ssl\.)/),
+    world,
   )
   const connect = new ConnectClient(config.connectUrl)
   const functions = new FunctionLibrary(
@@ -65,11 +65,11 @@ async function open(
   if (config.storage === 'memory')
     log.info('State is kept in memory, and is restored from the cluster at each start')
   const client = resources.add(
-    new Client(resources.add(connectCluster({ ...connection, clientId: 'sluice-sql' }))),
+    new Client(resources.add(world.connect({ ...connection, clientId: 'sluice-sql' }))),
   )
   const topic = { name: `${config.prefix}commands`, replicationFactor: config.replicationFactor }
-  await whenReachable(() => ensureCompactedTopic(client, topic, log), START_TIMEOUT_MS, log)
-  const commands = resources.add(new CommandLog(client, topic.name))
+  await whenReachable(() => ensureCompactedTopic(client, topic, log), START_TIMEOUT_MS, world.clock, log)
+  const commands = resources.add(new CommandLog(client, world.clock, topic.name))
   await commands.load()
   const { app } = http
   acceptJson(app, /^application\/(json|vnd\.ksql)/)
@@ -93,7 +93,7 @@ async function open(
   // It closes before the listener, which would otherwise wait for push queries.
   resources.add(services.transient)
   peers.url = bound.url
-  applications.cluster = connectCluster({ ...connection, clientId: bound.url })
+  applications.cluster = world.connect({ ...connection, clientId: bound.url })
   commands.onChange = () => queries.follow(commands.catalog)
   commands.onChange()
   const sweep = (): void =>

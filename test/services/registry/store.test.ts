@@ -1,7 +1,9 @@
 /** How the registry keeps its state in `_schemas`. */
+
 import { expect, it } from 'vitest'
 import { Client } from '../../../src/client/index.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
+import { nodeServiceWorld } from '../../../src/services/common/world.ts'
 import { startRegistry } from '../../../src/services/registry/registry.ts'
 import { RegistryStore } from '../../../src/services/registry/store/store.ts'
 import { httpClient, serviceContext } from '../support.ts'
@@ -121,6 +123,7 @@ it('hands over at once when the leader stops', async () => {
 it('applies a forwarded write before it responds, so that its next read has it', async () => {
   const log = { written: 0, applied: 0 }
   const store = new RegistryStore({
+    clock: nodeServiceWorld.clock,
     reader: { catchUp: async () => Object.assign(log, { applied: log.written }) },
     forwarder: { send: async () => ({ status: 200, body: Buffer.from(`${++log.written}`) }) },
     election: () => ({ leader: { url: 'http://leader', isSelf: false } }),

@@ -1,11 +1,10 @@
 /** Basic and bearer authentication, as `authentication.method` selects them. */
-import type { Log } from '../../../runtime/log.ts'
-import { createNodeClock } from '../../../runtime/node/clock.ts'
+
 import { readHostFile } from '../../../runtime/node/host-files.ts'
-import { nodeHttpClient } from '../../../runtime/node/http/client.ts'
 import { OAuthEndpoint } from '../../../security/sasl/oauth-endpoint.ts'
 import { signedTokenValidator, type TokenValidator } from '../../../security/sasl/token-validator.ts'
 import { readConfigFile, type ServiceConfig } from '../config.ts'
+import type { ServiceContext } from '../service.ts'
 import { HttpError } from './errors.ts'
 import { PasswordFile } from './password-file.ts'
 
@@ -46,29 +45,30 @@ function openPasswordFile(config: ServiceConfig): PasswordFile {
   }
 }
 
-function openTokenValidator(config: ServiceConfig, log: Log): Promise<TokenValidator> {
+function openTokenValidator({ config, log, world }: ServiceContext): Promise<TokenValidator> {
   const url = config.text(JWKS_URL)
   if (!url) throw new Error(`${JWKS_URL}: required for BEARER`)
   const rules = {
-    keys: new OAuthEndpoint({ name: JWKS_URL, value: url }, { http: nodeHttpClient, readFile: readHostFile }),
+    keys: new OAuthEndpoint({ name: JWKS_URL, value: url }, { http: world.http, readFile: readHostFile }),
     timing: JWKS_TIMING,
     issuer: config.text('oauthbearer.expected.issuer'),
     audience: config.list('oauthbearer.expected.audience'),
     subjectClaim: config.text('oauthbearer.sub.claim.name') || 'sub',
     skewMs: CLOCK_SKEW_MS,
   }
-  return signedTokenValidator(rules, { clock: createNodeClock({ keepsAlive: false }), log })
+  return signedTokenValidator(rules, { clock: world.clock, log })
 }
 
 /** Null if the configs turn authentication off. */
-export async function openAuthenticator(config: ServiceConfig, log: Log): Promise<Authenticator | null> {
+export async function openAuthenticator(context: ServiceContext): Promise<Authenticator | null> {
+  const { config } = context
   const method = config.choice(['authentication.method'], ['NONE', 'BASIC', 'BEARER', 'BASIC,BEARER'], 'NONE')
   if (method === 'NONE') return null
   const realm = (config.text('authentication.realm') || 'sluice').replace(/[^\w .-]/g, '')
   const passwords = method.includes('BASIC') ? openPasswordFile(config) : null
   const roles =
     passwords === null ? [] : config.list('authentication.roles').filter((role) => !/^\*+$/.test(role))
-  const tokens = method.includes('BEARER') ? await openTokenValidator(config, log) : null
+  const tokens = method.includes('BEARER') ? await openTokenValidator(context) : null
   const unauthorized = (): HttpError => new HttpError(401, 'Unauthorized')
   return {
     challenge: `${passwords === null ? 'Bearer' : 'Basic'} realm="${realm}"`,

@@ -1,10 +1,10 @@
 /** The HTTP server of every service: TLS, authentication, limits, the browser guard and the operators' routes. */
 import type { Server } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { hostname } from 'node:os'
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify'
 import type { Registry } from 'prom-client'
 import type { Log } from '../../../runtime/log.ts'
+import { repeat } from '../../../runtime/waiting.ts'
 import type { ServiceContext } from '../service.ts'
 import { type Authenticator, credentialsOf, openAuthenticator } from './authentication.ts'
 import { BrowserGuard } from './browser-guard.ts'
@@ -139,11 +139,11 @@ export async function createHttpServer(
   context: ServiceContext,
   options: HttpServerOptions,
 ): Promise<HttpServer> {
-  const { config, log } = context
+  const { config, log, world } = context
   const listener = await listenerOf(config, options.defaultPort, options.tlsPrefix)
   const app = createApp(context, listener, options)
   const guard = new BrowserGuard(config, listener)
-  const authenticator = await openAuthenticator(config, log)
+  const authenticator = await openAuthenticator(context)
   handleErrors(app, log, options)
   guardRequests(app, guard, authenticator, [
     ...HEALTH_PATHS,
@@ -168,22 +168,21 @@ export async function createHttpServer(
         log.warn('The listener has no TLS, so passwords travel in plain text')
     },
     async listen() {
-      await app.listen({ host, port: listener.port })
-      const { port } = app.server.address() as AddressInfo
+      const port = await world.listen(app, host, listener.port)
       const url = `${tls === null ? 'http' : 'https'}://${addressOf(advertisedHost, port)}`
       return { url, addresses: [addressOf(host, port)] }
     },
     async close() {
       // A connection that was busy when the server closed would otherwise stay until its keep-alive timeout.
-      const idle = setInterval(() => app.server.closeIdleConnections(), 50)
+      const idle = repeat(world.clock, 50, () => app.server.closeIdleConnections())
       http2?.drain()
-      const late = setTimeout(() => {
+      const late = world.clock.schedule(DRAIN_TIMEOUT_MS, () => {
         app.server.closeAllConnections()
         http2?.destroy()
-      }, DRAIN_TIMEOUT_MS)
+      })
       await app.close().finally(() => {
-        clearInterval(idle)
-        clearTimeout(late)
+        idle.cancel()
+        late.cancel()
         authenticator?.close()
       })
     },

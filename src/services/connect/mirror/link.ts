@@ -1,9 +1,11 @@
 /** The two clusters of a flow, and the compacted topics in which it keeps state. */
+
 import { Client } from '../../../client/client.ts'
 import { ClientError } from '../../../client/client-error.ts'
 import type { Resources } from '../../../common/resources.ts'
 import { connectCluster, type KafkaConnection } from '../../common/service.ts'
 import { TopicReader } from '../../common/topic-reader.ts'
+import { nodeServiceWorld } from '../../common/world.ts'
 import type { Flow } from './flow-config.ts'
 
 export interface Link {
@@ -35,6 +37,7 @@ export async function readTable(client: Client, topic: string): Promise<Map<stri
   if (details === undefined) return table
   const reader = new TopicReader(
     client,
+    nodeServiceWorld.clock,
     topic,
     ({ key, value }) =>
       void (value === null ? table.delete(String(key)) : table.set(String(key), String(value))),

@@ -4,10 +4,11 @@
  * A key is global, belongs to a cluster (`A.bootstrap.servers`), or belongs to a flow (`A->B.topics`). The more specific one wins.
  * Every key must be understood.
  */
+
 import { Client } from '../../../client/client.ts'
-import { silentLog } from '../../../runtime/log.ts'
 import { ServiceConfig } from '../../common/config.ts'
 import { connectCluster, type KafkaConnection, kafkaConnection } from '../../common/service.ts'
+import { nodeServiceWorld } from '../../common/world.ts'
 import { splitList } from '../api/config.ts'
 import {
   type ConfigDefinition,
@@ -144,7 +145,10 @@ export async function readMirrorConfig(
   const clusterOf = async (alias: string, preset: KafkaConnection = { bootstrap: [] }) => {
     const own = Object.entries(select(merged(`${alias}.`), CONNECTION_KEY))
     const config = new ServiceConfig(own.map(([name, value]) => [`${alias}.${name}`, value]))
-    const connection = await kafkaConnection({ config, log: silentLog, connection: preset }, `${alias}.`)
+    const connection = await kafkaConnection(
+      { config, world: nodeServiceWorld, connection: preset },
+      `${alias}.`,
+    )
     if (connection.bootstrap.length === 0) throw new ConfigError(`${alias}.bootstrap.servers`, 'is required')
     return { alias, connection }
   }

@@ -1,4 +1,5 @@
 /** Assembles `sluice mirror`: a Connect worker in the target of each flow, and one HTTP server for their metrics. */
+
 import { isDeepStrictEqual } from 'node:util'
 import { Client } from '../../../client/client.ts'
 import { Resources } from '../../../common/resources.ts'
@@ -6,6 +7,7 @@ import type { Log } from '../../../runtime/log.ts'
 import { ServiceConfig } from '../../common/config.ts'
 import { createHttpServer } from '../../common/http/server.ts'
 import { connectCluster, type RunningService, runService } from '../../common/service.ts'
+import { nodeServiceWorld } from '../../common/world.ts'
 import { WorkerGroup } from '../cluster/worker-group.ts'
 import { AllowedDirectories } from '../config/allowed-directories.ts'
 import { ConfigProviders } from '../config/providers.ts'
@@ -100,7 +102,10 @@ export function startMirror(
       mapError: () => null,
     }
     const server = resources.add(
-      await createHttpServer({ config, log, connection: { bootstrap: [] } }, options),
+      await createHttpServer(
+        { config, log, world: nodeServiceWorld, connection: { bootstrap: [] } },
+        options,
+      ),
     )
     server.checkConfigs()
     const metrics = new ConnectMetrics(server.metrics)

@@ -1,10 +1,12 @@
 /** Where a store keeps its records: a compacted topic, or for a standalone worker memory or a file. */
+
 import { open, readFile, rename } from 'node:fs/promises'
 import type { Client } from '../../../client/client.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { type CompactedTopic, ensureCompactedTopic } from '../../common/compacted-topic.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'
 import { TopicReader } from '../../common/topic-reader.ts'
+import { nodeServiceWorld } from '../../common/world.ts'
 
 export type Apply = (record: StateRecord) => void
 
@@ -28,6 +30,7 @@ export async function readTopic(
   const partitionCount = await ensureCompactedTopic(client, topic, log)
   return new TopicReader(
     client,
+    nodeServiceWorld.clock,
     topic.name,
     ({ key, value, partition, offset }) => {
       try {

@@ -1,10 +1,12 @@
 /** Opens the three stores of a distributed or a standalone worker. */
+
 import type { Client } from '../../../client/client.ts'
 import type { Resources } from '../../../common/resources.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { type CompactedTopic, whenReachable } from '../../common/compacted-topic.ts'
 import { FencedWriter } from '../../common/fenced-writer.ts'
 import type { TopicReader } from '../../common/topic-reader.ts'
+import { nodeServiceWorld } from '../../common/world.ts'
 import type { WorkerConfig } from '../config/worker-config.ts'
 import type { Stores } from '../runtime/worker-context.ts'
 import { ConfigState } from './config-state.ts'
@@ -48,7 +50,14 @@ export async function openDistributedStores(
 ): Promise<OpenStores> {
   const [configs, offsets, statuses] = [new ConfigState(), new OffsetState(), new StatusState()]
   const read = async (topic: CompactedTopic, apply: Apply): Promise<TopicReader> =>
-    resources.add(await whenReachable(() => readTopic(client, topic, apply, log), START_TIMEOUT_MS, log))
+    resources.add(
+      await whenReachable(
+        () => readTopic(client, topic, apply, log),
+        START_TIMEOUT_MS,
+        nodeServiceWorld.clock,
+        log,
+      ),
+    )
   const configReader = await read(config.configTopic, configs.apply)
   const offsetReader = await read(config.offsetTopic, offsets.apply)
   const statusReader = await read(config.statusTopic, statuses.apply)

@@ -1,6 +1,8 @@
 /** Gives routes a current state to read, and takes their writes to the leader. */
-import { setTimeout as sleep } from 'node:timers/promises'
+
 import type { FastifyRequest } from 'fastify'
+import type { Clock } from '../../../runtime/clock.ts'
+import { pause, timeoutSignal } from '../../../runtime/waiting.ts'
 import type { Decision, FencedWriter } from '../../common/fenced-writer.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { FORWARDED_HEADER, type Forwarder } from '../../common/http/forward.ts'
@@ -9,6 +11,7 @@ import type { TopicReader } from '../../common/topic-reader.ts'
 import { errorCodes, registryError } from '../errors.ts'
 
 export interface StoreParts {
+  readonly clock: Clock
   readonly reader: TopicReader
   readonly writer: FencedWriter
   readonly forwarder: Forwarder
@@ -33,7 +36,8 @@ export class RegistryStore {
    * state as it is, without waiting, until a check in the background succeeds.
    */
   async refresh(): Promise<boolean> {
-    const catchUp = (): Promise<void> => this.#parts.reader.catchUp(AbortSignal.timeout(REFRESH_TIMEOUT_MS))
+    const catchUp = (): Promise<void> =>
+      this.#parts.reader.catchUp(timeoutSignal(this.#parts.clock, REFRESH_TIMEOUT_MS))
     if (this.#isRecovering) {
       catchUp().then(
         () => this.#setRecovering(false),
@@ -53,8 +57,8 @@ export class RegistryStore {
     request: FastifyRequest,
     decide: () => Promise<Decision<unknown>> | Decision<unknown>,
   ): Promise<unknown> {
-    const { election, writer, writeTimeoutMs } = this.#parts
-    const deadline = AbortSignal.timeout(writeTimeoutMs)
+    const { clock, election, writer, writeTimeoutMs } = this.#parts
+    const deadline = timeoutSignal(clock, writeTimeoutMs)
     while (!deadline.aborted) {
       const leader = election()?.leader
       if (leader?.isSelf) return await writer.write(leader.term, deadline, decide)
@@ -66,7 +70,7 @@ export class RegistryStore {
         await this.refresh()
         return forwarded.body
       }
-      await sleep(LEADER_POLL_MS)
+      await pause(clock, LEADER_POLL_MS)
     }
     const url = election()?.leader?.url
     throw url === undefined

@@ -4,10 +4,12 @@
  * There is no leader. Any server appends a command, which names the catalog that it was planned on. If another command came first,
  * every server ignores it, and its author plans it again.
  */
+
 import { randomBytes, randomUUID } from 'node:crypto'
 import type { Client } from '../../../client/client.ts'
 import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
 import type { Producer } from '../../../client/producer/producer.ts'
+import type { Clock } from '../../../runtime/clock.ts'
 import { TopicReader } from '../../common/topic-reader.ts'
 import { applyCommand, type Catalog, type Command, EMPTY_CATALOG } from '../catalog/catalog.ts'
 import { SqlError } from '../errors.ts'
@@ -32,10 +34,10 @@ export class CommandLog {
   /** By key, whether the records that this server awaits took effect. */
   readonly #outcomes = new Map<string, boolean>()
 
-  constructor(client: Client, topic: string) {
+  constructor(client: Client, clock: Clock, topic: string) {
     this.#topic = topic
     this.#producer = client.producer()
-    this.#reader = new TopicReader(client, topic, (record) => this.#apply(record))
+    this.#reader = new TopicReader(client, clock, topic, (record) => this.#apply(record))
   }
 
   get failure(): Promise<never> {

@@ -1,10 +1,12 @@
 /** What Confluent's Avro, Protobuf and JSON Schema converters share: configs, subjects, framing and caches. */
+
 import { schemaOfFrame } from '../../../../serde/decode-record.ts'
 import { readFrame, writeFrame } from '../../../../serde/framing.ts'
 import type { RegistryClient } from '../../../../serde/registry/client.ts'
 import type { ParsedSchema, SchemaType } from '../../../../serde/schema.ts'
 import { ServiceConfig } from '../../../common/config.ts'
 import { registryClientOf } from '../../../common/registry-client.ts'
+import { nodeServiceWorld } from '../../../common/world.ts'
 import {
   type ConfigOf,
   type Converter,
@@ -122,7 +124,7 @@ export function registryConverter(name: string, format: Format): ConverterPlugin
     name,
     config: definition,
     async create(config, { isKey, properties }) {
-      const registry = await registryClientOf(new ServiceConfig(Object.entries(properties)))
+      const registry = await registryClientOf(new ServiceConfig(Object.entries(properties)), nodeServiceWorld)
       if (registry === null) throw new Error('schema.registry.url: must not be empty')
       return new RegistryConverter(format, registry, config, isKey)
     },

@@ -1,0 +1,34 @@
+/** Everything through which a service reaches time and the network, so that tests can run it in virtual time. */
+import type { AddressInfo } from 'node:net'
+import type { FastifyInstance } from 'fastify'
+import { Cluster, type ClusterOptions } from '../../client/cluster.ts'
+import type { Remedies } from '../../client/network/remedies.ts'
+import { createNodeClientWorld } from '../../client/node-world.ts'
+import type { Clock } from '../../runtime/clock.ts'
+import type { StreamingHttpClient } from '../../runtime/http-client.ts'
+import { createNodeClock } from '../../runtime/node/clock.ts'
+import { nodeHttpClient } from '../../runtime/node/http/client.ts'
+import { nodeRandom } from '../../runtime/node/random.ts'
+import type { Random } from '../../runtime/random.ts'
+
+export interface ServiceWorld {
+  /** Its timers keep no process alive, so a deadline need not be cancelled. The launcher keeps the process running. */
+  readonly clock: Clock
+  readonly random: Random
+  readonly http: StreamingHttpClient
+  /** Pass the result to `new Client()`, and close it after that client. */
+  connect(options: ClusterOptions, remedies?: Remedies): Cluster
+  /** Serves until `app` closes. Resolves to the port that was bound. */
+  listen(app: FastifyInstance, host: string, port: number): Promise<number>
+}
+
+export const nodeServiceWorld: ServiceWorld = {
+  clock: createNodeClock(),
+  random: nodeRandom,
+  http: nodeHttpClient,
+  connect: (options, remedies) => new Cluster(createNodeClientWorld(), options, remedies),
+  async listen(app, host, port) {
+    await app.listen({ host, port })
+    return (app.server.address() as AddressInfo).port
+  },
+}
