@@ -229,8 +229,9 @@ function timestampConversion({
   const nanosOf = (value: Data): bigint => {
     if (value instanceof Timestamp) return value.epochNanos
     if (typeof value === 'string' && format !== '') return BigInt(parse(value)) * NANOS_PER.millis
+    // As in Java, a finer count is rounded towards 1970.
     if (typeof value === 'bigint' || Number.isInteger(value))
-      return floorTo(BigInt(value as number) * unit, NANOS_PER.millis)
+      return ((BigInt(value as number) * unit) / NANOS_PER.millis) * NANOS_PER.millis
     throw new DataError('Expected a timestamp, an integer, or a string with format set')
   }
   return {
