@@ -4,10 +4,12 @@ import java.util.*;
 import org.apache.kafka.common.record.TimestampType;
 import org.apache.kafka.connect.json.JsonConverter;
 import org.apache.kafka.connect.sink.SinkRecord;
-import org.apache.kafka.connect.storage.SimpleHeaderConverter;
+import org.apache.kafka.connect.storage.*;
 import org.apache.kafka.connect.transforms.Transformation;
+import org.apache.kafka.connect.transforms.predicates.Predicate;
 
-/** Applies Kafka's transforms to the cases on standard input, and prints one result for each. */
+/** Applies Kafka's converters, transforms and predicates to the cases on standard input, and prints one result for each. */
+@SuppressWarnings("unchecked")
 public class Transforms {
   static final ObjectMapper JSON = new ObjectMapper();
 
@@ -15,23 +17,48 @@ public class Transforms {
     return bytes == null ? null : new String(bytes, StandardCharsets.UTF_8);
   }
 
-  @SuppressWarnings("unchecked")
+  static Object create(JsonNode stage) throws Exception {
+    for (var place : List.of("transforms", "transforms.predicates", "converters", "storage", "json"))
+      try {
+        return Class.forName("org.apache.kafka.connect." + place + "." + stage.get(0).asText()).getConstructor().newInstance();
+      } catch (ClassNotFoundException error) {
+        // It is in one of the other packages.
+      }
+    throw new ClassNotFoundException(stage.get(0).asText());
+  }
+
+  static Map<String, Object> configOf(JsonNode stage) {
+    return JSON.convertValue(stage.get(1), Map.class);
+  }
+
+  static Converter converter(JsonNode stage) throws Exception {
+    var converter = (Converter) create(stage);
+    converter.configure(configOf(stage), false);
+    return converter;
+  }
+
   static Object apply(JsonNode test) throws Exception {
-    var converter = new JsonConverter();
-    converter.configure(Map.of(), false);
-    var data = converter.toConnectData("t", test.get("input").asText().getBytes(StandardCharsets.UTF_8));
+    var data = converter(test.get("reader")).toConnectData("t", test.get("input").binaryValue());
     var record = new SinkRecord("shop.orders", 3, null, null, data.schema(), data.value(), 42, 1700000000123L, TimestampType.CREATE_TIME);
     for (JsonNode stage : test.get("chain")) {
-      var type = Class.forName("org.apache.kafka.connect.transforms." + stage.get(0).asText());
-      var transform = (Transformation<SinkRecord>) type.getConstructor().newInstance();
-      transform.configure(JSON.convertValue(stage.get(1), Map.class));
+      var plugin = create(stage);
+      if (plugin instanceof Predicate<?> predicate) {
+        predicate.configure(configOf(stage));
+        return String.valueOf(((Predicate<SinkRecord>) predicate).test(record));
+      }
+      var transform = (Transformation<SinkRecord>) plugin;
+      transform.configure(configOf(stage));
       if ((record = transform.apply(record)) == null) return "dropped";
     }
+
     var headers = new ArrayList<String>();
     for (var header : record.headers())
       headers.add(header.key() + "=" + text(new SimpleHeaderConverter().fromConnectHeader("t", header.key(), header.schema(), header.value())));
-    var key = text(converter.fromConnectData("t", record.keySchema(), record.key()));
-    return Arrays.asList(record.topic(), key, text(converter.fromConnectData("t", record.valueSchema(), record.value())), headers);
+    var json = new JsonConverter();
+    json.configure(Map.of(), true);
+    var key = json.fromConnectData("t", record.keySchema(), record.key());
+    var value = converter(test.get("writer")).fromConnectData("t", record.valueSchema(), record.value());
+    return Arrays.asList(record.topic(), key, value, headers);
   }
 
   public static void main(String[] arguments) throws Exception {
@@ -40,7 +67,7 @@ public class Transforms {
       try {
         results.add(apply(test));
       } catch (RuntimeException error) {
-        results.add("error");
+        results.add("! " + error.getClass().getSimpleName());
       }
     System.out.write(JSON.writeValueAsBytes(results));
     System.out.flush();

@@ -3,50 +3,24 @@
  *
  *   npm run interop:connect [-- BOOTSTRAP]
  *
- * It needs Java and Maven. Without a cluster, it starts Apache Kafka.
+ * It needs Java and Maven. Without a cluster, it starts Apache Kafka. It exits with 1 for an unknown difference.
  */
-import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
 import { Client } from '../../../src/client/index.ts'
-import { parseExactJson } from '../../../src/services/connect/converters/exact-json.ts'
 import { startKafka } from '../../integration/client-kafka.ts'
 import { eventually, spawnWorker } from '../../services/connect/support.ts'
-import { kafkaClasspath, spawnJavaWorker } from './java-worker.ts'
+import { spawnJavaWorker } from './java-worker.ts'
 import { runRestCalls } from './rest-calls.ts'
-import { applyInSluice, CASES } from './transform-cases.ts'
 
 function report(title: string, rows): void {
-  const different = rows.filter(
-    ({ java, sluice, normalize = (result) => result }) =>
-      !isDeepStrictEqual(normalize(java), normalize(sluice)),
-  )
+  const different = rows.filter(({ java, sluice }) => !isDeepStrictEqual(java, sluice))
   for (const { name, java, sluice } of different)
     console.log(`${name}\n  Java:   ${JSON.stringify(java)}\n  Sluice: ${JSON.stringify(sluice)}`)
   console.log(`${title}: ${rows.length - different.length} of ${rows.length} are equal`)
-  // Sluice accepts some records on which Java throws.
-  if (different.some(({ java }) => java !== 'error')) process.exitCode = 1
-}
-
-async function compareTransforms(): Promise<void> {
-  const program = join(import.meta.dirname, 'Transforms.java')
-  const java = JSON.parse(
-    execFileSync('java', ['-Dorg.slf4j.simpleLogger.defaultLogLevel=off', '-cp', kafkaClasspath(), program], {
-      input: JSON.stringify(CASES),
-    }).toString(),
-  )
-  const sluice = await Promise.all(CASES.map((test) => applyInSluice(test).catch(() => 'error')))
-  // Java orders the fields of an object without a schema by their hashes.
-  const normalize = (result) =>
-    Array.isArray(result)
-      ? result.map((part, index) => (part && [1, 2].includes(index) ? parseExactJson(part) : part))
-      : result
-  report(
-    'Transforms',
-    CASES.map(({ name }, index) => ({ name, java: java[index], sluice: sluice[index], normalize })),
-  )
+  if (different.length > 0) process.exitCode = 1
 }
 
 async function compareRestCalls(bootstrap: string): Promise<void> {
@@ -71,7 +45,7 @@ async function compareRestCalls(bootstrap: string): Promise<void> {
   rmSync(directory, { recursive: true })
 }
 
-await compareTransforms()
+await import('./transforms.ts')
 const kafka = process.argv[2] ? null : await startKafka({ 'group.initial.rebalance.delay.ms': 0 })
 try {
   const bootstrap = process.argv[2] ?? kafka.bootstrap[0]

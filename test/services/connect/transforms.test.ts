@@ -1,16 +1,9 @@
-/** The transforms give the results that test/interop/connect has compared with Java's. */
-import { createHash } from 'node:crypto'
+/** Replays what Kafka's converters, transforms and predicates returned. `node test/interop/connect/transforms.ts --record` records it. */
+import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { applyInSluice, CASES } from '../../interop/connect/transform-cases.ts'
+import { JAVA, printSnapshot, resultsInSluice, SNAPSHOT } from '../../interop/connect/transform-results.ts'
 
-it('keeps the compared results', async () => {
-  const lines = []
-  for (const test of CASES) {
-    const result = JSON.stringify(await applyInSluice(test).catch(() => 'error'))
-    // The results repeat long schemas. The interop script prints them in full.
-    lines.push(
-      `${result.length < 10 ? result : createHash('sha256').update(result).digest('hex').slice(0, 8)} ${test.name}\n`,
-    )
-  }
-  await expect(lines.join('')).toMatchFileSnapshot('transforms.snapshot.txt')
+it("returns Java's values and refuses what Java refuses, apart from the known differences", async () => {
+  const recorded = readFileSync(SNAPSHOT, 'utf8').replace(new RegExp(`${JAVA}.*`, 'g'), '')
+  expect(printSnapshot(await resultsInSluice())).toBe(recorded)
 })

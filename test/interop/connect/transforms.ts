@@ -1,0 +1,77 @@
+/**
+ * Compares Kafka's converters, transforms and predicates with Sluice's, and with the snapshot that `npm test` replays.
+ *
+ *   node test/interop/connect/transforms.ts [--record]
+ *
+ * It needs Java and Maven. It exits with 1 for a difference that is not listed here, and otherwise `--record` rewrites the snapshot.
+ */
+import { execFileSync } from 'node:child_process'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { kafkaClasspath } from './java-worker.ts'
+import { CASES, JAVA, printResult, printSnapshot, resultsInSluice, SNAPSHOT } from './transform-results.ts'
+
+/** Each matches `TITLE: INPUT => JAVA'S RESULT`. */
+const KNOWN_DIFFERENCES = [
+  // Java throws, and Sluice has a result.
+  /MaskField.*: tombstone => !/,
+  /MaskField\$Value \{"fields":"[\w,]*,(price|p)".*: (struct|defaults) => !/,
+  /SetSchemaMetadata.*: (string|int8.*) => !/,
+  /TimestampConverter.*"(Date|Time|Timestamp)".*: (map|plain \d+) => !/,
+  /Cast.*: int32\/Date\(v1\) 19782 => !/,
+  /^JsonConverter \| JsonConverter: (''|bytes\/Decimal.* 12) => !/,
+  /^BooleanConverter.*: 0x02 => !/,
+  // Java alters the value, and Sluice keeps or refuses it.
+  /MaskField.*"300"\}: kinds/,
+  /^JsonConverter \| JsonConverter: (int8 (128|-129|"1"|1\.5)|int64 (9223372036854775808|true)|double ".*"|boolean "true"|array<int8> \{\}) =>/,
+  /"schema\.content".*: '"7"'/,
+  // Sluice also converts the schema of a null, and a schema's default.
+  /Cast.*: int32\? null => unchanged/,
+  /TimestampConverter.*: int64\?\(default=86400001\) null => int/,
+  // Kafka 4 ignores the older name of `exclude`.
+  /ReplaceField\$Value \{"blacklist"/,
+  // Before version 19, Java prints some floats with more digits than they need.
+  /=> (float -?2\.14748365E9|'1\.17549435E-38')$/,
+]
+
+function resultsInJava(): string[] {
+  const input = JSON.stringify(
+    CASES.map((test) => ({ ...test, input: test.input?.toString('base64') ?? null })),
+  )
+  const program = join(import.meta.dirname, 'Transforms.java')
+  const output = execFileSync('java', ['-Duser.language=en', '-cp', kafkaClasspath(), program], { input })
+  const decode = (base64) => (base64 === null ? null : Buffer.from(base64, 'base64'))
+  return JSON.parse(String(output)).map((result, index) =>
+    printResult(
+      typeof result === 'string' ? result : [result[0], decode(result[1]), decode(result[2]), result[3]],
+      CASES[index],
+    ),
+  )
+}
+
+/** Java throws many classes of exception for a bad record. */
+const expectedOf = (java: string) =>
+  java.replace(/^! .*/, java === '! ConfigException' ? '! ConfigError' : '! DataError')
+
+const java = resultsInJava()
+const sluice = await resultsInSluice()
+const differences = CASES.flatMap(({ title, label }, index) =>
+  expectedOf(java[index]) === sluice[index]
+    ? []
+    : { name: `${title}: ${label} => ${java[index]}`, own: sluice[index] },
+)
+const unknown = differences.filter(({ name }) => !KNOWN_DIFFERENCES.some((known) => known.test(name)))
+for (const { name, own } of unknown) console.log(`${name}\n  Sluice: ${own}`)
+console.log(
+  `Transforms and converters: ${CASES.length - differences.length} of ${CASES.length} are equal, and ${unknown.length} differences are unknown`,
+)
+
+const snapshot = printSnapshot(
+  sluice.map((own, index) => (own === java[index] ? own : own + JAVA + java[index])),
+)
+if (unknown.length > 0) process.exitCode = 1
+else if (process.argv.includes('--record')) writeFileSync(SNAPSHOT, snapshot)
+else if (readFileSync(SNAPSHOT, 'utf8') !== snapshot) {
+  console.log('The snapshot is out of date. Run: node test/interop/connect/transforms.ts --record')
+  process.exitCode = 1
+}
