@@ -13,7 +13,7 @@ import { brokerGreeting, connectable } from './greeting.ts'
 import type { LocalServices } from './local-services.ts'
 import { limits } from './runtime/limits.ts'
 import { LOG_LEVELS, type Log, type LogLevel } from './runtime/log.ts'
-import { readHostFile } from './runtime/node/host-files.ts'
+import { readHostFile, realHostPath } from './runtime/node/host-files.ts'
 import { createNodeLog } from './runtime/node/log.ts'
 import { createNodeWorld } from './runtime/node/world.ts'
 import { noPeers, type PeerNetwork } from './runtime/peers.ts'
@@ -36,6 +36,7 @@ function load(terminal: Terminal, { configFile, overrides }: StartOptions): Load
     environment: terminal.environment,
     overrides,
     readFile: readHostFile,
+    realPath: realHostPath,
   })
   return loaded.ok ? loaded : fail(terminal, loaded.problems)
 }

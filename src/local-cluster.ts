@@ -7,7 +7,7 @@ import { type LocalNode, planLocalCluster } from './broker/config/local-cluster-
 import type { StartOptions } from './cli/start.ts'
 import { clusterGreeting, connectable, WARNING_PREFIX } from './greeting.ts'
 import type { LocalServices } from './local-services.ts'
-import { readHostFile } from './runtime/node/host-files.ts'
+import { readHostFile, realHostPath } from './runtime/node/host-files.ts'
 import { shellCommand } from './runtime/node/invocation.ts'
 import type { Processes, StartedProcess } from './runtime/processes.ts'
 import type { Terminal } from './runtime/terminal.ts'
@@ -24,6 +24,7 @@ export async function runLocalCluster(
     environment: terminal.environment,
     overrides: options.overrides,
     readFile: readHostFile,
+    realPath: realHostPath,
   })
   for (const message of [...warnings, ...problems]) terminal.writeError(`sluice: ${message}\n`)
   terminal.exit(problems.length > 0 ? 1 : await supervise(terminal, processes, nodes, services))

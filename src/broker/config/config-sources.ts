@@ -1,5 +1,6 @@
 /** Merges the user's configs. From lowest to highest precedence: properties file, environment, command line. */
 
+import type { RealPath } from '../../common/paths.ts'
 import { decodeProperties, parseProperties } from '../../common/properties.ts'
 import {
   COMMAND_LINE,
@@ -21,6 +22,8 @@ export interface ConfigSources {
   readonly overrides: readonly (readonly [string, string])[]
   /** Omitted by embedded and simulated nodes, which see no files of the host. */
   readonly readFile?: ReadFile
+  /** Required with the files of a real host, where a link could lead out of a provider's `allowed.paths`. */
+  readonly realPath?: RealPath
 }
 
 export function mergeSources(

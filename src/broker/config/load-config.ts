@@ -1,4 +1,5 @@
 /** Builds and validates a node's static configuration. Every config is applied, refused, or reported as having no effect. */
+import { normalizePath } from '../../common/paths.ts'
 import { staticConfigProblems } from '../../coordination/configs/broker-rules.ts'
 import {
   brokerConfigWarning,
@@ -30,7 +31,7 @@ export type LoadedConfig =
 const DEFAULT_NODE_ID = '1'
 
 export function loadConfig(given: ConfigSources): LoadedConfig {
-  const sources = { readFile: () => null, ...given }
+  const sources = { readFile: () => null, realPath: normalizePath, ...given }
   const diagnostics: Diagnostics = { problems: [], warnings: [] }
   const { problems, warnings } = diagnostics
   const entries = effectiveEntries(sources, diagnostics)

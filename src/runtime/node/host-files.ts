@@ -1,5 +1,6 @@
 /** Reads the small files that configure a node. Unlike `Disk`, it handles pipes and /proc, whose size is unknown. */
-import { closeSync, openSync, readSync } from 'node:fs'
+import { closeSync, lstatSync, openSync, readSync, realpathSync } from 'node:fs'
+import { basename, dirname, join, resolve } from 'node:path'
 import { limits } from '../limits.ts'
 
 /** Returns null if the file does not exist. */
@@ -22,5 +23,19 @@ export function readHostFile(path: string): Buffer | null {
     throw new Error(`it is larger than ${limits.configFileBytesMax} bytes`)
   } finally {
     closeSync(descriptor)
+  }
+}
+
+/** Resolves the links of a path whose last parts need not exist. */
+export function realHostPath(path: string): string {
+  const absolute = resolve(path)
+  try {
+    return realpathSync.native(absolute)
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
+    // Creating the file would follow the link.
+    if (lstatSync(absolute, { throwIfNoEntry: false })?.isSymbolicLink())
+      throw new Error(`${absolute} is a link to a missing file`)
+    return join(realHostPath(dirname(absolute)), basename(absolute))
   }
 }

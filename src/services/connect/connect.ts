@@ -20,7 +20,6 @@ import {
 } from '../common/service.ts'
 import { ConfigError, validateConfig } from './api/index.ts'
 import { WorkerGroup } from './cluster/worker-group.ts'
-import { AllowedDirectories } from './config/allowed-directories.ts'
 import { ConfigProviders } from './config/providers.ts'
 import { type WorkerConfig, workerConfigOf } from './config/worker-config.ts'
 import { parseExactJson } from './converters/exact-json.ts'
@@ -115,8 +114,7 @@ export function startConnect(service: ServiceContext): Promise<RunningService> {
       }),
     )
     const presets = isLoopback(server.listener.host) ? [process.cwd()] : []
-    const allowed = config.allowedDirectories.length > 0 ? config.allowedDirectories : presets
-    const directories = new AllowedDirectories(allowed, 'allowed.directories')
+    const directories = config.allowedDirectories.length > 0 ? config.allowedDirectories : presets
     const providers = new ConfigProviders(service.config, directories)
     server.checkConfigs()
     const plugins = new Plugins(await loadPluginPath(config.pluginPath, log))

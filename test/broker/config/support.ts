@@ -1,6 +1,8 @@
 /** Runs the config loader over files in memory. */
+
 import type { ConfigSources } from '../../../src/broker/config/config-sources.ts'
 import { loadConfig } from '../../../src/broker/config/load-config.ts'
+import { normalizePath } from '../../../src/common/paths.ts'
 import { encodeMetaProperties } from '../../../src/storage/directories/meta-properties.ts'
 
 export interface Setup {
@@ -20,6 +22,7 @@ export function sourcesOf({
     file: properties === undefined ? null : 'server.properties',
     environment,
     overrides: Object.entries(overrides),
+    realPath: normalizePath,
     readFile(path) {
       const content = path === 'server.properties' ? properties : files[path]
       return content === undefined ? null : Buffer.from(content)

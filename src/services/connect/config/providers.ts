@@ -1,73 +1,74 @@
-/** Resolves placeholders such as `${file:/etc/db.properties:password}`, so that secrets stay out of the config topic. */
+/** Resolves the placeholders in connector configs, so that secrets stay out of the config topic. */
+import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import { decodeProperties, parseProperties } from '../../../common/properties.ts'
+import {
+  ConfigProvider,
+  type Placeholder,
+  type ProviderHost,
+  placeholdersIn,
+  replacePlaceholders,
+} from '../../../common/config-providers.ts'
+import { messageOf } from '../../../common/errors.ts'
+import { realHostPath } from '../../../runtime/node/host-files.ts'
 import type { ServiceConfig } from '../../common/config.ts'
-import { ConfigError, type Properties } from '../api/index.ts'
-import { AllowedDirectories } from './allowed-directories.ts'
+import type { Properties } from '../api/config.ts'
+import { ConfigError } from '../api/errors.ts'
 import { compilePattern } from './patterns.ts'
 
-type Provider = (path: string, key: string) => Promise<string | undefined>
-
-const PLACEHOLDER = /\$\{([^{}:]*):(?:([^{}]*?):)?([^{}:]*)\}/g
-const CLASSES = ['FileConfigProvider', 'DirectoryConfigProvider', 'EnvVarConfigProvider']
-
-export function isPlaceholder(text: string): boolean {
-  return text !== '' && text.replace(PLACEHOLDER, '') === ''
+const HOST: ProviderHost = {
+  environment: process.env,
+  realPath: realHostPath,
+  exists: existsSync,
+  compileRe2: compilePattern,
 }
 
-function providerOf(config: ServiceConfig, name: string, fallback: AllowedDirectories): Provider {
-  const prefix = `config.providers.${name}.`
-  const type = config.text(`${prefix}class`)?.replace('org.apache.kafka.common.config.provider.', '') ?? ''
-  if (!CLASSES.includes(type)) throw new Error(`${prefix}class: expected one of ${CLASSES.join(', ')}`)
-  if (type === 'EnvVarConfigProvider') {
-    const patternName = `${prefix}param.allowlist.pattern`
-    const pattern = config.text(patternName)
-    if (!pattern)
-      throw new Error(`${patternName}: required, because connectors could read every variable otherwise`)
-    const allowed = compilePattern(pattern)
-    return async (_path, key) =>
-      allowed.matches(key) && Object.hasOwn(process.env, key) ? process.env[key] : undefined
+function createProvider(config: ServiceConfig, name: string, directories: readonly string[]): ConfigProvider {
+  const prefix = `config.providers.${name}`
+  const option = (own: string): string | undefined => config.text(`${prefix}.${own}`) ?? undefined
+  let provider: ConfigProvider
+  try {
+    provider = new ConfigProvider(option, HOST, directories)
+  } catch (error) {
+    throw new ConfigError(prefix, messageOf(error))
   }
-  const paths = config.list(`${prefix}param.allowed.paths`)
-  const allowed =
-    paths.length === 0 ? fallback : new AllowedDirectories(paths, `${prefix}param.allowed.paths`)
-  if (type === 'DirectoryConfigProvider')
-    return async (path, key) => readFile(await allowed.resolve(join(path, key)), 'utf8')
-  return async (path, key) =>
-    parseProperties(decodeProperties(await readFile(await allowed.resolve(path)))).findLast(
-      (one) => one.key === key,
-    )?.value
+  if (provider.type === 'EnvVarConfigProvider' && !option('param.allowlist.pattern'))
+    throw new ConfigError(
+      `${prefix}.param.allowlist.pattern`,
+      'required, because connectors could read every variable otherwise',
+    )
+  return provider
+}
+
+async function readValue(provider: ConfigProvider, name: string, placeholder: Placeholder): Promise<string> {
+  try {
+    const lookup = provider.lookUp(placeholder)
+    return typeof lookup === 'string' ? lookup : lookup.valueIn(await readFile(lookup.file))
+  } catch (error) {
+    throw new ConfigError(name, `cannot resolve ${placeholder.text}: ${messageOf(error)}`)
+  }
 }
 
 export class ConfigProviders {
-  readonly #providers: ReadonlyMap<string, Provider>
+  readonly #providers: ReadonlyMap<string, ConfigProvider>
 
-  constructor(config: ServiceConfig, fallback: AllowedDirectories) {
+  /** A provider without `allowed.paths` may read the files in `directories`. */
+  constructor(config: ServiceConfig, directories: readonly string[]) {
     this.#providers = new Map(
-      config.list('config.providers').map((name) => [name, providerOf(config, name, fallback)]),
+      config.list('config.providers').map((name) => [name, createProvider(config, name, directories)]),
     )
   }
 
   /** `secrets` are the values that were inserted. A placeholder of an unknown provider stays, as in Kafka. */
   async resolve(stored: Properties): Promise<{ properties: Properties; secrets: string[] }> {
-    const secrets: string[] = []
-    const entries: [string, string][] = []
-    for (const [name, text] of Object.entries(stored)) {
-      const values = new Map<string, string>()
-      for (const [placeholder, providerName = '', path = '', key = ''] of text.matchAll(PLACEHOLDER)) {
-        const provider = this.#providers.get(providerName)
-        if (provider === undefined) continue
-        const value = await provider(path, key).catch((error: Error) => {
-          throw new ConfigError(name, `cannot resolve ${placeholder}: ${error.message}`)
-        })
-        if (value === undefined)
-          throw new ConfigError(name, `cannot resolve ${placeholder}: it is missing or not allowed`)
-        values.set(placeholder, value)
-        secrets.push(value)
+    const values = new Map<string, string>()
+    for (const [name, text] of Object.entries(stored))
+      for (const placeholder of placeholdersIn(text)) {
+        const provider = this.#providers.get(placeholder.provider)
+        if (provider !== undefined) values.set(placeholder.text, await readValue(provider, name, placeholder))
       }
-      entries.push([name, text.replace(PLACEHOLDER, (placeholder) => values.get(placeholder) ?? placeholder)])
-    }
-    return { properties: Object.fromEntries(entries), secrets }
+
+    const insert = ({ text }: Placeholder): string => values.get(text) ?? text
+    const entries = Object.entries(stored).map(([name, text]) => [name, replacePlaceholders(text, insert)])
+    return { properties: Object.fromEntries(entries), secrets: [...values.values()] }
   }
 }

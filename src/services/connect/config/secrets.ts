@@ -1,7 +1,8 @@
 /** Keeps passwords out of responses, traces and logs. */
+
+import { isPlaceholder } from '../../../common/config-providers.ts'
 import { keysOf } from '../api/config.ts'
 import type { ConfigDefinition, Properties } from '../api/index.ts'
-import { isPlaceholder } from './providers.ts'
 
 export const HIDDEN = '[hidden]'
 

@@ -17,7 +17,6 @@ import {
   validateConfig,
   withPrefix,
 } from '../api/index.ts'
-import { AllowedDirectories } from '../config/allowed-directories.ts'
 import { CONSUMER_CONFIG, PRODUCER_CONFIG } from '../config/client-configs.ts'
 import { ConfigProviders } from '../config/providers.ts'
 import { aliasProblem, FLOW_CONFIG, type Flow, IDENTITY_POLICY } from './flow-config.ts'
@@ -125,7 +124,7 @@ async function propertiesOf({ configFile: file, overrides, clusters }: MirrorInp
   const all = [...(clusters ? presetsOf(clusters) : []), ...overrides]
   const config = ServiceConfig.load({ file, environment: {}, overrides: all }, '')
   // The operator writes these configs, so they may name any file.
-  const providers = new ConfigProviders(config, new AllowedDirectories(['/'], 'allowed.paths'))
+  const providers = new ConfigProviders(config, ['/'])
   return (await providers.resolve(Object.fromEntries(config.section('', /^/)))).properties
 }
 

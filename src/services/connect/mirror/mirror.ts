@@ -9,7 +9,6 @@ import { createHttpServer } from '../../common/http/server.ts'
 import { connectCluster, type RunningService, runService } from '../../common/service.ts'
 import { nodeServiceWorld } from '../../common/world.ts'
 import { WorkerGroup } from '../cluster/worker-group.ts'
-import { AllowedDirectories } from '../config/allowed-directories.ts'
 import { ConfigProviders } from '../config/providers.ts'
 import { workerConfigOf } from '../config/worker-config.ts'
 import { entryOf, Plugins } from '../plugins/plugins.ts'
@@ -66,14 +65,13 @@ async function startFlow(
   const client = new Client(cluster)
   resources.add({ close: () => client.close({ signal: AbortSignal.abort() }) })
   const { failures, ...stores } = await openDistributedStores(client, config, resources, log)
-  const directories = new AllowedDirectories([], 'allowed.directories')
   const context: WorkerContext = {
     ...stores,
     config,
     log,
     plugins: new Plugins([entryOf(mirrorConnector(flow))]),
-    providers: new ConfigProviders(service, directories),
-    directories,
+    providers: new ConfigProviders(service, []),
+    directories: [],
     metrics,
     client,
     connections: { producer: connection, consumer: connection, admin: connection },

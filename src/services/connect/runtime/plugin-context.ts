@@ -1,7 +1,9 @@
 /** Prepares what a connector or a task needs to start. */
+
 import { Client } from '../../../client/client.ts'
 import { connectCluster, type KafkaConnection } from '../../common/service.ts'
 import type { OffsetReader, PluginContext, Properties } from '../api/index.ts'
+import { resolveAllowedPath } from '../config/allowed-directories.ts'
 import {
   type ConnectorConfig,
   type Inspection,
@@ -49,7 +51,7 @@ export async function withPluginContext<Result>(
       log,
       signal,
       client,
-      resolvePath: (path) => worker.directories.resolve(path),
+      resolvePath: async (path) => resolveAllowedPath(path, worker.directories),
       async readOffset(partition) {
         await worker.offsetLog.catchUp(signal)
         return worker.offsets.get(common.name, partition)

@@ -3,7 +3,6 @@ import type { Client } from '../../../client/client.ts'
 import type { Log } from '../../../runtime/log.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'
 import type { KafkaConnection } from '../../common/service.ts'
-import type { AllowedDirectories } from '../config/allowed-directories.ts'
 import type { ConfigProviders } from '../config/providers.ts'
 import type { WorkerConfig } from '../config/worker-config.ts'
 import type { Plugins } from '../plugins/plugins.ts'
@@ -35,7 +34,8 @@ export interface WorkerContext extends Stores {
   readonly log: Log
   readonly plugins: Plugins
   readonly providers: ConfigProviders
-  readonly directories: AllowedDirectories
+  /** Where connectors may read and write. */
+  readonly directories: readonly string[]
   readonly metrics: ConnectMetrics
   readonly client: Client
   /** For source tasks, sink tasks and connectors. */
