@@ -1,8 +1,10 @@
 /** The options of `new Client()`, and their validation. */
+
+import { type OptionRules, rule } from '../common/options.ts'
 import type { TlsClientOptions } from '../runtime/tls.ts'
 import type { OAuthBearerOptions, PasswordOptions, SaslOptions } from '../security/sasl/sasl-options.ts'
 import type { ClusterOptions } from './cluster.ts'
-import { checkOptions, invalidOption, type OptionRules, requireOptions, rule } from './options.ts'
+import { checkOptions, invalidOption, requireOptions } from './options.ts'
 
 /** PEM text, as `readFileSync` returns it with or without an encoding. */
 export type Pem = string | Uint8Array

@@ -1,4 +1,6 @@
 /** The entry point for users: one object that holds the connections and creates everything else. */
+
+import { rule } from '../common/options.ts'
 import { abortable, type CallOptions, sharedAbortController } from './abort.ts'
 import { Admin } from './admin/admin.ts'
 import { ClientError } from './client-error.ts'
@@ -8,7 +10,7 @@ import { Consumer } from './consumer/consumer.ts'
 import type { ConsumerOptions } from './consumer/consumer-options.ts'
 import { optionRemedies } from './network/remedies.ts'
 import { createNodeClientWorld } from './node-world.ts'
-import { checkOptions, rule } from './options.ts'
+import { checkOptions } from './options.ts'
 import type { Lifetime } from './processing/lifetime.ts'
 import {
   checkProcessOptions,

@@ -1,5 +1,7 @@
 /** A topic declared with its serializers, which give producers and consumers typed keys and values. */
-import { checkOptions, invalidOption, rule } from './options.ts'
+
+import { rule } from '../common/options.ts'
+import { checkOptions, invalidOption } from './options.ts'
 
 export interface SerializerContext {
   readonly topic: string

@@ -1,4 +1,9 @@
-/** Validates the options of a test cluster at run time, for callers that no compiler checks. */
+/**
+ * Validates the options of a test cluster at run time, for callers that no compiler checks.
+ *
+ * They nest several levels deep, so these checks walk them and name the path, where `optionChecker` takes one level.
+ */
+import { closestName, type ForeignNames, intendedOption } from '../common/options.ts'
 import { aclOperation } from '../coordination/acls/acl.ts'
 import { brokerDefinitions } from '../coordination/configs/definition.ts'
 import type { InitialRecord, TestClusterOptions, TopicOptions } from './cluster-options.ts'
@@ -7,18 +12,17 @@ import type { AclOptions, SecurityOptions } from './security/security-options.ts
 type Check = (value: unknown, path: string) => void
 
 /** What other Kafka libraries call our options. */
-const ALIASES: ReadonlyMap<string, string> = new Map([
-  ['brokers', 'nodes'],
-  ['topic', 'name'],
-  ['numPartitions', 'partitions'],
-  ['replicas', 'replicationFactor'],
-  ['configEntries', 'configs'],
-  ['messages', 'records'],
-  ['ssl', 'tls'],
-  ['sasl', 'users'],
-  ['principal', 'user'],
-])
-const TYPO_DISTANCE_MAX = 2
+const FOREIGN_NAMES: ForeignNames = {
+  brokers: 'nodes',
+  topic: 'name',
+  numPartitions: 'partitions',
+  replicas: 'replicationFactor',
+  configEntries: 'configs',
+  messages: 'records',
+  ssl: 'tls',
+  sasl: 'users',
+  principal: 'user',
+}
 
 function expecting(expected: string, isValid: (value: unknown) => boolean): Check {
   return (value, path) => {
@@ -66,13 +70,17 @@ function recordOf(check: Check): Check {
 
 function shape<T>(fields: Record<keyof T, Check>): Check {
   const names = Object.keys(fields)
+  const foreignNames = Object.fromEntries(Object.entries(FOREIGN_NAMES).filter(([, ours]) => ours in fields))
   return (value, path) => {
     object(value, path)
     const given = value as Record<string, unknown>
     const unknown = Object.keys(given).find((key) => !names.includes(key))
     if (unknown !== undefined) {
-      const meant = names.find((name) => name === ALIASES.get(unknown)) ?? closest(unknown, names)
-      const hint = meant === undefined ? `Valid options: ${names.join(', ')}.` : `Did you mean "${meant}"?`
+      const meant = intendedOption(unknown, names, foreignNames)
+      const hint =
+        meant === null || !names.includes(meant)
+          ? `Valid options: ${names.join(', ')}.`
+          : `Did you mean "${meant}"?`
       throw new TypeError(`${path}.${unknown} is not an option. ${hint}`)
     }
     for (const [name, check] of Object.entries<Check>(fields)) check(given[name], `${path}.${name}`)
@@ -87,8 +95,8 @@ const configs = recordOf(
 const brokerConfigs: Check = (value, path) => {
   configs(value, path)
   for (const name of Object.keys(value as object)) {
-    const meant = brokerDefinitions.has(name) ? undefined : closest(name, [...brokerDefinitions.keys()])
-    if (meant !== undefined)
+    const meant = brokerDefinitions.has(name) ? null : closestName(name, [...brokerDefinitions.keys()])
+    if (meant !== null)
       throw new TypeError(`${path}['${name}'] is not a broker config. Did you mean "${meant}"?`)
   }
 }
@@ -158,25 +166,4 @@ const cluster = shape<TestClusterOptions & SecurityOptions & { storage: unknown;
 /** Throws a TypeError that names the first invalid option. */
 export function validateOptions(options: unknown): void {
   cluster(options, 'options')
-}
-
-function closest(written: string, names: readonly string[]): string | undefined {
-  const distances = names.map((name) => editDistance(written, name))
-  const least = Math.min(...distances)
-  return least <= TYPO_DISTANCE_MAX ? names[distances.indexOf(least)] : undefined
-}
-
-/** Levenshtein distance. */
-function editDistance(from: string, to: string): number {
-  let row = Array.from({ length: to.length + 1 }, (_, index) => index)
-  for (const character of from) {
-    let left = Number.POSITIVE_INFINITY
-    let diagonal = Number.POSITIVE_INFINITY
-    row = row.map((above, index) => {
-      left = Math.min(above + 1, left + 1, diagonal + (character === to[index - 1] ? 0 : 1))
-      diagonal = above
-      return left
-    })
-  }
-  return row[to.length] ?? 0
 }

@@ -1,7 +1,9 @@
 /** Serializers for `defineTopic` of `sluice/client` that keep their schemas in a registry. */
+
+import { type OptionRule, rule } from '../common/options.ts'
 import { schemaOfFrame } from './decode-record.ts'
 import { readFrame, writeFrame } from './framing.ts'
-import { checkOptions, type OptionRule, rule } from './options.ts'
+import { checkOptions } from './options.ts'
 import type { RegistryClient, ResolvedSchema } from './registry/client.ts'
 import type { NewSchema } from './registry/types.ts'
 import { type ParsedSchema, type SchemaReference, type SchemaType, SerdeError } from './schema.ts'
@@ -43,10 +45,11 @@ export interface SerializerOptions {
   readonly readerSchema?: string | object | undefined
 }
 
-const schemaRule: OptionRule = [
-  'the text of a schema, or its parsed JSON',
-  (value) => rule.text[1](value) || (rule.object[1](value) && !(value instanceof Uint8Array)),
-]
+const schemaRule: OptionRule = {
+  expected: 'the text of a schema, or its parsed JSON',
+  accepts: (value) =>
+    rule.string.accepts(value) || (rule.object.accepts(value) && !(value instanceof Uint8Array)),
+}
 
 export function avroSerializer<T = Value>(
   registry: RegistryClient,
@@ -93,13 +96,10 @@ class RegistrySerializer<T> implements SchemaSerializer<T> {
       references: rule.array,
       autoRegister: rule.boolean,
       useLatest: rule.boolean,
-      id: rule.positive,
+      id: rule.integer(1),
       normalize: rule.boolean,
-      subjectNameStrategy: [
-        `${STRATEGIES.join(', ')} or a function`,
-        (value) => typeof value === 'function' || STRATEGIES.some((name) => name === value),
-      ],
-      message: rule.text,
+      subjectNameStrategy: rule.anyOf(rule.oneOf(...STRATEGIES), rule.function),
+      message: rule.string,
       readerSchema: schemaRule,
     })
     const { schema, readerSchema, references, id, useLatest } = options

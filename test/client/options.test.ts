@@ -1,7 +1,8 @@
 /** The validation of options, and the built-in serializers. */
 import { expect, it } from 'vitest'
-import { checkOptions, rule } from '../../src/client/options.ts'
+import { checkOptions } from '../../src/client/options.ts'
 import { defineTopic, serializers } from '../../src/client/topic.ts'
+import { rule } from '../../src/common/options.ts'
 
 const rules = { lingerMs: rule.integer(0), groupId: rule.text, acks: rule.oneOf(0, 1, 'all') }
 

@@ -1,8 +1,8 @@
 /** `client.admin`: validates each call, and passes it to the operations in this directory. */
 
+import { rule } from '../../common/options.ts'
 import type { CallOptions } from '../abort.ts'
 import type { Cluster } from '../cluster.ts'
-import { rule } from '../options.ts'
 import type { PartitionOffset } from '../types.ts'
 import { type Acl, type AclFilter, aclOf, bindingOf, type NewAcl, wireFilterOf } from './acl-names.ts'
 import * as acls from './acls.ts'

@@ -1,5 +1,7 @@
 /** Validates the arguments of `Admin`, because JavaScript callers have no type checker. */
-import { checkOptions, invalidOption, type OptionRule, rule } from '../options.ts'
+
+import { type OptionRule, rule } from '../../common/options.ts'
+import { checkOptions, invalidOption } from '../options.ts'
 import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from './acl-names.ts'
 import { resourceTypes } from './configs.ts'
 

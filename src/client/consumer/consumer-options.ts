@@ -1,7 +1,9 @@
 /** The consumer's options, their validation and their defaults. */
+
+import { type OptionRule, type OptionRules, rule } from '../../common/options.ts'
 import type { Assignor } from '../group/assignor.ts'
 import { assignors } from '../group/assignors.ts'
-import { checkOptions, invalidOption, type OptionRule, type OptionRules, rule } from '../options.ts'
+import { checkOptions, invalidOption } from '../options.ts'
 import type { Serializer, Topic } from '../topic.ts'
 import type { TopicPartition } from '../types.ts'
 import type { DecodeError } from './consumer-record.ts'

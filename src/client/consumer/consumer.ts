@@ -1,11 +1,12 @@
 /** The public consumer. It checks arguments, and connects the parts that fetch, deliver, commit and rebalance. */
 import { Readable } from 'node:stream'
+import { rule } from '../../common/options.ts'
 import { ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { Condition, closedError, isRetriableError } from '../group/condition.ts'
 import { committedOffsets } from '../group/offsets.ts'
 import { partitionName, topicPartition, without } from '../group/partitions.ts'
-import { checkOptions, invalidOption, rule } from '../options.ts'
+import { checkOptions, invalidOption } from '../options.ts'
 import type { Topic } from '../topic.ts'
 import type { GroupMetadata, OffsetToCommit, PartitionOffset, TopicPartition } from '../types.ts'
 import { Assignment } from './assignment.ts'

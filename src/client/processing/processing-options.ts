@@ -1,7 +1,9 @@
 /** The options of `client.process` and `client.transform`, and their validation. */
+
+import { type OptionRules, rule } from '../../common/options.ts'
 import { type ConsumerOptions, consumerConfig } from '../consumer/consumer-options.ts'
 import type { ConsumerRecord } from '../consumer/consumer-record.ts'
-import { checkOptions, invalidOption, type OptionRules, requireOptions, rule } from '../options.ts'
+import { checkOptions, invalidOption, requireOptions } from '../options.ts'
 import type { ProducerOptions } from '../producer/producer-options.ts'
 
 /** The consumer's options that processing sets itself. */

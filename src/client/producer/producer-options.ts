@@ -1,6 +1,8 @@
 /** The producer's options, with their defaults and validation. */
+
+import { type OptionRules, rule } from '../../common/options.ts'
 import type { CompressionCodec } from '../../protocol/records/compression.ts'
-import { checkOptions, invalidOption, type OptionRules, rule } from '../options.ts'
+import { checkOptions, invalidOption } from '../options.ts'
 import type { Partitioner } from './partitioner.ts'
 
 export interface ProducerOptions {

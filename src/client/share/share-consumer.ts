@@ -1,8 +1,10 @@
 /** The public share consumer (KIP-932). */
+
+import { rule } from '../../common/options.ts'
 import type { CallOptions } from '../abort.ts'
 import type { Cluster } from '../cluster.ts'
 import { closedError } from '../group/condition.ts'
-import { checkOptions, rule } from '../options.ts'
+import { checkOptions } from '../options.ts'
 import type { RecordLock } from './record-lock.ts'
 import { ShareFetcher } from './share-fetcher.ts'
 import { checkShareConsumerOptions, type ShareConsumerOptions } from './share-options.ts'

@@ -1,7 +1,9 @@
 /** The options of `client.shareConsumer` and `client.work`, their validation and their defaults. */
+
+import { type OptionRules, rule } from '../../common/options.ts'
 import { CONSUMER_RULES, type ConsumerOptions } from '../consumer/consumer-options.ts'
 import type { DecodeError } from '../consumer/consumer-record.ts'
-import { checkOptions, invalidOption, type OptionRules, requireOptions, rule } from '../options.ts'
+import { checkOptions, invalidOption, requireOptions } from '../options.ts'
 import type { Topic } from '../topic.ts'
 import type { ShareRecord } from './share-record.ts'
 

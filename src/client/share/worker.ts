@@ -1,6 +1,8 @@
 /** `client.work`: runs a handler on a share group's records, and acknowledges each by the handler's result. */
+
+import { rule } from '../../common/options.ts'
 import type { Cluster } from '../cluster.ts'
-import { invalidOption, rule } from '../options.ts'
+import { invalidOption } from '../options.ts'
 import type { Lifetime } from '../processing/lifetime.ts'
 import type { RecordLock } from './record-lock.ts'
 import { ShareFetcher } from './share-fetcher.ts'

@@ -1,6 +1,8 @@
 /** The options of `RegistryClient`. */
+
+import { type OptionRule, rule } from '../../common/options.ts'
 import type { TlsClientOptions } from '../../runtime/tls.ts'
-import { checkOptions, type OptionRule, rule } from '../options.ts'
+import { checkOptions } from '../options.ts'
 
 type Pem = string | Uint8Array
 
@@ -32,12 +34,13 @@ export interface RegistryClientOptions {
   readonly cacheTtlMs?: number | undefined
 }
 
-const pem: OptionRule = [
-  'PEM text, as a string or Buffer',
-  (value) =>
+const pem: OptionRule = {
+  expected: 'PEM text, as a string or Buffer',
+  accepts: (value) =>
     (typeof value === 'string' || value instanceof Uint8Array) &&
     Buffer.from(value as string).includes('-----BEGIN'),
-]
+}
+const count = rule.integer(0, Number.MAX_SAFE_INTEGER)
 
 function isAuth(value: unknown): boolean {
   const { username, password, token, ...others } = (value ?? {}) as Record<string, unknown>
@@ -48,23 +51,26 @@ function isAuth(value: unknown): boolean {
 
 export function checkClientOptions(options: RegistryClientOptions): void {
   checkOptions('RegistryClient', options, {
-    url: ['a URL or a list of URLs', (value) => [value].flat().every(rule.text[1])],
-    auth: ['{ username, password } or { token }', isAuth],
+    url: {
+      expected: 'a URL or a list of URLs',
+      accepts: (value) => [value].flat().every(rule.string.accepts),
+    },
+    auth: { expected: '{ username, password } or { token }', accepts: isAuth },
     ssl: rule.object,
-    requestTimeoutMs: rule.positive,
-    retries: rule.count,
-    cacheSize: rule.positive,
-    cacheTtlMs: rule.count,
+    requestTimeoutMs: rule.integer(1),
+    retries: count,
+    cacheSize: rule.integer(1),
+    cacheTtlMs: count,
   })
   checkOptions('ssl', options.ssl ?? {}, {
     ca: pem,
     cert: pem,
     key: pem,
-    passphrase: rule.text,
+    passphrase: rule.string,
     verifyHostName: rule.boolean,
-    minVersion: rule.text,
-    maxVersion: rule.text,
-    ciphers: rule.text,
+    minVersion: rule.string,
+    maxVersion: rule.string,
+    ciphers: rule.string,
   })
 }
 

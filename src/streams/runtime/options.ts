@@ -1,8 +1,9 @@
 /** The options of an application, its events, and their defaults. */
 import type { ClientOptions } from '../../client/client-options.ts'
 import type { Cluster } from '../../client/cluster.ts'
-import { checkOptions, invalidOption, type OptionRules, requireOptions, rule } from '../../client/options.ts'
+import { checkOptions, invalidOption, requireOptions } from '../../client/options.ts'
 import type { ProducerOptions } from '../../client/producer/producer-options.ts'
+import { type OptionRules, rule } from '../../common/options.ts'
 import type { QueryTransport, RawQuery, RawRow } from '../queries/raw-query.ts'
 import type { StateDirectory } from '../state/state-directory.ts'
 import { checkedName, type Storage } from '../state/store-definition.ts'

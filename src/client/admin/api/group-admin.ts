@@ -1,5 +1,5 @@
 /** The methods of `Admin` for groups. */
-import { rule } from '../../options.ts'
+import { rule } from '../../../common/options.ts'
 import type { PartitionOffset } from '../../types.ts'
 import { checkItems, checkValue, shapes, texts } from '../arguments.ts'
 import type { BatchOptions } from '../batch.ts'

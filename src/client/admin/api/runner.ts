@@ -1,7 +1,9 @@
 /** What all methods of `Admin` share: option checks, cancellation, retries and the expansion of topic names. */
+
+import { rule } from '../../../common/options.ts'
 import { abortable, type CallOptions } from '../../abort.ts'
 import type { Cluster } from '../../cluster.ts'
-import { checkOptions, rule } from '../../options.ts'
+import { checkOptions } from '../../options.ts'
 import type { TopicPartition } from '../../types.ts'
 import { checkItems, checkValue, type Rules, shapes } from '../arguments.ts'
 import type { BatchOptions } from '../batch.ts'
