@@ -1,10 +1,10 @@
 /** The limits on schemas and payloads. docs/serde.md lists them. */
 
 export const SCHEMA_BYTES_MAX = 1024 * 1024
-/** A schema together with everything it references. */
-export const SCHEMA_TOTAL_BYTES_MAX = 4 * 1024 * 1024
+/** Everything that a schema references. The registry has the same three limits, so that it stores only what serde can use. */
+export const SCHEMA_TOTAL_BYTES_MAX = 8 * 1024 * 1024
 export const DEPENDENCIES_MAX = 1000
-export const REFERENCE_DEPTH_MAX = 32
+export const REFERENCE_DEPTH_MAX = 50
 
 /** Nested JSON objects and arrays in an Avro or JSON schema. An Avro record takes three levels. */
 export const SCHEMA_DEPTH_MAX = 200

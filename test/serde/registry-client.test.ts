@@ -90,7 +90,7 @@ it('bounds a chain of references', async () => {
       references: [{ name: `n${++count}`, subject: `s${count}`, version: 1 }],
     }),
   })
-  await expect(scripted({}, next).registry.resolveId(1)).rejects.toThrow('32 levels deep')
+  await expect(scripted({}, next).registry.resolveId(1)).rejects.toThrow('50 levels deep')
 })
 
 it.each([
