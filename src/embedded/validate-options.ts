@@ -77,10 +77,7 @@ function shape<T>(fields: Record<keyof T, Check>): Check {
     const unknown = Object.keys(given).find((key) => !names.includes(key))
     if (unknown !== undefined) {
       const meant = intendedOption(unknown, names, foreignNames)
-      const hint =
-        meant === null || !names.includes(meant)
-          ? `Valid options: ${names.join(', ')}.`
-          : `Did you mean "${meant}"?`
+      const hint = meant === null ? `Valid options: ${names.join(', ')}.` : `Did you mean "${meant}"?`
       throw new TypeError(`${path}.${unknown} is not an option. ${hint}`)
     }
     for (const [name, check] of Object.entries<Check>(fields)) check(given[name], `${path}.${name}`)
