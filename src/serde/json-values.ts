@@ -1,5 +1,5 @@
 /** Converts between plain JSON and values of the data model. */
-import { parseJson } from './json.ts'
+import { parseJsonExactly } from './json.ts'
 import { DECIMAL_DIGITS_MAX, VALUE_DEPTH_MAX } from './limits.ts'
 import { SerdeError } from './schema.ts'
 import { checkValueDepth, isRecord, located, mismatch } from './value-checks.ts'
@@ -7,14 +7,13 @@ import { Decimal, type Value } from './values.ts'
 
 /** A number that a double would round becomes a bigint or a `Decimal`. Throws a SyntaxError. */
 export function parseJsonValue(text: string): Value {
-  return parseJson<Value>(text, VALUE_DEPTH_MAX, exactNumber)
+  return parseJsonExactly<Value>(text, VALUE_DEPTH_MAX, exactNumber)
 }
 
 function exactNumber(text: string): number | bigint | Decimal {
   const number = Number(text)
   if (/^-?\d+$/.test(text) && text.length <= DECIMAL_DIGITS_MAX)
     return Number.isSafeInteger(number) ? number : BigInt(text)
-  if (String(number) === text) return number
   const decimal = Decimal.from(text)
   return Number.isFinite(number) && Decimal.from(number).compare(decimal) === 0 ? number : decimal
 }

@@ -1,5 +1,7 @@
 /** Reads and writes JSON without rounding numbers, and with a limit on nesting. */
+
 import { parse } from 'lossless-json'
+import { messageOf } from '../common/errors.ts'
 import { SCHEMA_DEPTH_MAX } from './limits.ts'
 import { InvalidSchemaError } from './schema.ts'
 
@@ -25,21 +27,43 @@ export function isJsonObject(json: Json | undefined): json is JsonObject {
   return typeof json === 'object' && json !== null && !Array.isArray(json) && !(json instanceof JsonNumber)
 }
 
-/** Throws a SyntaxError. Of two equal keys the last wins, as in `JSON.parse`. */
-export function parseJson<T = Json>(
+/** Keeps every number as it was written. Throws a SyntaxError. Of two equal keys the last wins, as in `JSON.parse`. */
+export function parseJson(text: string, depthMax: number): Json {
+  checkDepth(text, depthMax)
+  return parseWith(text, (number) => new JsonNumber(number)) as Json
+}
+
+/**
+ * Like `JSON.parse`, but `parseInexact` reads the numbers that a double would not give back as they were written, such
+ * as 1.10 or 2^53 + 1. Throws a SyntaxError, whose message may quote the text.
+ */
+export function parseJsonExactly<T>(
   text: string,
   depthMax: number,
-  parseNumber: (text: string) => unknown = (number) => new JsonNumber(number),
+  parseInexact: (text: string) => unknown,
 ): T {
   checkDepth(text, depthMax)
-  return parse(text, null, { parseNumber, onDuplicateKey: ({ newValue }) => newValue }) as T
+  if (text.match(LONG_OR_FRACTIONAL)?.every(survivesDouble) ?? true) return JSON.parse(text)
+  return parseWith(text, (number) => (survivesDouble(number) ? Number(number) : parseInexact(number))) as T
+}
+
+/** Finds every number that a double might change. A match inside a string only costs time. */
+const LONG_OR_FRACTIONAL = /(?<=^|[:,[\s])(?:-?\d{16}|-?\d{1,15}[.eE]|-0)[\d.eE+-]*/g
+
+function survivesDouble(text: string): boolean {
+  const number = Number(text)
+  return String(number) === text && (Number.isSafeInteger(number) || /[.e]/.test(text))
+}
+
+function parseWith(text: string, parseNumber: (text: string) => unknown): unknown {
+  return parse(text, null, { parseNumber, onDuplicateKey: ({ newValue }) => newValue })
 }
 
 export function parseSchemaJson(text: string): Json {
   try {
     return parseJson(text, SCHEMA_DEPTH_MAX)
   } catch (error) {
-    const reason = (error as Error).message.replace(/at position (\d+)/, (_, position: string) => {
+    const reason = messageOf(error).replace(/at position (\d+)/, (_, position: string) => {
       const lines = text.slice(0, Number(position)).split('\n')
       return `at line ${lines.length}, column ${(lines.at(-1) as string).length + 1}`
     })
@@ -47,8 +71,17 @@ export function parseSchemaJson(text: string): Json {
   }
 }
 
-/** The parser recurses, so nesting is measured first. */
-function checkDepth(text: string, depthMax: number): void {
+export class JsonDepthError extends SyntaxError {}
+
+/** Parsers and printers recurse, so nesting is measured on the text first. */
+export function checkDepth(text: string, depthMax: number): void {
+  // Few documents have that many brackets at all, and counting them is much cheaper than skipping strings.
+  let count = 0
+  for (const bracket of '[{')
+    for (let at = text.indexOf(bracket); at >= 0 && count <= depthMax; at = text.indexOf(bracket, at + 1))
+      count++
+  if (count <= depthMax) return
+
   let depth = 0
   let inString = false
   for (let index = 0; index < text.length; index++) {
@@ -57,7 +90,7 @@ function checkDepth(text: string, depthMax: number): void {
     else if (inString) index += character === '\\' ? 1 : 0
     else if (character === '}' || character === ']') depth--
     else if ((character === '{' || character === '[') && ++depth > depthMax)
-      throw new SyntaxError(`it is nested more than ${depthMax} levels deep`)
+      throw new JsonDepthError(`it is nested more than ${depthMax} levels deep`)
   }
 }
 

@@ -10,7 +10,7 @@ import {
   toJsonString,
 } from '@bufbuild/protobuf'
 import { reflect } from '@bufbuild/protobuf/reflect'
-import { parseJson } from '../json.ts'
+import { parseJsonExactly } from '../json.ts'
 import { VALUE_DEPTH_MAX } from '../limits.ts'
 import type { Codec } from '../schema.ts'
 import { attempt } from '../value-checks.ts'
@@ -38,7 +38,7 @@ export function protobufCodec(type: DescMessage, registry: Registry): ProtobufCo
     decode: (payload) => decodeMessage(payload, type.file, (message = type) => message),
     fromJson: (text) =>
       attempt("read Protobuf's JSON encoding", () => {
-        const json = parseJson<JsonValue>(text, VALUE_DEPTH_MAX, exactNumber)
+        const json = parseJsonExactly<JsonValue>(text, VALUE_DEPTH_MAX, exactNumber)
         return fromMessage(reflect(type, fromJson(type, json, { registry })))
       }),
     toJson: (value) =>

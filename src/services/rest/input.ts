@@ -1,18 +1,12 @@
 /** Reads the fields of requests. */
 import type { FastifyRequest } from 'fastify'
-import { JsonNumber, parseJson } from '../../serde/json.ts'
+import { JsonNumber, parseJsonExactly } from '../../serde/json.ts'
 import { isObject } from '../common/http/json-body.ts'
 import { restError } from './errors.ts'
 
-/** A fraction, an exponent or an integer that a double may not hold. A match inside a string only costs time. */
-const INEXACT_NUMBER = /(?:^|[:,[])\s*(?:-0|-?\d{1,15}[.eE]|-?\d{16})/
-
 /** Like `JSON.parse`, but a number that could change stays a `JsonNumber`. The caller has limited the nesting. */
 export function parseExactly(text: string): unknown {
-  if (!INEXACT_NUMBER.test(text)) return JSON.parse(text)
-  return parseJson(text, Number.POSITIVE_INFINITY, (number) =>
-    INEXACT_NUMBER.test(number) ? new JsonNumber(number) : Number(number),
-  )
+  return parseJsonExactly(text, Number.POSITIVE_INFINITY, (number) => new JsonNumber(number))
 }
 
 /** An object of a request. Null counts as absent, and an error names the field. */

@@ -1,5 +1,7 @@
 /** Parses JSON request bodies. */
+
 import type { FastifyInstance } from 'fastify'
+import { checkDepth } from '../../../serde/json.ts'
 import { HttpError } from './errors.ts'
 
 const NESTING_MAX = 200
@@ -7,17 +9,10 @@ const utf8 = new TextDecoder('utf-8', { fatal: true })
 
 /** Checked on the text, so that no recursive parser or printer can overflow the stack. */
 export function checkNesting(text: string): void {
-  let depth = 0
-  let isInString = false
-  for (let index = 0; index < text.length; index++) {
-    const character = text[index]
-    if (isInString) {
-      if (character === '\\') index++
-      else if (character === '"') isInString = false
-    } else if (character === '"') isInString = true
-    else if (character === '}' || character === ']') depth--
-    else if ((character === '{' || character === '[') && ++depth > NESTING_MAX)
-      throw new HttpError(400, `The body is nested more than ${NESTING_MAX} levels deep.`)
+  try {
+    checkDepth(text, NESTING_MAX)
+  } catch {
+    throw new HttpError(400, `The body is nested more than ${NESTING_MAX} levels deep.`)
   }
 }
 
