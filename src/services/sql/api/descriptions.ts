@@ -81,7 +81,8 @@ export async function sourceDescription(
   engine: Engine,
 ): Promise<Entity> {
   const { name, kind, topic, window, columns, timestamp, statement } = source
-  const [readers, writers] = [queriesReading(catalog, name), queriesWriting(catalog, name)]
+  const readers = queriesReading(catalog, name)
+  const writers = queriesWriting(catalog, name)
   const details = isExtended ? await engine.topics.describe(topic) : null
   const runs = isExtended ? writers.flatMap(({ id }) => engine.queries.runs.get(id) ?? []) : []
   const total = (counts: number[]): number => counts.reduce((sum, count) => sum + count, 0)

@@ -100,7 +100,8 @@ async function respond(
   // A pull query usually fails before its first rows, and can then still get an error status.
   let next = result.kind.endsWith('pull') ? await batches.next() : null
   const stream = new JsonStream(reply, encoding.type, encoding.isArray, stop.signal)
-  let [count, pending] = [0, encoding.header]
+  let count = 0
+  let pending = encoding.header
   try {
     if (next === null) {
       reply.raw.flushHeaders?.()

@@ -89,7 +89,8 @@ export async function declaredSource(
       )
     return { format, columns: fields.map((field) => ({ ...field, role: side })) }
   }
-  const [key, value] = [await resolve('key'), await resolve('value')]
+  const key = await resolve('key')
+  const value = await resolve('value')
   if (key.columns.length + value.columns.length === 0)
     throw new SqlError(
       `Declare the columns: the format ${value.format.name} has no schema to infer them from`,

@@ -59,10 +59,8 @@ export async function derivedSource(
     first.keyFormat.name === 'NONE' && keys.length > 0
       ? formatNamed(config.get('ksql.persistence.default.format.key') ?? 'KAFKA')
       : first.keyFormat.name
-  const [keyName, valueName] = [
-    clause.formatName('key') ?? inheritedKey,
-    clause.formatName('value') ?? first.valueFormat.name,
-  ]
+  const keyName = clause.formatName('key') ?? inheritedKey
+  const valueName = clause.formatName('value') ?? first.valueFormat.name
   const key = clause.format('key', keyName, first.keyFormat)
   const keyFormat: Format = {
     ...key,

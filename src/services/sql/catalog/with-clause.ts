@@ -78,7 +78,8 @@ export class WithClause {
   }
 
   formatName(side: Side): FormatName | undefined {
-    const [own, common] = [this.text(`${side.toUpperCase()}_FORMAT`), this.text('FORMAT')]
+    const own = this.text(`${side.toUpperCase()}_FORMAT`)
+    const common = this.text('FORMAT')
     if (own !== undefined && common !== undefined)
       throw new SqlError('Set either FORMAT, or KEY_FORMAT and VALUE_FORMAT')
     const text = own ?? common
@@ -119,7 +120,8 @@ export class WithClause {
 
   /** `preset` is the property ksql.persistence.wrap.single.values. */
   isValueUnwrapped(name: FormatName, columnCount: number, preset: string | undefined): boolean {
-    const [choice, supported] = [this.choice('WRAP_SINGLE_VALUE', 'TRUE', 'FALSE'), wrappingsOf(name)]
+    const choice = this.choice('WRAP_SINGLE_VALUE', 'TRUE', 'FALSE')
+    const supported = wrappingsOf(name)
     if (choice === undefined)
       return columnCount === 1 && supported.unwrapped && (!supported.wrapped || preset === 'false')
     if (columnCount !== 1) throw new SqlError('WRAP_SINGLE_VALUE applies only if there is one value column')
@@ -129,10 +131,8 @@ export class WithClause {
   }
 
   window(): KeyWindow | null {
-    const [kind, size] = [
-      this.choice('WINDOW_TYPE', 'TUMBLING', 'HOPPING', 'SESSION'),
-      this.text('WINDOW_SIZE'),
-    ]
+    const kind = this.choice('WINDOW_TYPE', 'TUMBLING', 'HOPPING', 'SESSION')
+    const size = this.text('WINDOW_SIZE')
     if ((size !== undefined) !== (kind === 'TUMBLING' || kind === 'HOPPING'))
       throw new SqlError(
         'WINDOW_SIZE must be set for the WINDOW_TYPE TUMBLING and HOPPING, and only for those',

@@ -75,10 +75,8 @@ export function aggregateTable(
   environment: Environment,
 ): KTable<Key, Row> {
   const { name } = step
-  const [{ inputsOf, initial, add, remove, rowOf }, keyOf] = [
-    aggregateFunctions(step, environment),
-    grouping(step, environment),
-  ]
+  const { inputsOf, initial, add, remove, rowOf } = aggregateFunctions(step, environment)
+  const keyOf = grouping(step, environment)
   const aggregated = table
     .groupBy((_key, row) => [keyOf(row), inputsOf(row)], { name })
     .aggregate(initial, add, remove, { name })
@@ -91,10 +89,8 @@ export function aggregateStream(
   environment: Environment,
 ): KTable<Key, Row> {
   const { name } = step
-  const [{ inputsOf, initial, add, merge, rowOf }, keyOf] = [
-    aggregateFunctions(step, environment),
-    grouping(step, environment),
-  ]
+  const { inputsOf, initial, add, merge, rowOf } = aggregateFunctions(step, environment)
+  const keyOf = grouping(step, environment)
   const rows = stream.filter((_key, row): row is Row => row !== null)
   const grouped = (step.keepsKey ? rows : rows.selectKey((_key, row) => keyOf(row)))
     .mapValues(inputsOf)

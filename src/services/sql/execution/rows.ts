@@ -111,7 +111,8 @@ export class TimestampError extends EvaluationError {}
 export function timestampReader(source: Source): ((record: InputRecord) => number) | null {
   if (source.timestamp === null) return null
   const { column: name, pattern } = source.timestamp
-  const [read, parser] = [rowReader(source, [{ name }]), pattern === null ? null : parseTimePattern(pattern)]
+  const read = rowReader(source, [{ name }])
+  const parser = pattern === null ? null : parseTimePattern(pattern)
   return (record) => {
     const [value = null] = read(record, null)
     if (value === null && record.value === null) return record.timestampMs

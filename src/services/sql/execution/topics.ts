@@ -57,7 +57,8 @@ export async function rowEncoder(
 ): Promise<(row: InsertedRow) => EncodedRow> {
   const { name: topic, ...format } = await writableTopic(source, schemas, 'latest')
   return (row) => {
-    const [key, value] = [keyOfRow(row.key), recordValue(source, row.value)]
+    const key = keyOfRow(row.key)
+    const value = recordValue(source, row.value)
     return {
       key: key === null ? null : (format.key.serialize(key, { topic, field: 'key' }) as Buffer),
       value: value && (format.value.serialize(value, { topic, field: 'value' }) as Buffer),

@@ -56,7 +56,8 @@ class Compiler {
         return this.#read(step)
       case 'filter':
       case 'project': {
-        const [input, apply] = [this.stream(step.input), rowFunction(step, environment)]
+        const input = this.stream(step.input)
+        const apply = rowFunction(step, environment)
         return step.kind === 'filter'
           ? input.filter((_key, row) => row !== null && apply(row) !== null)
           : input.mapValues((row) => row && apply(row))
@@ -84,7 +85,8 @@ class Compiler {
         }) as RowTable
       case 'filter':
       case 'project': {
-        const [input, apply] = [this.table(step.input), rowFunction(step, environment)]
+        const input = this.table(step.input)
+        const apply = rowFunction(step, environment)
         return step.kind === 'filter'
           ? input.filter((_key, row) => apply(row) !== null)
           : input.mapValues(apply)
@@ -100,7 +102,8 @@ class Compiler {
 
   #read({ source, columns }: StepOf<'source'>): RowStream {
     const { schemas } = this.#environment
-    const [read, timestamp] = [rowReader(source, columns), timestampReader(source) ?? undefined]
+    const read = rowReader(source, columns)
+    const timestamp = timestampReader(source) ?? undefined
     return this.builder
       .stream<Key, Row | null>(readableTopic(source, schemas), { timestamp })
       .processValues<Row | null>((context) => ({
@@ -131,7 +134,8 @@ class Compiler {
 
   #joinStream(step: StepOf<'join'>): RowStream {
     const { left, right, type, within, name } = step
-    const [first, join] = [this.stream(left), joinerOf(step)]
+    const first = this.stream(left)
+    const join = joinerOf(step)
     if (within === null) {
       const table = this.table(right) as KTable<NonNullable<Key>, Row>
       return type === 'INNER'
@@ -162,7 +166,9 @@ class Compiler {
 
   #joinTables(step: StepOf<'join' | 'foreign-key-join'>): RowTable {
     const { type, name } = step
-    const [left, right, join] = [this.table(step.left), this.table(step.right), joinerOf(step)]
+    const left = this.table(step.left)
+    const right = this.table(step.right)
+    const join = joinerOf(step)
     if (step.kind === 'foreign-key-join') {
       const foreignKey = evaluatorOf(step.foreignKey, step.left, this.#environment)
       return type === 'INNER'
@@ -183,7 +189,8 @@ function joinerOf(
     ({ columns }: Step) =>
     (row: Row | null): Row =>
       row?.length === columns.length ? row : columns.map((_, index) => row?.[index] ?? null)
-  const [fillLeft, fillRight] = [filled(step.left), filled(step.right)]
+  const fillLeft = filled(step.left)
+  const fillRight = filled(step.right)
   return (left, right, key) => [
     ...fillLeft(left),
     ...fillRight(right),

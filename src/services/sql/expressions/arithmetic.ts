@@ -52,7 +52,9 @@ const BIGINTS: Operations<bigint> = {
 
 /** The result's precision holds every possible value. */
 function decimalResult(operator: ArithmeticOperator, a: DecimalType, b: DecimalType): DecimalType {
-  const [wholeA, wholeB, scale] = [a.precision - a.scale, b.precision - b.scale, Math.max(a.scale, b.scale)]
+  const wholeA = a.precision - a.scale
+  const wholeB = b.precision - b.scale
+  const scale = Math.max(a.scale, b.scale)
   if (operator === '*') return decimalType(a.precision + b.precision + 1, a.scale + b.scale)
   if (operator === '%') return decimalType(Math.min(wholeA, wholeB) + scale, scale)
   if (operator !== '/') return decimalType(Math.max(wholeA, wholeB) + scale + 1, scale)
@@ -69,7 +71,8 @@ function binary(
   return {
     type,
     evaluate(row) {
-      const [a, b] = [left.evaluate(row), right.evaluate(row)]
+      const a = left.evaluate(row)
+      const b = right.evaluate(row)
       return a === null || b === null ? null : operate(a as never, b as never)
     },
   }
@@ -85,7 +88,8 @@ export function compileArithmetic(operator: ArithmeticOperator, left: Compiled, 
     const operations = type.kind === 'INTEGER' ? INTEGERS : type.kind === 'BIGINT' ? BIGINTS : DOUBLES
     return binary(type, cast(left, type), cast(right, type), operations[operator])
   }
-  const [a, b] = [asDecimalType(left.type), asDecimalType(right.type)]
+  const a = asDecimalType(left.type)
+  const b = asDecimalType(right.type)
   const result = decimalResult(operator, a, b)
   const decimals: Operations<Decimal> = {
     '+': addDecimals,

@@ -75,7 +75,8 @@ function resolve<Chosen extends Overload>(
     (operand): Argument => ('type' in operand ? operand.type : operand.parameters.length),
   )
   const candidates = overloads.map((overload) => {
-    const [signature, bindings] = [parseSignature(overload.signature), new Map<string, SqlType>()]
+    const signature = parseSignature(overload.signature)
+    const bindings = new Map<string, SqlType>()
     const parameters = parametersFor(signature, given.length)
     const cost = parameters?.reduce(
       (sum, { pattern }, index) => sum + bind(pattern, argumentTypes[index] as Argument, bindings),

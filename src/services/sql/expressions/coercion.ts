@@ -70,7 +70,8 @@ export function commonType(a: SqlType, b: SqlType): SqlType | null {
     return item && arrayType(item)
   }
   if (a.kind === 'MAP' && b.kind === 'MAP') {
-    const [key, value] = [commonType(a.key, b.key), commonType(a.value, b.value)]
+    const key = commonType(a.key, b.key)
+    const value = commonType(a.value, b.value)
     return key && value && mapType(key, value)
   }
   if (a.kind !== 'STRUCT' || b.kind !== 'STRUCT') return sameType(a, b) ? a : null

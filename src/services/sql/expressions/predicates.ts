@@ -72,11 +72,13 @@ export function compileComparison(
   compile: Compile,
 ): Compiled {
   const [left, right] = comparedSides(operator, sides, scope, compile)
-  const [test, comparesNulls] = [TESTS[operator], operator === 'IS DISTINCT FROM']
+  const test = TESTS[operator]
+  const comparesNulls = operator === 'IS DISTINCT FROM'
   return {
     type: BOOLEAN,
     evaluate(row) {
-      const [a, b] = [left.evaluate(row), right.evaluate(row)]
+      const a = left.evaluate(row)
+      const b = right.evaluate(row)
       return (comparesNulls || (a !== null && b !== null)) && test(a, b)
     },
   }
@@ -150,7 +152,8 @@ export function compileLike(operands: readonly Expression[], scope: Scope, compi
   return {
     type: BOOLEAN,
     evaluate(row) {
-      const [value, written] = [text.evaluate(row), pattern.evaluate(row)]
+      const value = text.evaluate(row)
+      const written = pattern.evaluate(row)
       return value === null || written === null ? null : matcherOf(written as string)(value as string)
     },
   }

@@ -122,7 +122,8 @@ export function jsonSerializer(format: Format, fields: readonly Field[]): RowSer
     (type) => type.kind === 'MAP' && type.key.kind !== 'STRING',
   )
   const writeValue = format.isUnwrapped ? jsonWriter((fields[0] as Field).type, 'numbers') : null
-  const [parseRow, writeRow] = [rowParser(fields, format.isUnwrapped), objectWriter(fields, 'numbers')]
+  const parseRow = rowParser(fields, format.isUnwrapped)
+  const writeRow = objectWriter(fields, 'numbers')
   return {
     serialize: (row) => Buffer.from(writeValue ? writeValue(row?.[0] ?? null) : writeRow(row as Row)),
     deserialize: (bytes) => parseRow((isFramed(bytes) ? readFrame(bytes).payload : bytes).toString()),

@@ -94,7 +94,8 @@ function itemShape(field: DescField, registry: Registry): Shape {
 }
 
 function fieldShape(field: DescField, registry: Registry): ShapeField {
-  const [{ name, message }, item] = [field, itemShape(field, registry)]
+  const { name, message } = field
+  const item = itemShape(field, registry)
   if (field.fieldKind === 'map') return { name, shape: mapShape(scalarShape(field.mapKey), item) }
   const isMap =
     message?.name.endsWith('Entry') === true && message.fields.map((part) => part.name).join() === 'key,value'

@@ -69,7 +69,8 @@ const FIRST_MESSAGE = Buffer.of(0)
 function protobufWithoutRegistry(layout: Omit<Layout, 'subject'>): RowSerializer {
   const codec = parseOwnSchema(layout).codec()
   const { type, toRow, fromRow } = wrappingOf(layout.format, layout.fields)
-  const [read, write] = [readerOf(protobufShape(codec), type), writerOf(protobufShape(codec), type)]
+  const read = readerOf(protobufShape(codec), type)
+  const write = writerOf(protobufShape(codec), type)
   return {
     serialize: (row) => codec.encode(write(fromRow(row as Row))).subarray(FIRST_MESSAGE.length),
     deserialize: (bytes) => toRow(read(codec.decode(Buffer.concat([FIRST_MESSAGE, bytes])))),
@@ -121,7 +122,8 @@ function registryReader(
     const decode: Decoder = (payload) => {
       const message = schema.parsed.messageOf?.(payload)
       if (!readers.has(message)) {
-        const [codec, read] = [schema.parsed.codec(message), readerOf(shapeOf(schema, message), type)]
+        const codec = schema.parsed.codec(message)
+        const read = readerOf(shapeOf(schema, message), type)
         readers.set(message, (bytes) => read(codec.decode(bytes)))
       }
       return toRow(readers.get(message)?.(payload) ?? null)
@@ -150,7 +152,8 @@ function registryWriter({ format, fields }: Layout, schema: RegisteredSchema): (
     const write = jsonWriter(type, 'numbers', spellingOf(shape))
     return (row) => writeFrame(schema.id, Buffer.from(write(fromRow(row as Row))))
   }
-  const [write, codec] = [writerOf(shape, type), schema.parsed.codec(message)]
+  const write = writerOf(shape, type)
+  const codec = schema.parsed.codec(message)
   return (row) => writeFrame(schema.id, codec.encode(write(fromRow(row as Row))))
 }
 
@@ -173,7 +176,8 @@ export async function openWriter(
   choice: 'own' | 'latest',
 ): Promise<RowSerializer> {
   const { format, fields, subject } = layout
-  const [reader, schemaType] = [openReader(layout, schemas), schemaTypeOf(format)]
+  const reader = openReader(layout, schemas)
+  const schemaType = schemaTypeOf(format)
   if (schemaType === null || fields.length === 0) return reader
   const latest = choice === 'latest' && format.schemaId === undefined ? await schemas.latest(subject) : null
   const schema =

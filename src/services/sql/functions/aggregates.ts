@@ -76,7 +76,8 @@ type Moments = readonly [count: number, mean: number, squaredDeviations: number]
 
 /** Chan's formula, which does not lose the digits that a sum of squares would. A negative count removes. */
 function combineMoments([countA, meanA, squaresA]: Moments, [countB, meanB, squaresB]: Moments): Moments {
-  const [count, delta] = [countA + countB, meanB - meanA]
+  const count = countA + countB
+  const delta = meanB - meanA
   return count === 0
     ? [0, 0, 0]
     : [
@@ -110,7 +111,8 @@ const HASHES_MAX = 2_048
 const HASH_BYTES = 6
 
 function insertHash(hashes: Buffer, hash: number): Buffer {
-  let [low, high] = [0, hashes.length / HASH_BYTES]
+  let low = 0
+  let high = hashes.length / HASH_BYTES
   while (low < high) {
     const middle = (low + high) >> 1
     const other = hashes.readUIntBE(middle * HASH_BYTES, HASH_BYTES)

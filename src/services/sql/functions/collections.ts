@@ -127,7 +127,8 @@ const ARRAY_FUNCTIONS: readonly ScalarFunction[] = [
     withNulls(
       '(items ARRAY<T>, from INT, to INT) ARRAY<T>',
       (items: List | null, from: number | null, to: number | null) => {
-        const [start, end] = [(from ?? 1) - 1, to ?? items?.length ?? 0]
+        const start = (from ?? 1) - 1
+        const end = to ?? items?.length ?? 0
         return items === null || start < 0 || end > items.length || start > end
           ? null
           : items.slice(start, end)

@@ -150,7 +150,8 @@ function partialMask(
     if (count === null || count < 0) throw new EvaluationError(`${name} needs a count that is not negative`)
     if (text === null) return null
     const split = countsFrom === 'left' ? count : Math.max(0, text.length - count)
-    const [left, right] = [text.slice(0, split), text.slice(split)]
+    const left = text.slice(0, split)
+    const right = text.slice(split)
     return masks === 'left' ? mask(left, ...characters) + right : left + mask(right, ...characters)
   }
   return scalar(name, description, withNulls(`(text STRING, count INT, ${MASKS}) STRING`, run))

@@ -297,7 +297,8 @@ function changeType(
   { catalog }: CommandInput,
 ): PlannedCommand {
   const { name } = statement
-  const [creates, exists] = [statement.kind === 'create-type', catalog.types.has(name)]
+  const creates = statement.kind === 'create-type'
+  const exists = catalog.types.has(name)
   const id = idOf('type', name, creates ? 'create' : 'drop')
   if (creates !== exists)
     return {

@@ -30,7 +30,8 @@ function keysOfCondition(condition: Expression, rightAlias: string): Sides<Expre
 }
 
 function checkSides([left, right]: Sides<Relation>, keys: Sides<Expression>, { kind, within }: Join): void {
-  const [leftWindow, rightWindow] = [left.step.window?.kind, right.step.window?.kind]
+  const leftWindow = left.step.window?.kind
+  const rightWindow = right.step.window?.kind
   if (left.step.isTable && !right.step.isTable)
     throw new SqlError('A table cannot join a stream. Put the stream first.')
   if ((within === null) !== right.step.isTable)
@@ -73,7 +74,8 @@ function repartition(input: Step, format: Format | null, window: Step['window'],
 
 function copartition(sides: Sides<Relation>, planning: Planning): Sides<Relation> {
   const [left, right] = sides
-  const [a, b] = [left.partitioning, right.partitioning]
+  const a = left.partitioning
+  const b = right.partitioning
   if (
     isUsable(a) &&
     a?.partitions === b?.partitions &&

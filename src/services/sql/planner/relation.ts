@@ -57,7 +57,8 @@ export class Planning {
 
 /** With `listsWindow`, `*` includes the window's bounds. */
 export function namedSource(source: Source, alias: string, listsWindow: boolean): Named {
-  const [keys, others] = [columnsOf(source, 'key'), source.columns.filter(({ role }) => role !== 'key')]
+  const keys = columnsOf(source, 'key')
+  const others = source.columns.filter(({ role }) => role !== 'key')
   const bounds = source.window === null ? [] : WINDOW_COLUMNS
   // ALTER appends columns, so those are last, and stored rows keep their positions.
   const columns = [...PSEUDO_COLUMNS, ...bounds, ...keys, ...others].map(({ name, type }) => ({

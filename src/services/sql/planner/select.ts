@@ -150,10 +150,8 @@ function planClauses(query: Query, isTransient: boolean, planning: Planning): Re
   const { names } = from
   const resolve = (expression: Expression | null, clause: string): Expression | null =>
     expression && names.resolve(expression, clause)
-  const [groupBy, having] = [
-    query.groupBy.map((key) => names.resolve(key, 'GROUP BY')),
-    resolve(query.having, 'HAVING'),
-  ]
+  const groupBy = query.groupBy.map((key) => names.resolve(key, 'GROUP BY'))
+  const having = resolve(query.having, 'HAVING')
   const partitionBy = query.partitionBy.map((key) => names.resolve(key, 'PARTITION BY'))
   let relation = filter(from.relation, resolve(query.where, 'WHERE'), planning)
   const dropsKey =

@@ -57,7 +57,8 @@ export class CommandLog {
   /** Returns whether it took effect. */
   async submit(command: Command): Promise<boolean> {
     // Keys are unique, so that compaction removes nothing.
-    const [key, value] = [randomUUID(), JSON.stringify(command)]
+    const key = randomUUID()
+    const value = JSON.stringify(command)
     if (Buffer.byteLength(value) > COMMAND_BYTES_MAX)
       throw new SqlError(`The statement's plan is larger than ${COMMAND_BYTES_MAX} bytes`)
     this.#outcomes.set(key, false)

@@ -63,7 +63,8 @@ export class QueryRun {
 
   async #supervise(applications: Applications, log: Log): Promise<void> {
     const { query } = this
-    const [{ signal }, id] = [this.#stop, applications.idOf(query)]
+    const { signal } = this.#stop
+    const id = applications.idOf(query)
     for (let delayMs = RESTART_MS_MIN; !signal.aborted; delayMs = Math.min(2 * delayMs, RESTART_MS_MAX)) {
       const startMs = Date.now()
       try {

@@ -67,7 +67,8 @@ export async function pushFromApplication(
   const id = applications.transientId()
   const stop = new AbortController()
   let pending: ResultRow[] = []
-  let [arrival, room] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
+  let arrival = Promise.withResolvers<void>()
+  let room = Promise.withResolvers<void>()
   const deliver = async (row: Row | null, key: Key): Promise<null> => {
     if (stop.signal.aborted) return null
     pending.push(...(row === null ? tombstoneOf(key, selection) : [{ values: row }]))

@@ -59,7 +59,8 @@ export async function* sourceRows(
     } as never,
     source.topic,
   )
-  const [read, actionFor] = [rowReader(source, columns), failurePolicy(environment)]
+  const read = rowReader(source, columns)
+  const actionFor = failurePolicy(environment)
   for await (const batch of records) {
     const rows: (readonly [Key, Row | null])[] = []
     for (const raw of batch) {

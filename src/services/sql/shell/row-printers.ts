@@ -62,8 +62,10 @@ export function tablePrinter({ columns, isPush }: ResultHeader, print: Print): R
 
 /** While the query runs it shows the rows that fit the screen, and at the end all that it has kept. */
 export function livePrinter(header: ResultHeader, print: Print, screen: Screen): RowPrinter {
-  const [table, live] = [new TextTable(header.columns), new LiveRows(header, LIVE_ROWS_MAX)]
-  let [drawnLines, drawnChanges] = [0, -1]
+  const table = new TextTable(header.columns)
+  const live = new LiveRows(header, LIVE_ROWS_MAX)
+  let drawnLines = 0
+  let drawnChanges = -1
   const erase = (): string => (drawnLines === 0 ? '' : `\r\x1b[${drawnLines}A\x1b[J`)
   const linesOf = (rowsMax: number): string[] => {
     const { entries, isPartial, received } = live

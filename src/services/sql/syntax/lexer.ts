@@ -95,7 +95,8 @@ export interface StatementText {
 
 export function splitStatements(text: string): StatementText[] {
   const statements: StatementText[] = []
-  let [start, end] = [-1, -1]
+  let start = -1
+  let end = -1
   for (const token of tokenize(text)) {
     const isLast = token.kind === 'end' || (token.kind === 'symbol' && token.text === ';')
     if (token.kind !== 'end') end = token.end
@@ -111,7 +112,8 @@ export function splitStatements(text: string): StatementText[] {
 export function substituteVariables(text: string, variables: ReadonlyMap<string, string>): string {
   if (!text.includes('${')) return text
   const byName = new Map([...variables].map(([name, value]) => [name.toUpperCase(), value]))
-  let [result, copiedTo] = ['', 0]
+  let result = ''
+  let copiedTo = 0
   for (const { kind, start, end } of tokenize(text)) {
     if (kind !== 'variable' && kind !== 'string' && kind !== 'name') continue
     const quote = text[start] as string

@@ -93,7 +93,8 @@ function parseWindow(cursor: Cursor): WindowClause {
 
 /** The list may be in parentheses. */
 function parseKeys(cursor: Cursor): Expression[] {
-  let [depth, isList] = [0, false]
+  let depth = 0
+  let isList = false
   for (let ahead = 0; ahead === 0 || (depth > 0 && cursor.peek(ahead).kind !== 'end'); ahead++) {
     if (cursor.isAt(ahead, '(') || cursor.isAt(ahead, '[')) depth++
     if (cursor.isAt(ahead, ')') || cursor.isAt(ahead, ']')) depth--

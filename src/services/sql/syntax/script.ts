@@ -43,7 +43,8 @@ export function errorAt({ file, line, column }: Place, error: Error): ScriptErro
 
 /** `sql` has line feeds only. */
 export function statementsOf(sql: string, file: string | null): ScriptStatement[] {
-  let [line, countedTo] = [1, 0]
+  let line = 1
+  let countedTo = 0
   try {
     return splitStatements(sql).map(({ text, start }) => {
       line += sql.slice(countedTo, start).split('\n').length - 1

@@ -32,7 +32,8 @@ function parseProperties(cursor: Cursor, keepsCase = false): Properties {
 }
 
 function parseColumn(cursor: Cursor): ColumnDefinition {
-  const [name, type] = [cursor.name(), parseType(cursor)]
+  const name = cursor.name()
+  const type = parseType(cursor)
   const constraint = cursor.acceptOne('KEY', 'PRIMARY KEY', 'HEADERS', 'HEADER')
   if (constraint !== 'HEADER') return { name, type, constraint }
   cursor.expect('(')
@@ -44,7 +45,8 @@ function parseColumn(cursor: Cursor): ColumnDefinition {
 function parseSource(cursor: Cursor, orReplace: boolean): CreateSource | CreateAsSelect {
   const isReadOnly = cursor.accept('SOURCE')
   const sourceKind = cursor.expect('STREAM', 'TABLE')
-  const [ifNotExists, name] = [cursor.accept('IF NOT EXISTS'), cursor.name()]
+  const ifNotExists = cursor.accept('IF NOT EXISTS')
+  const name = cursor.name()
   const columns = cursor.accept('(') ? cursor.list(() => parseColumn(cursor)) : []
   if (columns.length > 0 && !cursor.accept(')')) cursor.fail('a comma or )')
   const common = { sourceKind, name, orReplace, ifNotExists, properties: parseProperties(cursor) }
@@ -55,7 +57,8 @@ function parseSource(cursor: Cursor, orReplace: boolean): CreateSource | CreateA
 
 function parseCreate(cursor: Cursor): Statement {
   if (cursor.accept('TYPE')) {
-    const [ifNotExists, name] = [cursor.accept('IF NOT EXISTS'), cursor.name()]
+    const ifNotExists = cursor.accept('IF NOT EXISTS')
+    const name = cursor.name()
     cursor.expect('AS')
     return { kind: 'create-type', ifNotExists, name, type: parseType(cursor) }
   }

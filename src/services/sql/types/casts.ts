@@ -75,7 +75,8 @@ export function nestedConversion(
     return item && unlessNull((items: SqlValue[]) => items.map((value) => item(value)))
   }
   if (from.kind === 'MAP' && to.kind === 'MAP') {
-    const [key, value] = [convert(from.key, to.key), convert(from.value, to.value)]
+    const key = convert(from.key, to.key)
+    const value = convert(from.value, to.value)
     return key && value && unlessNull((map: SqlMap) => new Map([...map].map(([k, v]) => [key(k), value(v)])))
   }
   if (from.kind !== 'STRUCT' || to.kind !== 'STRUCT') return null

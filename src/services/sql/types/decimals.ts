@@ -9,7 +9,8 @@ export type Rounding = 'half-up' | 'half-ceiling' | 'down' | 'floor' | 'ceiling'
 function divideRounding(dividend: bigint, divisor: bigint, rounding: Rounding): bigint {
   if (divisor === 0n) throw new EvaluationError('Division by zero')
   if (divisor < 0n) return divideRounding(-dividend, -divisor, rounding)
-  const [quotient, remainder] = [dividend / divisor, dividend % divisor]
+  const quotient = dividend / divisor
+  const remainder = dividend % divisor
   if (remainder === 0n || rounding === 'down') return quotient
   const sign = remainder < 0n ? -1n : 1n
   const excess = 2n * sign * remainder - divisor

@@ -44,7 +44,8 @@ const exactLeaf: LeafReader = (type) => {
   if (type.kind === 'BOOLEAN') return (json) => (typeof json === 'boolean' ? json : mismatch(json, type))
   if (type.kind === 'BYTES')
     return (json) => (typeof json === 'string' ? parseBase64(json) : mismatch(json, type))
-  const [fromNumber, fromText] = [numberReader(type), castOf(STRING, type)]
+  const fromNumber = numberReader(type)
+  const fromText = castOf(STRING, type)
   return (json) => {
     if (json instanceof JsonNumber) return fromNumber(json.text)
     if (typeof json !== 'string' || fromText === null) return mismatch(json, type)
@@ -92,7 +93,8 @@ function presentReader(type: SqlType, leaf: LeafReader): (json: Json) => SqlValu
       return (json) => (Array.isArray(json) ? json.map((item) => read(item)) : mismatch(json, type))
     }
     case 'MAP': {
-      const [readKey, read] = [jsonReader(type.key), jsonReader(type.value, leaf)]
+      const readKey = jsonReader(type.key)
+      const read = jsonReader(type.value, leaf)
       return (json) =>
         isJsonObject(json)
           ? new Map(Object.entries(json).map(([key, item]) => [readKey(key), read(item)]))
@@ -122,7 +124,8 @@ export function rowParser(
     const read = isUnwrapped ? (json: Json) => [single(json)] : objectReader(fields, leaf)
     return (json) => (json === null ? null : read(json))
   }
-  const [exact, parsed] = [readerWith(exactLeaf), readerWith(parsedLeaf)]
+  const exact = readerWith(exactLeaf)
+  const parsed = readerWith(parsedLeaf)
   if (fields.some(({ type }) => [...typesIn(type)].some(({ kind }) => kind === 'DECIMAL')))
     return (text) => exact(readJson(text))
   return (text) => {

@@ -159,7 +159,8 @@ export function asDecimalType(type: SqlType): DecimalType {
 export function widerNumber(a: SqlType, b: SqlType): SqlType {
   const wider = wideningSteps(a.kind, b.kind) > 0 ? b : a
   if (wider.kind !== 'DECIMAL') return wider
-  const [left, right] = [asDecimalType(a), asDecimalType(b)]
+  const left = asDecimalType(a)
+  const right = asDecimalType(b)
   const scale = Math.max(left.scale, right.scale)
   return decimalType(Math.max(left.precision - left.scale, right.precision - right.scale) + scale, scale)
 }
