@@ -1,5 +1,7 @@
 /** The errors of `sluice/streams`. */
+
 import type { TopicPartition } from '../client/types.ts'
+import { messageOf } from '../common/errors.ts'
 
 /** The topology is invalid, or does not fit the cluster or the application's stored state. */
 export class TopologyError extends Error {
@@ -28,8 +30,9 @@ export class RecordError extends Error {
 
   constructor(stage: FailedStage, source: TopicPartition & { readonly offset: number }, cause: unknown) {
     const { topic, partition, offset } = source
-    const reason = cause instanceof Error ? cause.message : String(cause)
-    super(`Failed to ${stage} the record at offset ${offset} of ${topic}-${partition}: ${reason}`, { cause })
+    super(`Failed to ${stage} the record at offset ${offset} of ${topic}-${partition}: ${messageOf(cause)}`, {
+      cause,
+    })
     this.stage = stage
     this.topic = topic
     this.partition = partition

@@ -1,10 +1,12 @@
 /** One instance of an application. Instances with the same `applicationId` share its tasks. */
+
 import { abortable, type CallOptions } from '../client/abort.ts'
 import { Client } from '../client/client.ts'
 import { clusterOptionsOf } from '../client/client-options.ts'
 import { Cluster } from '../client/cluster.ts'
 import { optionRemedies } from '../client/network/remedies.ts'
 import { createNodeClientWorld } from '../client/node-world.ts'
+import { reportedElsewhere } from '../common/errors.ts'
 import { StoreUnavailableError } from './errors.ts'
 import type { QueryTransport, RawQuery, RawRow } from './queries/raw-query.ts'
 import { StoreQuery } from './queries/store-query.ts'
@@ -104,7 +106,7 @@ export class Streams implements AsyncDisposable {
   /** Resolves when `run` has ended. Its error goes to the caller of `run`. */
   async close(): Promise<void> {
     this.#stop.abort()
-    await this.#running?.catch(() => {})
+    if (this.#running !== null) await reportedElsewhere(this.#running)
   }
 
   [Symbol.asyncDispose](): Promise<void> {
@@ -112,7 +114,9 @@ export class Streams implements AsyncDisposable {
   }
 
   async #run(): Promise<void> {
-    const [topology, config, cluster] = [this.#topology, this.#config, this.#cluster]
+    const topology = this.#topology
+    const config = this.#config
+    const cluster = this.#cluster
     const { signal } = this.#stop
     let directory: StateDirectory | null = null
     let transport: QueryTransport | null = null
@@ -125,6 +129,7 @@ export class Streams implements AsyncDisposable {
         signal,
       )
       const catalog = await abortable(prepared, signal).finally(() => client.close({ signal }))
+
       transport = await this.#serveQueries()
       const onState = (state: StreamsState): void => this.#setState(state)
       this.#instance = new Instance({
@@ -137,6 +142,7 @@ export class Streams implements AsyncDisposable {
         counts: this.#counts,
         onState,
       })
+
       this.#totals = this.#instance.loop.totals
       this.#setState('rebalancing')
       await this.#instance.run(signal)

@@ -1,8 +1,10 @@
 /** Runs a topology without a broker: one partition, state in memory, and every record processed before `pipe` returns. */
+
 import type { ConsumerRecord } from '../client/consumer/consumer-record.ts'
 import type { ProducerRecord } from '../client/producer/records.ts'
 import type { Serializer, Topic } from '../client/topic.ts'
 import type { HeadersInput, RecordHeaders } from '../client/types.ts'
+import { reportedElsewhere } from '../common/errors.ts'
 import { TopologyError } from './errors.ts'
 import type { StreamRecord } from './record.ts'
 import { MemoryBackend } from './state/backend.ts'
@@ -42,7 +44,8 @@ function* ready<T>(result: T | Promise<T>): Steps<T> {
 function runNow<T>(steps: Steps<T>): T {
   const step = steps.next()
   if (step.done) return step.value
-  step.value.catch(() => {})
+  // The error below replaces its outcome.
+  void reportedElsewhere(step.value)
   throw new TopologyError('A serializer or an operator is asynchronous. Use pipeAsync and readAsync.')
 }
 
@@ -87,6 +90,7 @@ export class TestDriver {
     this.#inputs = new Map(
       [...sources.values()].map((source) => [topicOf(applicationId, source.name), { source, queue: [] }]),
     )
+
     const host = {
       applicationId,
       onError,
@@ -220,6 +224,7 @@ export class TestDriver {
           this.#unread.get(raw.topic)?.push(raw)
         yield* this.#deliver(raw)
       }
+
       const [next] = [...this.#inputs.values()]
         .filter(({ queue }) => queue.length > 0)
         .sort((a, b) => timeOf(a.queue) - timeOf(b.queue))

@@ -4,7 +4,9 @@
  * A string is its UTF-8, so string keys are partitioned as `serializers.string` partitions them. Anything else starts with 0xFF,
  * which UTF-8 never has, and a type byte. Keys that are numbers or 64-bit bigints sort by value.
  */
+
 import type { Serializer, SerializerContext } from '../../client/topic.ts'
+import { reportedElsewhere } from '../../common/errors.ts'
 import { TopologyError } from '../errors.ts'
 import { type Bytes, decodeText, encodeText, fromBuffer, toBuffer } from './bytes.ts'
 import { fromTagged, isPlainJson, toTagged } from './tagged-json.ts'
@@ -96,7 +98,8 @@ export function codecOf(serializer: Serializer<unknown> | undefined, context: Se
   if (serializer === undefined) return context.field === 'key' ? defaultKeyCodec : defaultValueCodec
   const synchronous = <T>(result: T | Promise<T>): T => {
     if (!(result instanceof Promise)) return result
-    result.catch(() => {})
+    // The error below replaces its outcome.
+    void reportedElsewhere(result)
     throw new TopologyError(
       `The ${context.field} serializer of store ${context.topic} is asynchronous. Omit it to use the default.`,
     )

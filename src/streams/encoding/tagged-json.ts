@@ -43,6 +43,7 @@ export function toTagged(value: unknown, sorts: boolean, depth = 0): unknown {
   if (typeof value !== 'object' || value === null) return value ?? null
   if (depth > NESTING_MAX)
     throw new TypeError(`cannot store a value that is circular or more than ${NESTING_MAX} levels deep`)
+
   const convert = (inner: unknown): unknown => toTagged(inner, sorts, depth + 1)
   if (Array.isArray(value)) return value.map(convert)
   if (isPlainObject(value)) {
@@ -56,6 +57,7 @@ export function toTagged(value: unknown, sorts: boolean, depth = 0): unknown {
         )
       : Object.fromEntries(converted)
   }
+
   if (value instanceof Uint8Array) return tagged('bytes', Buffer.from(value).toString('base64'))
   if (value instanceof Date) return tagged('date', convert(value.getTime()))
   if (value instanceof Map) return tagged('map', [...value].map(convert))

@@ -1,8 +1,10 @@
 /** Carries queries between instances over HTTP. A shared secret authorizes them, and nothing is encrypted. */
+
 import { createHash, timingSafeEqual } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
+import { messageOf } from '../../common/errors.ts'
 import { StoreUnavailableError } from '../errors.ts'
 import type { QueryTransport, RawQuery, RawRow } from '../queries/raw-query.ts'
 import type { QueryEndpoint } from '../runtime/options.ts'
@@ -14,7 +16,7 @@ function digestOf(text: string): Buffer {
   return createHash('sha256').update(text).digest()
 }
 
-async function queryOf(request: IncomingMessage): Promise<RawQuery> {
+async function readQuery(request: IncomingMessage): Promise<RawQuery> {
   const chunks: Buffer[] = []
   let size = 0
   for await (const chunk of request as AsyncIterable<Buffer>) {
@@ -55,10 +57,13 @@ export async function startQueryServer(
     if (!timingSafeEqual(digestOf(request.headers.authorization ?? ''), digestOf(authorization)))
       respond(401, 'its secret differs')
     else
-      queryOf(request)
+      readQuery(request)
         .then((query) => respond(200, JSON.stringify(execute(query))))
-        .catch((error: Error) => respond(error instanceof StoreUnavailableError ? 503 : 400, error.message))
+        .catch((error: unknown) =>
+          respond(error instanceof StoreUnavailableError ? 503 : 400, messageOf(error)),
+        )
   })
+
   await once(server.listen(port, host), 'listening')
   const name = advertisedHost.includes(':') ? `[${advertisedHost}]` : advertisedHost
   return {

@@ -4,8 +4,10 @@
  * The checkpoint is written after its entries, and RocksDB flushes writes in order. So after a crash the files hold a checkpoint and
  * at most some entries beyond it, which the restore writes again.
  */
+
 import { createHash } from 'node:crypto'
 import { mkdirSync, rmSync } from 'node:fs'
+import { messageOf } from '../../common/errors.ts'
 import { type Bytes, decodeNumber, encodeNumber, NUMBER_SIZE, toBuffer } from '../encoding/bytes.ts'
 import { StateError } from '../errors.ts'
 import type { Backend, Checkpoint, Entry, Write } from '../state/backend.ts'
@@ -108,7 +110,7 @@ export class RocksBackend implements Backend {
     try {
       this.#open()
     } catch (error) {
-      onDiscard((error as Error).message)
+      onDiscard(messageOf(error))
       this.clear()
     }
   }
@@ -190,6 +192,7 @@ export class RocksBackend implements Backend {
       maxWriteBufferNumber: 3,
       maxLogFileSize: MiB,
     })
+
     const stored = this.#database.getBinarySync(CHECKPOINT_KEY)
     const { version = STATE_FORMAT_VERSION, ...checkpoint } =
       stored === undefined ? {} : JSON.parse(stored.toString())
@@ -208,6 +211,7 @@ export class RocksBackend implements Backend {
     const bounds = reverse
       ? { start: high, end: toBuffer(justBelow(low)), reverse }
       : { start: toBuffer(low), end: high }
+
     const entries: Entry[] = []
     let groupHead: Bytes | null = null
     let hasLongKeys = false
@@ -224,7 +228,7 @@ export class RocksBackend implements Backend {
 
   #failure(action: string, cause: unknown): StateError {
     this.hasFailed = true
-    return new StateError(`Cannot ${action} the store in ${this.#path}: ${(cause as Error).message}`, {
+    return new StateError(`Cannot ${action} the store in ${this.#path}: ${messageOf(cause)}`, {
       cause,
     })
   }

@@ -116,7 +116,8 @@ function changeSerializer(inner: Serializer<unknown>): Serializer<unknown> {
     deserialize(bytes, context) {
       const decode = (start: number, length: number) =>
         length < 0 ? null : inner.deserialize(bytes.subarray(start, start + length), context)
-      const [nextLength, previousLength] = [bytes.readInt32BE(0), bytes.readInt32BE(4)]
+      const nextLength = bytes.readInt32BE(0)
+      const previousLength = bytes.readInt32BE(4)
       const sides = both(decode(8, nextLength), decode(8 + Math.max(0, nextLength), previousLength))
       return whenReady(sides, ([next, previous]) => change(next, previous))
     },

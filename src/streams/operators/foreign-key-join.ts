@@ -93,6 +93,7 @@ function subscriber(context: NodeContext, kind: JoinKind, foreignKeyOf: ForeignK
         }
         context.forward(derive(record, foreignKey, request))
       }
+
       if (hasMoved) send(from, to === null && kind === 'inner' ? 'unlink' : 'move')
       if (to !== null) send(to, 'subscribe')
       else if (kind === 'left' && (next !== null || previous !== null)) send(null, 'unlink')
@@ -133,7 +134,8 @@ function responders(
   )
   const rows = right.reader()
   const onRequest = (context: NodeContext): Operator => {
-    const [subscriptions, read] = [context.store(store), rows.open(context)]
+    const subscriptions = context.store(store)
+    const read = rows.open(context)
     return {
       process(record) {
         const request = record.value as Request
@@ -146,6 +148,7 @@ function responders(
       },
     }
   }
+
   const onUpdate = (context: NodeContext): Operator => {
     const subscriptions = context.store(store)
     return {
@@ -175,6 +178,7 @@ export function joinOnForeignKey(
   const name = options.name ?? left.graph.uniqueName(`${left.label}-to-${right.label}`)
   left.requestOldValues(true)
   right.requestOldValues(true)
+
   const sent = withNode(left, 'request', (context) => subscriber(context, kind, foreignKeyOf))
   const requests = repartition([sent], {
     name: `${name}-requests`,
@@ -183,16 +187,19 @@ export function joinOnForeignKey(
     keepsNullKeys: true,
   })
   copartition([requests, right])
+
   const partitioner = (_key: unknown, { partition }: Response): number => partition
   const responses = repartition(responders(requests, right, name, options), {
     name: `${name}-responses`,
     partitioner,
   })
   copartition([responses, left])
+
   const rows = left.reader()
   const store = new Materialization(left, 'join', { ...options, name })
   const resolver = (context: NodeContext): Operator => {
-    const [read, results] = [rows.open(context), store.table(context)]
+    const read = rows.open(context)
+    const results = store.table(context)
     return {
       process(record) {
         const { key } = record
@@ -210,6 +217,7 @@ export function joinOnForeignKey(
       },
     }
   }
+
   const resolved = withNode(responses, 'resolve', resolver, [store.definition, ...rows.stores])
   const table = storedTable(
     { ...resolved, label: left.label, topics: left.topics, partitionedBy: left.partitionedBy },

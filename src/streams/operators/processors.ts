@@ -45,6 +45,7 @@ export function process(
   // A store is only meaningful if all records of a key reach it.
   const input = definitions.length > 0 ? partitioned(stream, { keepsNullKeys: true }) : stream
   if (definitions.length > 0) copartition([input])
+
   const create = (context: NodeContext): Operator => {
     let current: Pick<StreamRecord, 'timestampMs' | 'headers'> | null = null
     const runAt = (at: NonNullable<typeof current>, work: () => unknown): void => {
@@ -55,6 +56,7 @@ export function process(
         current = null
       }
     }
+
     const processor = factory({
       partition: context.partition,
       get streamTimeMs() {
@@ -109,6 +111,7 @@ export function deduplicate(
     storage: options.storage,
     ttlMs,
   })
+
   const create = (context: NodeContext): Operator => {
     const seen = context.store(store)
     return {

@@ -22,6 +22,7 @@ export function addToSession(
     context.drop('late')
     return
   }
+
   // Read again, because the user's functions may modify their arguments.
   const previous = merged.map((session) => (input.sendsOldValues ? store.get(session.key)?.value : null))
   const next = input.add(
@@ -29,6 +30,7 @@ export function addToSession(
     value,
     merged.reduce((aggregate, session) => merge(key, aggregate, session.value), input.initial()),
   )
+
   const isSinglePoint = startMs === endMs
   for (const [index, session] of isSinglePoint ? [] : merged.entries()) {
     store.put(session.key, null)
@@ -40,6 +42,7 @@ export function addToSession(
       previous[index],
     )
   }
+
   store.put({ key, startMs, endMs }, next)
   forwardWindow(
     context,

@@ -1,4 +1,5 @@
 /** The operators of a stream that look at one record at a time, and those that call asynchronous functions. */
+import { reportedElsewhere } from '../../common/errors.ts'
 import { defaultKeyCodec } from '../encoding/codec.ts'
 import { checkedInteger } from '../errors.ts'
 import { derive, type StreamRecord } from '../record.ts'
@@ -22,7 +23,8 @@ export function rekeyed(stream: StreamPlan): StreamPlan {
 /** A promise in place of a result would pass as a value, or as true. */
 export function synchronous<Result>(operator: string, result: Result): Result {
   if (!(result instanceof Promise)) return result
-  result.catch(() => {})
+  // The error below replaces its outcome.
+  void reportedElsewhere(result)
   throw new TypeError(
     `the function of ${operator} returned a promise; use mapValuesAsync or flatMapValuesAsync`,
   )

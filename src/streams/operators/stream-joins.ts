@@ -72,7 +72,8 @@ class Unmatched {
   }
 
   add(side: Side, { key, value, timestampMs }: StreamRecord): void {
-    const [id, encoded] = [this.#idOf(side, key), this.#codecs.value.encode(value)]
+    const id = this.#idOf(side, key)
+    const encoded = this.#codecs.value.encode(value)
     if (this.#nextScan.value < 0 || timestampMs < this.#nextScan.value) this.#nextScan.value = timestampMs
     this.#queue.put(
       timestampMs,
@@ -104,6 +105,7 @@ class Unmatched {
       this.#nextScan.value = timeMs
       return openSides.size < sides.length
     }
+
     for (const { timeMs, id, value } of this.#queue.due(visit)) {
       const side = sides.find(({ tag }) => id.startsWith(tag)) as Side
       if (timeMs > closedUpToMs(side)) {
@@ -132,7 +134,8 @@ function joinSide(
   graceMs: number,
   unmatched: Unmatched | null,
 ): Operator {
-  const [ownRecords, otherRecords] = [context.store(own.store), context.store(other.store)]
+  const ownRecords = context.store(own.store)
+  const otherRecords = context.store(other.store)
   return {
     advanceTime(timeMs) {
       unmatched?.observe(timeMs)
@@ -144,8 +147,10 @@ function joinSide(
       const streamTimeMs = unmatched?.observe(timestampMs) ?? timestampMs
       if (own.isOuter && key === null && value !== null) return emitAlone()
       if (dropsNull(record, context)) return
+
       if (timestampMs === streamTimeMs && unmatched?.isScanDue(own, graceMs))
         unmatched.emitClosed([own, other], graceMs, context, record.headers)
+
       let isMatched = false
       for (const match of otherRecords.fetch(key, {
         fromMs: timestampMs - own.beforeMs,
@@ -157,6 +162,7 @@ function joinSide(
           derive(record, key, own.join(value, match.value, key), Math.max(timestampMs, match.timestampMs)),
         )
       }
+
       if (own.isOuter && !isMatched) {
         if (unmatched === null || timestampMs + own.afterMs < streamTimeMs) emitAlone()
         else unmatched.add(own, record)
@@ -181,10 +187,12 @@ export function joinStreams(
   const graceMs = checkedInteger('graceMs', options.graceMs ?? 0)
   const name = options.name ?? graph.uniqueName(`${label}-with-${streams[1].label}`)
   const { storage } = options
+
   const keyFormat = commonKeyFormat(streams)
   const left = partitioned(streams[0], { ...keyFormat, name: `${name}-left` })
   const right = partitioned(streams[1], { ...keyFormat, name: `${name}-right` })
   copartition([left, right])
+
   const layout = { sizeMs: 0, retentionMs: beforeMs + afterMs + graceMs, keepsDuplicates: true, storage }
   const leftSide: Side = {
     tag: '1',
@@ -202,6 +210,7 @@ export function joinStreams(
     isOuter: kind === 'outer',
     join: (own, other, joinKey) => joiner(other, own, joinKey),
   }
+
   const waits = kind !== 'inner' && options.emitUnmatched !== 'at-once'
   const unmatched = waits
     ? defineStore(
@@ -212,6 +221,7 @@ export function joinStreams(
       )
     : null
   const used = [leftSide.store, rightSide.store, ...(unmatched ? [unmatched] : [])]
+
   const node = (stream: StreamPlan, sides: readonly [Side, Side]): StreamPlan =>
     withNode(
       stream,

@@ -67,7 +67,8 @@ function decodeHeld(bytes: Bytes): Held {
     position = start + Math.max(0, length)
     return length < 0 ? null : bytes.slice(start, position)
   }
-  const [next, emitted] = [side(), side()]
+  const next = side()
+  const emitted = side()
   const headers =
     position === bytes.length ? [] : (defaultValueCodec.decode(bytes.slice(position)) as Held[3])
   return [next, emitted, decodeNumber(bytes), headers]
@@ -94,12 +95,7 @@ class HeldRows {
 
   find(key: unknown): { readonly id: Bytes; readonly timeMs: number | null; readonly held: Held | null } {
     const id = this.codecs.key.encode(key)
-    const indexed = this.#isFinal ? null : this.#store.get(keyspace.data + id)
-    const timeMs = this.#isFinal
-      ? (key as Windowed<unknown>).endMs
-      : indexed === null
-        ? null
-        : decodeNumber(indexed)
+    const timeMs = this.#isFinal ? (key as Windowed<unknown>).endMs : this.#indexedTimeMs(id)
     const stored = timeMs === null ? null : this.queue.get(timeMs, id)
     return { id, timeMs, held: stored === null ? null : decodeHeld(stored) }
   }
@@ -115,6 +111,11 @@ class HeldRows {
 
   decodeValue(bytes: Bytes | null): unknown {
     return bytes === null ? null : this.codecs.value.decode(bytes)
+  }
+
+  #indexedTimeMs(id: Bytes): number | null {
+    const indexed = this.#store.get(keyspace.data + id)
+    return indexed === null ? null : decodeNumber(indexed)
   }
 }
 
@@ -167,6 +168,7 @@ export function suppress(table: TablePlan, suppression: Suppression, options: Ma
     (isFinal ? undefined : suppression.maxRows) ?? Number.MAX_SAFE_INTEGER,
     1,
   )
+
   const store = defineStore(
     storeName(table, 'suppress', options),
     isFinal ? 'final results' : 'held updates',
@@ -174,6 +176,7 @@ export function suppress(table: TablePlan, suppression: Suppression, options: Ma
     (bytes, codecs) =>
       new HeldRows(bytes, windows === null ? codecs : { ...codecs, key: windowedCodec(codecs.key) }, isFinal),
   )
+
   // Kafka Streams does the same, which decides whether a filter upstream drops tombstones.
   table.requestOldValues(true)
   const plan = withNode(
@@ -189,7 +192,8 @@ export function suppress(table: TablePlan, suppression: Suppression, options: Ma
       return {
         stores: [store, ...upstream.stores],
         open(context) {
-          const [rows, read] = [context.store(store), upstream.open(context)]
+          const rows = context.store(store)
+          const read = upstream.open(context)
           return (key): Timestamped<unknown> | null => {
             const { held } = rows.find(key)
             if (held === null) return read(key)

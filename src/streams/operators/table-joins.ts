@@ -83,9 +83,11 @@ function joinedReader(left: TableReader, right: TableReader, join: Joiner): Tabl
   return {
     stores: [...left.stores, ...right.stores],
     open(context) {
-      const [readLeft, readRight] = [left.open(context), right.open(context)]
+      const readLeft = left.open(context)
+      const readRight = right.open(context)
       return (key): Timestamped<unknown> | null => {
-        const [a, b] = [readLeft(key), readRight(key)]
+        const a = readLeft(key)
+        const b = readRight(key)
         const value = join(a?.value ?? null, b?.value ?? null, key)
         return value === null
           ? null
@@ -108,8 +110,10 @@ export function joinTables(
   // Old values tell a deletion from a tombstone for a row that never existed.
   if (kind !== 'inner') left.requestOldValues(true)
   if (kind === 'outer') right.requestOldValues(true)
+
   const join = rowJoiner(kind, joiner)
-  const [leftReader, rightReader] = [left.reader(), right.reader()]
+  const leftReader = left.reader()
+  const rightReader = right.reader()
   let sendsOldValues = false
   const side = (own: TablePlan, other: TableReader, needsOther: boolean, combine: Joiner): StreamPlan => {
     const create = (context: NodeContext): Operator => {
@@ -132,6 +136,7 @@ export function joinTables(
     }
     return withNode(own, 'join', create, other.stores)
   }
+
   const sides = [
     side(left, rightReader, kind === 'inner', join),
     side(right, leftReader, kind !== 'outer', (own, other, key) => join(other, own, key)),

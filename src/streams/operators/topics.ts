@@ -93,6 +93,7 @@ export function repartition(
   const name = `~${base}-repartition`
   const formats = { key: forTopic(key, options.keyTopic), value }
   const target: Sink = { topic: name, ...formats, partitioner }
+
   for (const stream of streams) {
     const { node } = withNode(stream, 'sink', (context) => {
       const keepsNullKeys = options.keepsNullKeys ?? graph.needsNullKeys(node)
@@ -103,6 +104,7 @@ export function repartition(
     })
     node.sinks.push(target)
   }
+
   const partitionCount = partitions === undefined ? undefined : checkedInteger('partitions', partitions, 1)
   return { ...addSource(graph, label, { name, ...formats, partitionCount }), partitionedBy: key }
 }

@@ -35,6 +35,7 @@ function storageOf(
     }
     return sessions
   }
+
   // A sliding window includes its end, and so lives a millisecond longer.
   const layout = { sizeMs: windows.sizeMs, retentionMs: retentionMs + (windows.kind === 'sliding' ? 1 : 0) }
   const definition = stores.window(name, { ...options, ...layout })
@@ -61,6 +62,7 @@ export function aggregateWindows(aggregation: Aggregation, windows: Windows): Ta
   const storage = storageOf(storeName(grouped[0], operator, options), aggregation, windows)
   const { definition } = storage
   routeQueries(grouped[0], definition.name)
+
   let sendsOldValues = false
   const plan = addAggregators(aggregation, grouped, definition, (context, add, index) => {
     const streamTime = context.mark(definition, `input-${index}`)
@@ -78,6 +80,7 @@ export function aggregateWindows(aggregation: Aggregation, windows: Windows): Ta
       },
     }
   })
+
   const reader = {
     stores: [definition],
     open: (context: NodeContext) => storage.reader(context.store(definition)),

@@ -1,9 +1,12 @@
 /** Queries a store wherever its partitions are. */
-import { backoffMs } from '../../client/group/condition.ts'
+
 import { partitionOfKey } from '../../client/producer/partitioner.ts'
+import { backoffMs } from '../../common/backoff.ts'
 import type { Clock } from '../../runtime/clock.ts'
+import { pause } from '../../runtime/waiting.ts'
 import { checkedInteger, StoreUnavailableError, TopologyError } from '../errors.ts'
 import type { Timestamped, Windowed } from '../record.ts'
+import { RETRY_BACKOFF } from '../runtime/options.ts'
 import type { Row } from '../state/codecs.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 import type { TimeRange } from '../state/window-store.ts'
@@ -95,10 +98,12 @@ export class StoreQuery<Key, Value> {
       )
     const limit = checkedInteger('limit', options.limit ?? LIMIT_DEFAULT, 1)
     if (limit > QUERY_ROWS_MAX) throw new TopologyError(`limit must be at most ${QUERY_ROWS_MAX}`)
+
     const query = { ...bounds, store, limit, key: key === undefined ? undefined : codecs.key.encode(key) }
     const rows = await this.#retrying(options.timeoutMs ?? TIMEOUT_MS_DEFAULT, async () =>
-      this.#router.execute({ ...query, partitions: await this.#partitionsOf(key, options.partition) }),
+      this.#router.execute({ ...query, partitions: await this.#choosePartitions(key, options.partition) }),
     )
+
     return rows
       .sort(compareRows)
       .slice(0, limit)
@@ -111,7 +116,7 @@ export class StoreQuery<Key, Value> {
       }))
   }
 
-  async #partitionsOf(key: Key | undefined, chosen: QueryOptions['partition']): Promise<number[]> {
+  async #choosePartitions(key: Key | undefined, chosen: QueryOptions['partition']): Promise<number[]> {
     const { partitionCount, routing } = this.#router.layoutOf(this.#store)
     if (typeof chosen === 'number' && checkedInteger('partition', chosen) >= partitionCount)
       throw new TopologyError(`Store ${this.#store.name} has ${partitionCount} partitions`)
@@ -129,15 +134,13 @@ export class StoreQuery<Key, Value> {
   async #retrying<T>(timeoutMs: number, attempt: () => Promise<T>): Promise<T> {
     const { clock } = this.#router
     const deadlineMs = clock.monotonicMs() + timeoutMs
-    for (let failures = 1; ; failures++) {
+    for (let retries = 0; ; retries++) {
       try {
         return await attempt()
       } catch (error) {
         const leftMs = deadlineMs - clock.monotonicMs()
         if (!(error instanceof StoreUnavailableError) || leftMs <= 0) throw error
-        await new Promise<void>((resolve) =>
-          clock.schedule(Math.ceil(Math.min(leftMs, backoffMs(failures))), resolve),
-        )
+        await pause(clock, Math.min(leftMs, backoffMs(RETRY_BACKOFF, retries)))
       }
     }
   }

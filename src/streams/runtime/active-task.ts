@@ -99,6 +99,7 @@ export class ActiveTask {
       queue.committedOffset = found?.offset ?? null
       return found ?? []
     })
+
     const { streamTimeMs, changelogs } = decodeCommitMetadata(own.map(({ metadata }) => metadata))
     this.committedOffsets = own
     this.#committedStreamTimeMs = streamTimeMs
@@ -119,9 +120,11 @@ export class ActiveTask {
       return
     // The member was fenced, and `onLost` is about to close this task.
     if (without(this.queues, consumer.assignment).length > 0) return
+
     for (const store of this.stores) restorer.unfollow(store)
     for (const { topic, partition, committedOffset, source } of this.queues)
       consumer.seek({ topic, partition, offset: committedOffset ?? source.offsetReset ?? 'earliest' })
+
     const host = {
       applicationId: config.applicationId,
       onError: config.onError,
@@ -161,11 +164,13 @@ export class ActiveTask {
     const { idleTimeoutMs } = this.#services.config
     if (processor === null || !this.hasPosition) return
     processor.punctuateWallClock()
+
     if (idleTimeoutMs === undefined || processor.streamTimeMs < 0) return
     if (processor.hasAsyncWork || this.queues.some(({ length, lag }) => length > 0 || lag !== 0)) {
       this.#idle = null
       return
     }
+
     this.#idle ??= { sinceMs: nowMs, streamTimeMs: processor.streamTimeMs, nextStepMs: nowMs + idleTimeoutMs }
     if (nowMs < this.#idle.nextStepMs) return
     this.#idle.nextStepMs = nowMs + Math.min(idleTimeoutMs, IDLE_STEP_MS_MAX)

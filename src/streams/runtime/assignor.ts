@@ -48,12 +48,14 @@ function assign(
       partitions: topics.filter((topic) => partition < countOf(topic)).map((topic) => ({ topic, partition })),
     }))
   })
+
   const assigned = assignTasks(tasks, instances, config.standbyReplicas)
   const endpoints = Object.fromEntries(
     instances.flatMap(({ id, endpoint }) =>
       endpoint === null ? [] : (assigned.get(id)?.active.map((task) => [task, endpoint]) ?? []),
     ),
   )
+
   return new Map(
     [...assigned].map(([memberId, own]) => {
       const partitions = tasks.filter(({ id }) => own.active.includes(id)).flatMap((task) => task.partitions)

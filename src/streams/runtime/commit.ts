@@ -36,6 +36,7 @@ export async function commitTasks(
   tasks: readonly ActiveTask[],
 ): Promise<boolean> {
   await sendOutputs(writer, tasks)
+
   const changed = tasks
     .flatMap(({ stores }) => stores.map((store) => ({ store, writes: store.bytes.pendingWrites() })))
     .filter(({ writes }) => writes.length > 0)
@@ -43,11 +44,13 @@ export async function commitTasks(
     queues.some(({ nextOffset, committedOffset }) => (nextOffset ?? committedOffset) !== committedOffset),
   )
   if (!hasAdvanced && changed.length === 0 && !writer.hasUncommitted) return false
+
   if (!isExactlyOnce && changed.length > 0) {
     await writer.flush()
     // No transaction fences a former owner here. Confirming the membership keeps one from overwriting its successor's changelog.
     await consumer.commit(tasks.flatMap(({ committedOffsets }) => committedOffsets))
   }
+
   const changelogEnds = new Map<TaskStore, number>()
   for (const { store, writes } of changed)
     for (let start = 0; start < writes.length; start += WRITES_PER_SEND) {
@@ -62,6 +65,7 @@ export async function commitTasks(
       )
     }
   await writer.flush()
+
   await writer.commit(
     tasks.flatMap((task) => task.offsetsToCommit(changelogEnds)),
     member,

@@ -42,6 +42,7 @@ export class GlobalTable {
     const isOld =
       checkpoint !== null && cluster.world.clock.wallMs() - checkpoint.wallMs > TOMBSTONE_RETENTION_MS
     if (checkpoint !== null && (checkpoint.topicId !== id || isOld)) backend.clear()
+
     this.definition = source.store
     this.backend = backend
     this.bytes = new BufferedStore(backend, config.cacheBytes / 4)
@@ -54,6 +55,7 @@ export class GlobalTable {
       partition,
     }))
     this.#lifetime = new Condition(cluster.world.clock)
+
     this.#consumer = new Consumer(cluster, {
       maxPollRecords: 2_000,
       retryTimeoutMs: Number.POSITIVE_INFINITY,
@@ -99,6 +101,7 @@ export class GlobalTable {
   async #apply({ records, partition, nextOffset }: ConsumerBatch): Promise<void> {
     const inputs = await Promise.all(records.map(inputDecoder(this.#source, this.#source.name)))
     if (this.#lifetime.isClosed) return
+
     const { store: definition } = this.#source
     const store = definition.open(this.bytes, definition.codecs, () => 0)
     for (const input of inputs) {
@@ -106,6 +109,7 @@ export class GlobalTable {
       else if (input.record.key !== null)
         store.put(input.record.key, input.record.value, input.record.timestampMs)
     }
+
     this.bytes.mark(`offset-${partition}`).value = nextOffset
     this.bytes.pendingWrites()
     this.bytes.commit({ topicId: this.#topicId, offset: 0, wallMs: this.#cluster.world.clock.wallMs() })

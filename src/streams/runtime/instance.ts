@@ -65,6 +65,7 @@ export class Instance {
     this.#globals = topology.graph.globals.map(
       (source) => new GlobalTable(cluster, config, source, catalog, this.#state.backendOf(source.store, 0)),
     )
+
     const services: TaskServices = {
       config,
       catalog,
@@ -76,6 +77,7 @@ export class Instance {
       onAsyncSettled: () => this.loop.wake(),
     }
     this.#tasks = new TaskManager(topology, services, this.#state)
+
     const instanceId = directory?.instanceId ?? cluster.world.random.bytes(12).toString('hex')
     const onFatal = (error: unknown): void => this.#fail(error)
     this.loop = new ProcessingLoop({
@@ -116,6 +118,7 @@ export class Instance {
   async run(signal: AbortSignal): Promise<void> {
     const fail = (error: unknown): void => this.#fail(error)
     const stop = (): void => this.loop.stop()
+
     const loaded = Promise.all(this.#globals.map((table) => table.load()))
     try {
       await abortable(loaded, signal)
@@ -126,6 +129,7 @@ export class Instance {
     } catch (error) {
       if (error !== signal.reason) fail(error)
     }
+
     await this.loop.close().catch(fail)
     await Promise.all(
       [this.#consumer, this.#restorer, ...this.#globals].map((part) => part.close().catch(fail)),
@@ -158,6 +162,7 @@ export class Instance {
         `Partition ${partition} of store ${query.store} is not on this instance. To query other instances, set the option queries on all.`,
       )
     }
+
     const parts = [...Map.groupBy(query.partitions, ownerOf)].map(async ([endpoint, partitions]) =>
       endpoint === null || transport === null
         ? this.executeLocally({ ...query, partitions })
@@ -200,6 +205,7 @@ export class Instance {
     const assignor = streamsAssignor(topology, config, subscription, (...both) => {
       received = both
     })
+
     return new Consumer(cluster, {
       groupId: applicationId,
       topics: [...topology.graph.sources.keys()].map((name) => topicOf(applicationId, name)),

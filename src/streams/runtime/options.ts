@@ -1,8 +1,10 @@
 /** The options of an application, its events, and their defaults. */
+
 import type { ClientOptions } from '../../client/client-options.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { checkOptions, invalidOption, requireOptions } from '../../client/options.ts'
 import type { ProducerOptions } from '../../client/producer/producer-options.ts'
+import type { Backoff } from '../../common/backoff.ts'
 import { type OptionRules, rule } from '../../common/options.ts'
 import type { QueryTransport, RawQuery, RawRow } from '../queries/raw-query.ts'
 import type { StateDirectory } from '../state/state-directory.ts'
@@ -73,6 +75,9 @@ export interface StreamsOptions {
   readonly queryTransport?: ((execute: (query: RawQuery) => RawRow[]) => QueryTransport) | undefined
 }
 
+/** Between the attempts of a task or a query. */
+export const RETRY_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 }
+
 const SECRET_LENGTH_MIN = 16
 
 const RULES: OptionRules<StreamsOptions> = {
@@ -124,11 +129,13 @@ export function streamsConfig(options: StreamsOptions) {
   })
   requireOptions('Streams', options, 'applicationId', 'client')
   if (options.queries !== undefined) checkQueries(options.queries)
+
   const isExactlyOnce = options.processingGuarantee !== 'at-least-once'
   const commitIntervalMs = options.commitIntervalMs ?? (isExactlyOnce ? 100 : 1_000)
   const transactionTimeoutMs = options.producer?.transactionTimeoutMs ?? 10_000 + commitIntervalMs
   if (isExactlyOnce && transactionTimeoutMs <= commitIntervalMs)
     throw invalidOption('transactionTimeoutMs must exceed commitIntervalMs, or no transaction could commit')
+
   return {
     ...options,
     applicationId: checkedName('applicationId', options.applicationId),

@@ -4,11 +4,15 @@
  * It has one way to recover, whatever failed: drop everything that is not committed, and start the active tasks again. That
  * also settles a commit whose outcome is unknown, because a task starts from the group's offsets and its changelogs.
  */
+
 import { deleteRecords } from '../../client/admin/offsets.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { ConsumerBatch } from '../../client/consumer/consumer-record.ts'
-import { backoffMs, Condition } from '../../client/group/condition.ts'
+import { Condition } from '../../client/group/condition.ts'
 import type { GroupMetadata } from '../../client/types.ts'
+import { backoffMs } from '../../common/backoff.ts'
+import { messageOf, reportedElsewhere, toError } from '../../common/errors.ts'
+import { closeQuietly } from '../../common/resources.ts'
 import { StateError } from '../errors.ts'
 import { isInternal } from '../topology/graph.ts'
 import type { TaskServices } from './active-task.ts'
@@ -16,6 +20,7 @@ import type { Assignment } from './assignor.ts'
 import { commitTasks, sendOutputs } from './commit.ts'
 import type { LocalState } from './local-state.ts'
 import type { StreamsState } from './options.ts'
+import { RETRY_BACKOFF } from './options.ts'
 import { isRecoverable, RecordWriter } from './record-writer.ts'
 import type { TaskManager } from './task-manager.ts'
 
@@ -84,7 +89,8 @@ export class ProcessingLoop {
   /** Drops what `run` has not committed. */
   async close(): Promise<void> {
     this.#isStopping = true
-    await this.#changed.race(this.#writer.abort(), STOP_TIMEOUT_MS).catch(() => {})
+    // If the abort fails, the coordinator aborts the transaction when it times out.
+    await closeQuietly({ close: () => this.#changed.race(this.#writer.abort(), STOP_TIMEOUT_MS) })
     await this.#abandon()
     this.#parts.tasks.closeActive()
   }
@@ -103,6 +109,7 @@ export class ProcessingLoop {
       this.totals.rebalances++
       this.#member = member
       this.#hasRequestedRebalance = false
+
       tasks.reassign(assignment)
       services.config.onEvent({ type: 'assigned', active: assignment.active, standby: assignment.standby })
       this.#parts.onState('restoring')
@@ -131,7 +138,7 @@ export class ProcessingLoop {
 
   #exclusive(work: () => Promise<void> | void): Promise<void> {
     const done = this.#lock.then(work).catch((error: unknown) => this.#recover(error))
-    this.#lock = done.catch(() => {})
+    this.#lock = reportedElsewhere(done)
     return done
   }
 
@@ -154,12 +161,15 @@ export class ProcessingLoop {
     const { running } = tasks
     if (this.#member !== null)
       this.#parts.onState(running.length < tasks.active.length ? 'restoring' : 'running')
+
     await this.#processSlice()
     const nowMs = clock.monotonicMs()
     for (const task of running) task.tick(nowMs)
     await sendOutputs(this.#writer, running)
+
     if (nowMs >= this.#commitDueMs || this.#isBufferFull()) await this.#commit()
     if (nowMs >= this.#housekeepingDueMs) this.#doHousekeeping(nowMs)
+
     if (this.#hasRequestedRebalance || !tasks.isWarmedUp) return
     this.#hasRequestedRebalance = true
     consumer.rejoin()
@@ -177,6 +187,7 @@ export class ProcessingLoop {
           Number(task.processor?.runContinuations()) +
           task.process(RECORDS_PER_TURN, () => clock.monotonicMs() >= endMs)
       total += count
+
       const leftMs = endMs - clock.monotonicMs()
       const isBlocked = running.some(({ processor }) => processor?.acceptsInput === false)
       if (leftMs <= 0 || this.#changed.isClosed || (count === 0 && !isBlocked)) return
@@ -198,6 +209,7 @@ export class ProcessingLoop {
       if (!tasks.some(({ processor }) => processor?.hasAsyncWork)) break
       await this.#changed.wait()
     }
+
     const context = { writer: this.#writer, consumer, member, isExactlyOnce: config.isExactlyOnce }
     if (await this.#changed.race(commitTasks(context, tasks))) {
       this.totals.commits++
@@ -206,17 +218,21 @@ export class ProcessingLoop {
     this.#commitDueMs = clock.monotonicMs() + config.commitIntervalMs
   }
 
-  /** Deletes the consumed records of repartition topics. A failure only delays that. */
+  /** Deletes the consumed records of repartition topics. */
   #doHousekeeping(nowMs: number): void {
     const { cluster, tasks, state } = this.#parts
     this.#housekeepingDueMs = nowMs + HOUSEKEEPING_INTERVAL_MS
     state.cleanUp(nowMs)
+
     const consumed = tasks.running
       .flatMap(({ queues }) => queues)
       .flatMap(({ source, topic, partition, committedOffset: offset }) =>
         isInternal(source.name) && offset ? [{ topic, partition, offset }] : [],
       )
-    if (consumed.length > 0) deleteRecords(cluster, consumed, { retryMs: 0 }).catch(() => {})
+    if (consumed.length === 0) return
+    deleteRecords(cluster, consumed, { retryMs: 0 }).catch(() => {
+      // The next round deletes these records too.
+    })
   }
 
   #startTasks(): void {
@@ -242,18 +258,20 @@ export class ProcessingLoop {
       this.#parts.onFatal(error)
       return
     }
+
     this.totals.retries++
-    services.config.onEvent({ type: 'retry', error: error as Error })
+    services.config.onEvent({ type: 'retry', error: toError(error) })
     const stores = tasks.running.flatMap((task) => task.stores)
     this.#dropUncommitted()
     if (isCorrupt) {
       this.#rebuiltMs = nowMs
       for (const store of stores)
-        if (store.backend.hasFailed) services.restorer.discard(store, (error as Error).message)
+        if (store.backend.hasFailed) services.restorer.discard(store, messageOf(error))
     }
+
     if (this.#member === null || this.#isStopping) return
     services.consumer.pause()
-    await this.#changed.sleep(backoffMs(++this.#failures))
+    await this.#changed.sleep(backoffMs(RETRY_BACKOFF, this.#failures++))
     this.#startTasks()
   }
 }

@@ -1,4 +1,5 @@
 /** Sends an instance's outputs and changelogs, and commits them with its offsets: in one transaction, or one after the other. */
+
 import { AbortableTransactionError, ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { Consumer } from '../../client/consumer/consumer.ts'
@@ -10,6 +11,7 @@ import {
   type Transaction,
 } from '../../client/producer/producer.ts'
 import type { GroupMetadata, PartitionOffset } from '../../client/types.ts'
+import { reportedElsewhere } from '../../common/errors.ts'
 import type { StreamsConfig } from './options.ts'
 
 /** Arrays of this size keep the producer's buffer bounded. */
@@ -49,7 +51,7 @@ export class RecordWriter {
     this.#producer = new Producer(cluster, { ...options, ...transactional })
     this.#isExactlyOnce = isExactlyOnce
     // At once, because readers wait for the predecessor's transaction. A failure shows again with the first send.
-    if (isExactlyOnce) this.#producer.initTransactions().catch(() => {})
+    if (isExactlyOnce) void reportedElsewhere(this.#producer.initTransactions())
   }
 
   get hasUncommitted(): boolean {
@@ -71,7 +73,8 @@ export class RecordWriter {
         .then((results: readonly RecordMetadata[]) => {
           if (isLast) onSent?.(results.at(-1)?.offset ?? -1)
         })
-      sent.catch(() => {})
+      // `flush` rejects with a failure.
+      void reportedElsewhere(sent)
       this.#sends.push(sent)
     }
   }

@@ -104,6 +104,7 @@ export class Restorer {
     this.#interrupt = new AbortController()
     const { signal } = this.#interrupt
     await this.#startNew()
+
     const isRestoring = [...this.#followed.values()].some(({ reportedMs }) => reportedMs !== null)
     const batches = await this.#consumer
       .poll({ timeoutMs: isRestoring ? POLL_MS.restoring : POLL_MS.following, signal })
@@ -111,6 +112,7 @@ export class Restorer {
         if (error !== signal.reason) throw error
         return []
       })
+
     for (const batch of batches) this.#apply(batch)
     for (const { position, lag, ...partition } of this.#consumer.progress()) {
       const followed = this.#started(partitionName(partition))
@@ -137,6 +139,7 @@ export class Restorer {
       pending.map(({ store }) => store),
       { retryMs: 0 },
     )
+
     for (const followed of pending) {
       const { store } = followed
       const endOffset = ends.get(partitionName(store))
@@ -147,6 +150,7 @@ export class Restorer {
       this.#assign()
       this.#consumer.seek({ ...store, offset: store.backend.checkpoint?.offset ?? 'earliest' })
     }
+
     if (ends.size < pending.length) await this.#changed.sleep(POLL_MS.following)
   }
 
@@ -199,6 +203,7 @@ export class Restorer {
     if (this.#changed.isClosed) return
     if (isRetriableError(error)) return await this.#changed.sleep(POLL_MS.following)
     if (!(error instanceof PartitionError) || error.code !== 'OFFSET_OUT_OF_RANGE') throw error
+
     const followed = this.#followed.get(partitionName(error))
     if (followed === undefined) return
     const { store, endOffsetMin } = followed

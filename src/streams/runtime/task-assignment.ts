@@ -64,6 +64,7 @@ function balancedTargets(
       loads.set(chosen, loadOf(chosen) + 1)
     }
   }
+
   const share = Math.floor(tasks.length / instances.length)
   const isShort = (instance: InstanceFacts): boolean => instance.active.length < share
   // An instance with too many tasks gives up those that are ready elsewhere.
@@ -72,11 +73,13 @@ function balancedTargets(
   const ordered = tasks.toSorted((a, b) => readiness(a) - readiness(b))
   place(ordered, wasActive, share)
   place(ordered, isWarm, share)
+
   // The remainder stays where it is, if enough tasks are left to give every instance its share.
   const remainder = tasks.length % instances.length
   for (const claims of [wasActive, isWarm])
     for (const task of ordered)
       if (instances.filter((one) => loadOf(one) > share).length < remainder) place([task], claims, share + 1)
+
   for (const claims of [hasState, anyInstance]) place(ordered, claims, share)
   for (const claims of [hasState, anyInstance]) place(ordered, claims, share + 1)
   return targets
@@ -92,6 +95,7 @@ export function assignTasks(
     instances.map(({ id }): [string, InstanceTasks] => [id, { active: [], standby: [], warmUp: [] }]),
   )
   const tasksOf = ({ id }: InstanceFacts): InstanceTasks => result.get(id) as InstanceTasks
+
   for (const [task, target] of balancedTargets(tasks, instances)) {
     const warm =
       task.isStateful && !isWarm(target, task) ? instances.filter((instance) => isWarm(instance, task)) : []
@@ -104,6 +108,7 @@ export function assignTasks(
     tasksOf(target).standby.push(task.id)
     tasksOf(target).warmUp.push(task.id)
   }
+
   for (const task of tasks.filter(({ isStateful }) => isStateful)) {
     for (let count = 0; count < standbyReplicas; count++) {
       const holds = (instance: InstanceFacts): boolean =>

@@ -1,12 +1,15 @@
 /** The tasks of an instance: it opens and closes them as assignments change, and knows which state is warm. */
+
 import type { ConsumerBatch } from '../../client/consumer/consumer-record.ts'
-import { backoffMs, type Condition, isRetriableError } from '../../client/group/condition.ts'
+import { type Condition, isRetriableError } from '../../client/group/condition.ts'
 import { partitionName } from '../../client/group/partitions.ts'
+import { backoffMs } from '../../common/backoff.ts'
 import type { Topology } from '../topology/topology.ts'
 import { ActiveTask, type TaskServices } from './active-task.ts'
 import { type Assignment, NO_TASKS, type Subscription } from './assignor.ts'
 import type { InputQueue } from './input-queues.ts'
 import type { LocalState } from './local-state.ts'
+import { RETRY_BACKOFF } from './options.ts'
 import { parseTaskId } from './task-id.ts'
 
 /** Kafka Streams' `acceptable.recovery.lag`. */
@@ -81,14 +84,15 @@ export class TaskManager {
       tasks.flatMap(({ queues }) => queues.map((queue) => [partitionName(queue), queue])),
     )
     consumer.pause()
-    for (let failures = 1; this.active === tasks && !lifetime.isClosed; failures++) {
+
+    for (let retries = 0; this.active === tasks && !lifetime.isClosed; retries++) {
       try {
         const committed = await consumer.committed([...this.#queues.values()])
         if (this.active === tasks) for (const task of tasks) task.onCommittedOffsets(committed)
         return
       } catch (error) {
         if (!isRetriableError(error) && !lifetime.isClosed) throw error
-        await lifetime.sleep(backoffMs(failures))
+        await lifetime.sleep(backoffMs(RETRY_BACKOFF, retries))
       }
     }
   }
@@ -108,10 +112,12 @@ export class TaskManager {
     const runningQueue = (name: string): InputQueue | undefined =>
       [this.#queues.get(name)].find((queue) => queue && running.has(queue))
     for (const batch of batches) await runningQueue(partitionName(batch))?.add(batch)
+
     for (const task of this.active) {
       task.maybeStart()
       if (task.processor !== null) this.#haveRun.add(task.id)
     }
+
     for (const progress of consumer.progress()) {
       const queue = runningQueue(partitionName(progress))
       queue?.onProgress(progress)

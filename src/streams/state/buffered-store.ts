@@ -100,11 +100,15 @@ export class BufferedStore {
     const precedes = (a: Bytes, b: Bytes): boolean => (reverse ? a > b : a < b)
     let rest = { from, to, reverse }
     for (let limit = PAGE_SIZE_MIN; rest.from < rest.to; limit = Math.min(4 * limit, PAGE_SIZE_MAX)) {
-      const [stored, buffered] = [this.#backend.scan(rest, limit), this.#writes.scan(rest, limit)]
-      let [storedIndex, bufferedIndex, lastKey] = [0, 0, '']
+      const stored = this.#backend.scan(rest, limit)
+      const buffered = this.#writes.scan(rest, limit)
+      let storedIndex = 0
+      let bufferedIndex = 0
+      let lastKey = ''
       // Past the end of a full page, the other page's keys may not be the next ones.
       while (storedIndex < limit && bufferedIndex < limit) {
-        const [below, above] = [stored[storedIndex], buffered[bufferedIndex]]
+        const below = stored[storedIndex]
+        const above = buffered[bufferedIndex]
         const next: Write | undefined =
           above === undefined || (below !== undefined && precedes(below[0], above[0])) ? below : above
         if (next === undefined) return

@@ -72,6 +72,7 @@ export class Segments {
     if (timestampMs > this.#clock.value) this.#clock.value = timestampMs
     const liveSegmentMs = this.#startOf(this.liveFromMs)
     if (liveSegmentMs <= this.#cleanBeforeMs) return
+
     let count = 0
     for (const [key] of this.#store.range({ from: this.#cursor, to: this.prefixOf(liveSegmentMs) })) {
       this.#store.put(key, null)

@@ -12,7 +12,8 @@ const CHUNK_SIZE = 256
 
 /** The index of the first of `count` sorted keys that is not below `key`. */
 function lowerBound(count: number, keyAt: (index: number) => Bytes, key: Bytes): number {
-  let [low, high] = [0, count]
+  let low = 0
+  let high = count
   while (low < high) {
     const middle = (low + high) >>> 1
     if (keyAt(middle) < key) low = middle + 1

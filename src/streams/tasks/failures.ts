@@ -28,7 +28,9 @@ export function handleFailure(
   if (cause instanceof StateError) throw cause
   const { onError = 'fail', applicationId } = options
   const error = new RecordError(stage, raw, cause)
-  const action = isSystemic(cause) ? 'fail' : typeof onError === 'function' ? onError(error) : onError
+  if (isSystemic(cause)) throw error
+
+  const action = typeof onError === 'function' ? onError(error) : onError
   if (action === 'skip') return null
   if (typeof action !== 'object') throw error
   return { topic: action.deadLetter, record: failedRecord(raw, applicationId, 1, cause) }

@@ -1,6 +1,8 @@
 /** Decodes a task's input records. */
+
 import type { ConsumerRecord } from '../../client/consumer/consumer-record.ts'
 import type { Topic } from '../../client/topic.ts'
+import { reportedElsewhere } from '../../common/errors.ts'
 import { derive, type StreamRecord } from '../record.ts'
 import { checkTimestamp } from '../state/codecs.ts'
 import type { SourceOptions } from '../topology/graph.ts'
@@ -22,7 +24,8 @@ function inputOf(format: Format, raw: ConsumerRecord, key: unknown, value: unkno
 
 /** It is asynchronous only if a serializer is, and never fails. */
 export function inputDecoder(format: Format, topic: string): (raw: ConsumerRecord) => Input | Promise<Input> {
-  const [keyContext, valueContext] = [{ topic, field: 'key' } as const, { topic, field: 'value' } as const]
+  const keyContext = { topic, field: 'key' } as const
+  const valueContext = { topic, field: 'value' } as const
   return (raw) => {
     let key: unknown = null
     try {
@@ -33,7 +36,8 @@ export function inputDecoder(format: Format, topic: string): (raw: ConsumerRecor
         .then((both) => inputOf(format, raw, ...both))
         .catch((error: unknown) => ({ raw, record: null, error }))
     } catch (error) {
-      if (key instanceof Promise) key.catch(() => {})
+      // The record fails with the value's error, whatever becomes of its key.
+      if (key instanceof Promise) void reportedElsewhere(key)
       return { raw, record: null, error }
     }
   }

@@ -1,5 +1,7 @@
 /** Serializes a task's output records, and holds them in order until they are sent. */
+
 import type { ProducerRecord } from '../../client/producer/records.ts'
+import { reportedElsewhere } from '../../common/errors.ts'
 import type { StreamRecord } from '../record.ts'
 import { type Sink, topicOf } from '../topology/graph.ts'
 
@@ -46,7 +48,8 @@ export class Outbox {
         : sink.topic({ key, value, timestampMs, headers })
     const partition = sink.partitioner && this.#partitionOf(sink, topic, key, value)
     const keyBytes = key === null ? null : sink.key.serialize(key, { topic, field: 'key' })
-    if (keyBytes instanceof Promise) keyBytes.catch(() => {})
+    // If the value's serializer throws, the record fails with that error.
+    if (keyBytes instanceof Promise) void reportedElsewhere(keyBytes)
     const valueBytes = value === null ? null : sink.value.serialize(value, { topic, field: 'value' })
     if (!(keyBytes instanceof Promise || valueBytes instanceof Promise)) {
       this.#outputs.push({
@@ -55,6 +58,7 @@ export class Outbox {
       })
       return
     }
+
     const report = onLateFailure()
     this.#hasPending = true
     this.#outputs.push(
@@ -67,7 +71,8 @@ export class Outbox {
 
   /** Removes and returns everything. It is asynchronous only if a serializer was. */
   take(): Output[] | Promise<Output[]> {
-    const [outputs, hasPending] = [this.#outputs, this.#hasPending]
+    const outputs = this.#outputs
+    const hasPending = this.#hasPending
     this.#outputs = []
     this.#hasPending = false
     if (!hasPending) return outputs as Output[]

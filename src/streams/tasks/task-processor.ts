@@ -82,6 +82,7 @@ export class TaskProcessor {
       this.#fail('decode', raw, input.error)
       return
     }
+
     this.#raw = raw
     this.#timestampMs = record.timestampMs
     if (record.timestampMs > this.#streamTimeMs) this.#streamTimeMs = record.timestampMs
@@ -166,7 +167,8 @@ export class TaskProcessor {
 
   #contextOf(node: GraphNode): NodeContext {
     const host = this.#host
-    const [streamTimeMs, raw] = [(): number => this.#streamTimeMs, (): ConsumerRecord | null => this.#raw]
+    const streamTimeMs = (): number => this.#streamTimeMs
+    const raw = (): ConsumerRecord | null => this.#raw
     const onLateFailure = (): ((error: unknown) => Output | null) => {
       const origin = this.#raw
       return (error) => this.#deadLetterOf('process', origin, error)

@@ -51,6 +51,7 @@ async function createMissing(client: Client, topics: readonly NewTopic[]): Promi
   const missing = topics.filter(({ name }) => !existing.has(name))
   if (missing.length > 0) await client.admin.createTopics(missing, { ifNotExists: true })
   const catalog = missing.length > 0 ? await describeExisting(client, names) : existing
+
   for (const { name, partitions } of topics) {
     const count = catalog.get(name)?.partitionCount
     if (count === undefined)
@@ -95,17 +96,21 @@ export async function prepareTopics(
     configs: { ...topicConfigs, ...configs },
     ...(replicationFactor !== undefined && { replicationFactor }),
   })
+
   const { read, written } = externalTopics(topology, config)
   const inputs = await describeExisting(client, read)
   const absent = read.filter((name) => !inputs.has(name) && !written.includes(name))
   if (absent.length > 0)
     throw new TopologyError(`The topology reads topics that do not exist: ${absent.join(', ')}`)
+
   const manifestTopic = internal(manifestTopicOf(applicationId), 1, { 'cleanup.policy': 'compact' })
   const outputs = await createMissing(client, [manifestTopic, ...written.map((name) => ({ name }))])
-  const [previous, manifest] = [await readManifest(client, applicationId), manifestOf(topology)]
+  const previous = await readManifest(client, applicationId)
+  const manifest = manifestOf(topology)
   const orphans = orphanedTopics(previous, manifest, config.discardState).map((topic) =>
     realName(`~${topic}`),
   )
+
   const sources = [...topology.graph.sources.keys()]
   const known = await describeExisting(client, [...sources.map(realName), ...orphans])
   const kept = sources.filter((name) => known.has(realName(name)) && !orphans.includes(realName(name)))
@@ -113,11 +118,13 @@ export async function prepareTopics(
     topology,
     new Map(kept.map((name) => [name, known.get(realName(name))?.partitionCount ?? 0])),
   )
+
   const doomed = orphans.filter((name) => known.has(name))
   if (doomed.length > 0) await client.admin.deleteTopics(doomed)
   // First, so that a reset finds every topic even if this instance dies now.
   if (JSON.stringify(previous) !== JSON.stringify(manifest))
     await writeManifest(client, applicationId, manifest)
+
   const created = await createMissing(client, [
     ...sources
       .filter(isInternal)

@@ -47,11 +47,13 @@ export async function readManifest(client: Client, applicationId: string): Promi
   const partition = { topic: manifestTopicOf(applicationId), partition: 0 }
   const [end] = await client.admin.listOffsets([partition], 'latest')
   if (!end?.offset) return null
+
   const consumer = client.consumer({ fetchMaxWaitMs: 10 })
   consumer.assign([{ ...partition, offset: end.offset - 1 }])
   const batches = await consumer.poll({ timeoutMs: READ_TIMEOUT_MS }).finally(() => consumer.close())
   const value = batches[0]?.records.at(-1)?.value
   if (!value) throw new TopologyError(`Cannot read the last record of ${partition.topic}`)
+
   const manifest = JSON.parse(value.toString()) as Manifest
   if (manifest.version !== STATE_FORMAT_VERSION)
     throw new TopologyError(

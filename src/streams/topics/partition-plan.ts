@@ -16,10 +16,12 @@ export function planPartitions(
     subTopologies
       .filter(({ nodes }) => nodes.some(({ sinks }) => sinks.some((sink) => sink.topic === topic)))
       .flatMap(({ sources }) => sources.map(({ name }) => name))
+
   const countOf = (topic: TopicName): number => {
     const group = groups.find((members) => members.has(topic)) as Set<TopicName>
     if (counts.has(topic) || inProgress.has(group)) return counts.get(topic) ?? 1
     inProgress.add(group)
+
     const members = [...group]
     const fixed = members.flatMap((name) => {
       const count = isInternal(name) ? graph.sources.get(name)?.partitionCount : existing.get(name)
@@ -29,6 +31,7 @@ export function planPartitions(
       throw new TopologyError(
         `Topics that are combined by key need equal partition counts, but ${fixed.map(({ name, count }) => `${name.replace('~', '')} has ${count}`).join(' and ')}. Call repartition() on a stream, or add partitions.`,
       )
+
     // An existing count is kept, so that more partitions upstream do not invalidate the state downstream.
     const count =
       fixed[0]?.count ??
@@ -37,6 +40,7 @@ export function planPartitions(
     for (const name of members) counts.set(name, count)
     return count
   }
+
   for (const name of graph.sources.keys()) countOf(name)
   return counts
 }

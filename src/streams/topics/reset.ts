@@ -17,6 +17,7 @@ export async function planReset(client: Client, applicationId: string): Promise<
   const manifestTopic = manifestTopicOf(applicationId)
   if (!(await describeExisting(client, [manifestTopic])).has(manifestTopic))
     throw new TopologyError(`There is no application ${applicationId}: topic ${manifestTopic} does not exist`)
+
   const [group] = await client.admin.describeGroups([applicationId]).catch((error: unknown) => {
     if (error instanceof ClientError && error.code === 'GROUP_ID_NOT_FOUND') return []
     throw error
@@ -25,6 +26,7 @@ export async function planReset(client: Client, applicationId: string): Promise<
     throw new TopologyError(
       `Application ${applicationId} has ${group.members.length} running instance(s). Stop them first.`,
     )
+
   const listed =
     (await readManifest(client, applicationId))?.entries.map(({ topic }) => `${applicationId}-${topic}`) ?? []
   return {

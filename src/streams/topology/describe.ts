@@ -42,12 +42,14 @@ export function describeAsMermaid(graph: Graph, subTopologies: readonly SubTopol
   const nodeId = ({ name }: GraphNode): string => shape(['(', ')'], name)
   const topicId = (topic: Sink['topic']): string => shape(['[[', ']]'], topicLabel(topic))
   const storeId = (name: string): string => shape(['[(', ')]'], name)
+
   for (const { id, nodes, stores } of subTopologies) {
     lines.push(`  subgraph s${id} ["Sub-topology ${id}"]`)
     for (const node of nodes) nodeId(node)
     for (const store of stores) storeId(store.name)
     lines.push('  end')
   }
+
   const edges = [
     ...[...graph.sources.values()].map(({ name, node }) => `${topicId(name)} --> ${nodeId(node)}`),
     ...graph.globals.map(({ name, store }) => `${topicId(name)} --> ${storeId(store.name)}`),
