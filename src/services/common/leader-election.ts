@@ -29,7 +29,7 @@ export interface ElectionOptions {
   readonly sessionTimeoutMs: number
 }
 
-export interface Leader {
+interface Leader {
   readonly url: string
   readonly isSelf: boolean
   /** Aborts when another instance has been elected, or this one has lost its membership. */

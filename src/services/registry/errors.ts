@@ -3,7 +3,7 @@ import { InvalidSchemaError } from '../../serde/schema.ts'
 import { TooManyWritesError, WriteError } from '../common/fenced-writer.ts'
 import { HttpError } from '../common/http/errors.ts'
 
-export const errorCodes = {
+const errorCodes = {
   subjectNotFound: 40401,
   versionNotFound: 40402,
   schemaNotFound: 40403,

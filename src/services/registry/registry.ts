@@ -7,9 +7,9 @@ import { timeoutSignal } from '../../runtime/waiting.ts'
 import { ensureCompactedTopic, whenReachable } from '../common/compacted-topic.ts'
 import type { ServiceConfig } from '../common/config.ts'
 import { FencedWriter } from '../common/fenced-writer.ts'
+import * as s from '../common/http/api/schema.ts'
 import { Forwarder } from '../common/http/forward.ts'
-import { acceptJson } from '../common/http/json-body.ts'
-import { createHttpServer, type HttpServer } from '../common/http/server.ts'
+import { createHttpServer } from '../common/http/server.ts'
 import { LeaderElection } from '../common/leader-election.ts'
 import {
   kafkaConnection,
@@ -30,9 +30,6 @@ import { RegistryParser } from './schema-parser.ts'
 import { COMPATIBILITY_LEVELS, Settings } from './settings.ts'
 import { RegistryState } from './store/state.ts'
 import { RegistryStore } from './store/store.ts'
-
-const MEDIA_TYPE = 'application/vnd.schemaregistry.v1+json'
-const BODY_TYPES = /^application\/(json|octet-stream|vnd\.schemaregistry(\.v1)?\+json)\b/
 
 function optionsOf(config: ServiceConfig) {
   const levelNames = ['schema.compatibility.level', 'avro.compatibility.level']
@@ -67,17 +64,20 @@ function readInto(
   })
 }
 
-function addRoutes({ app }: HttpServer, context: RouteContext, isModeMutable: boolean): void {
-  acceptJson(app, BODY_TYPES)
-  app.addHook('preHandler', ({ headers }, reply, done) => {
-    reply.type(headers.accept === 'application/json' ? 'application/json' : MEDIA_TYPE)
-    done()
-  })
-  context.route('GET /', 'Check that the registry responds', () => ({}))
-  // Confluent's serializers ask for a topic's subject here, and fall back to the subject name strategy.
-  context.route(
+function addRoutes(context: RouteContext, isModeMutable: boolean): void {
+  context.routes.add(
+    'GET /',
+    { id: 'ping', summary: 'Check that the registry responds', response: s.object({}) },
+    () => ({}),
+  )
+  // Confluent's serializers look a topic's subject up here, and fall back to the subject name strategy.
+  context.routes.add(
     'GET /associations/resources/:namespace/:name',
-    'List associations, of which there are none',
+    {
+      id: 'listAssociations',
+      summary: 'List associations, of which there are none',
+      response: s.array(s.unknown),
+    },
     () => [],
   )
   addSubjectRoutes(context)
@@ -128,7 +128,7 @@ export function startRegistry(context: ServiceContext): Promise<RunningService> 
       settings: new Settings(state, options.defaultLevel),
       parser: new RegistryParser(state),
     }
-    addRoutes(server, routeContext(server.app, view, store), options.isModeMutable)
+    addRoutes(routeContext(server.app, view, store), options.isModeMutable)
     new Gauge({
       name: 'sluice_registry_leader',
       help: '1 if this instance is the leader.',

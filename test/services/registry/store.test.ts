@@ -129,7 +129,7 @@ it('applies a forwarded write before it responds, so that its next read has it',
     election: () => ({ leader: { url: 'http://leader', isSelf: false } }),
     writeTimeoutMs: 1_000,
   })
-  expect(await store.write({ headers: {} })).toBe(1)
+  expect(`${(await store.write({ headers: {} })).body}`).toBe('1')
   expect(log.applied).toBe(1)
 })
 

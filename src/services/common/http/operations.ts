@@ -1,7 +1,8 @@
 /** The routes that every service has for its operators: health checks, metrics and the OpenAPI description. */
-import swagger from '@fastify/swagger'
+
 import type { FastifyInstance } from 'fastify'
 import { collectDefaultMetrics, Histogram, Registry } from 'prom-client'
+import { collectOpenApi, UNDOCUMENTED } from './api/openapi.ts'
 
 export const HEALTH_PATHS: readonly string[] = ['/livez', '/readyz']
 
@@ -19,8 +20,8 @@ function processRegistry(): Registry {
 }
 
 /** Returns the registry for the service's own metrics. */
-export async function addOperationsRoutes(app: FastifyInstance, title: string): Promise<Registry> {
-  await app.register(swagger, { openapi: { info: { title, version: '1' } } })
+export function addOperationsRoutes(app: FastifyInstance, title: string): Registry {
+  const buildDocument = collectOpenApi(app, title)
   const registry = new Registry()
   const durations = new Histogram({
     name: 'sluice_http_request_duration_seconds',
@@ -35,13 +36,13 @@ export async function addOperationsRoutes(app: FastifyInstance, title: string): 
     durations.observe(labels, reply.elapsedTime / 1_000)
     done()
   })
-  const hidden = { schema: { hide: true } }
+
   // A service listens only once it can serve, and returns 503 while it shuts down.
   for (const path of HEALTH_PATHS)
-    app.get(path, hidden, async (_request, reply) => reply.type('text/plain').send('ok\n'))
-  app.get('/metrics', hidden, async (_request, reply) =>
+    app.get(path, UNDOCUMENTED, async (_request, reply) => reply.type('text/plain').send('ok\n'))
+  app.get('/metrics', UNDOCUMENTED, async (_request, reply) =>
     reply.type(registry.contentType).send(await Registry.merge([registry, processRegistry()]).metrics()),
   )
-  app.get('/openapi.json', hidden, async () => app.swagger())
+  app.get('/openapi.json', UNDOCUMENTED, async () => buildDocument())
   return registry
 }

@@ -95,8 +95,6 @@ function createApp(
       sendError(reply, new HttpError(400, 'The URL is malformed or too long.')),
   })
   app.server.maxConnections = CONNECTIONS_MAX
-  // Route schemas only describe the API. The routes validate by themselves, to return the original's error codes.
-  app.setValidatorCompiler(() => () => true)
   app.removeAllContentTypeParsers()
   return app
 }
@@ -150,7 +148,7 @@ export async function createHttpServer(
     ...(options.internalPath ? [options.internalPath] : []),
   ])
   const http2 = options.servesHttp2 ? serveHttp2(app, listener.tls !== null) : null
-  const metrics = await addOperationsRoutes(app, options.title)
+  const metrics = addOperationsRoutes(app, options.title)
   const { host, tls } = listener
   const advertisedHost = config.text('host.name') || (['0.0.0.0', '::'].includes(host) ? hostname() : host)
   const isAuthenticated =

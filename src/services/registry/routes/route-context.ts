@@ -1,56 +1,64 @@
 /** What the route modules share. */
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import type { FastifyInstance } from 'fastify'
+import { Routes } from '../../common/http/api/routes.ts'
+import type { Infer, InferFields } from '../../common/http/api/schema.ts'
+import { HttpError } from '../../common/http/errors.ts'
+import { acceptJson } from '../../common/http/json-body.ts'
 import type { RegistryView } from '../registry-view.ts'
 import type { SchemaVersion } from '../store/records.ts'
 import type { RegistryStore } from '../store/store.ts'
-import { queryText } from './request.ts'
-
-type Handler = (request: FastifyRequest, reply: FastifyReply) => unknown
-/** `route` is a method and a path, such as `GET /subjects`. `summary` is for the OpenAPI description. */
-type AddRoute = (
-  route: `${'GET' | 'POST' | 'PUT' | 'DELETE'} /${string}`,
-  summary: string,
-  handler: Handler,
-) => void
+import type { page, storedSchema } from './shapes.ts'
 
 export interface RouteContext {
   readonly view: RegistryView
   readonly store: RegistryStore
-  readonly route: AddRoute
-  /** A route whose handler sees every write that any instance has acknowledged. */
-  readonly read: AddRoute
+  readonly routes: Routes
+  /** Their handlers see every write that any instance has acknowledged. */
+  readonly current: Routes
 }
+
+const MEDIA_TYPE = 'application/vnd.schemaregistry.v1+json'
+const BODY_TYPES = /^application\/(json|octet-stream|vnd\.schemaregistry(\.v1)?\+json)\b/
 
 export function routeContext(app: FastifyInstance, view: RegistryView, store: RegistryStore): RouteContext {
-  const route: AddRoute = (text, summary, handler) => {
-    const [method = '', url = ''] = text.split(' ')
-    app.route({
-      method,
-      url,
-      schema: { summary },
-      handler: async (request, reply) => handler(request, reply),
-    })
-  }
-  const read: AddRoute = (text, summary, handler) =>
-    route(text, summary, async (request, reply) => {
-      await store.refresh()
-      return handler(request, reply)
-    })
-  return { view, store, route, read }
+  acceptJson(app, BODY_TYPES)
+  app.addHook('preHandler', ({ headers }, reply, done) => {
+    reply.type(headers.accept === 'application/json' ? 'application/json' : MEDIA_TYPE)
+    done()
+  })
+
+  const routes = new Routes(app, {
+    consumes: ['application/json', MEDIA_TYPE],
+    produces: [MEDIA_TYPE, 'application/json'],
+    refuse: ({ path, message }, { body }) =>
+      new HttpError(path === '' && body === undefined ? 422 : 400, message),
+  })
+  const current = routes.around(async (_call, next) => {
+    await store.refresh()
+    return await next({})
+  })
+  return { view, store, routes, current }
 }
 
-/** The text of a schema, in the request's `format`. */
-export async function schemaText(
-  view: RegistryView,
-  request: FastifyRequest,
-  stored: SchemaVersion,
-): Promise<string> {
-  const format = queryText(request, 'format')
-  return format ? (await view.parser.parseStored(stored)).formatted(format) : stored.schema
+export function pageOf<Item>(
+  { offset = 0, limit = -1 }: InferFields<typeof page>,
+  items: readonly Item[],
+): Item[] {
+  const start = Math.max(0, offset)
+  return items.slice(start, limit < 0 ? undefined : start + limit)
 }
 
-export function versionBody(stored: SchemaVersion, schema = stored.schema) {
-  const { subject, version, id, guid, schemaType, references, metadata, ruleSet, deleted } = stored
+export function versionBody(stored: SchemaVersion): Infer<typeof storedSchema> {
+  const { subject, version, id, guid, schemaType, references, metadata, ruleSet, schema, deleted } = stored
   const optional = { references: references.length > 0 ? references : undefined, metadata, ruleSet }
   return { subject, version, id, guid, schemaType, ...optional, schema, deleted }
+}
+
+export async function formattedBody(
+  { parser }: RegistryView,
+  stored: SchemaVersion,
+  format: string | undefined,
+): Promise<Infer<typeof storedSchema>> {
+  const schema = format ? (await parser.parseStored(stored)).formatted(format) : stored.schema
+  return versionBody({ ...stored, schema })
 }

@@ -1,77 +1,149 @@
 /** `/schemas`: lookups by id and by guid, which deserializers make. */
-import type { FastifyRequest } from 'fastify'
 import { SCHEMA_TYPES } from '../../../serde/schema.ts'
+import { Verbatim } from '../../common/http/api/routes.ts'
+import * as s from '../../common/http/api/schema.ts'
 import { registryError } from '../errors.ts'
 import type { RegistryView } from '../registry-view.ts'
 import type { SchemaVersion } from '../store/records.ts'
 import { DEFAULT_CONTEXT, parseSubject, prefixMatcher } from '../subject.ts'
-import { pageOf, pathText, queryFlag, queryText } from './request.ts'
-import { type RouteContext, schemaText, versionBody } from './route-context.ts'
+import { formattedBody, pageOf, type RouteContext, versionBody } from './route-context.ts'
+import { deleted, format, page, schemaText, storedSchema } from './shapes.ts'
 
 type Found = readonly [SchemaVersion, ...SchemaVersion[]]
+
+const subject = s.described('Selects the context.', s.withDefault(s.string, ''))
+/** Any other text is an id that does not exist. */
+const params = { id: { ...s.string, json: s.integer.json } }
 
 /**
  * The versions with the id in one context. `subject` selects it. If that has no prefix, the context is the one in which a subject
  * of that name has the id, so that consumers find schemas that were imported into a context.
  */
-function versionsWithId({ state }: RegistryView, request: FastifyRequest): readonly SchemaVersion[] {
-  const text = pathText(request, 'id')
-  const all = /^\d+$/.test(text) ? state.withId(Number(text)) : []
-  const hint = parseSubject(queryText(request, 'subject') ?? '')
-  const subjects = all.map(({ subject }) => parseSubject(subject))
+function versionsWithId({ state }: RegistryView, id: string, subject: string): readonly SchemaVersion[] {
+  const all = /^\d+$/.test(id) ? state.withId(Number(id)) : []
+  const hint = parseSubject(subject)
+  const subjects = all.map((stored) => parseSubject(stored.subject))
   const named = hint.context === DEFAULT_CONTEXT ? subjects.filter(({ name }) => name === hint.name) : []
-  const { context } = named.find((subject) => subject.context === DEFAULT_CONTEXT) ?? named[0] ?? hint
+  const { context } = named.find((one) => one.context === DEFAULT_CONTEXT) ?? named[0] ?? hint
   return all.filter((_stored, index) => subjects[index]?.context === context)
 }
 
-export function addSchemaRoutes({ view, store, route, read }: RouteContext): void {
-  /** An id never changes its meaning, so only a miss has to wait for other instances' writes. */
-  const find = async (name: string, lookUp: () => readonly SchemaVersion[]): Promise<Found> => {
-    const known = lookUp()
-    if (known.length > 0) return known as Found
-    const isCurrent = await store.refresh()
-    const found = lookUp()
-    if (found.length > 0) return found as Found
-    // A consumer would take a 404 as proof that its record is invalid.
-    throw isCurrent
-      ? registryError('schemaNotFound', `Schema ${name} not found`)
-      : registryError('storeFailed', `Schema ${name} is unknown here, and the brokers do not respond.`)
-  }
-  const byId = (request: FastifyRequest): Promise<Found> =>
-    find(pathText(request, 'id'), () => versionsWithId(view, request))
-  const usesOf = async (request: FastifyRequest): Promise<SchemaVersion[]> =>
-    (await byId(request)).filter(({ deleted }) => !deleted || queryFlag(request, 'deleted'))
+/** An id never changes its meaning, so only a miss has to wait for other instances' writes. */
+async function find(
+  { store }: RouteContext,
+  name: string,
+  lookUp: () => readonly SchemaVersion[],
+): Promise<Found> {
+  const known = lookUp()
+  if (known.length > 0) return known as Found
 
-  route('GET /schemas/types', 'List the schema types', () => SCHEMA_TYPES)
-  route('GET /schemas/ids/:id', 'Get a schema by id', async (request) => {
-    const [stored] = await byId(request)
-    const body = versionBody(stored, await schemaText(view, request, stored))
-    return queryFlag(request, 'fetchMaxId')
-      ? { ...body, maxId: view.state.maxId(parseSubject(stored.subject).context) }
-      : body
-  })
-  route('GET /schemas/ids/:id/schema', 'Get the text of a schema by id', async (request) =>
-    schemaText(view, request, (await byId(request))[0]),
+  const isCurrent = await store.refresh()
+  const found = lookUp()
+  if (found.length > 0) return found as Found
+
+  // A consumer would take a 404 as proof that its record is invalid.
+  throw isCurrent
+    ? registryError('schemaNotFound', `Schema ${name} not found`)
+    : registryError('storeFailed', `Schema ${name} is unknown here, and the brokers do not respond.`)
+}
+
+function findById(context: RouteContext, id: string, subject: string): Promise<Found> {
+  return find(context, id, () => versionsWithId(context.view, id, subject))
+}
+
+function addLookups(context: RouteContext): void {
+  const { view, routes } = context
+  routes.add(
+    'GET /schemas/ids/:id',
+    {
+      id: 'getSchema',
+      summary: 'Get a schema by id',
+      params,
+      query: { subject, format, fetchMaxId: s.flag },
+      response: storedSchema,
+    },
+    async ({ params, query }) => {
+      const [stored] = await findById(context, params.id, query.subject)
+      const maxId = query.fetchMaxId ? view.state.maxId(parseSubject(stored.subject).context) : undefined
+      return { ...(await formattedBody(view, stored, query.format)), maxId }
+    },
   )
-  route('GET /schemas/guids/:guid', 'Get a schema by guid', async (request) => {
-    const guid = pathText(request, 'guid').toLowerCase()
-    const [stored] = await find(guid, () => view.state.withGuid(guid))
-    return versionBody(stored, await schemaText(view, request, stored))
-  })
-  read('GET /schemas/ids/:id/subjects', 'List the subjects that have an id', async (request) =>
-    pageOf(request, [...new Set((await usesOf(request)).map(({ subject }) => subject))].sort()),
+  routes.add(
+    'GET /schemas/ids/:id/schema',
+    {
+      id: 'getSchemaText',
+      summary: 'Get the text of a schema by id',
+      params,
+      query: { subject, format },
+      response: schemaText,
+    },
+    async ({ params, query }) => {
+      const [stored] = await findById(context, params.id, query.subject)
+      return new Verbatim((await formattedBody(view, stored, query.format)).schema)
+    },
   )
-  read('GET /schemas/ids/:id/versions', 'List the versions that have an id', async (request) =>
-    pageOf(request, await usesOf(request)).map(({ subject, version }) => ({ subject, version })),
+  routes.add(
+    'GET /schemas/guids/:guid',
+    { id: 'getSchemaByGuid', summary: 'Get a schema by guid', query: { format }, response: storedSchema },
+    async ({ params, query }) => {
+      const guid = params.guid.toLowerCase()
+      const [stored] = await find(context, guid, () => view.state.withGuid(guid))
+      return await formattedBody(view, stored, query.format)
+    },
   )
-  read('GET /schemas', 'List versions with their schemas', (request) => {
-    const versions = view.state.subjects
-      .filter(prefixMatcher(queryText(request, 'subjectPrefix') ?? ''))
-      .flatMap(({ qualified }) =>
-        view.state
-          .versionsOf(qualified, queryFlag(request, 'deleted'))
-          .slice(queryFlag(request, 'latestOnly') ? -1 : 0),
-      )
-    return pageOf(request, versions).map((stored) => versionBody(stored))
-  })
+}
+
+export function addSchemaRoutes(context: RouteContext): void {
+  const { view, routes, current } = context
+  const uses = { params, query: { subject, deleted, ...page } }
+  const findUses = async (id: string, query: s.InferFields<typeof uses.query>): Promise<SchemaVersion[]> =>
+    (await findById(context, id, query.subject)).filter((stored) => query.deleted || !stored.deleted)
+
+  addLookups(context)
+  routes.add(
+    'GET /schemas/types',
+    { id: 'listSchemaTypes', summary: 'List the schema types', response: s.array(s.string) },
+    () => SCHEMA_TYPES,
+  )
+  current.add(
+    'GET /schemas/ids/:id/subjects',
+    {
+      id: 'listSubjectsWithId',
+      summary: 'List the subjects that have an id',
+      ...uses,
+      response: s.array(s.string),
+    },
+    async ({ params, query }) => {
+      const subjects = new Set((await findUses(params.id, query)).map((stored) => stored.subject))
+      return pageOf(query, [...subjects].sort())
+    },
+  )
+  current.add(
+    'GET /schemas/ids/:id/versions',
+    {
+      id: 'listVersionsWithId',
+      summary: 'List the versions that have an id',
+      ...uses,
+      response: s.array(s.object({ subject: s.string, version: s.integer })),
+    },
+    async ({ params, query }) =>
+      pageOf(query, await findUses(params.id, query)).map(({ subject, version }) => ({ subject, version })),
+  )
+  current.add(
+    'GET /schemas',
+    {
+      id: 'listSchemas',
+      summary: 'List versions with their schemas',
+      query: { subjectPrefix: s.withDefault(s.string, ''), deleted, latestOnly: s.flag, ...page },
+      response: s.array(storedSchema),
+    },
+    ({ query }) => {
+      const versions = view.state.subjects
+        .filter(prefixMatcher(query.subjectPrefix))
+        .flatMap(({ qualified }) =>
+          view.state.versionsOf(qualified, query.deleted).slice(query.latestOnly ? -1 : 0),
+        )
+      return pageOf(query, versions).map(versionBody)
+    },
+  )
 }

@@ -1,12 +1,13 @@
 /** `/config`, `/mode` and `/contexts`. */
-import type { FastifyRequest } from 'fastify'
+import * as s from '../../common/http/api/schema.ts'
 import { decideConfig, decideConfigDeletion, decideMode, decideModeDeletion } from '../decide/settings.ts'
 import { registryError } from '../errors.ts'
 import { registryLimits } from '../limits.ts'
-import { COMPATIBILITY_LEVELS, MODES } from '../settings.ts'
+import type { Scope } from '../settings.ts'
 import type { ConfigValue, JsonObject } from '../store/records.ts'
-import { bodyOf, pageOf, queryFlag, scopeOf } from './request.ts'
-import type { RouteContext } from './route-context.ts'
+import type { Subject } from '../subject.ts'
+import { pageOf, type RouteContext } from './route-context.ts'
+import { config, configChanges, mode, modeChange, page, scope } from './shapes.ts'
 
 /** They change which schemas are accepted or what is stored, so they are refused and not ignored. */
 const UNSUPPORTED_FIELDS = [
@@ -17,110 +18,131 @@ const UNSUPPORTED_FIELDS = [
   'overrideRuleSet',
 ]
 
-function choiceOf(
-  value: unknown,
-  choices: readonly string[],
-  kind: 'invalidConfig' | 'invalidMode',
-  name: string,
-): string {
-  const found = choices.find((choice) => typeof value === 'string' && choice === value.toUpperCase())
-  if (found === undefined)
-    throw registryError(kind, `Invalid ${name}. Valid values are ${choices.join(', ')}.`)
-  return found
+/** Each route exists for the whole registry, and for a subject or context. */
+const LEVELS = [
+  { suffix: '', name: 'Global' },
+  { suffix: '/:subject', name: 'Subject' },
+] as const
+
+type Level = (typeof LEVELS)[number]
+
+const params = { subject: scope }
+const query = { defaultToGlobal: s.flag }
+
+function scopeOf({ subject }: { readonly subject: Subject }): Scope {
+  return subject.qualified === '' ? null : subject
 }
 
-function configChangesOf(body: JsonObject): ConfigValue {
+function checkedChanges(body: s.Infer<typeof configChanges>, sent: JsonObject): ConfigValue {
   const invalid = (message: string): Error => registryError('invalidConfig', message)
-  const unsupported = UNSUPPORTED_FIELDS.find((name) => (body[name] ?? null) !== null)
+  const unsupported = UNSUPPORTED_FIELDS.find((name) => (sent[name] ?? null) !== null)
   if (unsupported !== undefined) throw invalid(`${unsupported} is not supported.`)
-  const level = body.compatibility ?? body.compatibilityLevel ?? null
-  const { compatibilityPolicy: policy = null, normalize = null, alias = null } = body
-  if (normalize !== null && typeof normalize !== 'boolean') throw invalid('normalize must be true or false.')
-  if (alias !== null && (typeof alias !== 'string' || alias.length > registryLimits.subjectLengthMax))
-    throw invalid('alias must be a subject.')
-  const changes = {
-    ...(level !== null && {
-      compatibilityLevel: choiceOf(level, COMPATIBILITY_LEVELS, 'invalidConfig', 'compatibility level'),
-    }),
-    ...(policy !== null && {
-      compatibilityPolicy: choiceOf(policy, ['STRICT', 'LENIENT'], 'invalidConfig', 'compatibility policy'),
-    }),
-    ...(normalize !== null && { normalize }),
-    ...(alias !== null && { alias }),
-  }
-  if (Object.keys(changes).length === 0)
+  if ((body.alias ?? '').length > registryLimits.subjectLengthMax) throw invalid('alias must be a subject.')
+  if (Object.keys(body).length === 0)
     throw invalid('Set compatibility, compatibilityPolicy, normalize or alias.')
-  return changes
+
+  const { compatibilityLevel, compatibility = compatibilityLevel, ...others } = body
+  return { ...(compatibility && { compatibilityLevel: compatibility }), ...others }
 }
 
-function addConfigRoutes({ view, store, route, read }: RouteContext, path: `/${string}`): void {
-  read(`GET ${path}`, 'Get a config', (request) => {
-    const scope = scopeOf(request)
-    if (scope === null || queryFlag(request, 'defaultToGlobal')) return view.settings.config(scope)
-    const own = view.state.configs.get(scope.qualified)
-    if (own !== undefined) return own
-    throw registryError(
-      'configNotFound',
-      `Subject '${scope.qualified}' does not have subject-level compatibility configured`,
-    )
-  })
-  route(`PUT ${path}`, 'Change a config', (request) => {
-    const [scope, changes] = [scopeOf(request), configChangesOf(bodyOf(request))]
-    const { compatibilityLevel: compatibility, ...others } = changes
-    return store.write(request, () => ({
-      ...decideConfig(view, scope, changes),
-      result: { compatibility, ...others },
-    }))
-  })
-  route(`DELETE ${path}`, 'Delete a config', (request) => {
-    const scope = scopeOf(request)
-    return store.write(request, () => decideConfigDeletion(view, scope))
-  })
+function addConfigRoutes({ view, store, routes, current }: RouteContext, { suffix, name }: Level): void {
+  current.add(
+    `GET /config${suffix}`,
+    { id: `get${name}Config`, summary: 'Get a config', params, query, response: config },
+    ({ params, query }) => {
+      const scope = scopeOf(params)
+      if (scope === null || query.defaultToGlobal) return view.settings.config(scope)
+
+      const own = view.state.configs.get(scope.qualified)
+      if (own !== undefined) return own
+      throw registryError(
+        'configNotFound',
+        `Subject '${scope.qualified}' does not have subject-level compatibility configured`,
+      )
+    },
+  )
+  routes.add(
+    `PUT /config${suffix}`,
+    {
+      id: `set${name}Config`,
+      summary: 'Change a config',
+      params,
+      body: configChanges,
+      response: configChanges,
+    },
+    ({ params, body, request }) => {
+      const changes = checkedChanges(body, request.body as JsonObject)
+      const { compatibilityLevel, compatibility = compatibilityLevel, ...others } = body
+      return store.write(request, () => ({
+        ...decideConfig(view, scopeOf(params), changes),
+        result: { compatibility, ...others },
+      }))
+    },
+  )
+  routes.add(
+    `DELETE /config${suffix}`,
+    { id: `delete${name}Config`, summary: 'Delete a config', params, response: config },
+    ({ params, request }) => store.write(request, () => decideConfigDeletion(view, scopeOf(params))),
+  )
 }
 
-function addModeRoutes(
-  { view, store, route, read }: RouteContext,
-  path: `/${string}`,
-  isMutable: boolean,
-): void {
-  const mutableScope = (request: FastifyRequest) => {
-    if (!isMutable)
-      throw registryError('notPermitted', 'Mode changes are not allowed, because mode.mutability is false.')
-    return scopeOf(request)
-  }
-  read(`GET ${path}`, 'Get a mode', (request) => {
-    const scope = scopeOf(request)
-    if (scope === null || queryFlag(request, 'defaultToGlobal')) return { mode: view.settings.mode(scope) }
-    const mode = view.state.modes.get(scope.qualified)
-    if (mode !== undefined) return { mode }
-    throw registryError(
-      'modeNotFound',
-      `Subject '${scope.qualified}' does not have subject-level mode configured`,
-    )
+function addModeRoutes(context: RouteContext, { suffix, name }: Level, isMutable: boolean): void {
+  const { view, store, current } = context
+  const changing = context.routes.around((_call, next) => {
+    if (isMutable) return next({})
+    throw registryError('notPermitted', 'Mode changes are not allowed, because mode.mutability is false.')
   })
-  route(`PUT ${path}`, 'Change a mode', (request) => {
-    const [scope, mode] = [
-      mutableScope(request),
-      choiceOf(bodyOf(request).mode, MODES, 'invalidMode', 'mode'),
-    ]
-    return store.write(request, () => ({
-      ...decideMode(view, scope, mode, queryFlag(request, 'force')),
-      result: { mode },
-    }))
-  })
-  route(`DELETE ${path}`, 'Delete a mode', (request) => {
-    const scope = mutableScope(request)
-    return store.write(request, () => {
-      const { records, result: mode } = decideModeDeletion(view, scope)
-      return { records, result: { mode } }
-    })
-  })
+
+  current.add(
+    `GET /mode${suffix}`,
+    { id: `get${name}Mode`, summary: 'Get a mode', params, query, response: mode },
+    ({ params, query }) => {
+      const scope = scopeOf(params)
+      if (scope === null || query.defaultToGlobal) return { mode: view.settings.mode(scope) }
+
+      const own = view.state.modes.get(scope.qualified)
+      if (own !== undefined) return { mode: own }
+      throw registryError(
+        'modeNotFound',
+        `Subject '${scope.qualified}' does not have subject-level mode configured`,
+      )
+    },
+  )
+  changing.add(
+    `PUT /mode${suffix}`,
+    {
+      id: `set${name}Mode`,
+      summary: 'Change a mode',
+      params,
+      query: { force: s.flag },
+      body: modeChange,
+      response: mode,
+    },
+    ({ params, query, body, request }) =>
+      store.write(request, () => ({
+        ...decideMode(view, scopeOf(params), body.mode, query.force),
+        result: body,
+      })),
+  )
+  changing.add(
+    `DELETE /mode${suffix}`,
+    { id: `delete${name}Mode`, summary: 'Delete a mode', params, response: mode },
+    ({ params, request }) =>
+      store.write(request, () => {
+        const { records, result } = decideModeDeletion(view, scopeOf(params))
+        return { records, result: { mode: result } }
+      }),
+  )
 }
 
 export function addSettingsRoutes(context: RouteContext, isModeMutable: boolean): void {
-  for (const suffix of ['', '/:subject']) {
-    addConfigRoutes(context, `/config${suffix}`)
-    addModeRoutes(context, `/mode${suffix}`, isModeMutable)
+  for (const level of LEVELS) {
+    addConfigRoutes(context, level)
+    addModeRoutes(context, level, isModeMutable)
   }
-  context.read('GET /contexts', 'List contexts', (request) => pageOf(request, context.view.state.contexts))
+  context.current.add(
+    'GET /contexts',
+    { id: 'listContexts', summary: 'List contexts', query: page, response: s.array(s.string) },
+    ({ query }) => pageOf(query, context.view.state.contexts),
+  )
 }

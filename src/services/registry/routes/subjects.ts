@@ -1,150 +1,267 @@
 /** `/subjects` and `/compatibility`: registering, finding, testing and deleting versions. */
-import type { FastifyRequest } from 'fastify'
+import { Verbatim } from '../../common/http/api/routes.ts'
+import * as s from '../../common/http/api/schema.ts'
 import { isObject } from '../../common/http/json-body.ts'
 import { candidateOf, findVersion } from '../candidate.ts'
 import { compatibilityProblems } from '../compatibility.ts'
 import { decideSubjectDeletion, decideVersionDeletion } from '../decide/delete.ts'
-import { decideRegistration, findRepeat } from '../decide/register.ts'
+import { decideRegistration, findRepeat, type Registration } from '../decide/register.ts'
 import { registryError } from '../errors.ts'
 import { type RegistryView, requireVersion, requireVersions } from '../registry-view.ts'
-import type { SchemaVersion } from '../store/records.ts'
+import type { JsonObject, SchemaVersion } from '../store/records.ts'
 import { ALL_CONTEXTS, prefixMatcher, type Subject } from '../subject.ts'
-import { pageOf, queryFlag, queryText, queryTexts, registrationOf, subjectOf, versionOf } from './request.ts'
-import { type RouteContext, schemaText, versionBody } from './route-context.ts'
+import { formattedBody, pageOf, type RouteContext, versionBody } from './route-context.ts'
+import { deleted, format, newSchema, page, schemaText, storedSchema, subject, version } from './shapes.ts'
 
-function targetOf(view: RegistryView, request: FastifyRequest): Subject {
-  return view.settings.resolveAlias(subjectOf(request))
+const normalize = s.flag
+const permanent = s.described('Removes what is already soft-deleted.', s.flag)
+const integers = s.array(s.integer)
+
+/** The parameters of a path. Its subject is replaced by the one that it is an alias of. */
+function paramsOf({ settings }: RegistryView) {
+  const target = {
+    ...subject,
+    read: (text: unknown, path: string) => settings.resolveAlias(subject.read(text, path)),
+  }
+  return { ofSubject: { params: { subject: target } }, ofVersion: { params: { subject: target, version } } }
 }
 
-function requestedVersion(view: RegistryView, request: FastifyRequest): SchemaVersion {
-  return requireVersion(view, targetOf(view, request), versionOf(request), queryFlag(request, 'deleted'))
+function registrationOf(body: s.Infer<typeof newSchema>, normalize: boolean): Registration {
+  const { references, id, version } = body
+  if (new Set(references.map(({ name }) => name)).size < references.length)
+    throw registryError('invalidSchema', 'references must have distinct names.')
+
+  const unlessEmpty = (contract: JsonObject = {}) => (Object.keys(contract).length > 0 ? contract : undefined)
+  return {
+    ...body,
+    metadata: unlessEmpty(body.metadata),
+    ruleSet: unlessEmpty(body.ruleSet),
+    id,
+    version,
+    normalize,
+  }
 }
 
-function addListings({ view, read }: RouteContext): void {
-  read('GET /subjects', 'List subjects', (request) => {
-    const isListed = ({ qualified }: Subject): boolean => {
-      const isLive = view.state.versionsOf(qualified).length > 0
-      return queryFlag(request, 'deletedOnly') ? !isLive : isLive || queryFlag(request, 'deleted')
-    }
-    const matching = view.state.subjects.filter(
-      prefixMatcher(queryText(request, 'subjectPrefix') ?? ALL_CONTEXTS),
-    )
-    return pageOf(request, matching.filter(isListed)).map(({ qualified }) => qualified)
-  })
-  read('GET /subjects/:subject/versions', 'List the versions of a subject', (request) => {
-    const deletedOnly = queryFlag(request, 'deletedOnly')
-    const versions = requireVersions(
-      view,
-      targetOf(view, request),
-      deletedOnly || queryFlag(request, 'deleted'),
-    )
-    return pageOf(
-      request,
-      versions.filter(({ deleted }) => deleted || !deletedOnly),
-    ).map(({ version }) => version)
-  })
-  read('GET /subjects/:subject/versions/:version', 'Get a version', async (request) => {
-    const stored = requestedVersion(view, request)
-    return versionBody(stored, await schemaText(view, request, stored))
-  })
-  read('GET /subjects/:subject/versions/:version/schema', 'Get the text of a version', (request) =>
-    schemaText(view, request, requestedVersion(view, request)),
+function addListings({ view, current }: RouteContext): void {
+  const { ofSubject, ofVersion } = paramsOf(view)
+  const listing = { deleted, deletedOnly: s.flag, ...page }
+
+  current.add(
+    'GET /subjects',
+    {
+      id: 'listSubjects',
+      summary: 'List subjects',
+      query: { subjectPrefix: s.withDefault(s.string, ALL_CONTEXTS), ...listing },
+      response: s.array(s.string),
+    },
+    ({ query }) => {
+      const isListed = ({ qualified }: Subject): boolean => {
+        const isLive = view.state.versionsOf(qualified).length > 0
+        return query.deletedOnly ? !isLive : isLive || query.deleted
+      }
+      const matching = view.state.subjects.filter(prefixMatcher(query.subjectPrefix))
+      return pageOf(query, matching.filter(isListed)).map(({ qualified }) => qualified)
+    },
   )
-  read(
+  current.add(
+    'GET /subjects/:subject/versions',
+    {
+      id: 'listVersions',
+      summary: 'List the versions of a subject',
+      ...ofSubject,
+      query: listing,
+      response: integers,
+    },
+    ({ params, query }) => {
+      const versions = requireVersions(view, params.subject, query.deletedOnly || query.deleted)
+      const listed = versions.filter((stored) => stored.deleted || !query.deletedOnly)
+      return pageOf(query, listed).map((stored) => stored.version)
+    },
+  )
+  current.add(
     'GET /subjects/:subject/versions/:version/referencedby',
-    'List the ids that reference a version',
-    (request) => {
-      const referrers = view.state.referrersOf(
-        requireVersion(view, targetOf(view, request), versionOf(request), true),
-      )
-      const ids = new Set(referrers.filter(({ deleted }) => !deleted).map(({ id }) => id))
+    {
+      id: 'listReferrers',
+      summary: 'List the ids that reference a version',
+      ...ofVersion,
+      query: page,
+      response: integers,
+    },
+    ({ params, query }) => {
+      const referrers = view.state.referrersOf(requireVersion(view, params.subject, params.version, true))
+      const ids = new Set(referrers.filter((stored) => !stored.deleted).map(({ id }) => id))
       return pageOf(
-        request,
+        query,
         [...ids].sort((a, b) => a - b),
       )
     },
   )
-  read(
+}
+
+function addLookups({ view, current }: RouteContext): void {
+  const { ofSubject, ofVersion } = paramsOf(view)
+  const query = { deleted, format }
+  const texts = s.withDefault(s.array(s.string), [])
+  const respondWith = (found: SchemaVersion | undefined, format: string | undefined) => {
+    if (found === undefined) throw registryError('schemaNotFound', 'Schema not found')
+    return formattedBody(view, found, format)
+  }
+
+  current.add(
+    'GET /subjects/:subject/versions/:version',
+    { id: 'getVersion', summary: 'Get a version', ...ofVersion, query, response: storedSchema },
+    ({ params, query }) =>
+      respondWith(requireVersion(view, params.subject, params.version, query.deleted), query.format),
+  )
+  current.add(
+    'GET /subjects/:subject/versions/:version/schema',
+    { id: 'getVersionText', summary: 'Get the text of a version', ...ofVersion, query, response: schemaText },
+    async ({ params, query }) => {
+      const stored = requireVersion(view, params.subject, params.version, query.deleted)
+      return new Verbatim((await formattedBody(view, stored, query.format)).schema)
+    },
+  )
+  current.add(
     'GET /subjects/:subject/metadata',
-    'Get the latest version with these metadata properties',
-    async (request) => {
-      const values = queryTexts(request, 'value')
-      const found = requireVersions(view, targetOf(view, request), queryFlag(request, 'deleted')).findLast(
-        ({ metadata }) => {
-          const properties = isObject(metadata?.properties) ? metadata.properties : {}
-          return queryTexts(request, 'key').every((key, index) => properties[key] === values[index])
-        },
-      )
-      if (found === undefined) throw registryError('schemaNotFound', 'Schema not found')
-      return versionBody(found, await schemaText(view, request, found))
+    {
+      id: 'findVersionByMetadata',
+      summary: 'Get the latest version with these metadata properties',
+      ...ofSubject,
+      query: { key: texts, value: texts, ...query },
+      response: storedSchema,
+    },
+    ({ params, query }) => {
+      const found = requireVersions(view, params.subject, query.deleted).findLast(({ metadata }) => {
+        const properties = isObject(metadata?.properties) ? metadata.properties : {}
+        return query.key.every((key, index) => properties[key] === query.value[index])
+      })
+      return respondWith(found, query.format)
+    },
+  )
+  current.add(
+    'POST /subjects/:subject',
+    {
+      id: 'findVersion',
+      summary: 'Find the version that has this schema',
+      ...ofSubject,
+      query: { normalize, ...query },
+      body: newSchema,
+      response: storedSchema,
+    },
+    async ({ params, query, body }) => {
+      const wanted = registrationOf(body, query.normalize)
+      requireVersions(view, params.subject, query.deleted)
+      const candidate = await candidateOf(view, params.subject, wanted, wanted.normalize)
+      return await respondWith(await findVersion(view, candidate, query.deleted), query.format)
     },
   )
 }
 
-function addRegistration({ view, store, read }: RouteContext): void {
-  read('POST /subjects/:subject', 'Find the version that has this schema', async (request) => {
-    const [subject, wanted] = [targetOf(view, request), registrationOf(request)]
-    const includesDeleted = queryFlag(request, 'deleted')
-    requireVersions(view, subject, includesDeleted)
-    const found = await findVersion(
-      view,
-      await candidateOf(view, subject, wanted, wanted.normalize),
-      includesDeleted,
-    )
-    if (found === undefined) throw registryError('schemaNotFound', 'Schema not found')
-    return versionBody(found, await schemaText(view, request, found))
-  })
-  read('POST /subjects/:subject/versions', 'Register a schema', async (request) => {
-    const [subject, wanted] = [targetOf(view, request), registrationOf(request)]
-    // Producers register their schema whenever they start, which must work without a leader.
-    const repeated = await findRepeat(
-      view,
-      await candidateOf(view, subject, wanted, wanted.normalize),
-      wanted,
-    )
-    if (repeated !== undefined) return versionBody(repeated)
-    return store.write(request, async () => {
-      const { records, result } = await decideRegistration(view, subject, wanted)
-      return { records, result: versionBody(result) }
-    })
-  })
-  read('DELETE /subjects/:subject', 'Delete a subject', (request) => {
-    const subject = targetOf(view, request)
-    return store.write(request, () => decideSubjectDeletion(view, subject, queryFlag(request, 'permanent')))
-  })
-  read('DELETE /subjects/:subject/versions/:version', 'Delete a version', (request) => {
-    const [subject, version] = [targetOf(view, request), versionOf(request)]
-    return store.write(request, () =>
-      decideVersionDeletion(view, subject, version, queryFlag(request, 'permanent')),
-    )
-  })
+function addChanges({ view, store, current }: RouteContext): void {
+  const { ofSubject, ofVersion } = paramsOf(view)
+
+  current.add(
+    'POST /subjects/:subject/versions',
+    {
+      id: 'register',
+      summary: 'Register a schema',
+      ...ofSubject,
+      query: { normalize },
+      body: newSchema,
+      response: storedSchema,
+    },
+    async ({ params, query, body, request }) => {
+      const wanted = registrationOf(body, query.normalize)
+
+      // Producers register their schema whenever they start, which must work without a leader.
+      const candidate = await candidateOf(view, params.subject, wanted, wanted.normalize)
+      const repeated = await findRepeat(view, candidate, wanted)
+      if (repeated !== undefined) return versionBody(repeated)
+
+      return await store.write(request, async () => {
+        const { records, result } = await decideRegistration(view, params.subject, wanted)
+        return { records, result: versionBody(result) }
+      })
+    },
+  )
+  current.add(
+    'DELETE /subjects/:subject',
+    {
+      id: 'deleteSubject',
+      summary: 'Delete a subject',
+      ...ofSubject,
+      query: { permanent },
+      response: integers,
+    },
+    ({ params, query, request }) =>
+      store.write(request, () => decideSubjectDeletion(view, params.subject, query.permanent)),
+  )
+  current.add(
+    'DELETE /subjects/:subject/versions/:version',
+    {
+      id: 'deleteVersion',
+      summary: 'Delete a version',
+      ...ofVersion,
+      query: { permanent },
+      response: s.integer,
+    },
+    ({ params, query, request }) =>
+      store.write(request, () =>
+        decideVersionDeletion(view, params.subject, params.version, query.permanent),
+      ),
+  )
 }
 
-function addCompatibility({ view, read }: RouteContext): void {
-  const test = async (request: FastifyRequest, versions?: readonly SchemaVersion[]): Promise<unknown> => {
-    const wanted = registrationOf(request)
-    const candidate = await candidateOf(view, targetOf(view, request), wanted, wanted.normalize)
-    const messages = await compatibilityProblems(view, candidate, versions)
-    return { is_compatible: messages.length === 0, ...(queryFlag(request, 'verbose') && { messages }) }
+function addCompatibility({ view, current }: RouteContext): void {
+  const { ofSubject, ofVersion } = paramsOf(view)
+  const check = {
+    query: { normalize, verbose: s.flag },
+    body: newSchema,
+    response: s.named(
+      'Verdict',
+      s.object({ is_compatible: s.boolean, messages: s.optional(s.array(s.string)) }),
+    ),
   }
-  read(
+  const test = async (
+    target: Subject,
+    query: s.InferFields<typeof check.query>,
+    body: s.Infer<typeof newSchema>,
+    versions?: readonly SchemaVersion[],
+  ) => {
+    const candidate = await candidateOf(view, target, registrationOf(body, query.normalize), query.normalize)
+    const messages = await compatibilityProblems(view, candidate, versions)
+    return { is_compatible: messages.length === 0, ...(query.verbose && { messages }) }
+  }
+
+  current.add(
     'POST /compatibility/subjects/:subject/versions',
-    'Test a schema as its registration would',
-    (request) => test(request),
+    { id: 'testCompatibility', summary: 'Test a schema as its registration would', ...ofSubject, ...check },
+    ({ params, query, body }) => test(params.subject, query, body),
   )
-  read(
+  current.add(
     'POST /compatibility/subjects/:subject/versions/:version',
-    'Test a schema against one version',
-    (request) => {
-      const [subject, version] = [targetOf(view, request), versionOf(request)]
-      const isFirst = version === 'latest' && view.state.versionsOf(subject.qualified).length === 0
-      return test(request, isFirst ? [] : [requireVersion(view, subject, version, false)])
+    {
+      id: 'testCompatibilityWithVersion',
+      summary: 'Test a schema against one version',
+      ...ofVersion,
+      ...check,
+    },
+    ({ params, query, body }) => {
+      const isFirst =
+        params.version === 'latest' && view.state.versionsOf(params.subject.qualified).length === 0
+      return test(
+        params.subject,
+        query,
+        body,
+        isFirst ? [] : [requireVersion(view, params.subject, params.version, false)],
+      )
     },
   )
 }
 
 export function addSubjectRoutes(context: RouteContext): void {
   addListings(context)
-  addRegistration(context)
+  addLookups(context)
+  addChanges(context)
   addCompatibility(context)
 }

@@ -26,9 +26,9 @@ export interface SchemaVersion extends SchemaContent {
 /** Fields that this registry does not use are kept. */
 export interface ConfigValue extends JsonObject {
   readonly compatibilityLevel?: string
-  readonly compatibilityPolicy?: string
-  readonly normalize?: boolean
-  readonly alias?: string
+  readonly compatibilityPolicy?: string | undefined
+  readonly normalize?: boolean | undefined
+  readonly alias?: string | undefined
 }
 
 export function contentKey({ schemaType, schema, references, metadata, ruleSet }: SchemaContent): string {

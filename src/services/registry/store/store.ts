@@ -1,14 +1,14 @@
 /** Gives routes a current state to read, and takes their writes to the leader. */
-
 import type { FastifyRequest } from 'fastify'
 import type { Clock } from '../../../runtime/clock.ts'
-import { pause, timeoutSignal } from '../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../runtime/waiting.ts'
 import type { Decision, FencedWriter } from '../../common/fenced-writer.ts'
-import { HttpError } from '../../common/http/errors.ts'
-import { FORWARDED_HEADER, type Forwarder } from '../../common/http/forward.ts'
-import type { Leader, LeaderElection } from '../../common/leader-election.ts'
+import { Verbatim } from '../../common/http/api/routes.ts'
+import type { Forwarder } from '../../common/http/forward.ts'
+import { LeaderRouter } from '../../common/http/leader-router.ts'
+import type { LeaderElection } from '../../common/leader-election.ts'
 import type { TopicReader } from '../../common/topic-reader.ts'
-import { errorCodes, registryError } from '../errors.ts'
+import { registryError } from '../errors.ts'
 
 export interface StoreParts {
   readonly clock: Clock
@@ -21,14 +21,35 @@ export interface StoreParts {
 }
 
 const REFRESH_TIMEOUT_MS = 1_000
-const LEADER_POLL_MS = 25
+
+function leaderRouterOf({ clock, forwarder, election, writeTimeoutMs }: StoreParts): LeaderRouter {
+  return new LeaderRouter({
+    clock,
+    forwarder,
+    leader: () => election()?.leader ?? null,
+    timeoutMs: writeTimeoutMs,
+    errors: {
+      notLeader: () => registryError('noLeader', 'This instance is not the leader.'),
+      unconfirmed: (url, reason) =>
+        registryError('forwardingFailed', `The leader at ${url} did not confirm the write: ${reason}`),
+      timedOut() {
+        const url = election()?.leader?.url
+        return url === undefined
+          ? registryError('noLeader', `There is no leader: ${election()?.problem}.`)
+          : registryError('forwardingFailed', `Cannot reach the leader at ${url}. Check its host.name.`)
+      },
+    },
+  })
+}
 
 export class RegistryStore {
   readonly #parts: StoreParts
-  #isRecovering = false
+  readonly #router: LeaderRouter
+  #isCurrent = true
 
   constructor(parts: StoreParts) {
     this.#parts = parts
+    this.#router = leaderRouterOf(parts)
   }
 
   /**
@@ -36,74 +57,33 @@ export class RegistryStore {
    * state as it is, without waiting, until a check in the background succeeds.
    */
   async refresh(): Promise<boolean> {
-    const catchUp = (): Promise<void> =>
-      this.#parts.reader.catchUp(timeoutSignal(this.#parts.clock, REFRESH_TIMEOUT_MS))
-    if (this.#isRecovering) {
-      catchUp().then(
-        () => this.#setRecovering(false),
-        () => {},
-      )
+    const { clock, reader } = this.#parts
+    const caughtUp = reader.catchUp(timeoutSignal(clock, REFRESH_TIMEOUT_MS)).then(
+      () => true,
+      () => false,
+    )
+
+    if (!this.#isCurrent) {
+      void caughtUp.then((succeeded) => {
+        this.#isCurrent ||= succeeded
+      })
       return false
     }
-    await catchUp().catch(() => this.#setRecovering(true))
-    return !this.#isRecovering
+
+    if (!(await caughtUp)) this.#isCurrent = false
+    return this.#isCurrent
   }
 
-  /**
-   * Runs `decide` if this instance leads, and otherwise forwards the request. Either way the result is the response's body, so
-   * `decide` must return that.
-   */
-  async write(
+  /** Runs `decide` if this instance leads, and otherwise forwards the request. So `decide` must return the response's body. */
+  async write<Body>(
     request: FastifyRequest,
-    decide: () => Promise<Decision<unknown>> | Decision<unknown>,
-  ): Promise<unknown> {
-    const { clock, election, writer, writeTimeoutMs } = this.#parts
-    const deadline = timeoutSignal(clock, writeTimeoutMs)
-    while (!deadline.aborted) {
-      const leader = election()?.leader
-      if (leader?.isSelf) return await writer.write(leader.term, deadline, decide)
-      if (request.headers[FORWARDED_HEADER] !== undefined)
-        throw registryError('noLeader', 'This instance is not the leader.')
-      const forwarded = leader && (await this.#forward(leader, request, deadline))
-      if (forwarded) {
-        // A lookup by id does not wait, and would still find what this request has deleted.
-        await this.refresh()
-        return forwarded.body
-      }
-      await pause(clock, LEADER_POLL_MS)
-    }
-    const url = election()?.leader?.url
-    throw url === undefined
-      ? registryError('noLeader', `There is no leader: ${election()?.problem}.`)
-      : registryError('forwardingFailed', `Cannot reach the leader at ${url}. Check its host.name.`)
-  }
-
-  #setRecovering(isRecovering: boolean): void {
-    this.#isRecovering = isRecovering
-  }
-
-  /** Returns null if the request was not executed, so that it can be sent again. */
-  async #forward(
-    leader: Leader,
-    request: FastifyRequest,
-    deadline: AbortSignal,
-  ): Promise<{ body: unknown } | null> {
-    let status: number
-    let body: { error_code?: number; message?: string }
-    try {
-      const response = await this.#parts.forwarder.send(leader.url, request, [deadline, leader.term])
-      if (response === null) return null
-      status = response.status
-      body = JSON.parse(response.body.toString())
-    } catch (error) {
-      const reason = (error as Error).message
-      throw registryError(
-        'forwardingFailed',
-        `The leader at ${leader.url} did not confirm the write: ${reason}`,
-      )
-    }
-    if (status < 300) return { body }
-    if (body.error_code === errorCodes.noLeader) return null
-    throw new HttpError(body.error_code ?? status, body.message ?? '', status)
+    decide: () => Promise<Decision<Body>> | Decision<Body>,
+  ): Promise<Body | Verbatim> {
+    const result = await this.#router.run(request, (term, deadline) =>
+      this.#parts.writer.write(term, deadline, decide),
+    )
+    // A lookup by id does not wait, and would still find what this request has deleted.
+    if (result instanceof Verbatim && result.status === 200) await this.refresh()
+    return result
   }
 }
