@@ -8,6 +8,7 @@
  *
  * The bootstrap addresses always stay candidates, so the client finds a cluster whose brokers have all moved (KIP-899).
  */
+import { type Backoff, backoffMs, withJitter } from '../common/backoff.ts'
 import { errorCode } from '../protocol/errors.ts'
 import { findCoordinator } from '../protocol/messages/find-coordinator.ts'
 import { type MetadataResponse, metadata } from '../protocol/messages/metadata.ts'
@@ -81,8 +82,7 @@ const KEY_TYPES = { group: 0, transaction: 1 } as const
 
 export type CoordinatorType = keyof typeof KEY_TYPES
 
-const BACKOFF_MS_INITIAL = 50
-const BACKOFF_MS_MAX = 1_000
+const RETRY_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 }
 /**
  * How long to wait for a handshake before also trying the next broker. A frozen broker accepts connections
  * but never responds.
@@ -155,18 +155,23 @@ export class Cluster {
   async retrying<T>(attempt: () => Promise<T>, retryMs = this.#retryMs, signal?: AbortSignal): Promise<T> {
     const deadlineMs = this.world.clock.monotonicMs() + retryMs
     let mayRetry = retryMs > 0
-    for (let backoffMs = BACKOFF_MS_INITIAL; ; backoffMs = Math.min(BACKOFF_MS_MAX, 2 * backoffMs)) {
+    for (let failures = 1; ; failures++) {
       signal?.throwIfAborted()
       try {
         return await attempt()
       } catch (error) {
-        const isLate = deadlineMs - this.world.clock.monotonicMs() < backoffMs
+        const isLate = deadlineMs - this.world.clock.monotonicMs() < backoffMs(RETRY_BACKOFF, failures - 1)
         if (!(error instanceof ClientError) || !error.retriable || (isLate && !mayRetry) || this.#closed)
           throw error
         mayRetry = false
-        await this.pause(backoffMs / 2 + this.world.random.below(backoffMs / 2 + 1))
+        await this.pause(this.retryDelayMs(failures))
       }
     }
+  }
+
+  /** The delay after `failures` failures in a row. */
+  retryDelayMs(failures: number): number {
+    return withJitter(backoffMs(RETRY_BACKOFF, failures - 1), this.world.random)
   }
 
   /** Ends early if the cluster closes meanwhile. */

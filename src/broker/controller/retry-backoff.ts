@@ -1,4 +1,5 @@
 /** The delay before a broker repeats a request to the controller. */
+import { backoffMs } from '../../common/backoff.ts'
 import { errorCode } from '../../protocol/errors.ts'
 
 const DELAY_MS_MAX = 1_000
@@ -17,6 +18,6 @@ export class RetryBackoff {
 
   /** Never less than `usualMs`. */
   delayMs(usualMs: number): number {
-    return Math.max(usualMs, Math.min(usualMs * 2 ** this.#failures, DELAY_MS_MAX))
+    return Math.max(usualMs, backoffMs({ initialMs: usualMs, maxMs: DELAY_MS_MAX }, this.#failures))
   }
 }

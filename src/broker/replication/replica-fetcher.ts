@@ -6,6 +6,7 @@
  * carries the persisted offset that acknowledges it. A partition error stops only that partition. A
  * connection error is retried with exponential back-off.
  */
+import { backoffMs } from '../../common/backoff.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { type FetchResponse, fetch } from '../../protocol/messages/fetch.ts'
@@ -223,7 +224,7 @@ export class ReplicaFetcher {
   async #connect(generation: number, { host, port }: LeaderEndpoint): Promise<void> {
     const timeoutMs = this.#environment.settings.number('replica.socket.timeout.ms')
     const responseTimeoutMs = (): number =>
-      Math.min(timeoutMs, limits.leaderResponseTimeoutMsMin * 2 ** this.#timeoutDoublings)
+      backoffMs({ initialMs: limits.leaderResponseTimeoutMsMin, maxMs: timeoutMs }, this.#timeoutDoublings)
     const options = {
       clientId: this.#clientId,
       connectTimeoutMs: Math.min(limits.leaderConnectMs, timeoutMs),
@@ -406,9 +407,9 @@ export class ReplicaFetcher {
     if (this.#connection !== null) this.#environment.suspectedLeaders.suspect(this.leader)
     this.#disconnect()
     this.#metrics.failedRequests.add()
-    const waitMs = Math.min(limits.leaderRetryMsMax, limits.leaderRetryMsMin * 2 ** this.#failures)
-    this.#failures = Math.min(this.#failures + 1, 30)
-    this.#timeoutDoublings = Math.min(this.#timeoutDoublings + 1, 30)
+    const backoff = { initialMs: limits.leaderRetryMsMin, maxMs: limits.leaderRetryMsMax }
+    const waitMs = backoffMs(backoff, this.#failures++)
+    this.#timeoutDoublings++
     log.info(`Fetch from leader ${this.leader} failed; retrying in ${waitMs} ms`, {
       leader: this.leader,
       error: error instanceof Error ? error.message : String(error),

@@ -1,6 +1,6 @@
 /** Commits a consumer's offsets, one request at a time so that an older offset never overwrites a newer one. */
 import { ClientError } from '../client-error.ts'
-import { backoffMs, Condition, isRetriableError } from '../group/condition.ts'
+import { Condition, isRetriableError } from '../group/condition.ts'
 import { isMembershipError, type Membership } from '../group/membership.ts'
 import { commitOffsets } from '../group/offsets.ts'
 import { partitionName } from '../group/partitions.ts'
@@ -133,7 +133,7 @@ export class Committer {
         // Throws if the partitions are gone.
         offsets()
       }
-      await this.#changed.sleep(backoffMs(failures))
+      await this.#changed.sleep(this.#context.cluster.retryDelayMs(failures))
     }
   }
 

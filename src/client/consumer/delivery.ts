@@ -5,7 +5,7 @@
  * moment, and nothing is delivered while one is waiting or running.
  */
 import { ClientError } from '../client-error.ts'
-import { backoffMs, Condition } from '../group/condition.ts'
+import { Condition } from '../group/condition.ts'
 import { serializers } from '../topic.ts'
 import type { ConsumerContext } from './consumer-context.ts'
 import type { ConsumerBatch, ConsumerRecord } from './consumer-record.ts'
@@ -191,7 +191,7 @@ export class Delivery {
       state.finish()
     }
     this.#context.assignment.discard(state)
-    state.retryAtMs = this.#nowMs() + backoffMs(++state.failures)
+    state.retryAtMs = this.#nowMs() + this.#context.cluster.retryDelayMs(++state.failures)
     return error
   }
 

@@ -1,7 +1,7 @@
 /** Routes each assigned partition to the fetch loop of its broker, and loads the committed offsets to start from. */
 import { errorCode } from '../../protocol/errors.ts'
 import { brokerError, ClientError } from '../client-error.ts'
-import { backoffMs, Condition } from '../group/condition.ts'
+import { Condition } from '../group/condition.ts'
 import { fetchOffsetsById } from '../group/offsets.ts'
 import { byTopic, partitionName } from '../group/partitions.ts'
 import { BrokerFetcher } from './broker-fetcher.ts'
@@ -124,7 +124,7 @@ export class Fetcher {
       } catch (error) {
         if (this.#changed.isClosed) return
         errors.onFailure(this, error)
-        await this.#changed.sleep(backoffMs(++failures))
+        await this.#changed.sleep(this.#context.cluster.retryDelayMs(++failures))
       }
     }
   }

@@ -11,7 +11,7 @@ import type { ListOffsetsResponse } from '../../protocol/messages/list-offsets.t
 import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { brokerError, ClientError, type ClientErrorCode } from '../client-error.ts'
 import type { Leadership } from '../cluster.ts'
-import { backoffMs, isRetriableError } from '../group/condition.ts'
+import { isRetriableError } from '../group/condition.ts'
 import type { ConsumerContext } from './consumer-context.ts'
 import { PartitionError } from './consumer-record.ts'
 import type { SessionPartition } from './fetch-session.ts'
@@ -119,7 +119,7 @@ export class PartitionUpdates {
   /** After a retriable error, the partition waits for fresh metadata. */
   onError(state: PartitionState, error: unknown): void {
     const { assignment, cluster, errors } = this.#context
-    state.retryAtMs = this.#nowMs() + backoffMs(++state.failures)
+    state.retryAtMs = this.#nowMs() + this.#context.cluster.retryDelayMs(++state.failures)
     if (!isRetriableError(error)) {
       assignment.fail(state, error)
       return
@@ -140,7 +140,8 @@ export class PartitionUpdates {
     if (code === errorCode.OFFSET_OUT_OF_RANGE) {
       if (this.#returnsToLeader(state)) return
       // Deliver the buffered records first. The fetch then fails again.
-      if (state.hasUndelivered) state.retryAtMs = this.#nowMs() + backoffMs(++state.failures)
+      if (state.hasUndelivered)
+        state.retryAtMs = this.#nowMs() + this.#context.cluster.retryDelayMs(++state.failures)
       else this.reset(state, 'OFFSET_OUT_OF_RANGE', 'the offset is outside the log')
     } else if (currentLeader.leaderId >= 0 && currentLeader.leaderEpoch > state.leaderEpoch) {
       // The response names the new leader, which saves a Metadata request (KIP-951).
@@ -179,7 +180,7 @@ export class PartitionUpdates {
   #returnsToLeader(state: PartitionState): boolean {
     if (state.readReplica === null) return false
     state.readReplica = null
-    state.retryAtMs = this.#nowMs() + backoffMs(++state.failures)
+    state.retryAtMs = this.#nowMs() + this.#context.cluster.retryDelayMs(++state.failures)
     this.#listener.onMoved()
     return true
   }

@@ -2,7 +2,7 @@
 import { errorCode } from '../../protocol/errors.ts'
 import { brokerError, ClientError } from '../client-error.ts'
 import type { TopicMetadata } from '../cluster.ts'
-import { backoffMs, Condition } from '../group/condition.ts'
+import { Condition } from '../group/condition.ts'
 import type { SubscribedTopics } from '../group/membership.ts'
 import type { ConsumerContext } from './consumer-context.ts'
 
@@ -110,7 +110,7 @@ export class TopicWatcher implements SubscribedTopics {
       if (this.#changed.isClosed) return
       this.#onRefreshed()
       const refreshedMs = clock.monotonicMs()
-      await this.#changed.sleep(Math.min(backoffMs(streak), config.metadataMaxAgeMs))
+      await this.#changed.sleep(Math.min(cluster.retryDelayMs(streak), config.metadataMaxAgeMs))
       if (!this.#isRequested)
         await this.#changed.wait(refreshedMs + config.metadataMaxAgeMs - clock.monotonicMs())
       if (!this.#isRequested || clock.monotonicMs() - refreshedMs > QUIET_MS) streak = 0

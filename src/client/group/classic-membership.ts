@@ -14,7 +14,7 @@ import {
   type JoinProtocol,
   type MemberOptions,
 } from './classic-member.ts'
-import { backoffMs, Condition, isRetriableError } from './condition.ts'
+import { Condition, isRetriableError } from './condition.ts'
 
 export interface GroupProtocol extends JoinProtocol {
   /** Awaited before joining. An eager protocol gives up its resources here. */
@@ -109,7 +109,7 @@ export class ClassicMembership {
       const generation = await this.#join()
       if (this.#changed.isClosed) return
       failures = generation === null ? failures + 1 : 0
-      if (generation === null) await this.#changed.sleep(backoffMs(failures))
+      if (generation === null) await this.#changed.sleep(this.#cluster.retryDelayMs(failures))
       else await this.#protocol.onJoinComplete(generation)
     }
   }
@@ -157,7 +157,8 @@ export class ClassicMembership {
         // The JoinGroup in flight already answers a rebalance.
         if (!isRebalancing(error) || this.#joiningSinceMs === null) this.#handleError(error)
         if (isRetriableError(error))
-          this.#heartbeatDueMs = this.#nowMs() + Math.min(heartbeatIntervalMs, backoffMs(++failures))
+          this.#heartbeatDueMs =
+            this.#nowMs() + Math.min(heartbeatIntervalMs, this.#cluster.retryDelayMs(++failures))
       }
     }
   }

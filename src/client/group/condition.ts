@@ -2,14 +2,6 @@
 import type { Clock } from '../../runtime/clock.ts'
 import { ClientError } from '../client-error.ts'
 
-const BACKOFF_MS_INITIAL = 50
-const BACKOFF_MS_MAX = 1_000
-
-/** The exponential back-off after `failures` consecutive failures. */
-export function backoffMs(failures: number): number {
-  return Math.min(BACKOFF_MS_MAX, BACKOFF_MS_INITIAL * 2 ** (failures - 1))
-}
-
 export function isRetriableError(error: unknown): error is ClientError {
   return error instanceof ClientError && error.retriable
 }

@@ -13,7 +13,7 @@ import { randomUuid } from '../../runtime/random.ts'
 import { ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { GroupMetadata, TopicPartition } from '../types.ts'
-import { backoffMs, Condition, isRetriableError } from './condition.ts'
+import { Condition, isRetriableError } from './condition.ts'
 import { CoordinatorLink, coordinatorError } from './coordinator-link.ts'
 import type { Membership, MembershipOptions, PartitionOwner, SubscribedTopics } from './membership.ts'
 
@@ -134,7 +134,7 @@ export class ConsumerMembership implements Membership {
       // The lost response may have carried an assignment. The coordinator repeats it for a full request.
       this.#reported = null
       this.#heartbeatDueMs = 0
-      await this.#changed.sleep(backoffMs(++failures))
+      await this.#changed.sleep(this.#cluster.retryDelayMs(++failures))
     }
   }
 

@@ -10,7 +10,7 @@ import { AbortableTransactionError, ClientError, type ClientErrorCode } from '..
 import type { Cluster } from '../cluster.ts'
 import { Consumer } from '../consumer/consumer.ts'
 import type { ConsumerBatch, ConsumerRecord } from '../consumer/consumer-record.ts'
-import { backoffMs, Condition, isRetriableError } from '../group/condition.ts'
+import { Condition, isRetriableError } from '../group/condition.ts'
 import { partitionName, without } from '../group/partitions.ts'
 import { Producer, type Transaction } from '../producer/producer.ts'
 import type { OffsetToCommit } from '../types.ts'
@@ -223,7 +223,7 @@ export class Transformer<Key, Value> {
       if (owned.has(partitionName(batch)))
         this.#consumer.seek({ topic, topicId: batch.topicId, partition, offset })
     }
-    await this.#backoff.wait(backoffMs(++this.#failures), this.#lifetime.stop)
+    await this.#backoff.wait(this.#cluster.retryDelayMs(++this.#failures), this.#lifetime.stop)
   }
 
   /** Repeats a call to the coordinator after retriable errors, until the processing stops. */
@@ -234,7 +234,7 @@ export class Transformer<Key, Value> {
         return await call()
       } catch (error) {
         if (!isRetriableError(error) || stop.aborted) throw error
-        await this.#backoff.wait(backoffMs(failures), stop)
+        await this.#backoff.wait(this.#cluster.retryDelayMs(failures), stop)
       }
     }
   }

@@ -33,11 +33,7 @@ export interface ProducerContext {
   onRetry(error: ClientError, partition: TopicPartition): void
 }
 
-const BACKOFF_MS_INITIAL = 50
-const BACKOFF_MS_MAX = 1_000
-
-/** The monotonic time of the next attempt after `failures` failures in a row: exponential, with jitter. */
-export function nextAttemptMs({ world }: Cluster, failures: number): number {
-  const halfMs = Math.min(BACKOFF_MS_MAX, BACKOFF_MS_INITIAL * 2 ** (failures - 1)) / 2
-  return world.clock.monotonicMs() + halfMs + world.random.below(halfMs + 1)
+/** The monotonic time of the next attempt after `failures` failures in a row. */
+export function nextAttemptMs(cluster: Cluster, failures: number): number {
+  return cluster.world.clock.monotonicMs() + cluster.retryDelayMs(failures)
 }

@@ -7,7 +7,7 @@ import { shareGroupHeartbeat } from '../../protocol/messages/share-group-heartbe
 import { randomUuid } from '../../runtime/random.ts'
 import { ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import { backoffMs, Condition, isRetriableError } from '../group/condition.ts'
+import { Condition, isRetriableError } from '../group/condition.ts'
 import { CoordinatorLink, coordinatorError } from '../group/coordinator-link.ts'
 import type { PartitionId } from './acknowledgements.ts'
 
@@ -66,7 +66,7 @@ export class ShareMembership {
         if (this.#lifetime.isClosed) return
         if (!isRetriableError(error)) throw explain(error)
         this.#subscription.onContact(error)
-        waitMs = backoffMs(++failures)
+        waitMs = this.#cluster.retryDelayMs(++failures)
       }
       await this.#lifetime.sleep(waitMs)
     }

@@ -9,7 +9,7 @@ import { shareAcknowledge } from '../../protocol/messages/share-acknowledge.ts'
 import { type ShareFetchResponse, shareFetch } from '../../protocol/messages/share-fetch.ts'
 import { brokerError, ClientError } from '../client-error.ts'
 import type { Cluster, Lane } from '../cluster.ts'
-import { backoffMs, Condition } from '../group/condition.ts'
+import { Condition } from '../group/condition.ts'
 import { partitionName } from '../group/partitions.ts'
 import type { BrokerConnection } from '../network/connection.ts'
 import {
@@ -308,7 +308,7 @@ export class ShareSession {
   }
 
   #backOff(state: PartitionLocks, error: ClientError): void {
-    state.retryAtMs = this.#nowMs() + backoffMs(++state.failures)
+    state.retryAtMs = this.#nowMs() + this.#owner.cluster.retryDelayMs(++state.failures)
     this.#owner.onResult(state, error)
   }
 

@@ -22,6 +22,7 @@
  * An offline log cannot be repaired. The follower reports it as missing for as long as the replica is
  * electable.
  */
+import { backoffMs } from '../../common/backoff.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type {
   FollowedLog,
@@ -366,8 +367,8 @@ export class PartitionFollower {
   }
 
   #backOff(code: number, nowMs: number): readonly FollowerEffect[] {
-    const waitMs = Math.min(this.#backOffMsMax, replicationLimits.followerBackOffMsMin * 2 ** this.#failures)
-    this.#failures = Math.min(this.#failures + 1, 30)
+    const backoff = { initialMs: replicationLimits.followerBackOffMsMin, maxMs: this.#backOffMsMax }
+    const waitMs = backoffMs(backoff, this.#failures++)
     this.#phase = { name: 'backing-off', untilMs: nowMs + waitMs }
     return [{ type: 'back-off', untilMs: nowMs + waitMs, errorCode: code }]
   }

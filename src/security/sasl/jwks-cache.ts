@@ -4,7 +4,9 @@
  * They are reloaded periodically, and when a token names an unknown key, so that a rotation takes effect at once. Any
  * client can send such a token, so those reloads are rate-limited. A failed reload keeps the previous keys.
  */
+
 import type { JSONWebKeySet, JWTVerifyGetKey } from 'jose'
+import { backoffMs } from '../../common/backoff.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import type { World } from '../../runtime/world.ts'
 import { type OAuthEndpoint, parseJsonObject } from './oauth-endpoint.ts'
@@ -104,8 +106,8 @@ export class JwksCache {
         reason: error.message,
       })
     }
-    const { backoffMs, backoffMsMax } = this.#timing
-    this.#schedule(Math.min(backoffMsMax, backoffMs * 2 ** this.#failures++))
+    const backoff = { initialMs: this.#timing.backoffMs, maxMs: this.#timing.backoffMsMax }
+    this.#schedule(backoffMs(backoff, this.#failures++))
   }
 
   #schedule(delayMs: number): void {

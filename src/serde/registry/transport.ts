@@ -1,7 +1,10 @@
 /** Sends a request to one of a registry's instances, with authentication, failover and retries. */
+
+import { type Backoff, backoffMs } from '../../common/backoff.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { HttpClient, HttpRequest } from '../../runtime/http-client.ts'
 import type { TlsClientOptions } from '../../runtime/tls.ts'
+import { pause } from '../../runtime/waiting.ts'
 import { type RegistryAuth, type RegistryClientOptions, tlsOptionsOf } from './client-options.ts'
 import { RegistryError } from './errors.ts'
 
@@ -20,8 +23,7 @@ interface Endpoint {
 
 const CONTENT_TYPE = 'application/vnd.schemaregistry.v1+json'
 const RESPONSE_BYTES_MAX = 128 * 1024 * 1024
-const BACKOFF_FIRST_MS = 100
-const BACKOFF_MAX_MS = 2000
+const BACKOFF: Backoff = { initialMs: 100, maxMs: 2000 }
 
 export class Transport {
   readonly #world: RegistryWorld
@@ -68,8 +70,7 @@ export class Transport {
         if (!error.retriable || attempt === count * (this.#retries + 1)) throw error
       }
       if (attempt % count !== 0) continue
-      const delayMs = Math.min(BACKOFF_MAX_MS, BACKOFF_FIRST_MS * 2 ** (attempt / count - 1))
-      await new Promise<void>((resolve) => this.#world.clock.schedule(delayMs, resolve))
+      await pause(this.#world.clock, backoffMs(BACKOFF, attempt / count - 1))
     }
   }
 

@@ -4,6 +4,8 @@
  * It finds each coordinator in the metadata image, calls a local one directly, and retries across leader changes until
  * a deadline. Epochs make it safe to repeat a command. The promises never reject.
  */
+
+import { backoffMs } from '../../../common/backoff.ts'
 import { coordinatorPartition } from '../../../coordination/coordinator-partition.ts'
 import { type MetadataImage, topicByName } from '../../../coordination/metadata/image/image.ts'
 import {
@@ -15,6 +17,7 @@ import { SHARE_STATE_TOPIC, sharePartitionKey } from '../../../coordination/shar
 import { shareLimits } from '../../../coordination/share/limits.ts'
 import { toOffset } from '../../../coordination/share/state-batches.ts'
 import { errorCode } from '../../../protocol/errors.ts'
+import { pause } from '../../../runtime/waiting.ts'
 import { BrokerChannel, type ChannelServices } from '../transactions/broker-channel.ts'
 import { sendStateCommands } from './state-requests.ts'
 
@@ -139,9 +142,7 @@ export class SharePersister {
         result?.errorCode === errorCode.UNKNOWN_TOPIC_OR_PARTITION &&
         quorum.image.topics.get(command.id.topicId)?.partitions.has(command.id.partition)
       if (result !== null && !RETRIABLE.has(result.errorCode) && !isBehind) return result
-      await new Promise<void>((resolve) => {
-        world.clock.schedule(Math.min(2 ** attempt, shareLimits.persisterBackoffMsMax), resolve)
-      })
+      await pause(world.clock, backoffMs({ initialMs: 1, maxMs: shareLimits.persisterBackoffMsMax }, attempt))
     }
     return errorResult(errorCode.COORDINATOR_NOT_AVAILABLE)
   }

@@ -4,6 +4,7 @@
  * Each partition is retried, across leader changes, until its marker has committed or its topic is deleted. The sender
  * gives up only when its coordinator unloads, because the next coordinator sends all markers again.
  */
+import { backoffMs } from '../../../common/backoff.ts'
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import type { TransactionEvent, WriteMarkers } from '../../../coordination/transactions/decision.ts'
 import { type PartitionSet, union } from '../../../coordination/transactions/partition-set.ts'
@@ -82,7 +83,7 @@ export class MarkerSender {
         leader,
       })
     }
-    clock.schedule(Math.min(2 ** attempt, limits.transactionRetryBackoffMsMax), () => {
+    clock.schedule(backoffMs({ initialMs: 1, maxMs: limits.transactionRetryBackoffMsMax }, attempt), () => {
       if (leader < 0) this.leaderlessCount--
       this.#route(delivery, partitions, attempt)
     })

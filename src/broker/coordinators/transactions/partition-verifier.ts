@@ -4,12 +4,15 @@
  *
  * Without this check, a delayed write could arrive after the marker and open a transaction that nothing ever ends.
  */
+
+import { backoffMs } from '../../../common/backoff.ts'
 import { coordinatorPartition } from '../../../coordination/coordinator-partition.ts'
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { addPartitionsToTxn } from '../../../protocol/messages/add-partitions-to-txn.ts'
 import { limits } from '../../../runtime/limits.ts'
 import type { Counter, Histogram, MetricsRegistry } from '../../../runtime/metrics.ts'
+import { pause } from '../../../runtime/waiting.ts'
 import type { VerificationGuard } from '../../../storage/producers/transaction-verification.ts'
 import type { Partition } from '../../partitions/partition.ts'
 import { type AddPartitionsEntry, type TopicResults, TRANSACTIONS_TOPIC } from './add-partitions.ts'
@@ -89,8 +92,7 @@ export class PartitionVerifier {
     let results = await this.#request(entry)
     for (let attempt = 1; results === null; attempt++) {
       if (clock.monotonicMs() - startMs >= limits.transactionVerificationRetryMs) break
-      const backoffMs = Math.min(2 ** attempt, limits.transactionRetryBackoffMsMax)
-      await new Promise<void>((resolve) => clock.schedule(backoffMs, resolve))
+      await pause(clock, backoffMs({ initialMs: 1, maxMs: limits.transactionRetryBackoffMsMax }, attempt))
       results = await this.#request(entry)
     }
     this.#timeMs.observe(clock.monotonicMs() - startMs)

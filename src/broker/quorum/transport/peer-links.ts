@@ -5,6 +5,7 @@
  * order. When it ends, the next takes over and Raft learns that messages in flight may be lost. Outbound
  * streams reconnect indefinitely with a short back-off.
  */
+import { backoffMs, withJitter } from '../../../common/backoff.ts'
 import type { RaftMessage, ReplicaKey } from '../../../coordination/raft/message.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
@@ -181,11 +182,10 @@ export class PeerLinks implements SessionOwner {
     // A peer that has just gone down will not be back at once, and the remaining nodes are busy with the
     // failover.
     const wasConnected = (dial.session?.peer ?? null) !== null
-    const backoffMs = wasConnected
-      ? limits.peerRedialMsMax
-      : Math.min(limits.peerRedialMsMax, limits.peerRedialMsMin * 2 ** Math.min(dial.failures, 10))
+    const backoff = { initialMs: limits.peerRedialMsMin, maxMs: limits.peerRedialMsMax }
+    const fullMs = wasConnected ? backoff.maxMs : backoffMs(backoff, dial.failures)
     dial.failures++
-    const delayMs = backoffMs / 2 + this.#world.random.below(Math.ceil(backoffMs / 2) + 1)
+    const delayMs = withJitter(fullMs, this.#world.random)
     dial.redial = this.#world.clock.schedule(delayMs, () => this.#dial(id, dial))
   }
 }
