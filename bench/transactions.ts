@@ -6,8 +6,8 @@
  * The peer is a warmed-up Kafka with as many nodes. For the same durability, give it `log.flush.interval.messages=1`.
  */
 import { parseArgs } from 'node:util'
-import { createTopic } from '../src/client/admin/topics.ts'
 import { Producer } from '../src/client/producer/producer.ts'
+import { createTopic } from '../test/client/admin-calls.ts'
 import { BrokerCluster } from '../test/cluster/support/broker-cluster.ts'
 import { connectTo } from '../test/faults/support/test-client.ts'
 import { median } from './percentile.ts'

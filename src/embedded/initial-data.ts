@@ -1,5 +1,6 @@
 /** Creates a test cluster's initial topics and records through an ordinary client. */
-import { createTopic } from '../client/admin/topics.ts'
+import { ONCE } from '../client/admin/batch.ts'
+import { createTopics } from '../client/admin/topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { roundRobinPartitioner } from '../client/producer/partitioner.ts'
 import { Producer, type ProducerRecord } from '../client/producer/producer.ts'
@@ -23,7 +24,11 @@ export async function makeInitialData(client: Cluster, options: TestClusterOptio
       replicationFactor = replicaCount(options),
       configs = {},
     } = typeof topic === 'string' ? { name: topic } : topic
-    await createTopic(client, { name, partitions, replicationFactor, configs: stringifyConfigs(configs) })
+    await createTopics(
+      client,
+      [{ name, partitions, replicationFactor, configs: stringifyConfigs(configs) }],
+      ONCE,
+    )
   }
   const producer = new Producer(client, { idempotent: false, partitioner: roundRobinPartitioner() })
   for (const [topic, records] of Object.entries(options.records ?? {}))

@@ -9,8 +9,9 @@
  * invariants cannot be checked. The same seed and code give the same result.
  */
 
+import { Admin } from '../client/admin/admin.ts'
+import { ONCE } from '../client/admin/batch.ts'
 import { quorumOf } from '../client/admin/cluster.ts'
-import { createTopic } from '../client/admin/topics.ts'
 import type { Cluster } from '../client/cluster.ts'
 import { sizeOf } from './cluster-size.ts'
 import * as final from './final-state.ts'
@@ -370,7 +371,7 @@ class SeedRun {
     })
     const selected = { ...configs, 'min.insync.replicas': String(insyncMin) }
     const topic = { name, partitions, replicationFactor, configs: selected }
-    await this.#simulation.settled(createTopic(this.#admin, topic))
+    await this.#simulation.settled(new Admin(this.#admin).createTopics([topic], ONCE))
   }
 
   async #watch(): Promise<void> {

@@ -1,10 +1,10 @@
 /** ACLs in a cluster whose nodes are not super users. */
 import { expect, it } from 'vitest'
-import { addAcls } from '../../src/client/admin/acls.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { deleteTopics } from '../../src/protocol/messages/delete-topics.ts'
 import { sluiceIn } from '../cli/simulated-terminal.ts'
+import { addAcls } from '../client/admin-calls.ts'
 import { onCluster, onTopic, onTransactionalId } from './row.ts'
 import { aclOf } from './session.ts'
 

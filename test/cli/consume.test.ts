@@ -1,10 +1,10 @@
 /** `sluice consume`: start positions, commits and when it exits. */
 import { expect, it } from 'vitest'
-import { deleteRecordsBefore } from '../../src/client/admin/topics.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { produce } from '../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../src/protocol/records/builder.ts'
+import { deleteRecordsBefore } from '../client/admin-calls.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 
 it('commits only the records that it printed', async () => {

@@ -1,9 +1,8 @@
 /** `sluice partition reassign --throttle` keeps the throttle exactly as long as a reassignment runs. */
 import { expect, it } from 'vitest'
 import { listReassignments } from '../../src/client/admin/cluster.ts'
-import { readConfigs } from '../../src/client/admin/configs.ts'
-import { createTopic, deleteTopic } from '../../src/client/admin/topics.ts'
 import { type SimulatedCluster, startSimulation } from '../../src/embedded/start-simulation.ts'
+import { createTopic, deleteTopic, readConfigs } from '../client/admin-calls.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 
 async function throttledOf(world: SimulatedCluster, topic: string): Promise<unknown[]> {

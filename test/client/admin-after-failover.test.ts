@@ -1,8 +1,10 @@
 /** Admin calls from a client whose cached leader or coordinator has died. */
+
 import { expect, it } from 'vitest'
-import { deleteGroup, describeGroup, resetOffsets } from '../../src/client/admin/groups.ts'
-import { deleteRecordsBefore } from '../../src/client/admin/topics.ts'
+import { alterGroupOffsets } from '../../src/client/admin/group-offsets.ts'
+import { describeGroup } from '../../src/client/admin/groups.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
+import { deleteGroup, deleteRecordsBefore } from './admin-calls.ts'
 
 const HEARD = '5s'
 
@@ -15,9 +17,9 @@ it('finds the new coordinator of a group', async () => {
     await world.advance(HEARD)
     await world.restart(node)
   }
-  await world.settled(resetOffsets(client, 'team', [{ topic: 'orders', partition: 0, offset: 0 }]))
+  await world.settled(alterGroupOffsets(client, 'team', [{ topic: 'orders', partition: 0, offset: 0 }]))
   await loseCoordinator()
-  await world.settled(resetOffsets(client, 'team', [{ topic: 'orders', partition: 0, offset: 1 }]))
+  await world.settled(alterGroupOffsets(client, 'team', [{ topic: 'orders', partition: 0, offset: 1 }]))
   await loseCoordinator()
   expect(await world.settled(describeGroup(client, 'team'))).toMatchObject({
     offsets: [{ committedOffset: 1 }],

@@ -1,9 +1,8 @@
 /** Reassigning a partition that was deleted after the plan was made. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { reassign } from '../../src/client/admin/cluster.ts'
-import { createTopic } from '../../src/client/admin/topics.ts'
 import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
 import { connectTo } from '../faults/support/test-client.ts'
+import { createTopic, reassign } from './admin-calls.ts'
 
 let broker: BrokerProcess
 

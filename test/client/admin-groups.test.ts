@@ -1,9 +1,10 @@
 /** Group administration under network faults. */
+
 import { expect, it } from 'vitest'
-import { deleteGroup, resetOffsets } from '../../src/client/admin/groups.ts'
-import { createTopic } from '../../src/client/admin/topics.ts'
+import { alterGroupOffsets } from '../../src/client/admin/group-offsets.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
+import { createTopic, deleteGroup } from './admin-calls.ts'
 
 it('deletes a group even if the first response is lost', async () => {
   const settings = { 'offsets.topic.num.partitions': '1' }
@@ -13,7 +14,7 @@ it('deletes a group even if the first response is lost', async () => {
   await simulation.settled(
     createTopic(admin, { name: 'orders', partitions: 1, replicationFactor: 1, configs: {} }),
   )
-  await simulation.settled(resetOffsets(admin, 'team', [{ topic: 'orders', partition: 0, offset: 7 }]))
+  await simulation.settled(alterGroupOffsets(admin, 'team', [{ topic: 'orders', partition: 0, offset: 7 }]))
   simulation.links.cut('node-1', 'admin')
   const deleting = deleteGroup(admin, 'team')
   await simulation.pass(1_500)

@@ -1,9 +1,9 @@
 /** A client with stale cached metadata. */
 import { expect, it } from 'vitest'
-import { addPartitions } from '../../src/client/admin/topics.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
+import { addPartitions } from './admin-calls.ts'
 
 it('finds a partition that was added to a cached topic', async () => {
   await using world = await startSimulation({ topics: ['orders'] })

@@ -1,11 +1,12 @@
 /** A deposed leader would keep serving a consumer as a follower, from its own stale log. */
 import { expect, it } from 'vitest'
-import { elect, reassign } from '../../src/client/admin/cluster.ts'
-import { createTopic, describePartitions } from '../../src/client/admin/topics.ts'
+import { requestElections } from '../../src/client/admin/cluster.ts'
+import { describePartitions } from '../../src/client/admin/topics.ts'
 import { Consumer } from '../../src/client/consumer/consumer.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
+import { createTopic, reassign } from './admin-calls.ts'
 
 const TOPIC = 'orders'
 const HEARD_MS = 3_000
@@ -36,7 +37,7 @@ it('switches to the new leader although the old one still responds', async () =>
   )
   await simulation.settled(reassign(writer, [{ topic: TOPIC, partition: 0, replicas }]))
   await simulation.pass(HEARD_MS)
-  await simulation.settled(elect(writer, [{ topic: TOPIC, partitions: [0] }], false))
+  await simulation.settled(requestElections(writer, [{ topic: TOPIC, partitions: [0] }], false))
   await simulation.pass(HEARD_MS)
   expect((await described())?.leaderId).toBe(replicas[0])
 

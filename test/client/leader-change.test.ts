@@ -1,10 +1,10 @@
 /** The client against a real cluster: it looks up the leader again when the old one is unreachable. */
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { createTopic } from '../../src/client/admin/topics.ts'
 import { LATEST, lookUpOffset } from '../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { connectTo } from '../faults/support/test-client.ts'
+import { createTopic } from './admin-calls.ts'
 
 let brokers: BrokerCluster
 

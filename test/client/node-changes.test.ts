@@ -1,9 +1,10 @@
 /** Planning a drain while reassignments are in progress. */
 import { expect, test } from 'vitest'
-import { listReassignments, reassign } from '../../src/client/admin/cluster.ts'
+import { listReassignments } from '../../src/client/admin/cluster.ts'
 import { drainPlan } from '../../src/client/admin/node-changes.ts'
-import { createTopic, describePartitions } from '../../src/client/admin/topics.ts'
+import { describePartitions } from '../../src/client/admin/topics.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
+import { createTopic, reassign } from './admin-calls.ts'
 
 const TOPIC = 'held'
 

@@ -1,11 +1,11 @@
 /** A client whose first broker is isolated and returns stale metadata. */
 import { expect, it } from 'vitest'
-import { reassign } from '../../src/client/admin/cluster.ts'
-import { addPartitions, createTopic, describePartitions } from '../../src/client/admin/topics.ts'
+import { describePartitions } from '../../src/client/admin/topics.ts'
 import { LATEST, lookUpOffset } from '../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
+import { addPartitions, createTopic, reassign } from './admin-calls.ts'
 
 /** Long enough for the other brokers to elect new leaders. */
 const FAILOVER_MS = 5_000

@@ -4,9 +4,9 @@
  */
 
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { createTopic } from '../../src/client/admin/topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
+import { createTopic } from '../client/admin-calls.ts'
 import { until } from '../faults/support/script.ts'
 import { connectTo } from '../faults/support/test-client.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'

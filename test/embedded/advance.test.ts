@@ -1,6 +1,7 @@
 /** Advancing time expires data and sessions, and leaves the cluster healthy. */
+
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { resetOffsets } from '../../src/client/admin/groups.ts'
+import { alterGroupOffsets } from '../../src/client/admin/group-offsets.ts'
 import { describePartitions } from '../../src/client/admin/topics.ts'
 import { committedOffsets } from '../../src/client/group/offsets.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
@@ -93,7 +94,7 @@ it('expires the offsets of an abandoned group', async () => {
     configs: { 'offsets.retention.minutes': 60 },
   })
   const client = ownClient(cluster.bootstrap)
-  await resetOffsets(client, 'g', [{ topic: 't', partition: 0, offset: 5 }])
+  await alterGroupOffsets(client, 'g', [{ topic: 't', partition: 0, offset: 5 }])
   const committed = async () =>
     (await committedOffsets(client, 'g', [{ topic: 't', partition: 0 }]))[0]?.offset
   await cluster.advance('50m')

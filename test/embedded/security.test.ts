@@ -2,17 +2,16 @@
 import { Admin } from '@platformatic/kafka'
 import kafkajs, { type KafkaConfig } from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
-import { readConfigs } from '../../src/client/admin/configs.ts'
-import { deleteCredential, describeUsers } from '../../src/client/admin/users.ts'
+import { deleteCredentials, describeUsers } from '../../src/client/admin/users.ts'
 import { Cluster, type ClusterOptions } from '../../src/client/cluster.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
 import { type StartedCluster, startCluster, startSimulation } from '../../src/embedded/testing.ts'
 import { metadata } from '../../src/protocol/messages/metadata.ts'
-import { scramSha512 } from '../../src/protocol/scram-mechanisms.ts'
 import { createNodeClock } from '../../src/runtime/node/clock.ts'
 import { nodeNetwork } from '../../src/runtime/node/network.ts'
 import { nodeRandom } from '../../src/runtime/node/random.ts'
 import { nodeTls } from '../../src/runtime/node/tls.ts'
+import { readConfigs } from '../client/admin-calls.ts'
 import { CLIENT_SECRET, IdentityProvider } from '../security/sasl/identity-provider.ts'
 import { readValues } from './stock-client.ts'
 
@@ -173,7 +172,7 @@ test('initial users log in between brokers, stay secret, and do not return once 
   const configs = await readConfigs(admin, 'broker', '1')
   expect(configs.map(({ name }) => name)).toContain('sasl.scram.initial.users')
   expect(JSON.stringify([configs, cluster.history()])).not.toContain('hunter2')
-  await deleteCredential(admin, 'alice', scramSha512)
+  await deleteCredentials(admin, [{ user: 'alice', mechanism: 'scram-sha-512' }])
   await Promise.all(cluster.nodes.map((node) => cluster.restart(node)))
   expect(await describeUsers(admin)).toMatchObject([{ user: 'broker' }])
   await expect(as('alice').refresh([])).rejects.toMatchObject({ code: 'SASL_AUTHENTICATION_FAILED' })

@@ -7,14 +7,16 @@
  * While the disk is full, producers get KAFKA_STORAGE_ERROR, and commits and topic creation fail. Fetch and
  * Metadata keep working. Once space is freed, everything works again without a restart.
  */
+
 import { spawnSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { resetOffsets } from '../../src/client/admin/groups.ts'
-import { createTopic, describeTopics } from '../../src/client/admin/topics.ts'
+import { alterGroupOffsets } from '../../src/client/admin/group-offsets.ts'
+import { describeTopics } from '../../src/client/admin/topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { committedOffsets } from '../../src/client/group/offsets.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
+import { createTopic } from '../client/admin-calls.ts'
 import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
 import { fillDisk, SmallDisk, whyNoDisks } from './loop-disk.ts'
 import { NumberedWriter, parseNumbered, senderTo } from './support/numbered-writer.ts'
@@ -176,7 +178,7 @@ class FullDiskRun {
 
   /** A coordinator that cannot write its log returns NOT_COORDINATOR, as in Kafka. */
   #commit(offset: number): Promise<string> {
-    return outcomeOf(resetOffsets(this.#nonRetrying, GROUP, [{ topic: TOPIC, partition: 0, offset }]))
+    return outcomeOf(alterGroupOffsets(this.#nonRetrying, GROUP, [{ topic: TOPIC, partition: 0, offset }]))
   }
 
   #committed(offset: number): Promise<true> {

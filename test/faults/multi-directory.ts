@@ -11,13 +11,14 @@
 import { mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createTopic, describeTopics } from '../../src/client/admin/topics.ts'
+import { describeTopics } from '../../src/client/admin/topics.ts'
 import type { Cluster } from '../../src/client/cluster.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
 import {
   type DescribeLogDirsResponse,
   describeLogDirs,
 } from '../../src/protocol/messages/describe-log-dirs.ts'
+import { createTopic } from '../client/admin-calls.ts'
 import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
 import { LoopDisk, whyNoDisks } from './loop-disk.ts'
 import { NumberedWriter, parseNumbered, senderTo } from './support/numbered-writer.ts'

@@ -5,8 +5,9 @@
  *
  * With `--saturate`, the writers send large batches without a pause, so that the nodes take all the CPU they can get.
  */
-import { createTopic } from '../../src/client/admin/topics.ts'
+
 import { Producer } from '../../src/client/producer/producer.ts'
+import { createTopic } from '../client/admin-calls.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { freePort } from '../cluster/support/free-port.ts'
 import { conclude, numberArgument, pause } from './support/script.ts'

@@ -1,8 +1,8 @@
 /** A queue keeps delivering when its topic grows, and when a deletion of its state arrives late. */
 import { expect, it } from 'vitest'
 import { sendStateCommands } from '../../src/broker/coordinators/share/state-requests.ts'
-import { addPartitions } from '../../src/client/admin/topics.ts'
 import { errorCode } from '../../src/protocol/errors.ts'
+import { addPartitions } from '../client/admin-calls.ts'
 import { input, range, sorted } from '../client/processing/support.ts'
 import { QUEUE, startQueue } from '../client/share/support.ts'
 

@@ -1,6 +1,5 @@
 /** Concurrent faults on one disk do not cancel each other, and a dead disk loses its cache. */
 import { expect, it } from 'vitest'
-import { createTopic } from '../../src/client/admin/topics.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
 import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
 import { sizeOf } from '../../src/simulation/cluster-size.ts'
@@ -9,6 +8,7 @@ import { FaultAtlas } from '../../src/simulation/nemesis/fault-atlas.ts'
 import { FaultContext } from '../../src/simulation/nemesis/fault-context.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
 import { readSmallFile } from '../../src/storage/atomic-file.ts'
+import { createTopic } from '../client/admin-calls.ts'
 
 it.each(['stale read', 'failed sync'] as const)('a dead disk outlasts one %s', async (kind) => {
   for (let seed = 1; seed <= 8; seed++) {

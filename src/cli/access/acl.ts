@@ -1,6 +1,8 @@
 /** `sluice acl …`: list, add, remove, check. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { addAcls, listAcls, removeAcls } from '../../client/admin/acls.ts'
+import { createBindings, deleteBindings, listAcls } from '../../client/admin/acls.ts'
+import { ONCE } from '../../client/admin/batch.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import {
   type Acl,
@@ -100,7 +102,7 @@ async function add(terminal: Terminal, cluster: Cluster, user: string, flags: Ac
   if (flags.deny && (flags.producer || flags.consumer))
     throw new Error('--deny needs --operation instead of a role')
   const acls = aclsOf(user, flags)
-  await addAcls(cluster, acls)
+  await createBindings(cluster, acls, (acl) => acl, ONCE)
   await printAcls(terminal, flags, acls)
   if (flags.consumer && flags.group === undefined)
     terminal.writeError('To join a group or commit offsets, the consumer also needs --group\n')
@@ -123,10 +125,16 @@ async function remove(
   user: string,
   flags: AclFlags & { readonly all?: boolean },
 ): Promise<void> {
-  const removed = await removeAcls(
-    cluster,
-    flags.all ? allAclsOf(user, flags) : aclsOf(user, flags).map(exactFilter),
-  )
+  const filters = flags.all ? allAclsOf(user, flags) : aclsOf(user, flags).map(exactFilter)
+  const removed = (
+    await deleteBindings(
+      cluster,
+      filters,
+      (filter) => filter,
+      (acl) => acl,
+      ONCE,
+    )
+  ).flat()
   if (removed.length === 0) throw new Error('no ACL matches; `sluice acl list` shows the existing ones')
   await printAcls(terminal, flags, removed)
 }

@@ -1,9 +1,11 @@
 /** `sluice user …`: manages SCRAM users. No flag takes a password, which would show in the process list and the shell's history. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { Admin } from '../../client/admin/admin.ts'
 import {
-  deleteCredential,
   describeUsers,
-  setCredential,
+  nameOfMechanism,
+  setCredentials,
   type UserCredential,
 } from '../../client/admin/users.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -121,7 +123,8 @@ async function remove(
   const existing = await existingCredentials(cluster, user)
   const mechanisms =
     flags.mechanism === undefined ? existing.map(({ mechanism }) => mechanism) : [flags.mechanism]
-  for (const mechanism of mechanisms) await deleteCredential(cluster, user, mechanism)
+  for (const mechanism of mechanisms)
+    await new Admin(cluster).deleteCredentials([{ user, mechanism: nameOfMechanism(mechanism) }])
   const part = mechanisms.length < existing.length ? `the ${flags.mechanism?.name} credential of ` : ''
   await printResult(terminal, flags.output, `Deleted ${part}user ${user}`, {
     user,
@@ -150,11 +153,14 @@ async function store(
   const password = generated ?? (await readPassword(context, flags.passwordFile))
   // A request may name a user only once.
   for (const credential of credentials)
-    await setCredential(cluster, {
-      ...credential,
-      password,
-      iterations: flags.iterations ?? credential.iterations,
-    })
+    await setCredentials(cluster, [
+      {
+        ...credential,
+        mechanism: nameOfMechanism(credential.mechanism),
+        password,
+        iterations: flags.iterations ?? credential.iterations,
+      },
+    ])
   const mechanisms = credentials.map(({ mechanism }) => mechanism.name)
   const summary = `${verb} user ${escapeControls(user)} (${mechanisms.join(', ')})\n`
   if (flags.output !== 'table')

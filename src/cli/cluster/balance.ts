@@ -1,7 +1,9 @@
 /** `sluice cluster balance`: shows the balancer's plan, runs it, and pauses or resumes the balancer. */
+
 import { type Command, Option } from 'commander'
+import { Admin } from '../../client/admin/admin.ts'
 import { callBalancer } from '../../client/admin/balancer.ts'
-import { changeConfigs } from '../../client/admin/configs.ts'
+import { ONCE } from '../../client/admin/batch.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { BalanceResponse } from '../../protocol/extensions/balance.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
@@ -103,9 +105,10 @@ async function run(cluster: Cluster, { terminal }: CliContext, flags: BalanceFla
     throw new Error('--dry-run cannot be combined with --pause, --resume or --release')
   if (flags.release !== undefined) await callBalancer(cluster, 'release', flags.release)
   if (flags.pause || flags.resume)
-    await changeConfigs(cluster, 'broker', '', [
-      { kind: 'set', name: 'balancer.enable', value: String(flags.resume === true) },
-    ])
+    await new Admin(cluster).alterConfigs(
+      [{ type: 'broker', name: '', set: { 'balancer.enable': flags.resume === true } }],
+      ONCE,
+    )
   const status = await callBalancer(cluster, flags.pause ? 'stop' : 'describe')
   await print(terminal, flags, status)
   if (flags.execute) {

@@ -1,9 +1,13 @@
 /** Applies the config changes of `config alter` and `topic alter`, and reports those that would have no effect. */
+
+import { Admin } from '../../client/admin/admin.ts'
+import { ONCE } from '../../client/admin/batch.ts'
 import {
   type ConfigChange,
+  type ConfigEntry,
   changeConfigs,
+  type ResourceConfigs,
   type ResourceKind,
-  readConfigs,
 } from '../../client/admin/configs.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
@@ -75,7 +79,7 @@ export async function alterConfigs(
   for (const config of flags.unset ?? [])
     if (
       !definitionOf(config) &&
-      !(await readConfigs(cluster, type, name)).some((entry) => entry.name === config)
+      !(await fetchConfigs(cluster, type, name)).some((entry) => entry.name === config)
     )
       throw new Error(`${subject} has no config named ${config}`)
   const changes = changesOf(flags)
@@ -95,4 +99,20 @@ export async function alterConfigs(
     changes: shown,
   })
   await warnOfIneffective(terminal, cluster, type, { ...flags.append, ...withoutUnits(flags.set) })
+}
+
+export async function fetchConfigs(
+  cluster: Cluster,
+  type: ResourceKind,
+  name: string,
+): Promise<ConfigEntry[]> {
+  const [{ configs }] = (await new Admin(cluster).describeConfigs([{ type, name }], ONCE)) as [
+    ResourceConfigs,
+  ]
+  return Object.entries(configs).map(([key, { value, source, readOnly }]) => ({
+    name: key,
+    value,
+    source,
+    readOnly,
+  }))
 }

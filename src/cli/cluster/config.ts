@@ -1,6 +1,7 @@
 /** `sluice config …`: describes and alters the configs of topics, brokers and groups. */
+
 import { type Command, Option } from 'commander'
-import { type ResourceKind, readConfigs } from '../../client/admin/configs.ts'
+import type { ResourceKind } from '../../client/admin/configs.ts'
 import {
   type CliContext,
   type ClusterFlags,
@@ -10,7 +11,7 @@ import {
   withClusterFlags,
 } from '../context.ts'
 import { printRows } from '../output.ts'
-import { alterConfigs, type ChangeFlags, changesOf } from './config-changes.ts'
+import { alterConfigs, type ChangeFlags, changesOf, fetchConfigs } from './config-changes.ts'
 
 interface ResourceFlags extends ClusterFlags {
   readonly type: ResourceKind
@@ -33,7 +34,7 @@ export function addConfigCommands(program: Command, context: CliContext): void {
     .option('--all', 'include configs that have their default value')
     .action((name: string, flags: ResourceFlags & { all?: boolean }) =>
       withCluster(context, flags, async (cluster) => {
-        const configs = await readConfigs(cluster, flags.type, name)
+        const configs = await fetchConfigs(cluster, flags.type, name)
         const rows = configs
           .filter((entry) => flags.all === true || entry.source !== 'default')
           .map((entry) => ({ ...entry }))

@@ -1,13 +1,10 @@
 /** `sluice group …`: list, describe, reset, delete. */
+
 import { type Command, Option } from 'commander'
+import { Admin } from '../../client/admin/admin.ts'
 import { GROUP_TYPES, type GroupMember } from '../../client/admin/group-types/group-details.ts'
 import type { StreamsGroupMember, StreamsTask } from '../../client/admin/group-types/streams-groups.ts'
-import {
-  deleteGroup,
-  describeGroup,
-  type GroupDescription,
-  listAllGroups,
-} from '../../client/admin/groups.ts'
+import { describeGroup, type GroupDescription, listAllGroups } from '../../client/admin/groups.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { byTopic, partitionName } from '../../client/group/partitions.ts'
 import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
@@ -115,7 +112,7 @@ export function addGroupCommands(program: Command, context: CliContext): void {
   ).action((groupIds: string[], flags: ClusterFlags) =>
     withCluster(context, flags, (cluster) =>
       printEach(context.terminal, flags.output, groupIds, async (groupId) => {
-        await deleteGroup(cluster, groupId)
+        await new Admin(cluster).deleteGroups([groupId])
         return { text: `Deleted group ${groupId}`, fields: { group: groupId, deleted: true } }
       }),
     ),

@@ -1,12 +1,13 @@
 /** `sluice transaction …`: list, describe, describe-producers, find-hanging, abort. Modelled on kafka-transactions. */
+
 import type { Command } from 'commander'
+import { Admin } from '../../client/admin/admin.ts'
 import {
   type ActiveProducer,
   abortTransaction,
-  activeProducers,
-  describeTransaction,
   findHangingTransactions,
   listAllTransactions,
+  type TransactionDescription,
 } from '../../client/admin/transactions.ts'
 import { brokerError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -70,7 +71,9 @@ async function describe(
   transactionalId: string,
   flags: ClusterFlags,
 ): Promise<void> {
-  const { partitions, ...described } = await describeTransaction(cluster, transactionalId)
+  const [{ partitions, ...described }] = (await new Admin(cluster).describeTransactions([
+    transactionalId,
+  ])) as [TransactionDescription]
   // The coordinator keeps the start time after the transaction has completed.
   const runningSinceMs = RUNNING_STATES.includes(described.state) ? described.startTimeMs : null
   const row = {
@@ -87,7 +90,7 @@ async function describeProducers(
   cluster: Cluster,
   flags: ProducersFlags,
 ): Promise<void> {
-  const producers = await activeProducers(cluster, flags, flags.brokerId)
+  const producers = await new Admin(cluster).describeProducers([flags], { brokerId: flags.brokerId })
   await printRows(terminal, flags.output, producers.map(producerRow), [
     'producerId',
     'producerEpoch',
@@ -148,7 +151,7 @@ async function findHanging(
 
 async function abort({ terminal }: CliContext, cluster: Cluster, flags: AbortFlags): Promise<void> {
   const where = `offset ${flags.startOffset} of ${flags.topic}-${flags.partition}`
-  const producer = (await activeProducers(cluster, flags)).find(
+  const producer = (await new Admin(cluster).describeProducers([flags])).find(
     ({ startOffset }) => startOffset === flags.startOffset,
   )
   if (producer === undefined) throw new Error(`no open transaction starts at ${where}`)

@@ -1,6 +1,9 @@
 /** `sluice partition …`: reassign, list-reassignments, cancel, elect-leader. */
+
 import { type Command, Option } from 'commander'
-import { describeBrokers, elect, listReassignments, reassign } from '../../client/admin/cluster.ts'
+import { Admin } from '../../client/admin/admin.ts'
+import { ONCE } from '../../client/admin/batch.ts'
+import { describeBrokers, listReassignments, requestElections } from '../../client/admin/cluster.ts'
 import { parseReassignments } from '../../client/admin/reassignment-file.ts'
 import {
   type PartitionMove,
@@ -160,7 +163,7 @@ function addCancel(parent: Command, context: CliContext): void {
             replicas: null,
           })),
         )
-      if (cancellations.length > 0) await reassign(cluster, cancellations)
+      if (cancellations.length > 0) await new Admin(cluster).alterReassignments(cancellations, ONCE)
       await printResult(
         context.terminal,
         flags.output,
@@ -200,7 +203,7 @@ function addElect(parent: Command, context: CliContext): void {
                 topic: name ?? '',
                 partitions: flags.partitions ?? partitions.map(({ partitionIndex }) => partitionIndex),
               }))
-        const results = await elect(cluster, requested, flags.unclean === true)
+        const results = await requestElections(cluster, requested, flags.unclean === true)
         const rows = results.map((result) => ({
           topic: result.topic,
           partition: result.partition,

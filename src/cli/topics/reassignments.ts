@@ -2,8 +2,10 @@
  * Prints a reassignment plan. With `--execute`, also sets the throttle, starts the reassignments and waits
  * for them.
  */
+
 import { type Command, InvalidArgumentError } from 'commander'
-import { reassign, unfinished } from '../../client/admin/cluster.ts'
+import { ONCE } from '../../client/admin/batch.ts'
+import { alterReassignments, unfinished } from '../../client/admin/cluster.ts'
 import { type ConfigChange, changeConfigs } from '../../client/admin/configs.ts'
 import { formatReassignments } from '../../client/admin/reassignment-file.ts'
 import type { PartitionMove } from '../../client/admin/reassignment-plan.ts'
@@ -70,11 +72,10 @@ export async function runReassignmentPlan(
   }
   try {
     if (flags.throttle !== undefined) await setThrottle(cluster, plan, flags.throttle)
-    await reassign(
+    await alterReassignments(
       cluster,
       plan.map(({ topic, partition, target }) => ({ topic, partition, replicas: target })),
-      true,
-      isComputed,
+      { ...ONCE, ignoreDeleted: true, isComputed },
     )
   } catch (error) {
     if (flags.throttle !== undefined)

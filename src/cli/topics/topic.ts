@@ -1,12 +1,13 @@
 /** `sluice topic …`: list, create, describe, delete, alter, add-partitions, delete-records. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { type ConfigEntry, readConfigs } from '../../client/admin/configs.ts'
+import { Admin } from '../../client/admin/admin.ts'
+import { ONCE } from '../../client/admin/batch.ts'
+import type { ConfigEntry } from '../../client/admin/configs.ts'
 import { replicationFactorPlan } from '../../client/admin/node-changes.ts'
+import { deleteRecords } from '../../client/admin/offsets.ts'
 import {
-  addPartitions,
-  createTopic,
-  deleteRecordsBefore,
-  deleteTopic,
+  type CreatedTopic,
   describePartitions,
   describeTopics,
   type PartitionDescription,
@@ -15,11 +16,13 @@ import {
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { EARLIEST, LATEST, lookUpOffset } from '../../client/consumer/list-offsets.ts'
+import type { PartitionOffset } from '../../client/types.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import {
   alterConfigs,
   type ChangeFlags,
   changesOf,
+  fetchConfigs,
   warnOfIneffective,
   withoutUnits,
 } from '../cluster/config-changes.ts'
@@ -77,13 +80,14 @@ async function ensureTopic(
   flags: CreateFlags,
 ): Promise<TopicLayout & { readonly isNew: boolean }> {
   try {
-    const layout = await createTopic(cluster, {
+    const topic = {
       name,
       partitions: flags.partitions ?? BROKER_DEFAULT,
       replicationFactor: flags.replicationFactor ?? BROKER_DEFAULT,
       configs: withoutUnits(flags.config),
-    })
-    return { ...layout, isNew: true }
+    }
+    const [created] = (await new Admin(cluster).createTopics([topic], ONCE)) as [CreatedTopic]
+    return { partitions: created.partitions, replicationFactor: created.replicationFactor, isNew: true }
   } catch (error) {
     const exists = error instanceof Error && 'code' in error && error.code === 'TOPIC_ALREADY_EXISTS'
     if (!(exists && flags.ifNotExists === true)) throw error
@@ -185,7 +189,7 @@ function addDescribe(topic: Command, context: CliContext): void {
 /** The configs that are not at their default. Null if the user may describe the topic but not its configs. */
 async function changedConfigs(cluster: Cluster, topic: string): Promise<ConfigEntry[] | null> {
   try {
-    return (await readConfigs(cluster, 'topic', topic)).filter(({ source }) => source !== 'default')
+    return (await fetchConfigs(cluster, 'topic', topic)).filter(({ source }) => source !== 'default')
   } catch (error) {
     if (error instanceof ClientError && error.code === 'TOPIC_AUTHORIZATION_FAILED') return null
     throw error
@@ -213,7 +217,7 @@ function addDelete(topic: Command, context: CliContext): void {
             `${internal} holds the state of all ${internal === '__transaction_state' ? 'transactions' : 'groups'}; to delete it anyway, add --internal`,
           )
         await printEach(context.terminal, flags.output, names, async (name) => {
-          await deleteTopic(cluster, name)
+          await new Admin(cluster).deleteTopics([name], ONCE)
           return { text: `Deleted topic ${name}`, fields: { topic: name, deleted: true } }
         })
       }),
@@ -271,7 +275,7 @@ function addGrow(topic: Command, context: CliContext): void {
     .argument('<count>', 'the new total', parseWholeNumber)
     .action((name: string, count: number, flags: ClusterFlags) =>
       withCluster(context, flags, async (cluster) => {
-        await addPartitions(cluster, name, count)
+        await new Admin(cluster).createPartitions([{ topic: name, count }], ONCE)
         const text = `Topic ${name} now has ${count} partitions`
         await printResult(context.terminal, flags.output, text, { topic: name, partitions: count })
       }),
@@ -285,7 +289,11 @@ function addGrow(topic: Command, context: CliContext): void {
     .argument('<offset>', 'the first offset to keep; -1 deletes all records', parseDeletionOffset)
     .action((name: string, partition: number, offset: number, flags: ClusterFlags) =>
       withCluster(context, flags, async (cluster) => {
-        const startOffset = await deleteRecordsBefore(cluster, name, partition, offset)
+        // Unlike `Admin`, the command accepts the protocol's offset -1.
+        const [first] = (await deleteRecords(cluster, [{ topic: name, partition, offset }])) as [
+          PartitionOffset,
+        ]
+        const startOffset = first.offset
         const text = `Partition ${name}-${partition} now starts at offset ${startOffset}`
         await printResult(context.terminal, flags.output, text, { topic: name, partition, startOffset })
       }),

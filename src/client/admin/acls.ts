@@ -7,7 +7,7 @@ import { type DescribeAclsRequestInput, describeAcls } from '../../protocol/mess
 import { describeConfigs } from '../../protocol/messages/describe-configs.ts'
 import { brokerError, type ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import { type BatchOptions, checked, ONCE, runBatch } from './batch.ts'
+import { type BatchOptions, checked, runBatch } from './batch.ts'
 import { resourceTypes } from './configs.ts'
 
 export interface AclBinding extends Omit<CreateAclsRequest['creations'][number], 'resourcePatternType'> {
@@ -76,27 +76,6 @@ export function deleteBindings<Item, Removed>(
       }
     },
   })
-}
-
-/** One attempt. If one ACL is refused, the others may still have been created. */
-export function addAcls(cluster: Cluster, acls: readonly AclBinding[]): Promise<void> {
-  return createBindings(cluster, acls, (acl) => acl, ONCE)
-}
-
-/** One attempt. Returns the ACLs that were removed. */
-export async function removeAcls(
-  cluster: Cluster,
-  filters: DeleteAclsRequestInput['filters'],
-): Promise<AclBinding[]> {
-  return (
-    await deleteBindings(
-      cluster,
-      filters,
-      (filter) => filter,
-      (acl) => acl,
-      ONCE,
-    )
-  ).flat()
 }
 
 /**

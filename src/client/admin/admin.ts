@@ -186,7 +186,7 @@ export class Admin extends GroupAdmin {
   /** The producers' state on the leaders, or on the replicas on `brokerId`. */
   describeProducers(
     partitions: readonly PartitionSelector[],
-    options: BatchOptions & { readonly brokerId?: number } = {},
+    options: BatchOptions & { readonly brokerId?: number | undefined } = {},
   ): Promise<transactions.ActiveProducer[]> {
     return this.#runner.call('describeProducers', options, { ...BATCH, brokerId: id }, async (cluster) =>
       transactions.describeProducers(cluster, await this.#runner.expand(partitions, options), options),

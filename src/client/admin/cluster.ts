@@ -2,7 +2,7 @@
  * Admin operations on the cluster: the quorum, brokers, reassignments and leader elections.
  *
  * Each call resolves when the controller has applied the change, or throws a `ClientError` with the
- * controller's message. `reassign` only starts reassignments, and `listReassignments` reports their progress.
+ * controller's message. `alterReassignments` only starts reassignments, and `listReassignments` reports their progress.
  */
 
 import { errorCode } from '../../protocol/errors.ts'
@@ -23,15 +23,7 @@ import { brokerError, ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { partitionName } from '../group/partitions.ts'
 import type { TopicPartition } from '../types.ts'
-import {
-  type BatchOptions,
-  checked,
-  nestByTopic,
-  ONCE,
-  resultsByPartition,
-  runBatch,
-  TIMEOUT_MS,
-} from './batch.ts'
+import { type BatchOptions, checked, nestByTopic, resultsByPartition, runBatch, TIMEOUT_MS } from './batch.ts'
 import type { PartitionMove } from './reassignment-plan.ts'
 
 /** KIP-1073. */
@@ -116,16 +108,6 @@ export async function alterReassignments(
   })
 }
 
-/** One attempt. */
-export function reassign(
-  cluster: Cluster,
-  moves: readonly Reassignment[],
-  ignoreDeleted = false,
-  isComputed = false,
-): Promise<void> {
-  return alterReassignments(cluster, moves, { ...ONCE, ignoreDeleted, isComputed })
-}
-
 export async function listReassignments(cluster: Cluster): Promise<OngoingReassignments> {
   return cluster.retrying(async () => {
     const response = await cluster.request(null, listPartitionReassignments, {
@@ -156,8 +138,8 @@ export interface ElectionResult {
   readonly errorMessage: string | null
 }
 
-/** Elects preferred leaders, or any live replica if `unclean`. Null `partitions` means all partitions. */
-export async function elect(
+/** One ElectLeaders request, with the code of each partition. Null `partitions` means all that need an election. */
+export async function requestElections(
   cluster: Cluster,
   partitions: readonly { readonly topic: string; readonly partitions: readonly number[] }[] | null,
   unclean: boolean,
@@ -190,7 +172,7 @@ export function electLeaders(
         topic: name,
         ...rest,
       }))
-      const results = await elect(cluster, topics, options.unclean ?? false, node)
+      const results = await requestElections(cluster, topics, options.unclean ?? false, node)
       const byName = new Map(results.map((result) => [partitionName(result), result]))
       return ({ topic, partition }) => {
         const name = partitionName({ topic, partition })

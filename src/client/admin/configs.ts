@@ -101,21 +101,6 @@ export function describeConfigs(
   })
 }
 
-/** One attempt. Sorted by name. */
-export async function readConfigs(
-  cluster: Cluster,
-  type: ResourceKind,
-  name: string,
-): Promise<ConfigEntry[]> {
-  const [{ configs }] = (await describeConfigs(cluster, [{ type, name }], ONCE)) as [ResourceConfigs]
-  return Object.entries(configs).map(([key, { value, source, readOnly }]) => ({
-    name: key,
-    value,
-    source,
-    readOnly,
-  }))
-}
-
 async function alter<Resource extends ConfigResource>(
   cluster: Cluster,
   resources: readonly Resource[],
@@ -156,7 +141,7 @@ export function alterConfigs(
   return alter(cluster, alterations, changesOf, options)
 }
 
-/** One attempt. */
+/** One attempt. Unlike an alteration, the list may name a config twice, which the broker then refuses. */
 export function changeConfigs(
   cluster: Cluster,
   type: ResourceKind,

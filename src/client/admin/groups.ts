@@ -20,9 +20,9 @@ import { brokerError, ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { partitionName } from '../group/partitions.ts'
 import type { BrokerConnection } from '../network/connection.ts'
-import type { PartitionOffset, TopicPartition } from '../types.ts'
+import type { TopicPartition } from '../types.ts'
 import { type BatchOptions, byTopicAndPartition, checked, resultsByName, runBatch } from './batch.ts'
-import { alterGroupOffsets, endOffsets } from './group-offsets.ts'
+import { endOffsets } from './group-offsets.ts'
 import type { GroupDetails, GroupListing, GroupMember } from './group-types/group-details.ts'
 import { lagOf, listPositions } from './group-types/positions.ts'
 import { fromShareGroup } from './group-types/share-groups.ts'
@@ -248,15 +248,6 @@ export async function groupTypeOf(cluster: Cluster, groupId: string): Promise<st
   }
 }
 
-/** Commits offsets for a group without members. */
-export function resetOffsets(
-  cluster: Cluster,
-  groupId: string,
-  offsets: readonly PartitionOffset[],
-): Promise<void> {
-  return alterGroupOffsets(cluster, groupId, offsets)
-}
-
 export async function deleteGroups(
   cluster: Cluster,
   groupIds: readonly string[],
@@ -271,10 +262,6 @@ export async function deleteGroups(
       return (groupId) => void resultOf(groupId)
     },
   })
-}
-
-export function deleteGroup(cluster: Cluster, groupId: string): Promise<void> {
-  return deleteGroups(cluster, [groupId])
 }
 
 export async function removeGroupMembers(

@@ -14,17 +14,14 @@ import {
 } from '../../protocol/messages/describe-topic-partitions.ts'
 import { brokerError } from '../client-error.ts'
 import type { Cluster, TopicMetadata } from '../cluster.ts'
-import type { PartitionOffset } from '../types.ts'
 import {
   type BatchOptions,
   type ChangeOptions,
   numberOrNull,
-  ONCE,
   resultsByName,
   runBatch,
   TIMEOUT_MS,
 } from './batch.ts'
-import { deleteRecords } from './offsets.ts'
 
 export interface NewTopic {
   readonly name: string
@@ -249,35 +246,4 @@ export async function awaitPartitionCounts(
   }
   // The change itself has succeeded, so a failure here is not the caller's.
   if (counts.size > 0) await cluster.retrying(check, PROPAGATION_MS_MAX).catch(() => {})
-}
-
-/** One attempt. Returns the layout with the broker's defaults filled in. */
-export async function createTopic(
-  cluster: Cluster,
-  topic: NewTopic,
-  validateOnly = false,
-): Promise<TopicLayout> {
-  const [created] = (await createTopics(cluster, [topic], { ...ONCE, validateOnly })) as [CreatedTopic]
-  return { partitions: created.partitions, replicationFactor: created.replicationFactor }
-}
-
-/** One attempt. */
-export function deleteTopic(cluster: Cluster, name: string): Promise<void> {
-  return deleteTopics(cluster, [name], ONCE)
-}
-
-/** One attempt. `count` is the new total. */
-export function addPartitions(cluster: Cluster, topic: string, count: number): Promise<void> {
-  return createPartitions(cluster, [{ topic, count }], ONCE)
-}
-
-/** Returns the partition's new low watermark. */
-export async function deleteRecordsBefore(
-  cluster: Cluster,
-  topic: string,
-  partition: number,
-  offset: number,
-): Promise<number> {
-  const [first] = (await deleteRecords(cluster, [{ topic, partition, offset }])) as [PartitionOffset]
-  return first.offset
 }

@@ -130,13 +130,6 @@ export function describeTransactions(
   })
 }
 
-export async function describeTransaction(
-  cluster: Cluster,
-  transactionalId: string,
-): Promise<TransactionDescription> {
-  return (await describeTransactions(cluster, [transactionalId]))[0] as TransactionDescription
-}
-
 /** Describes the producers of partitions on their leaders, or on the replicas on `brokerId`. */
 export async function describeProducers(
   cluster: Cluster,
@@ -166,14 +159,6 @@ export async function describeProducers(
     },
   })
   return perPartition.flat()
-}
-
-export function activeProducers(
-  cluster: Cluster,
-  partition: TopicPartition,
-  brokerId?: number,
-): Promise<ActiveProducer[]> {
-  return describeProducers(cluster, [partition], { brokerId })
 }
 
 /** Bumps the epoch of each id, which aborts its open transaction and fences its producer. */
@@ -222,7 +207,7 @@ export async function findHangingTransactions(
 /** Returns no partitions if the id has expired since it was listed. */
 async function partitionsOf(cluster: Cluster, transactionalId: string): Promise<readonly TopicPartition[]> {
   try {
-    return (await describeTransaction(cluster, transactionalId)).partitions
+    return (await describeTransactions(cluster, [transactionalId])).flatMap(({ partitions }) => partitions)
   } catch (error) {
     if (error instanceof ClientError && error.code === 'TRANSACTIONAL_ID_NOT_FOUND') return []
     throw error

@@ -23,14 +23,6 @@ export interface UserCredential {
   readonly iterations: number
 }
 
-export interface NewCredential {
-  readonly user: string
-  readonly mechanism: ScramMechanism
-  readonly password: string
-  /** Default: 4096. */
-  readonly iterations?: number
-}
-
 /** Spelt as in the `sasl` option. */
 export type ScramMechanismName = 'scram-sha-256' | 'scram-sha-512'
 
@@ -123,13 +115,4 @@ async function alter(
     )
   }
   return ({ user, mechanism }) => void resultsOf.get(mechanism)?.(user)
-}
-
-/** Creates or replaces the user's credential for one mechanism. */
-export function setCredential(cluster: Cluster, credential: NewCredential): Promise<void> {
-  return setCredentials(cluster, [{ ...credential, mechanism: nameOfMechanism(credential.mechanism) }])
-}
-
-export function deleteCredential(cluster: Cluster, user: string, mechanism: ScramMechanism): Promise<void> {
-  return deleteCredentials(cluster, [{ user, mechanism: nameOfMechanism(mechanism) }])
 }

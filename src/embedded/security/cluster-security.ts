@@ -1,5 +1,6 @@
 /** Turns the security options of a test cluster into broker configs, users and ACLs. */
-import { setCredential } from '../../client/admin/users.ts'
+import { Admin } from '../../client/admin/admin.ts'
+import { nameOfMechanism } from '../../client/admin/users.ts'
 import { brokerError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import {
@@ -96,9 +97,10 @@ export class ClusterSecurity {
   /** `client` must log in with PLAIN, which works before the SCRAM credentials exist. */
   async createUsersAndAcls(client: Cluster): Promise<void> {
     const credentials = [...(this.#passwords ?? [])].flatMap(([user, password]) =>
-      scramMechanisms.map((mechanism) => ({ user, password, mechanism })),
+      scramMechanisms.map((mechanism) => ({ user, password, mechanism: nameOfMechanism(mechanism) })),
     )
-    await Promise.all(credentials.map((credential) => setCredential(client, credential)))
+    // A request may name a user only once.
+    await Promise.all(credentials.map((credential) => new Admin(client).setCredentials([credential])))
     const creations = this.#acls?.flatMap(aclCreations) ?? []
     if (creations.length === 0) return
     await client.retrying(async () => {

@@ -1,5 +1,5 @@
 /** A group without members that commits increasing offsets and fetches them back at random. */
-import { resetOffsets } from '../../client/admin/groups.ts'
+import { Admin } from '../../client/admin/admin.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { committedOffsets } from '../../client/group/offsets.ts'
@@ -55,7 +55,9 @@ export class CommittingGroup {
       acknowledgedMs: Number.POSITIVE_INFINITY,
     }
     this.#history.commits.push(commit)
-    await resetOffsets(this.#cluster, this.#name, [{ topic: this.#topic, partition: 0, offset }])
+    await new Admin(this.#cluster).alterGroupOffsets(this.#name, [
+      { topic: this.#topic, partition: 0, offset },
+    ])
     commit.acknowledgedMs = this.#nowMs()
   }
 

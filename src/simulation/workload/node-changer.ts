@@ -5,7 +5,14 @@
  * then drained, stopped and removed. In some seeds it returns with an empty disk, under its old id or a new
  * one. Reusing a bootstrap voter's id counts as a wiped disk, so the fault atlas must allow it.
  */
-import { describeBrokers, listReassignments, quorumOf, reassign } from '../../client/admin/cluster.ts'
+
+import { ONCE } from '../../client/admin/batch.ts'
+import {
+  alterReassignments,
+  describeBrokers,
+  listReassignments,
+  quorumOf,
+} from '../../client/admin/cluster.ts'
 import { addNode, cordon, drainPlan, removeNode } from '../../client/admin/node-changes.ts'
 import { TooFewBrokers } from '../../client/admin/reassignment-plan.ts'
 import { describePartitions, describeTopics } from '../../client/admin/topics.ts'
@@ -129,7 +136,7 @@ export class NodeChanger {
         const replicas = replicaNodes.map((replica) => (replica === replaced ? node : replica))
         return { topic: TOPIC, partition: partitionIndex, replicas }
       })
-    await reassign(this.#cluster, moves)
+    await alterReassignments(this.#cluster, moves, ONCE)
     return moves.length > 0
   }
 
@@ -142,7 +149,7 @@ export class NodeChanger {
         partition,
         replicas: target,
       }))
-      await reassign(this.#cluster, reassignments, true)
+      await alterReassignments(this.#cluster, reassignments, { ...ONCE, ignoreDeleted: true })
     }
     const topics = await describeTopics(this.#cluster, null)
     return !topics.some(({ partitions }) =>

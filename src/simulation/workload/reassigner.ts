@@ -4,7 +4,10 @@
  * It reassigns only while the ISR is full, because a single corrupt disk could otherwise lose data. At the
  * end it assigns the partition to all candidate nodes again.
  */
-import { elect, listReassignments, reassign } from '../../client/admin/cluster.ts'
+
+import { Admin } from '../../client/admin/admin.ts'
+import { ONCE } from '../../client/admin/batch.ts'
+import { listReassignments, requestElections } from '../../client/admin/cluster.ts'
 import { describePartitions } from '../../client/admin/topics.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
@@ -49,8 +52,8 @@ export class Reassigner {
     const [partition] = await describePartitions(this.#cluster, this.#topic)
     if (partition === undefined || partition.isrNodes.length < partition.replicaNodes.length) return false
     if (this.#random.chance(ELECTION_SHARE))
-      await elect(this.#cluster, [{ topic: this.#topic, partitions: [0] }], false)
-    await reassign(this.#cluster, [{ topic: this.#topic, partition: 0, replicas }])
+      await requestElections(this.#cluster, [{ topic: this.#topic, partitions: [0] }], false)
+    await new Admin(this.#cluster).alterReassignments([{ topic: this.#topic, partition: 0, replicas }], ONCE)
     return true
   }
 

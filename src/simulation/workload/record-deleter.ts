@@ -1,5 +1,5 @@
 /** An admin client that sends DeleteRecords at random intervals and records the confirmed deletions. */
-import { deleteRecordsBefore } from '../../client/admin/topics.ts'
+import { Admin } from '../../client/admin/admin.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { EARLIEST, LATEST, lookUpOffset } from '../../client/consumer/list-offsets.ts'
@@ -40,7 +40,7 @@ export class RecordDeleter {
     const end = await lookUpOffset(this.#cluster, topic, 0, LATEST)
     const offset = start + this.#random.below(Math.max(0, end - start) + 1)
     const invokedMs = clock.monotonicMs()
-    await deleteRecordsBefore(this.#cluster, topic, 0, offset)
+    await new Admin(this.#cluster).deleteRecords([{ topic, partition: 0, offset }])
     const confirmedMs = clock.monotonicMs()
     // The request may have been retried on another node, so read the leader from the cache afterwards.
     const leader = await this.#cluster.leader(topic, 0)

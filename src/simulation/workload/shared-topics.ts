@@ -5,7 +5,9 @@
  * The group must receive every acknowledged record of the permanent topic. Temporary topics have unique
  * names, because offsets are committed by topic name.
  */
-import { addPartitions, createTopic, deleteTopic } from '../../client/admin/topics.ts'
+
+import { Admin } from '../../client/admin/admin.ts'
+import { ONCE } from '../../client/admin/batch.ts'
 import { ClientError, type ClientErrorCode } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import { Producer } from '../../client/producer/producer.ts'
@@ -86,7 +88,7 @@ export class SharedTopics {
   async #grow(): Promise<void> {
     const partitions = this.#partitions + 1
     const isGrown = await this.#retryUntilApplied(
-      () => addPartitions(this.#cluster, PERMANENT, partitions),
+      () => new Admin(this.#cluster).createPartitions([{ topic: PERMANENT, count: partitions }], ONCE),
       'INVALID_PARTITIONS',
     )
     if (isGrown) this.#partitions = partitions
@@ -96,14 +98,20 @@ export class SharedTopics {
     const former = this.#temporary
     this.#temporary = null
     if (former !== null)
-      await this.#retryUntilApplied(() => deleteTopic(this.#cluster, former), 'UNKNOWN_TOPIC_OR_PARTITION')
+      await this.#retryUntilApplied(
+        () => new Admin(this.#cluster).deleteTopics([former], ONCE),
+        'UNKNOWN_TOPIC_OR_PARTITION',
+      )
     const name = `passing-${this.#temporaryCount++}`
     if (await this.#create(name)) this.#temporary = name
   }
 
   #create(name: string): Promise<boolean> {
     const topic = { name, partitions: 1, replicationFactor: -1, configs: {} }
-    return this.#retryUntilApplied(() => createTopic(this.#cluster, topic), 'TOPIC_ALREADY_EXISTS')
+    return this.#retryUntilApplied(
+      () => new Admin(this.#cluster).createTopics([topic], ONCE),
+      'TOPIC_ALREADY_EXISTS',
+    )
   }
 
   /**

@@ -4,8 +4,8 @@
  *
  * Every change is unique, so it can be found in the metadata log.
  */
-import { changeConfigs } from '../../client/admin/configs.ts'
-import { addPartitions, createTopic, deleteTopic } from '../../client/admin/topics.ts'
+import { Admin } from '../../client/admin/admin.ts'
+import { ONCE } from '../../client/admin/batch.ts'
 import { ClientError } from '../../client/client-error.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { History, MetadataChange } from '../history.ts'
@@ -43,28 +43,28 @@ export class TopicAdmin {
   }
 
   async #change(): Promise<void> {
+    const admin = new Admin(this.#cluster)
     const topic = this.#topics.length > 0 ? this.#random.pick(this.#topics) : null
     if (topic === null || (this.#topics.length < TOPICS_MAX && this.#random.chance(0.4))) {
       const name = `${this.#name}-${this.#next++}`
       this.#topics.push({ name, partitions: 1 })
       const created = { name, partitions: 1, replicationFactor: -1, configs: {} }
-      return await this.#record({ kind: 'create', topic: name }, () => createTopic(this.#cluster, created))
+      return await this.#record({ kind: 'create', topic: name }, () => admin.createTopics([created], ONCE))
     }
     const { name } = topic
     if (this.#random.chance(0.3)) {
       this.#topics = this.#topics.filter((one) => one !== topic)
-      return await this.#record({ kind: 'delete', topic: name }, () => deleteTopic(this.#cluster, name))
+      return await this.#record({ kind: 'delete', topic: name }, () => admin.deleteTopics([name], ONCE))
     }
     if (this.#random.chance(0.4)) {
       const partitions = ++topic.partitions
       return await this.#record({ kind: 'grow', topic: name, partitions }, () =>
-        addPartitions(this.#cluster, name, partitions),
+        admin.createPartitions([{ topic: name, count: partitions }], ONCE),
       )
     }
     const value = String(RETENTION_MS + this.#next++)
-    const change = { kind: 'set', name: 'retention.ms', value } as const
     await this.#record({ kind: 'set', topic: name, value }, () =>
-      changeConfigs(this.#cluster, 'topic', name, [change]),
+      admin.alterConfigs([{ type: 'topic', name, set: { 'retention.ms': value } }], ONCE),
     )
   }
 

@@ -1,11 +1,11 @@
 /** The replication factor and min ISR that clusters of different shapes get without any config. */
 import { expect, it } from 'vitest'
-import { readConfigs } from '../../../src/client/admin/configs.ts'
-import { createTopic, describePartitions } from '../../../src/client/admin/topics.ts'
+import { describePartitions } from '../../../src/client/admin/topics.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { hostTurn } from '../../../src/runtime/node/host-turn.ts'
 import { CLIENT_PORT, CONTROLLER_PORT, hostOf } from '../../../src/simulation/simulated-node.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
+import { createTopic, readConfigs } from '../../client/admin-calls.ts'
 
 type Role = 'broker' | 'controller' | 'broker,controller'
 type Configs = Record<string, string>

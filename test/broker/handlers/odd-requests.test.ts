@@ -4,7 +4,6 @@
  */
 import { expect, it } from 'vitest'
 import { handlers } from '../../../src/broker/handlers/index.ts'
-import { createTopic } from '../../../src/client/admin/topics.ts'
 import { ClientError } from '../../../src/client/client-error.ts'
 import { BrokerConnection } from '../../../src/client/network/connection.ts'
 import { addRaftVoter } from '../../../src/protocol/messages/add-raft-voter.ts'
@@ -20,6 +19,7 @@ import { hostTurn } from '../../../src/runtime/node/host-turn.ts'
 import type { SeededRandom } from '../../../src/simulation/seeded-random.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { ManualMember } from '../../../src/simulation/workload/manual-member.ts'
+import { createTopic } from '../../client/admin-calls.ts'
 import { type Known, OddValues } from '../support/odd-values.ts'
 
 const ANY_TIME = { 'message.timestamp.after.max.ms': '9223372036854775807' }

@@ -1,10 +1,9 @@
 /** Cleanup of partitions that were deleted or reassigned while the broker was down. */
 import { expect, it } from 'vitest'
-import { reassign } from '../../../src/client/admin/cluster.ts'
-import { createTopic, deleteTopic } from '../../../src/client/admin/topics.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import type { SimulatedNode } from '../../../src/simulation/simulated-node.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
+import { createTopic, deleteTopic, reassign } from '../../client/admin-calls.ts'
 
 const FILE_DELETE_DELAY_MS = 60_000
 

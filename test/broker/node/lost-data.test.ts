@@ -1,8 +1,8 @@
 /** Replicas and voters that lose data, in the simulator, where the order of events can be chosen. */
 import { expect, it } from 'vitest'
 import { recover } from '../../../src/broker/node/recover.ts'
-import { elect } from '../../../src/client/admin/cluster.ts'
-import { createTopic, describePartitions } from '../../../src/client/admin/topics.ts'
+import { requestElections } from '../../../src/client/admin/cluster.ts'
+import { describePartitions } from '../../../src/client/admin/topics.ts'
 import { LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
@@ -11,6 +11,7 @@ import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import type { SimulatedNode } from '../../../src/simulation/simulated-node.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
+import { createTopic } from '../../client/admin-calls.ts'
 
 const LOG = '/data/t-0'
 const SEGMENT = `${LOG}/${'0'.repeat(20)}.log`
@@ -136,7 +137,7 @@ it('a follower keeps committed records as a stray when an unclean election dropp
   const bytes = leader.segmentBytes('t', 0)
   await simulation.settled(Promise.race([leader.stop(), client.pause(10_000)]))
   await simulation.settled(follower.start())
-  await simulation.settled(elect(client, [{ topic: 't', partitions: [0] }], true))
+  await simulation.settled(requestElections(client, [{ topic: 't', partitions: [0] }], true))
   await write(1)
   await simulation.start()
   await simulation.pass(3_000)

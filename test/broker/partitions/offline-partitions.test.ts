@@ -1,9 +1,9 @@
 /** A log that cannot be opened at startup is not treated as a stray. */
 import { expect, it } from 'vitest'
-import { createTopic } from '../../../src/client/admin/topics.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
+import { createTopic } from '../../client/admin-calls.ts'
 
 it('a log whose topic id cannot be written at startup keeps its records', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 1, hostTurn: promiseTurn })

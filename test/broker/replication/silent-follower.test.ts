@@ -1,9 +1,10 @@
 /** How long writes stall when one of three simulated brokers is paused or partitioned. */
 import { expect, it } from 'vitest'
-import { createTopic, describePartitions } from '../../../src/client/admin/topics.ts'
+import { describePartitions } from '../../../src/client/admin/topics.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
+import { createTopic } from '../../client/admin-calls.ts'
 
 /** Three brokers, each leading one partition that is replicated on all. */
 async function scene() {

@@ -1,16 +1,11 @@
 /** Fetch loops, sessions, prefetch limits, resets and metadata changes. */
 import { expect, it } from 'vitest'
-import { elect } from '../../../src/client/admin/cluster.ts'
-import {
-  addPartitions,
-  createTopic,
-  deleteRecordsBefore,
-  deleteTopic,
-} from '../../../src/client/admin/topics.ts'
+import { requestElections } from '../../../src/client/admin/cluster.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
+import { addPartitions, createTopic, deleteRecordsBefore, deleteTopic } from '../admin-calls.ts'
 import { FIRST, GROUP, spyOn, start, TOPIC } from './support.ts'
 
 const ALONE = { topics: [TOPIC] }
@@ -106,7 +101,7 @@ it('follows a leader hint without requesting metadata', async () => {
   await world.advance('10s')
   const reader = consumer(ALONE)
   await drain(reader)
-  await world.settled(elect(admin, [{ topic: TOPIC, partitions: [0] }], false))
+  await world.settled(requestElections(admin, [{ topic: TOPIC, partitions: [0] }], false))
   const requests = spyOn('Metadata')
   await drain(reader)
   expect(requests).toEqual([])

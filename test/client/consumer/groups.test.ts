@@ -1,8 +1,8 @@
 /** Rebalances, commits and fencing under each group protocol. */
 import { describe, expect, it } from 'vitest'
-import { deleteGroup, describeGroup, describeGroups } from '../../../src/client/admin/groups.ts'
-import { deleteTopic } from '../../../src/client/admin/topics.ts'
+import { describeGroup, describeGroups } from '../../../src/client/admin/groups.ts'
 import { assignors } from '../../../src/client/group/assignors.ts'
+import { deleteGroup, deleteTopic } from '../admin-calls.ts'
 import { FIRST, GROUP, PROTOCOLS, start, TOPIC } from './support.ts'
 
 const SHORT_SESSION = {

@@ -1,11 +1,11 @@
 /** After `sluice recover`, new records reuse the offsets of those that the survivor missed. */
 import { expect, it } from 'vitest'
 import { recover } from '../../../src/broker/node/recover.ts'
-import { createTopic } from '../../../src/client/admin/topics.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
+import { createTopic } from '../admin-calls.ts'
 
 it('a consumer that kept running gets every new record', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 3, hostTurn: promiseTurn })

@@ -1,8 +1,8 @@
 /** The offsets of a deleted topic never apply to a new topic of the same name. */
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import { createTopic, deleteTopic } from '../../../src/client/admin/topics.ts'
 import { Client } from '../../../src/client/index.ts'
 import { BrokerConnection } from '../../../src/client/network/connection.ts'
+import { createTopic, deleteTopic } from '../admin-calls.ts'
 import { FIRST, GROUP, start, TOPIC } from './support.ts'
 
 const OLD = ['old 0', 'old 1']

@@ -3,10 +3,10 @@ import { Readable } from 'node:stream'
 import { pipeline } from 'node:stream/promises'
 import { gzipSync } from 'node:zlib'
 import { expect, it } from 'vitest'
-import { addPartitions } from '../../../src/client/admin/topics.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { defineTopic, serializers } from '../../../src/client/topic.ts'
 import { startSimulation } from '../../../src/embedded/start-simulation.ts'
+import { addPartitions } from '../admin-calls.ts'
 import { numbers, observedProducer, stored, storedValues } from './support.ts'
 
 it('sends one request per broker for the records of one turn', async () => {

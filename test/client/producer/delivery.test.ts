@@ -1,13 +1,13 @@
 /** The producer against simulated brokers with injected faults. */
 import { expect, it } from 'vitest'
-import { listReassignments, reassign } from '../../../src/client/admin/cluster.ts'
-import { createTopic } from '../../../src/client/admin/topics.ts'
+import { listReassignments } from '../../../src/client/admin/cluster.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { startSimulation } from '../../../src/embedded/start-simulation.ts'
 import { hostTurn } from '../../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
+import { createTopic, reassign } from '../admin-calls.ts'
 
 it('does not lose an idempotent send that follows one with an unknown outcome', async () => {
   const simulation = new Simulation({ seed: 1, nodes: 1, hostTurn })

@@ -1,9 +1,9 @@
 /** What the producer guarantees and reports when requests fail. */
 import { expect, it } from 'vitest'
-import { listReassignments, reassign } from '../../../src/client/admin/cluster.ts'
-import { createTopic, deleteTopic } from '../../../src/client/admin/topics.ts'
+import { listReassignments } from '../../../src/client/admin/cluster.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { type SimulatedCluster, startSimulation } from '../../../src/embedded/start-simulation.ts'
+import { createTopic, deleteTopic, reassign } from '../admin-calls.ts'
 import { numbers, observedProducer, storedValues } from './support.ts'
 
 /** Each record is a batch of its own, and the first is already acknowledged, so the next five go out together. */

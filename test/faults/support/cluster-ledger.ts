@@ -4,12 +4,13 @@
  * Its loops produce records, create and delete topics, and commit offsets. `compare` pauses them, reads the
  * cluster's state and reports each violation.
  */
-import { resetOffsets } from '../../../src/client/admin/groups.ts'
-import { createTopic, deleteTopic, describeTopics } from '../../../src/client/admin/topics.ts'
+import { alterGroupOffsets } from '../../../src/client/admin/group-offsets.ts'
+import { describeTopics } from '../../../src/client/admin/topics.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { committedOffsets } from '../../../src/client/group/offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { initProducerId } from '../../../src/protocol/messages/init-producer-id.ts'
+import { createTopic, deleteTopic } from '../../client/admin-calls.ts'
 import { Gate } from './gate.ts'
 import { NumberedWriter, senderTo } from './numbered-writer.ts'
 import { pause } from './script.ts'
@@ -142,7 +143,7 @@ export class ClusterLedger {
     const offset = group.sent++
     const done =
       (await outcomeOf(
-        resetOffsets(this.#nonRetrying, group.name, [{ topic: TOPIC, partition: 0, offset }]),
+        alterGroupOffsets(this.#nonRetrying, group.name, [{ topic: TOPIC, partition: 0, offset }]),
       )) === 'OK'
     if (done) group.acknowledged = offset
     else this.#nonRetrying.forgetCoordinator(group.name)

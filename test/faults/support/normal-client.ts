@@ -2,10 +2,11 @@
  * A well-behaved client that measures its latency. Each round produces a record, fetches it and requests
  * metadata.
  */
-import { createTopic } from '../../../src/client/admin/topics.ts'
+
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
+import { createTopic } from '../../client/admin-calls.ts'
 import { pause } from './script.ts'
 import { connectTo } from './test-client.ts'
 

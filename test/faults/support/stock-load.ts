@@ -6,8 +6,8 @@
  * as duplicates.
  */
 import kafkajs, { type LogEntry, type Producer } from 'kafkajs'
-import { createTopic } from '../../../src/client/admin/topics.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
+import { createTopic } from '../../client/admin-calls.ts'
 import { Gate } from './gate.ts'
 import { type NumberedRecord, NumberedWriter } from './numbered-writer.ts'
 import { pause } from './script.ts'

@@ -1,11 +1,11 @@
 /** Produce requests that reach a broker during its controlled shutdown. */
 import { describe, expect, it } from 'vitest'
-import { createTopic } from '../../../src/client/admin/topics.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
+import { createTopic } from '../../client/admin-calls.ts'
 
 /** The last Produce version that uses topic names instead of ids. */
 const VERSION_BY_NAME = 12

@@ -1,11 +1,12 @@
 /** A full disk is an ordinary state: producers are refused, everything else works, and writes resume by themselves. */
+
 import { describe, expect, it } from 'vitest'
 import { changeConfigs } from '../../../src/client/admin/configs.ts'
 import { explainTopic } from '../../../src/client/admin/explain/partitions.ts'
-import { resetOffsets } from '../../../src/client/admin/groups.ts'
-import { deleteRecordsBefore, deleteTopic } from '../../../src/client/admin/topics.ts'
+import { alterGroupOffsets } from '../../../src/client/admin/group-offsets.ts'
 import { committedOffsets } from '../../../src/client/group/offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
+import { deleteRecordsBefore, deleteTopic } from '../../client/admin-calls.ts'
 import { DISK_BYTES, PARTITIONS, sickCluster, TOPIC } from '../support/sick-cluster.ts'
 
 type Cluster = Awaited<ReturnType<typeof sickCluster>>
@@ -13,7 +14,7 @@ type Cluster = Awaited<ReturnType<typeof sickCluster>>
 const FULL = 'KAFKA_STORAGE_ERROR'
 
 async function expectCommit({ run, client }: Cluster, offset: number) {
-  await run(resetOffsets(client, 'readers', [{ topic: TOPIC, partition: 0, offset }]))
+  await run(alterGroupOffsets(client, 'readers', [{ topic: TOPIC, partition: 0, offset }]))
   const [committed] = await run(committedOffsets(client, 'readers', [{ topic: TOPIC, partition: 0 }]))
   expect(committed?.offset).toBe(offset)
 }

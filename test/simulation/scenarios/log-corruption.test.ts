@@ -1,7 +1,7 @@
 /** A leader never serves corrupt records. It resigns, fetches the range again and ends with a valid log. */
 import { expect, it } from 'vitest'
-import { elect } from '../../../src/client/admin/cluster.ts'
-import { createTopic, describePartitions } from '../../../src/client/admin/topics.ts'
+import { requestElections } from '../../../src/client/admin/cluster.ts'
+import { describePartitions } from '../../../src/client/admin/topics.ts'
 import { ClientError } from '../../../src/client/client-error.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
@@ -10,6 +10,7 @@ import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { flushedSegments } from '../../../src/simulation/nemesis/flushed-segments.ts'
 import type { SimulatedNode } from '../../../src/simulation/simulated-node.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
+import { createTopic } from '../../client/admin-calls.ts'
 
 const TOPIC = 'orders'
 const RECORDS = 40
@@ -85,7 +86,7 @@ it.each(BITS)(
     await simulation.settled(until(simulation, 'the ISR is full', () => isIntact(null)))
     // A leader resigns when it detects corruption, and may lead again after the repair.
     const leads = async (): Promise<boolean> => {
-      await elect(admin, [{ topic: TOPIC, partitions: [0] }], false)
+      await requestElections(admin, [{ topic: TOPIC, partitions: [0] }], false)
       return await isIntact(node.id)
     }
     await simulation.settled(until(simulation, 'the corrupted node leads', leads))

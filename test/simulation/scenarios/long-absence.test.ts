@@ -1,6 +1,6 @@
 /** A replica misses tombstones or transaction markers, which the other replicas purge before it returns. */
 import { expect, it } from 'vitest'
-import { elect } from '../../../src/client/admin/cluster.ts'
+import { requestElections } from '../../../src/client/admin/cluster.ts'
 import { changeConfigs } from '../../../src/client/admin/configs.ts'
 import { alterGroupOffsets, listGroupOffsets } from '../../../src/client/admin/group-offsets.ts'
 import { deleteGroups } from '../../../src/client/admin/groups.ts'
@@ -164,7 +164,7 @@ it('a deleted group stays deleted when the replica that missed its tombstones co
 
   await simulation.start()
   await cluster.until(async () => (await offsetsPartition())?.isrNodes.length === 3)
-  await simulation.settled(elect(client, [{ topic: OFFSETS, partitions: [0] }], false))
+  await simulation.settled(requestElections(client, [{ topic: OFFSETS, partitions: [0] }], false))
   expect((await offsetsPartition())?.leaderId).toBe(absent.id)
   expect(await simulation.settled(listGroupOffsets(client, 'deleted'))).toEqual([])
   expect(await simulation.settled(listGroupOffsets(client, 'other'))).toHaveLength(1)
@@ -205,7 +205,7 @@ it('after an unclean election, a replica regains the value that it compacted awa
   await writeUntil(cluster, () => !leader.segmentBytes('t', 0).includes('older'))
   await simulation.settled(leader.stop())
   await simulation.settled(follower.start())
-  await simulation.settled(elect(cluster.client, [{ topic: 't', partitions: [0] }], true))
+  await simulation.settled(requestElections(cluster.client, [{ topic: 't', partitions: [0] }], true))
   await cluster.write('other', 'value')
 
   await simulation.start()

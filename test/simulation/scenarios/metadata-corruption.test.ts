@@ -1,10 +1,10 @@
 /** A node never applies a corrupt metadata log. It halts with the reason, or truncates and fetches again. */
 import { expect, it } from 'vitest'
-import { createTopic } from '../../../src/client/admin/topics.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { SeededRandom } from '../../../src/simulation/seeded-random.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
+import { createTopic } from '../../client/admin-calls.ts'
 
 const LOG = '/data/__cluster_metadata-0/00000000000000000000.log'
 const TOPICS = 12

@@ -1,9 +1,9 @@
 /** Process pauses below the configured timeouts must not shrink an ISR, move a leader or start an election. */
 import { expect, it } from 'vitest'
-import { createTopic } from '../../../src/client/admin/topics.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
+import { createTopic } from '../../client/admin-calls.ts'
 
 const PARTITIONS = 6
 const SEND_INTERVAL_MS = 20

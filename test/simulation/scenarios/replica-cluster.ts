@@ -1,10 +1,11 @@
 /** A simulated cluster with one partition `t-0`, for scripted histories of its replicas. */
 import { expect } from 'vitest'
-import { elect, reassign } from '../../../src/client/admin/cluster.ts'
-import { createTopic, describePartitions } from '../../../src/client/admin/topics.ts'
+import { requestElections } from '../../../src/client/admin/cluster.ts'
+import { describePartitions } from '../../../src/client/admin/topics.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
+import { createTopic, reassign } from '../../client/admin-calls.ts'
 
 type Configs = Readonly<Record<string, string>>
 
@@ -64,7 +65,9 @@ export async function replicaCluster({ nodes = 3, replicas, configs = {}, settin
       await untilInSync(node)
       const { replicaNodes } = await partition()
       await assign([node, ...replicaNodes.filter((other) => other !== node)])
-      await simulation.settled(client.retrying(() => elect(client, [{ topic: 't', partitions: [0] }], false)))
+      await simulation.settled(
+        client.retrying(() => requestElections(client, [{ topic: 't', partitions: [0] }], false)),
+      )
       await until(async () => (await partition()).leaderId === node)
     },
   }

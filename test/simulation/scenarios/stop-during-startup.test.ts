@@ -2,9 +2,10 @@
  * A node that is stopped while waiting for its cluster has lost no data, so its shutdown must count as clean.
  */
 import { expect, it } from 'vitest'
-import { createTopic, describePartitions } from '../../../src/client/admin/topics.ts'
+import { describePartitions } from '../../../src/client/admin/topics.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
+import { createTopic } from '../../client/admin-calls.ts'
 
 it('stays eligible to lead its partitions with relaxed flushing', async () => {
   const simulation = new Simulation({ seed: 5, nodes: 3, hostTurn: promiseTurn })

@@ -1,8 +1,8 @@
 /** A start that is waiting for disk space can be cancelled. */
 import { expect, it } from 'vitest'
-import { createTopic } from '../../../src/client/admin/topics.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
+import { createTopic } from '../../client/admin-calls.ts'
 
 const METADATA = '/data/__cluster_metadata-0'
 

@@ -2,12 +2,12 @@
 import { expect } from 'vitest'
 import { quorumOf } from '../../../src/client/admin/cluster.ts'
 import { clusterHealth, healthProblems } from '../../../src/client/admin/health.ts'
-import { createTopic } from '../../../src/client/admin/topics.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { impairmentsOf } from '../../../src/coordination/health/impairments.ts'
 import { emptyImage, topicByName } from '../../../src/coordination/metadata/image/image.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
+import { createTopic } from '../../client/admin-calls.ts'
 import { readPartition } from '../../faults/support/read-partition.ts'
 
 export const TOPIC = 'orders'

@@ -4,8 +4,10 @@
  * One member joins and leaves the group all the time, which makes the group coordinator initialize the share
  * partitions. The workers need no assignment, so all of them can compete for one partition.
  */
+
+import { Admin } from '../../../client/admin/admin.ts'
+import { ONCE } from '../../../client/admin/batch.ts'
 import { alterConfigs } from '../../../client/admin/configs.ts'
-import { createTopic } from '../../../client/admin/topics.ts'
 import { brokerError, ClientError } from '../../../client/client-error.ts'
 import type { Cluster } from '../../../client/cluster.ts'
 import { Consumer } from '../../../client/consumer/consumer.ts'
@@ -70,7 +72,7 @@ class JobQueue {
     const cluster = this.#cluster
     const create = (name: string, partitions: number, configs: Record<string, string>) =>
       cluster.retrying(() =>
-        createTopic(cluster, { name, partitions, replicationFactor: -1, configs }).catch((error: unknown) => {
+        new Admin(cluster).createTopics([{ name, partitions, configs }], ONCE).catch((error: unknown) => {
           if (!(error instanceof ClientError) || error.code !== 'TOPIC_ALREADY_EXISTS') throw error
         }),
       )

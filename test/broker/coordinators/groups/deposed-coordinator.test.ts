@@ -1,10 +1,11 @@
 /** An isolated coordinator does not know that it was replaced, or what its successor has committed. */
+
 import { expect, it } from 'vitest'
-import { resetOffsets } from '../../../../src/client/admin/groups.ts'
-import { createTopic } from '../../../../src/client/admin/topics.ts'
+import { alterGroupOffsets } from '../../../../src/client/admin/group-offsets.ts'
 import { committedOffsets } from '../../../../src/client/group/offsets.ts'
 import { hostTurn } from '../../../../src/runtime/node/host-turn.ts'
 import { Simulation } from '../../../../src/simulation/simulation.ts'
+import { createTopic } from '../../../client/admin-calls.ts'
 
 const GROUPS = ['a', 'b', 'c', 'd', 'e', 'f']
 const PARTITION = { topic: 'orders', partition: 0 }
@@ -31,7 +32,7 @@ it.each([true, false])(
     const commit = (offset: number) =>
       simulation.settled(
         writer.retrying(() =>
-          resetOffsets(writer, group, [{ ...PARTITION, offset }]).catch((error: unknown) => {
+          alterGroupOffsets(writer, group, [{ ...PARTITION, offset }]).catch((error: unknown) => {
             writer.forgetCoordinator(group)
             throw error
           }),

@@ -1,6 +1,5 @@
 /** A group coordinator that also leads the quorum is paused beyond its session and isolated. */
 import { expect, it } from 'vitest'
-import { createTopic } from '../../../../src/client/admin/topics.ts'
 import { brokerError } from '../../../../src/client/client-error.ts'
 import type { Cluster } from '../../../../src/client/cluster.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'
@@ -8,6 +7,7 @@ import { offsetCommit } from '../../../../src/protocol/messages/offset-commit.ts
 import { offsetFetch } from '../../../../src/protocol/messages/offset-fetch.ts'
 import { promiseTurn } from '../../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../../src/simulation/simulation.ts'
+import { createTopic } from '../../../client/admin-calls.ts'
 
 const GROUP_VERSION_BY_NAME = 9
 const FROZEN_MS = 6_000

@@ -2,10 +2,10 @@
  * A restarted broker cannot register for longer than the sessions of the groups that it used to coordinate.
  */
 import { expect, it } from 'vitest'
-import { createTopic } from '../../../../src/client/admin/topics.ts'
 import { Consumer } from '../../../../src/client/consumer/consumer.ts'
 import { promiseTurn } from '../../../../src/runtime/node/promise-turn.ts'
 import { Simulation } from '../../../../src/simulation/simulation.ts'
+import { createTopic } from '../../../client/admin-calls.ts'
 
 const GROUP = 'readers'
 const SESSION_MS = 6_000
