@@ -31,25 +31,26 @@ const world = {
 
 const start: StartBroker = async (options) => {
   const { nodeProcesses } = await import('./runtime/node/processes.ts')
-  const { LocalServices } = await import('./local-services.ts')
+  const { LocalServices } = await import('./launch/local-services.ts')
   const services = new LocalServices(terminal, nodeProcesses, options.services)
   if (options.nodes > 1) {
-    const { runLocalCluster } = await import('./local-cluster.ts')
+    const { runLocalCluster } = await import('./launch/local-cluster.ts')
     await runLocalCluster(terminal, nodeProcesses, options, services)
     return
   }
-  const { startBrokerProcess } = await import('./broker-process.ts')
+  const { startBrokerProcess } = await import('./launch/broker-process.ts')
   await startBrokerProcess(terminal, options, services)
 }
 
 const startService: StartService = async (name, options) => {
-  const { startServiceProcess } = await import('./service-process.ts')
+  const { startServiceProcess } = await import('./launch/service-process.ts')
   await startServiceProcess(terminal, name, options)
 }
 
 const mirror: MirrorHost = {
-  run: async (options) => (await import('./mirror-process.ts')).startMirrorProcess(terminal, options),
-  status: async (options, query) => (await import('./mirror-process.ts')).readMirrorStatus(options, query),
+  run: async (options) => (await import('./launch/mirror-process.ts')).startMirrorProcess(terminal, options),
+  status: async (options, query) =>
+    (await import('./launch/mirror-process.ts')).readMirrorStatus(options, query),
 }
 
 const sql: SqlHost = {

@@ -12,7 +12,7 @@ const FOLDER_FILES_MAX = 25
 /** Folders that list many files of one kind, and are exempt from `FOLDER_FILES_MAX`. */
 const LIST_FOLDERS = ['src/protocol/messages', 'src/broker/handlers', 'src/simulation/invariants']
 
-/** The other modules that each module may import, beside `common`, which all may. `main` stands for the entry points directly under `src`. */
+/** The other modules that each module may import, beside `common`, which all may. `main` stands for `src/main.ts`. */
 const MAY_IMPORT: Record<string, readonly string[]> = {
   common: [],
   runtime: [],
@@ -39,7 +39,8 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   formats: ['client', 'runtime'],
   services: ['formats', 'streams', 'serde', 'client', 'security', 'protocol', 'runtime'],
   cli: ['formats', 'streams', 'serde', 'client', 'security', 'coordination', 'protocol', 'runtime'],
-  main: ['services', 'broker', 'cli', 'security', 'runtime'],
+  launch: ['services', 'broker', 'cli', 'security', 'runtime'],
+  main: ['launch', 'services', 'broker', 'cli', 'runtime'],
 }
 
 /** The other folders of `src/broker` that each folder may import, from the top layer down. */

@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import { quorumExposureWarning } from '../../../src/broker/config/quorum-exposure.ts'
-import { brokerGreeting } from '../../../src/greeting.ts'
+import { brokerGreeting } from '../../../src/launch/greeting.ts'
 import { accepted, refusal } from './support.ts'
 
 const VOTERS = 'controller.quorum.voters=1@a:9192,2@b:9192\n'

@@ -5,25 +5,25 @@
  * configuration or a fatal error gives exit code 1.
  */
 
-import type { ServiceName, ServiceOptions } from './cli/services/services.ts'
-import { LOG_LEVELS, type Log } from './runtime/log.ts'
-import { createNodeClock } from './runtime/node/clock.ts'
-import { createNodeLog } from './runtime/node/log.ts'
-import { onSupervisorExit } from './runtime/processes.ts'
-import type { Terminal } from './runtime/terminal.ts'
-import { repeat } from './runtime/waiting.ts'
-import { ServiceConfig } from './services/common/config.ts'
-import type { RunningService, ServiceDefinition } from './services/common/service.ts'
-import { nodeServiceWorld } from './services/common/world.ts'
+import type { ServiceName, ServiceOptions } from '../cli/services/services.ts'
+import { LOG_LEVELS, type Log } from '../runtime/log.ts'
+import { createNodeClock } from '../runtime/node/clock.ts'
+import { createNodeLog } from '../runtime/node/log.ts'
+import { onSupervisorExit } from '../runtime/processes.ts'
+import type { Terminal } from '../runtime/terminal.ts'
+import { repeat } from '../runtime/waiting.ts'
+import { ServiceConfig } from '../services/common/config.ts'
+import type { RunningService, ServiceDefinition } from '../services/common/service.ts'
+import { nodeServiceWorld } from '../services/common/world.ts'
 
 const KEEP_ALIVE_MS = 3_600_000
 
 const SERVICES: Readonly<Record<ServiceName, () => Promise<ServiceDefinition>>> = {
-  registry: async () => (await import('./services/registry/registry.ts')).registryService,
-  rest: async () => (await import('./services/rest/rest.ts')).restService,
-  connect: async () => (await import('./services/connect/connect.ts')).connectService,
-  sql: async () => (await import('./services/sql/sql.ts')).sqlService,
-  console: async () => (await import('./services/console/console.ts')).consoleService,
+  registry: async () => (await import('../services/registry/registry.ts')).registryService,
+  rest: async () => (await import('../services/rest/rest.ts')).restService,
+  connect: async () => (await import('../services/connect/connect.ts')).connectService,
+  sql: async () => (await import('../services/sql/sql.ts')).sqlService,
+  console: async () => (await import('../services/console/console.ts')).consoleService,
 }
 
 export async function startServiceProcess(

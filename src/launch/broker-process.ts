@@ -5,20 +5,20 @@
  * shutdown and a later one exits at once. An invalid configuration or a failed metadata log gives exit code 1.
  */
 
-import type { BrokerConfig } from './broker/config/broker-config.ts'
-import { formatAddress } from './broker/config/endpoints.ts'
-import { type LoadedConfig, loadConfig } from './broker/config/load-config.ts'
-import { quorumExposureWarning } from './broker/config/quorum-exposure.ts'
+import type { BrokerConfig } from '../broker/config/broker-config.ts'
+import { formatAddress } from '../broker/config/endpoints.ts'
+import { type LoadedConfig, loadConfig } from '../broker/config/load-config.ts'
+import { quorumExposureWarning } from '../broker/config/quorum-exposure.ts'
+import { limits } from '../runtime/limits.ts'
+import { LOG_LEVELS, type Log, type LogLevel } from '../runtime/log.ts'
+import { readHostFile, realHostPath } from '../runtime/node/host-files.ts'
+import { createNodeLog } from '../runtime/node/log.ts'
+import { createNodeWorld } from '../runtime/node/world.ts'
+import { noPeers, type PeerNetwork } from '../runtime/peers.ts'
+import { onSupervisorExit } from '../runtime/processes.ts'
+import type { Terminal } from '../runtime/terminal.ts'
 import { brokerGreeting, connectable } from './greeting.ts'
 import type { LocalServices } from './local-services.ts'
-import { limits } from './runtime/limits.ts'
-import { LOG_LEVELS, type Log, type LogLevel } from './runtime/log.ts'
-import { readHostFile, realHostPath } from './runtime/node/host-files.ts'
-import { createNodeLog } from './runtime/node/log.ts'
-import { createNodeWorld } from './runtime/node/world.ts'
-import { noPeers, type PeerNetwork } from './runtime/peers.ts'
-import { onSupervisorExit } from './runtime/processes.ts'
-import type { Terminal } from './runtime/terminal.ts'
 
 export interface StartOptions {
   readonly configFile: string | null
@@ -70,7 +70,7 @@ function hasPeers({ nodeId, quorum }: BrokerConfig): boolean {
 }
 
 async function connectPeers(): Promise<PeerNetwork> {
-  const { createGrpcPeers } = await import('./runtime/node/grpc/grpc-peers.ts')
+  const { createGrpcPeers } = await import('../runtime/node/grpc/grpc-peers.ts')
   return createGrpcPeers()
 }
 
@@ -85,7 +85,7 @@ export async function startBrokerProcess(
   const log = await createNodeLog(logThreshold, terminal.errorIsTerminal, { nodeId: config.nodeId })
   logConfig(log, loaded)
   const world = createNodeWorld(log, hasPeers(config) ? await connectPeers() : noPeers)
-  const { createBroker } = await import('./broker/node/broker.ts')
+  const { createBroker } = await import('../broker/node/broker.ts')
   const broker = createBroker(config, { ...world, logThreshold })
   terminal.stayAlive()
   let stoppingSinceMs: number | null = null

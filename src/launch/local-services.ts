@@ -3,10 +3,10 @@
  *
  * If one fails to start, the whole command fails. If one exits later, the rest keep running.
  */
-import type { ServiceName } from './cli/services/services.ts'
-import { shellCommand } from './runtime/node/invocation.ts'
-import type { Processes, StartedProcess } from './runtime/processes.ts'
-import type { Terminal } from './runtime/terminal.ts'
+import type { ServiceName } from '../cli/services/services.ts'
+import { shellCommand } from '../runtime/node/invocation.ts'
+import type { Processes, StartedProcess } from '../runtime/processes.ts'
+import type { Terminal } from '../runtime/terminal.ts'
 
 export class LocalServices {
   readonly #terminal: Terminal

@@ -1,8 +1,8 @@
 /** The lines that show a new user how to connect once the brokers are ready. */
-import type { BrokerConfig } from './broker/config/broker-config.ts'
-import { type Address, type Endpoint, formatAddress, isWildcardHost } from './broker/config/endpoints.ts'
-import { quorumExposureWarning } from './broker/config/quorum-exposure.ts'
-import { shellCommand } from './runtime/node/invocation.ts'
+import type { BrokerConfig } from '../broker/config/broker-config.ts'
+import { type Address, type Endpoint, formatAddress, isWildcardHost } from '../broker/config/endpoints.ts'
+import { quorumExposureWarning } from '../broker/config/quorum-exposure.ts'
+import { shellCommand } from '../runtime/node/invocation.ts'
 
 /** Starts a line that the supervisor of `--nodes` repeats. */
 export const WARNING_PREFIX = 'WARNING: '

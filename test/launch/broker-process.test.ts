@@ -1,8 +1,8 @@
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { startBrokerProcess } from '../src/broker-process.ts'
-import { LocalServices } from '../src/local-services.ts'
-import { temporaryDirectory } from '../src/runtime/node/temporary-directory.ts'
-import type { Signal, Terminal } from '../src/runtime/terminal.ts'
+import { startBrokerProcess } from '../../src/launch/broker-process.ts'
+import { LocalServices } from '../../src/launch/local-services.ts'
+import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
+import type { Signal, Terminal } from '../../src/runtime/terminal.ts'
 
 async function* nothing(): AsyncGenerator<Buffer> {}
 
