@@ -343,9 +343,9 @@ export const limits = {
   /** Time between attempts to create an internal topic of a streams group, and for which a failure is reported. */
   internalTopicRetryMs: 2_000,
   internalTopicFailureRetentionMs: 60_000,
-  /** Size of a consumer group's regex subscription, as text and compiled. */
-  topicPatternCharactersMax: 4_096,
-  topicPatternInstructionsMax: 10_000,
+  /** Size of a regex in a subscription or in ListTransactions, as text and compiled. */
+  clientPatternCharactersMax: 4_096,
+  clientPatternInstructionsMax: 10_000,
   topicPatternsCachedMax: 1_000,
   /** Health checks count a voter or a controller as gone after this silence. */
   quorumSilenceMs: 2_000,

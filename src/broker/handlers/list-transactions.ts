@@ -3,6 +3,7 @@
 import { listTransactions as list, listTransactionsError } from '../../coordination/transactions/describe.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { listTransactions } from '../../protocol/messages/list-transactions.ts'
+import { compileClientPattern } from '../coordinators/client-pattern.ts'
 import { filtersResponse } from './common/access.ts'
 import { type AccessTo, serve } from './common/handler.ts'
 
@@ -19,5 +20,5 @@ export const listTransactionsHandler = serve(listTransactions, access, (request,
   const states = coordinators.map(({ state }) => state)
   if (coordinators.some(({ phase }) => phase === 'loading'))
     call.reply(listTransactionsError(errorCode.COORDINATOR_LOAD_IN_PROGRESS))
-  else call.reply(list(states, request, world.clock.wallMs()))
+  else call.reply(list(states, request, world.clock.wallMs(), compileClientPattern))
 })

@@ -5,7 +5,6 @@ import type {
   ListTransactionsRequest,
   ListTransactionsResponse,
 } from '../../protocol/messages/list-transactions.ts'
-import { compilePattern } from '../pattern.ts'
 import { type TransactionsState, transactionStatuses } from './state.ts'
 
 export type TransactionDescription = DescribeTransactionsResponse['transactionStates'][number]
@@ -51,11 +50,11 @@ export function listTransactions(
   states: readonly TransactionsState[],
   request: ListTransactionsRequest,
   nowMs: number,
+  compilePattern: (regex: string) => { matches(text: string): boolean } | string,
 ): ListTransactionsResponse {
-  const matchesId = request.transactionalIdPattern
-    ? compilePattern(request.transactionalIdPattern)
-    : () => true
-  if (matchesId === null) return listTransactionsError(errorCode.INVALID_REGULAR_EXPRESSION)
+  const pattern = request.transactionalIdPattern ? compilePattern(request.transactionalIdPattern) : null
+  if (typeof pattern === 'string') return listTransactionsError(errorCode.INVALID_REGULAR_EXPRESSION)
+
   const statuses = new Set(request.stateFilters)
   const producerIds = new Set(request.producerIdFilters)
   const transactionStates: ListTransactionsResponse['transactionStates'][number][] = []
@@ -64,7 +63,7 @@ export function listTransactions(
       if (statuses.size > 0 && !statuses.has(status)) continue
       if (producerIds.size > 0 && !producerIds.has(producerId)) continue
       if (request.durationFilter >= 0n && nowMs - startMs <= request.durationFilter) continue
-      if (matchesId(transactionalId))
+      if (pattern?.matches(transactionalId) ?? true)
         transactionStates.push({ transactionalId, producerId, transactionState: status })
     }
   }

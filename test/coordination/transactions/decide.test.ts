@@ -1,5 +1,7 @@
 /** The transaction state machine, under a host whose markers and timers the test controls. */
+
 import { beforeEach, describe, expect, it } from 'vitest'
+import { compileClientPattern } from '../../../src/broker/coordinators/client-pattern.ts'
 import { applyDecision, applyRecord } from '../../../src/coordination/transactions/apply.ts'
 import { decide, timersAfterLoad } from '../../../src/coordination/transactions/decide.ts'
 import type {
@@ -269,7 +271,12 @@ it('lists ids by state, producer, duration and pattern', () => {
       durationFilter: -1n,
       transactionalIdPattern: null,
     }
-    const response = listTransactions([state], { ...request, ...filters }, context.nowMs + 50)
+    const response = listTransactions(
+      [state],
+      { ...request, ...filters },
+      context.nowMs + 50,
+      compileClientPattern,
+    )
     return response.errorCode || response.transactionStates.map((listed) => listed.transactionalId)
   }
   expect(list({})).toEqual(['idle', 'tx'])
@@ -277,5 +284,6 @@ it('lists ids by state, producer, duration and pattern', () => {
   expect(list({ producerIdFilters: [2n] })).toEqual(['idle'])
   expect(list({ stateFilters: ['Ongoing'], durationFilter: 50n })).toEqual([])
   expect(list({ transactionalIdPattern: 'i.*' })).toEqual(['idle'])
+  expect(list({ transactionalIdPattern: '(?i)ID\\w+' })).toEqual(['idle'])
   expect(list({ transactionalIdPattern: '(' })).toBe(errorCode.INVALID_REGULAR_EXPRESSION)
 })

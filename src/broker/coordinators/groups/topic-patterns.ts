@@ -1,8 +1,9 @@
-/** Matches topic names against the regex subscriptions of consumer groups. RE2 takes linear time for any pattern. */
+/** Matches topic names against the regex subscriptions of consumer groups. */
+
 import type { RE2JS } from 're2js'
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
-import { loadRe2 } from '../../../protocol/lazy-modules.ts'
 import { limits } from '../../../runtime/limits.ts'
+import { compileClientPattern } from '../client-pattern.ts'
 
 interface Pattern {
   readonly compiled: RE2JS
@@ -36,27 +37,14 @@ export class TopicPatterns {
   }
 
   #compile(regex: string): Pattern | string {
-    const pattern = this.#patterns.get(regex) ?? compile(regex)
-    if (typeof pattern === 'string') return pattern
+    const compiled = this.#patterns.get(regex)?.compiled ?? compileClientPattern(regex)
+    if (typeof compiled === 'string') return compiled
+
+    const pattern = this.#patterns.get(regex) ?? { compiled, names: null, matches: [] }
     this.#patterns.delete(regex)
     this.#patterns.set(regex, pattern)
     const [oldest = ''] = this.#patterns.keys()
     if (this.#patterns.size > limits.topicPatternsCachedMax) this.#patterns.delete(oldest)
     return pattern
-  }
-}
-
-function compile(regex: string): Pattern | string {
-  const { topicPatternCharactersMax, topicPatternInstructionsMax } = limits
-  if (regex.length > topicPatternCharactersMax)
-    return `it has more than ${topicPatternCharactersMax} characters`
-  const { RE2JS, RE2JSSyntaxException } = loadRe2()
-  try {
-    const compiled = RE2JS.compile(regex)
-    if (compiled.programSize() > topicPatternInstructionsMax) return 'its repetitions make it too large'
-    return { compiled, names: null, matches: [] }
-  } catch (error) {
-    if (error instanceof RE2JSSyntaxException) return error.getDescription()
-    throw error
   }
 }

@@ -1,6 +1,6 @@
 /** The linear-time matcher for clients' regular expressions. */
 import { expect, it } from 'vitest'
-import { compilePattern } from '../../src/coordination/pattern.ts'
+import { compileClientPattern } from '../../../src/broker/coordinators/client-pattern.ts'
 
 const TEXTS = ['', 'a', 'ab', 'aab', 'abab', 'b', 'tx-1', 'tx-12', 'tx-123', 'tx.1', 'é', 'a{']
 
@@ -8,10 +8,9 @@ it.each([
   ...['a', 'a*b', '(ab)+', 'a|b|', '.*', '^tx-.*$', 'a?b?', '(?:a|b)*?', '(a*)*b', 'a^b'],
   ...['tx-\\d{2}', 'tx-\\d{2,}', 'tx-[0-9]{1,2}', 'tx\\.1', 'tx\\-1', '[^a]', '[a\\-z]+', 'a{'],
 ])('matches whole strings like RegExp: %s', (source) => {
-  const matches = compilePattern(source)
+  const pattern = compileClientPattern(source)
   const reference = new RegExp(`^(?:${source})$`)
-  expect(TEXTS.filter((text) => matches?.(text))).toEqual(TEXTS.filter((text) => reference.test(text)))
-  expect(matches).not.toBeNull()
+  expect(TEXTS.filter((text) => pattern.matches(text))).toEqual(TEXTS.filter((text) => reference.test(text)))
 })
 
 it.each([
@@ -27,8 +26,8 @@ it.each([
   'a{2,1}',
   '(a{999}){999}',
   '(){99999999999}',
-])('rejects %s', (source) => expect(compilePattern(source)).toBeNull())
+])('rejects %s', (source) => expect(compileClientPattern(source)).toBeTypeOf('string'))
 
 it('does not backtrack', () => {
-  expect(compilePattern('(a+)+b')?.('a'.repeat(10_000))).toBe(false)
+  expect(compileClientPattern('(a+)+b').matches('a'.repeat(10_000))).toBe(false)
 })
