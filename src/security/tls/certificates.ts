@@ -7,8 +7,8 @@ import {
   sign,
   X509Certificate,
 } from 'node:crypto'
-import { encode, encodeObjectId, tag } from './der.ts'
-import { nameOf } from './distinguished-name.ts'
+import type { Extension, GeneralName, Name } from '@peculiar/asn1-x509'
+import { loadAsn1, loadX509 } from '../../protocol/lazy-modules.ts'
 import { toPem } from './pem.ts'
 
 /** Both are PEM. The key is unencrypted PKCS #8. */
@@ -35,131 +35,131 @@ const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
 const NAME_CHARACTERS_MAX = 64
 
-const id = {
-  commonName: '2.5.4.3',
-  subjectKeyId: '2.5.29.14',
-  keyUsage: '2.5.29.15',
-  subjectAltName: '2.5.29.17',
-  basicConstraints: '2.5.29.19',
-  authorityKeyId: '2.5.29.35',
-  extendedKeyUsage: '2.5.29.37',
-  serverAuth: '1.3.6.1.5.5.7.3.1',
-  clientAuth: '1.3.6.1.5.5.7.3.2',
-  ecdsaWithSha256: '1.2.840.10045.4.3.2',
-} as const
-
-const TRUE = encode(tag.boolean, Buffer.from([0xff]))
-/** Key usage bits, after the count of unused bits. */
-const DIGITAL_SIGNATURE = encode(tag.bitString, Buffer.from([7, 0x80]))
-const CERTIFICATE_AND_CRL_SIGNING = encode(tag.bitString, Buffer.from([1, 0x06]))
+const COMMON_NAME = '2.5.4.3'
+const ECDSA_WITH_SHA256 = '1.2.840.10045.4.3.2'
 
 interface Issuer {
-  readonly name: Buffer
-  readonly publicKey: KeyObject
+  readonly name: Name
   readonly privateKey: KeyObject
 }
 
 export function createAuthority(options: AuthorityOptions): KeyPair {
+  const x509 = loadX509()
+  const usage = x509.KeyUsageFlags.keyCertSign | x509.KeyUsageFlags.cRLSign
   return createCertificate({ validDays: 3_650, ...options }, null, [
-    extension(id.basicConstraints, true, sequence(TRUE)),
-    extension(id.keyUsage, true, CERTIFICATE_AND_CRL_SIGNING),
+    extension(x509.id_ce_basicConstraints, true, new x509.BasicConstraints({ cA: true })),
+    extension(x509.id_ce_keyUsage, true, new x509.KeyUsage(usage)),
   ])
 }
 
 /** `authority` comes from `createAuthority`. */
 export function issueCertificate(authority: KeyPair, options: CertificateOptions): KeyPair {
-  const { hosts = [] } = options
+  const x509 = loadX509()
   const certificate = new X509Certificate(authority.certificate)
   const privateKey = createPrivateKey(authority.key)
   if (privateKey.asymmetricKeyType !== 'ec' || !certificate.checkPrivateKey(privateKey))
     throw new Error("the authority's key is not the EC key of its certificate")
-  const issuer = {
-    name: nameOf(certificate.raw, 'subject').encoded,
-    publicKey: certificate.publicKey,
-    privateKey,
-  }
-  const purposes = hosts.length > 0 ? [id.serverAuth, id.clientAuth] : [id.clientAuth]
-  return createCertificate(options, issuer, [
-    extension(id.basicConstraints, true, sequence()),
-    extension(id.keyUsage, true, DIGITAL_SIGNATURE),
-    extension(id.extendedKeyUsage, false, sequence(...purposes.map(encodeObjectId))),
-    extension(id.authorityKeyId, false, sequence(encode(tag.implicit, keyId(issuer.publicKey)))),
-    ...(hosts.length > 0 ? [extension(id.subjectAltName, false, sequence(...hosts.map(generalName)))] : []),
-  ])
+  const { subject } = loadAsn1().AsnConvert.parse(certificate.raw, x509.Certificate).tbsCertificate
+
+  const hosts = (options.hosts ?? []).map(generalName)
+  const purposes = hosts.length > 0 ? [x509.id_kp_serverAuth, x509.id_kp_clientAuth] : [x509.id_kp_clientAuth]
+  const keyIdentifier = new x509.KeyIdentifier(keyId(certificate.publicKey))
+  const extensions = [
+    extension(x509.id_ce_basicConstraints, true, new x509.BasicConstraints()),
+    extension(x509.id_ce_keyUsage, true, new x509.KeyUsage(x509.KeyUsageFlags.digitalSignature)),
+    extension(x509.id_ce_extKeyUsage, false, new x509.ExtendedKeyUsage(purposes)),
+    extension(x509.id_ce_authorityKeyIdentifier, false, new x509.AuthorityKeyIdentifier({ keyIdentifier })),
+  ]
+  if (hosts.length > 0)
+    extensions.push(extension(x509.id_ce_subjectAltName, false, new x509.SubjectAlternativeName(hosts)))
+  return createCertificate(options, { name: subject, privateKey }, extensions)
 }
 
 /** Self-signed without `issuer`. */
 function createCertificate(
   { name, nowMs, validDays = 365 }: AuthorityOptions,
   issuer: Issuer | null,
-  extensions: readonly Buffer[],
+  extensions: readonly Extension[],
 ): KeyPair {
   if (name === '' || name.length > NAME_CHARACTERS_MAX)
     throw new RangeError(`the name in a certificate must have 1 to ${NAME_CHARACTERS_MAX} characters`)
+  const x509 = loadX509()
+  const { AsnConvert } = loadAsn1()
   const { publicKey, privateKey } = generateKeyPairSync('ec', { namedCurve: 'P-256' })
-  const commonName = sequence(encodeObjectId(id.commonName), encode(tag.utf8String, Buffer.from(name)))
-  const subject = sequence(encode(tag.set, commonName))
-  const algorithm = sequence(encodeObjectId(id.ecdsaWithSha256))
-  const subjectKeyId = extension(id.subjectKeyId, false, encode(tag.octetString, keyId(publicKey)))
-  const body = sequence(
-    encode(tag.explicit, encode(tag.integer, Buffer.from([2]))),
+
+  const value = new x509.AttributeValue({ utf8String: name })
+  const commonName = new x509.AttributeTypeAndValue({ type: COMMON_NAME, value })
+  const subject = new x509.Name([new x509.RelativeDistinguishedName([commonName])])
+  const algorithm = new x509.AlgorithmIdentifier({ algorithm: ECDSA_WITH_SHA256 })
+  const id = keyId(publicKey)
+  const tbsCertificate = new x509.TBSCertificate({
+    version: x509.Version.v3,
     // Every certificate has a new key, so its id is a unique serial number. The first byte keeps it positive.
-    encode(tag.integer, Buffer.from([1]), keyId(publicKey).subarray(0, 16)),
-    algorithm,
-    issuer?.name ?? subject,
-    sequence(time(nowMs - HOUR_MS), time(nowMs + validDays * DAY_MS)),
+    serialNumber: Uint8Array.of(1, ...id.subarray(0, 16)).buffer,
+    signature: algorithm,
+    issuer: issuer?.name ?? subject,
+    validity: new x509.Validity({
+      notBefore: wholeSeconds(nowMs - HOUR_MS),
+      notAfter: wholeSeconds(nowMs + validDays * DAY_MS),
+    }),
     subject,
-    publicKey.export({ type: 'spki', format: 'der' }),
-    encode(tag.explicit + 3, sequence(...extensions, subjectKeyId)),
+    subjectPublicKeyInfo: AsnConvert.parse(spki(publicKey), x509.SubjectPublicKeyInfo),
+    extensions: new x509.Extensions([
+      ...extensions,
+      extension(x509.id_ce_subjectKeyIdentifier, false, new x509.SubjectKeyIdentifier(id)),
+    ]),
+  })
+
+  const signature = sign(
+    'sha256',
+    Buffer.from(AsnConvert.serialize(tbsCertificate)),
+    issuer?.privateKey ?? privateKey,
   )
-  const signature = sign('sha256', body, issuer?.privateKey ?? privateKey)
-  const certificate = sequence(body, algorithm, encode(tag.bitString, Buffer.from([0]), signature))
+  const signatureValue = Uint8Array.from(signature).buffer
+  const certificate = new x509.Certificate({ tbsCertificate, signatureAlgorithm: algorithm, signatureValue })
   return {
-    certificate: toPem('CERTIFICATE', certificate),
+    certificate: toPem('CERTIFICATE', Buffer.from(AsnConvert.serialize(certificate))),
     key: privateKey.export({ type: 'pkcs8', format: 'pem' }).toString(),
   }
 }
 
-function sequence(...parts: readonly Buffer[]): Buffer {
-  return encode(tag.sequence, ...parts)
+function extension(extnID: string, critical: boolean, value: object): Extension {
+  const { AsnConvert, OctetString } = loadAsn1()
+  return new (loadX509().Extension)({
+    extnID,
+    critical,
+    extnValue: new OctetString(AsnConvert.serialize(value)),
+  })
 }
 
-function extension(objectId: string, isCritical: boolean, value: Buffer): Buffer {
-  return sequence(encodeObjectId(objectId), ...(isCritical ? [TRUE] : []), encode(tag.octetString, value))
+function spki(publicKey: KeyObject): Buffer {
+  return publicKey.export({ type: 'spki', format: 'der' })
 }
 
-function keyId(publicKey: KeyObject): Buffer {
-  const der = publicKey.export({ type: 'spki', format: 'der' })
-  return createHash('sha256').update(der).digest().subarray(0, 20)
+function keyId(publicKey: KeyObject): Uint8Array {
+  return Uint8Array.from(createHash('sha256').update(spki(publicKey)).digest().subarray(0, 20))
 }
 
-/** RFC 5280 requires a two-digit year until 2049. */
-function time(epochMs: number): Buffer {
-  const digits = new Date(epochMs).toISOString().replace(/[-:T]|\.\d+/g, '')
-  return digits < '2050'
-    ? encode(tag.utcTime, Buffer.from(digits.slice(2)))
-    : encode(tag.generalizedTime, Buffer.from(digits))
+/** RFC 5280 forbids fractions of a second. */
+function wholeSeconds(epochMs: number): Date {
+  return new Date(Math.floor(epochMs / 1_000) * 1_000)
 }
 
-function generalName(host: string): Buffer {
-  const address = addressBytes(host)
-  if (address !== null) return encode(tag.implicit + 7, address)
+function generalName(host: string): GeneralName {
+  const { GeneralName } = loadX509()
+  const address = canonicalAddress(host)
+  if (address !== null) return new GeneralName({ iPAddress: address })
   if (host.length > 253 || !/^(\*\.)?[\w-]+(\.[\w-]+)*$/.test(host) || /^[\d.]+$/.test(host))
     throw new RangeError(`${JSON.stringify(host)} is neither a host name nor an IP address`)
-  return encode(tag.implicit + 2, Buffer.from(host))
+  return new GeneralName({ dNSName: host })
 }
 
-/** Null unless `host` is an IP address. */
-function addressBytes(host: string): Buffer | null {
+/** Null unless `host` is an IP address. The library takes neither leading zeros nor an IPv6 address that ends in dots. */
+function canonicalAddress(host: string): string | null {
   if (/^\d{1,3}(\.\d{1,3}){3}$/.test(host)) {
     const bytes = host.split('.').map(Number)
-    return bytes.every((byte) => byte <= 255) ? Buffer.from(bytes) : null
+    return bytes.every((byte) => byte <= 255) ? bytes.join('.') : null
   }
   const url = `tcp://[${host}]`
-  if (!/^[\da-f:.]+$/i.test(host) || !URL.canParse(url)) return null
-  const [head = '', tail = ''] = new URL(url).hostname
-    .slice(1, -1)
-    .split('::')
-    .map((half) => half.replace(/(\w+):?/g, (_, group: string) => group.padStart(4, '0')))
-  return Buffer.from(head + tail.padStart(32 - head.length, '0'), 'hex')
+  return /^[\da-f:.]+$/i.test(host) && URL.canParse(url) ? new URL(url).hostname.slice(1, -1) : null
 }

@@ -17,7 +17,7 @@ const KEYWORDS: ReadonlyMap<string, string> = new Map([
 type NameField = 'subject' | 'issuer'
 
 /** A name of a certificate in DER. */
-export function nameOf(certificate: Buffer, field: NameField): DerValue {
+function nameOf(certificate: Buffer, field: NameField): DerValue {
   const firstIn = (bytes: Buffer): Buffer => decode(bytes)[0]?.content ?? Buffer.alloc(0)
   const fields = decode(firstIn(firstIn(certificate)))
   // A version 1 certificate omits the version field.

@@ -120,6 +120,17 @@ describe('an issued certificate', () => {
     expect(describeCertificate(certificate).notAfterMs).toBe(Date.UTC(2050, 0, 2))
   })
 
+  it.each([
+    ['::1', '0:0:0:0:0:0:0:1'],
+    ['::', '0:0:0:0:0:0:0:0'],
+    ['2001:DB8::', '2001:DB8:0:0:0:0:0:0'],
+    ['::ffff:10.0.0.1', '0:0:0:0:0:FFFF:A00:1'],
+    ['010.0.0.001', '10.0.0.1'],
+  ])('names the address %s', (host, shown) => {
+    const { certificate } = issueCertificate(authority, { name: 'a', nowMs, hosts: [host] })
+    expect(new X509Certificate(certificate).subjectAltName).toBe(`IP Address:${shown}`)
+  })
+
   it('cannot identify a server if it has no hosts', async () => {
     const { certificate: cert, key } = issueCertificate(authority, { name: 'localhost', nowMs })
     await expect(
