@@ -132,10 +132,7 @@ describe('the launcher', () => {
 
   it('refuses to start a broker on Windows, before creating its data directory', () => {
     const cwd = scratchDirectory()
-    // The native codecs are loaded first, because their Windows builds are not installed.
-    const preload = `import '${import.meta.resolve('lz4-napi')}'
-      import '${import.meta.resolve('snappy')}'
-      Object.defineProperty(process, 'platform', { value: 'win32' })`
+    const preload = `Object.defineProperty(process, 'platform', { value: 'win32' })`
     expect(start(ROOT, preload, cwd)).toMatchObject({
       status: 1,
       stderr: expect.stringContaining(

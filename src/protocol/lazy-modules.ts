@@ -1,7 +1,14 @@
 /** Loads packages on first use, and synchronously: a top-level `await import()` would make `require` of Sluice fail. */
 import { createRequire } from 'node:module'
 
-const load = createRequire(import.meta.url)
+const requireModule = createRequire(import.meta.url)
+/** `require` has a cache too, but resolves the name first, and the codecs are loaded for every block. */
+const loaded = new Map<string, unknown>()
+
+function load<Module>(name: string): Module {
+  if (!loaded.has(name)) loaded.set(name, requireModule(name))
+  return loaded.get(name) as Module
+}
 
 /**
  * Null on a platform for which the package has no binary.
@@ -23,4 +30,21 @@ export function loadZstdFallback(): typeof import('@toondepauw/node-zstd') {
 
 export function loadRe2(): typeof import('re2js') {
   return load('re2js')
+}
+
+export function loadSnappy(): typeof import('snappy') {
+  return load('snappy')
+}
+
+export function loadLz4(): typeof import('lz4-napi') {
+  return load('lz4-napi')
+}
+
+/** These two stay at version 2: version 3 is an ES module, which jest cannot load without flags. */
+export function loadAsn1(): typeof import('@peculiar/asn1-schema') {
+  return load('@peculiar/asn1-schema')
+}
+
+export function loadX509(): typeof import('@peculiar/asn1-x509') {
+  return load('@peculiar/asn1-x509')
 }

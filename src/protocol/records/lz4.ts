@@ -4,7 +4,7 @@
  * A block is measured before memory is allocated for it. Message sets of magic 0 include the frame's magic in the
  * header checksum (KIP-57); that is accepted on request. Content and block checksums are verified when present.
  */
-import { compressSync } from 'lz4-napi'
+import { loadLz4 } from '../lazy-modules.ts'
 import { CodecError, type CompressionFailure, catchCodecFailure } from './codec-failure.ts'
 import { decodeLz4Block, lz4BlockSizeBytes } from './lz4-block.ts'
 import { Xxhash32, xxhash32 } from './xxhash32.ts'
@@ -43,7 +43,7 @@ export function* encodeLz4Blocks(bytes: Buffer): Generator<Buffer> {
   for (let at = 0; at < bytes.length; at += WRITTEN_BLOCK_BYTES) {
     const plain = bytes.subarray(at, at + WRITTEN_BLOCK_BYTES)
     // The package prefixes the block with its decompressed size.
-    const compressed = compressSync(plain).subarray(4)
+    const compressed = loadLz4().compressSync(plain).subarray(4)
     const hasShrunk = compressed.length < plain.length
     const header = Buffer.allocUnsafe(4)
     header.writeUInt32LE(hasShrunk ? compressed.length : UNCOMPRESSED_BLOCK + plain.length)

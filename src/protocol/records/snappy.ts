@@ -3,7 +3,7 @@
  *
  * A block starts with its decompressed size. That size is checked before the native package allocates it.
  */
-import { compressSync, uncompressSync } from 'snappy'
+import { loadSnappy } from '../lazy-modules.ts'
 import { CodecError, type CompressionFailure, catchCodecFailure } from './codec-failure.ts'
 
 /** 0x82 "SNAPPY" 0. Two int32 values follow: the version and the minimum compatible version. */
@@ -26,7 +26,7 @@ export function compressSnappy(bytes: Buffer): Buffer {
 /** Yields the part of a framed stream that holds `bytes`. */
 export function* encodeSnappyBlocks(bytes: Buffer): Generator<Buffer> {
   for (let at = 0; at < bytes.length; at += WRITTEN_BLOCK_BYTES) {
-    const block = compressSync(bytes.subarray(at, at + WRITTEN_BLOCK_BYTES))
+    const block = loadSnappy().compressSync(bytes.subarray(at, at + WRITTEN_BLOCK_BYTES))
     const length = Buffer.allocUnsafe(4)
     length.writeInt32BE(block.length)
     yield Buffer.concat([length, block])
@@ -46,6 +46,8 @@ export function decompressSnappy(bytes: Buffer, sizeBytesMax: number): Buffer | 
 
 /** Throws `CodecError`. */
 export function decodeSnappyBlock({ bytes }: SnappyBlock): Buffer {
+  // A binary that is missing must not pass for corrupt data.
+  const { uncompressSync } = loadSnappy()
   try {
     return uncompressSync(bytes) as Buffer
   } catch {

@@ -3,10 +3,10 @@ import { createRequire } from 'node:module'
 import { pipeline } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import zlib from 'node:zlib'
-import { uncompress } from 'snappy'
 import type { CodecPool, EncodeOptions } from '../codec-pool.ts'
 import { limits } from '../limits.ts'
 
+const load = createRequire(import.meta.url)
 const chunkSize = limits.payloadChunkBytes
 const ZSTD_DEFAULT_LEVEL = 3
 /** 8 MiB, the window of level 19. With their own windows, higher levels need up to 700 MiB. */
@@ -18,7 +18,7 @@ export const nodeCodecPool: CodecPool = {
   },
 
   async *decode(codec, bytes) {
-    if (codec === 'snappy') yield (await uncompress(bytes)) as Buffer
+    if (codec === 'snappy') yield (await snappy().uncompress(bytes)) as Buffer
     else if (codec === 'gzip') yield* zlib.createGunzip({ chunkSize }).end(bytes)
     else if (this.streamsZstd) yield* zlib.createZstdDecompress({ chunkSize }).end(bytes)
     else yield await new (zstdFallback().Decoder)().decode(bytes)
@@ -47,5 +47,9 @@ function zstdOptions({ level, sizeBytes }: EncodeOptions): zlib.ZstdOptions {
 }
 
 function zstdFallback(): typeof import('@toondepauw/node-zstd') {
-  return createRequire(import.meta.url)('@toondepauw/node-zstd')
+  return load('@toondepauw/node-zstd')
+}
+
+function snappy(): typeof import('snappy') {
+  return load('snappy')
 }

@@ -1,6 +1,9 @@
 /**
  * `quorum.proto` as data, so that nothing is parsed at runtime. A test compares the two.
  *
+ * Messages generated for `@bufbuild/protobuf` would need no second library, but loading that one takes about four
+ * times as long as protobufjs's light build, at every start of a node and of a test cluster.
+ *
  * Field numbers are never changed or reused, because different versions communicate during a rolling upgrade.
  */
 import type { INamespace } from 'protobufjs/light.js'
