@@ -39,7 +39,7 @@ const SLICE_MS = 20
 const RECORDS_PER_TURN = 64
 /** Also ends a slice if the clock stands still, as in a simulation. */
 const RECORDS_PER_SLICE_MAX = 10_000
-const POLL_MS = { starting: 5, idle: 50 } as const
+const POLL_MS = { waiting: 5, idle: 50 } as const
 const HOUSEKEEPING_INTERVAL_MS = 30_000
 const STOP_TIMEOUT_MS = 10_000
 /** State that fails again this soon after it was rebuilt is not merely corrupt. */
@@ -144,12 +144,15 @@ export class ProcessingLoop {
 
   #pollTimeoutMs(): number {
     const { active } = this.#parts.tasks
-    if (active.some((task) => task.canProcess || task.processor?.hasAsyncWork)) return 0
-    const isStarting = active.some(
-      ({ processor, queues }) => processor === null || queues.some(({ lag }) => lag === null),
+    if (active.some((task) => task.canProcess || task.processor?.acceptsInput === false)) return 0
+
+    // Neither a restore nor an asynchronous call ends a poll when it finishes.
+    const isWaiting = active.some(
+      ({ processor, queues }) =>
+        processor === null || processor.hasAsyncWork || queues.some(({ lag }) => lag === null),
     )
     return Math.min(
-      isStarting ? POLL_MS.starting : POLL_MS.idle,
+      isWaiting ? POLL_MS.waiting : POLL_MS.idle,
       Math.max(1, this.#parts.services.config.commitIntervalMs),
     )
   }
