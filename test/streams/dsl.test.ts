@@ -1,5 +1,5 @@
-/** What the DSL adds to Kafka Streams' semantics, and its errors. test/interop/streams compares the shared operators with Java's. */
-import { setTimeout as sleep } from 'node:timers/promises'
+/** What the DSL adds to Kafka Streams' semantics, and its errors. java-results.test.ts compares the shared operators with Java's. */
+import { setImmediate as nextTurn } from 'node:timers/promises'
 import { describe, expect, it } from 'vitest'
 import {
   defineTopic,
@@ -163,7 +163,7 @@ it('runs asynchronous calls concurrently, never two for a key, and keeps the ord
   const call = async (value, key) => {
     expect(running.has(key)).toBe(false)
     mostRunning = Math.max(mostRunning, running.add(key).size)
-    await sleep(value % 3)
+    for (let turn = 0; turn < value % 3; turn++) await nextTurn()
     running.delete(key)
     return value
   }

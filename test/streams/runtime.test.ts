@@ -1,56 +1,9 @@
 /** Instances on a cluster: topics, restores, scaling, standbys, queries and changes of the topology. */
-import { describe, expect, it, onTestFinished } from 'vitest'
-import { Client } from '../../src/client/index.ts'
-import { startCluster, startSimulation } from '../../src/embedded/testing.ts'
-import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
-import { defineTopic, Streams, StreamsBuilder, serializers, windows } from '../../src/streams/index.ts'
+import { describe, expect, it } from 'vitest'
+import { windows } from '../../src/streams/index.ts'
 import { sluiceIn } from '../cli/simulated-terminal.ts'
 import { runSeed } from './faults/simulate.ts'
-
-const topic = (name: string) => defineTopic(name, { key: serializers.string, value: serializers.json() })
-const [clicks, names, out] = [topic('clicks'), topic('names'), topic('out')]
-const topics = [{ name: 'clicks', partitions: 4 }, { name: 'names', partitions: 2 }, 'out']
-const KEYS = [...'abcdefgh']
-
-function topologyOf(build) {
-  const builder = new StreamsBuilder()
-  build(builder)
-  return builder.build()
-}
-
-const counting = (name = 'counts') =>
-  topologyOf((builder) => builder.stream(clicks).groupByKey().count({ name }).toStream().to(out))
-
-async function simulated() {
-  const world = await startSimulation({ topics })
-  onTestFinished(() => world.close())
-  const client = new Client(world.client())
-  const received = []
-  void (async () => {
-    for await (const { key, value } of client.consumer({ topics: [out] })) received.push(`${key}=${value}`)
-  })()
-  const start = (topology, options = {}) => {
-    const events = []
-    const streams = new Streams(topology, {
-      applicationId: 'app',
-      client: world.client(),
-      storage: 'memory',
-      onEvent: (event) => events.push(event),
-      ...options,
-    })
-    const ended = streams.run().catch((error) => error)
-    return { streams, events, ended: () => world.settled(ended), close: () => world.settled(streams.close()) }
-  }
-  const send = (to, ...records) => world.settled(client.producer().send(to, records))
-  return {
-    world,
-    client,
-    received,
-    start,
-    send,
-    click: () => send(clicks, ...KEYS.map((key) => ({ key, value: 1 }))),
-  }
-}
+import { clicks, counting, KEYS, names, out, scratch, simulated, topic, topologyOf } from './support.ts'
 
 it.each(['exactly-once', 'at-least-once'])(
   'restores its state after a restart, %s',
@@ -221,46 +174,44 @@ it('is reset by the CLI, but not while it runs', async () => {
 })
 
 it('answers queries for any key on any instance, from RocksDB', async () => {
-  await using cluster = await startCluster({ topics })
-  await using client = new Client({ bootstrap: cluster.bootstrap })
-  const directory = temporaryDirectory('sluice-streams-')
-  onTestFinished(directory.remove)
+  const { world, start, send, until } = await simulated()
   const build = (builder) => {
     const grouped = builder.stream(clicks).groupByKey()
     grouped.count({ name: 'counts' })
     grouped.windowedBy(windows.tumbling({ sizeMs: 10, retentionMs: 100 })).count({ name: 'windows' })
   }
-  const options = {
-    applicationId: 'app',
-    client: { bootstrap: cluster.bootstrap },
-    stateDir: directory.path,
-    queries: { secret: 'sixteen-letters!' },
-  }
-  await using first = new Streams(topologyOf(build), options)
-  await using second = new Streams(topologyOf(build), options)
-  const running = Promise.all([first.run(), second.run()])
-  await client.producer().send(
+  const options = { stateDir: scratch(), queries: { secret: 'sixteen-letters!' } }
+  const instances = [start(topologyOf(build), options), start(topologyOf(build), options)]
+  // They open files and ports, which takes real time.
+  await expect
+    .poll(() => world.advance(100).then(() => instances.some(({ streams }) => streams.state === 'created')), {
+      timeout: 50_000,
+    })
+    .toBe(false)
+  const runningCount = ({ streams }) =>
+    streams.metrics().tasks.filter(({ role }) => role === 'running').length
+  await until(() => instances.every((instance) => runningCount(instance) === 2))
+  await send(
     clicks,
-    KEYS.flatMap((key, index) => [5, 15].map((timestampMs) => ({ key, value: index, timestampMs }))),
+    ...KEYS.flatMap((key, index) => [5, 15].map((timestampMs) => ({ key, value: index, timestampMs }))),
   )
-  const activeCounts = () =>
-    [first, second].map((streams) => streams.metrics().tasks.filter(({ role }) => role === 'running').length)
-  await expect.poll(activeCounts, { timeout: 20_000 }).toEqual([2, 2])
-  for (const streams of [first, second]) {
+  await world.advance('1s')
+
+  for (const { streams } of instances) {
     const counts = streams.query('counts')
-    const results = async () => ({
+    expect({
       counts: await Promise.all([...KEYS, 'none'].map((key) => counts.get(key))),
       range: (await counts.range({ from: 'b', limit: 3 })).map(({ key }) => key),
       windows: await streams.query('windows').windows({ key: 'h', fromMs: 10 }),
-    })
-    await expect.poll(results, { timeout: 20_000 }).toEqual({
+    }).toEqual({
       counts: [...KEYS.map(() => 2), null],
       range: ['b', 'c', 'd'],
       windows: [{ key: { key: 'h', startMs: 10, endMs: 20 }, value: 1, timestampMs: 15 }],
     })
+    await expect(streams.query('windows').get('a')).rejects.toThrow('is queried with windows')
   }
-  await expect(first.query('windows').get('a')).rejects.toThrow('is queried with windows')
-  await Promise.all([first.close(), second.close(), running])
+  for (const instance of instances) await instance.close()
+  for (const { ended } of instances) expect(await ended()).toBeUndefined()
 })
 
 it.each([1, 2])('has exactly-once results under faults, with seed %i', async (seed) => {

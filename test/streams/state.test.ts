@@ -1,9 +1,9 @@
 /** The layers under every store, against simple models: codecs, the write buffer, and both backends. */
+
 import { readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import fc from 'fast-check'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
 import { Decimal, Timestamp } from '../../src/serde/values.ts'
 import { delimit, readDelimited } from '../../src/streams/encoding/bytes.ts'
 import { defaultKeyCodec, defaultValueCodec } from '../../src/streams/encoding/codec.ts'
@@ -11,15 +11,10 @@ import { loadRocksDb, RocksBackend } from '../../src/streams/node/rocksdb-backen
 import { MemoryBackend } from '../../src/streams/state/backend.ts'
 import { BufferedStore } from '../../src/streams/state/buffered-store.ts'
 import { stores } from '../../src/streams/state/store-definition.ts'
+import { scratch } from './support.ts'
 
 const checkpoint = { topicId: 'id', offset: 7, wallMs: 1 }
 const seeded = (numRuns: number) => ({ seed: 1, numRuns })
-
-function scratch(): string {
-  const directory = temporaryDirectory('sluice-streams-')
-  onTestFinished(directory.remove)
-  return directory.path
-}
 
 async function rocks(path = scratch(), onDiscard = (reason) => expect.unreachable(reason)) {
   const backend = new RocksBackend(await loadRocksDb(), path, onDiscard)

@@ -1,6 +1,6 @@
 /** The assignment of tasks, over repeated rebalances. */
 import fc from 'fast-check'
-import { expect, it } from 'vitest'
+import { describe, expect, it } from 'vitest'
 import { assignTasks } from '../../src/streams/runtime/task-assignment.ts'
 
 const tasksOf = (count: number) =>
@@ -65,4 +65,60 @@ it('gives each stateful task its standbys, and fails over to them', () => {
   const [lost, ...survivors] = instances
   const heir = survivors.find(({ warm }) => warm.includes(lost.active[0]))
   expect(assignTasks(tasks, survivors, 1).get(heir.id).active).toContain(lost.active[0])
+})
+
+describe('a stateful task', () => {
+  const stateful = (count: number) =>
+    Array.from({ length: count }, (_, index) => ({ id: String(index), isStateful: true }))
+  /** An instance is `ACTIVE/WARM/LOCAL`, and its result `ACTIVE/STANDBY/WARM-UP`, with a digit per task. */
+  function assigned(tasks, standbys, ...facts) {
+    const instances = facts.map((text, id) => {
+      const [active, warm, local] = text.split('/').map((digits) => [...digits])
+      return { id: String(id), active, warm, local }
+    })
+    return [...assignTasks(tasks, instances, standbys).values()].map(({ active, standby, warmUp }) =>
+      [active, standby, warmUp].map((ids) => ids.toSorted().join('')).join('/'),
+    )
+  }
+
+  it.each([
+    ['is spread over fresh instances in turn', 5, 0, ['//', '//'], ['024//', '13//']],
+    ['stays with its owner while its target warms up', 2, 0, ['01/01/01', '//'], ['01//', '/1/1']],
+    ['moves to where it is ready, rather than another task', 2, 0, ['01/01/01', '/0/0'], ['1//', '0//']],
+    ['stays if the load is as even as it can be', 3, 0, ['0/012/012', '12/012/012'], ['0//', '12//']],
+    ['prefers warm state for the remainder', 3, 0, ['0/0/0', '1/12/12'], ['0//', '12//']],
+    ['prefers old files to none', 2, 0, ['//1', '//0'], ['1//', '0//']],
+    ['prefers old files for the remainder', 3, 0, ['0/0/0', '1/1/12'], ['0//', '12//']],
+    [
+      'waits on its last owner, not on a standby',
+      3,
+      0,
+      ['0/02/02', '12/12/12', '//'],
+      ['0//', '12//', '/2/2'],
+    ],
+    [
+      'waits on the less loaded of its standbys',
+      4,
+      0,
+      ['0/023/023', '1/123/123', '//', '//'],
+      ['02//', '13//', '/2/2', '/3/3'],
+    ],
+    [
+      'has its standby where it is warm, and else where it has files',
+      1,
+      2,
+      ['0/0/0', '//', '//0', '/0/0'],
+      ['0//', '//', '/0/', '/0/'],
+    ],
+    ['has one standby where it is warm', 1, 1, ['0/0/0', '//0', '/0/0'], ['0//', '//', '/0/']],
+    ['spreads its standbys', 3, 1, ['0/0/0', '1/1/1', '2/2/2', '//'], ['0/1/', '1/0/', '2//', '/2/']],
+    ['has no more standbys than there are other instances', 1, 3, ['0/0/0', '//'], ['0//', '/0/']],
+  ])('%s', (_title, count, standbys, facts, expected) => {
+    expect(assigned(stateful(count), standbys, ...facts)).toEqual(expected)
+  })
+
+  it('differs from a stateless one, which moves at once and has no standby', () => {
+    const stateless = stateful(2).map((task) => ({ ...task, isStateful: false }))
+    expect(assigned(stateless, 1, '01/01/', '//')).toEqual(['0//', '1//'])
+  })
 })

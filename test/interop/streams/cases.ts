@@ -10,7 +10,7 @@ const STORES = ['none', 'none', 'named', 'versioned']
 const JOINS = ['inner', 'left', 'outer']
 
 /** The operator, what it returns, its second parent, its variants and its kinds of store. */
-const OPERATORS = [
+export const OPERATORS = [
   ['stream.filter', 'stream', null, ['is', 'not']],
   ['stream.mapValues', 'stream'],
   ['stream.flatMapValues', 'stream'],

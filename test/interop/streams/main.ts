@@ -7,47 +7,16 @@
  * When one record reaches both sides of a join through different repartition topics, neither engine specifies which side is first.
  * A difference in such a topology is counted as `raced`.
  *
- * It needs Java and Maven. Java's results are cached by case, in the temporary directory.
+ * It needs Java and Maven, and exits with 1 on any difference that `KNOWN_DIFFERENCES` does not list.
  */
-import { execFileSync } from 'node:child_process'
-import { createHash } from 'node:crypto'
-import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { java } from '../programs.ts'
 import { caseOf } from './cases.ts'
+import { javaResults, KNOWN_DIFFERENCES } from './java-results.ts'
 import { runCase } from './run-case.ts'
 
 const [count = 1_100, firstSeed = 1] = process.argv.slice(2).map(Number)
-const CACHE = join(tmpdir(), 'sluice-interop/streams-results')
-const oracle = readFileSync(join(import.meta.dirname, '../java/StreamsOracle.java'), 'utf8')
-
-const cases = Array.from({ length: count }, (_, index) => {
-  const generated = caseOf(firstSeed + index)
-  const text = [...generated.steps, ...generated.inputs, 'end\n'].join('\n')
-  return {
-    ...generated,
-    seed: firstSeed + index,
-    text,
-    file: join(
-      CACHE,
-      createHash('sha256')
-        .update(oracle + text)
-        .digest('hex'),
-    ),
-  }
-})
-
-const missing = cases.filter(({ file }) => !existsSync(file))
-if (missing.length > 0) {
-  const [command, ...words] = java('StreamsOracle')
-  const input = missing.map(({ text }) => text).join('')
-  const results = execFileSync(command, words, { input, encoding: 'utf8', maxBuffer: 2 ** 30 }).split(
-    /^end\n/m,
-  )
-  mkdirSync(CACHE, { recursive: true })
-  for (const [index, { file }] of missing.entries()) writeFileSync(file, results[index])
-}
+const cases = javaResults(
+  Array.from({ length: count }, (_, index) => ({ ...caseOf(firstSeed + index), seed: firstSeed + index })),
+)
 
 function attempt(generated): string[] {
   try {
@@ -58,14 +27,16 @@ function attempt(generated): string[] {
 }
 
 const totals = { equal: 0, records: 0, refusedByBoth: 0, failedInJava: 0, raced: 0, different: 0 }
+const unknown = []
 for (const generated of cases) {
-  const [expected, actual] = [
-    readFileSync(generated.file, 'utf8').split('\n').slice(0, -1),
-    attempt(generated),
-  ]
+  const { expected, seed } = generated
+  const actual = attempt(generated)
   const failure = expected.find((line) => line.startsWith('error'))
   const at = expected.findIndex((line, index) => line !== actual[index])
-  if (failure !== undefined && actual[0].startsWith('error')) totals.refusedByBoth++
+  const isRefused = failure !== undefined && actual[0].startsWith('error')
+  if (at >= 0 && !isRefused && !KNOWN_DIFFERENCES.includes(seed)) unknown.push(seed)
+
+  if (isRefused) totals.refusedByBoth++
   else if (failure !== undefined && expected[at] === failure) {
     totals.failedInJava++
     console.log(`seed ${generated.seed}: Java failed: ${failure.slice(0, 200)}`)
@@ -89,4 +60,5 @@ for (const generated of cases) {
   }
 }
 console.log(totals)
-process.exitCode = totals.different > 0 ? 1 : 0
+if (unknown.length > 0) console.log(`Not in KNOWN_DIFFERENCES: ${unknown.join(', ')}`)
+process.exitCode = unknown.length > 0 ? 1 : 0

@@ -1,0 +1,62 @@
+/** One-line bugs in `sluice/streams`. The named tests must fail with each. */
+const SOURCE = 'src/streams'
+const TESTS = 'test/streams'
+
+export const bugs = [
+  {
+    name: 'a session drops a record on its boundary as late',
+    file: `${SOURCE}/operators/session-windows.ts`,
+    from: 'closeDelayMs(windows) < input',
+    to: 'closeDelayMs(windows) <= input',
+    tests: [`${TESTS}/operators.test.ts`],
+  },
+  {
+    name: 'the right side of a join does not mirror the window',
+    file: `${SOURCE}/operators/stream-joins.ts`,
+    from: 'beforeMs: afterMs,\n    afterMs: beforeMs,',
+    to: 'beforeMs,\n    afterMs,',
+    tests: [`${TESTS}/java-results.test.ts`],
+  },
+  {
+    name: 'at least once, the changelog is written before the outputs are acknowledged',
+    file: `${SOURCE}/runtime/commit.ts`,
+    from: 'changed.length > 0) {\n    await writer.flush()',
+    to: 'changed.length > 0) {',
+    tests: [`${TESTS}/commits.test.ts`],
+  },
+  {
+    name: 'a replaced member overwrites the changelog of its successor',
+    file: `${SOURCE}/runtime/commit.ts`,
+    from: 'await consumer.commit(tasks.flatMap(({ committedOffsets }) => committedOffsets))',
+    to: '',
+    tests: [`${TESTS}/commits.test.ts`],
+  },
+  {
+    name: 'a task does not wait for an input that is still being fetched',
+    file: `${SOURCE}/runtime/input-queues.ts`,
+    from: 'if (head === undefined && queue.lag !== 0) return null',
+    to: '',
+    tests: [`${TESTS}/commits.test.ts`],
+  },
+  {
+    name: 'a restore ends before the offset that the last commit recorded',
+    file: `${SOURCE}/runtime/restorer.ts`,
+    from: 'Math.max(endOffset, followed.endOffsetMin)',
+    to: 'endOffset',
+    tests: [`${TESTS}/restore.test.ts`],
+  },
+  {
+    name: 'tasks start before the global tables are loaded',
+    file: `${SOURCE}/runtime/instance.ts`,
+    from: 'await abortable(loaded, signal)',
+    to: 'void loaded.catch(fail)',
+    tests: [`${TESTS}/restore.test.ts`],
+  },
+  {
+    name: 'an instance answers queries after its session has ended',
+    file: `${SOURCE}/runtime/instance.ts`,
+    from: 'this.#consumer.isSessionLive',
+    to: 'true',
+    tests: [`${TESTS}/topics-and-queries.test.ts`],
+  },
+]

@@ -1,0 +1,80 @@
+/** RocksDB and the state directory. */
+import { mkdirSync, rmSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { StateError } from '../../src/streams/index.ts'
+import { loadRocksDb, RocksBackend } from '../../src/streams/node/rocksdb-backend.ts'
+import { openStateDirectory } from '../../src/streams/node/state-directory.ts'
+import { scratch } from './support.ts'
+
+const checkpoint = { topicId: 'id', offset: 7, wallMs: 1 }
+
+describe('on disk', () => {
+  it.each([
+    ['it has format version 2', '\0checkpoint', '{"version":2}'],
+    ['it has no checkpoint', 'da', '1'],
+  ])('a store starts empty if %s', async (reason, key, value) => {
+    const binding = await loadRocksDb()
+    const path = scratch()
+    const database = binding.open(path, { encoding: 'binary', keyEncoding: 'binary' })
+    database.putSync(Buffer.from(key), Buffer.from(value))
+    database.close()
+    const reasons = []
+    const backend = new RocksBackend(binding, path, (found) => reasons.push(found))
+    onTestFinished(() => backend.close())
+    expect([reasons, backend.checkpoint, backend.get('da')]).toEqual([[reason], null, undefined])
+  })
+
+  it('a store that fails reports a StateError, until it is cleared', async () => {
+    const backend = new RocksBackend(await loadRocksDb(), scratch(), expect.unreachable)
+    onTestFinished(() => backend.close())
+    backend.write(
+      [
+        ['da', '1'],
+        ['db', '2'],
+        ['dc', '3'],
+      ],
+      checkpoint,
+    )
+    expect([backend.scan({ from: 'd', to: 'e' }, 2).length, backend.checkpoint, backend.hasFailed]).toEqual([
+      2,
+      checkpoint,
+      false,
+    ])
+    backend.close()
+    for (const use of [
+      () => backend.get('da'),
+      () => backend.scan({ from: 'd', to: 'e' }, 1),
+      () => backend.write([], checkpoint),
+    ]) {
+      expect(use).toThrow(StateError)
+      expect(use).toThrow('the store is closed')
+    }
+    expect(backend.hasFailed).toBe(true)
+    backend.clear()
+    expect([backend.hasFailed, backend.get('da')]).toEqual([false, undefined])
+  })
+
+  it('each instance locks the first free slot, whose id and stores a successor finds', async () => {
+    const root = scratch()
+    const openSlot = () => openStateDirectory(root, 'app', expect.unreachable)
+    const first = await openSlot()
+    const second = await openSlot()
+    for (const partition of [0, 12]) first.open({ store: 's', partition }).close()
+    mkdirSync(join(root, 'app/0/s/other'))
+    writeFileSync(join(root, 'app/0/s/7'), '')
+    first.remove({ store: 's', partition: 0 })
+    first.close()
+
+    const third = await openSlot()
+    expect([third.instanceId, third.list(), second.list()]).toEqual([
+      first.instanceId,
+      [{ store: 's', partition: 12 }],
+      [],
+    ])
+    expect(second.instanceId).not.toBe(first.instanceId)
+    rmSync(join(root, 'app/0'), { recursive: true })
+    expect(third.list()).toEqual([])
+    for (const directory of [second, third]) directory.close()
+  })
+})
