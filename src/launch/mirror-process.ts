@@ -1,17 +1,26 @@
 /** Connects the `sluice mirror` commands to the mirror. */
+
 import type { MirrorHost, MirrorOptions } from '../cli/mirror/mirror.ts'
+import { createNodeClock } from '../runtime/node/clock.ts'
 import type { Terminal } from '../runtime/terminal.ts'
+import { repeat } from '../runtime/waiting.ts'
+import { nodeServiceWorld } from '../services/common/world.ts'
 import { startMirror } from '../services/connect/mirror/mirror.ts'
 import { readMirrorConfig } from '../services/connect/mirror/mirror-config.ts'
 import { mirrorStatus } from '../services/connect/mirror/status.ts'
 import { serve } from './service-process.ts'
 
 export async function startMirrorProcess(terminal: Terminal, options: MirrorOptions): Promise<void> {
-  const { flows, service } = await readMirrorConfig(options)
-  await serve(terminal, 'mirror', service, (log) => startMirror(flows, service, log))
+  const { flows, service } = await readMirrorConfig(options, nodeServiceWorld)
+  await serve(terminal, 'mirror', service, (log) =>
+    startMirror(flows, { config: service, log, world: nodeServiceWorld }),
+  )
 }
 
 export const readMirrorStatus: MirrorHost['status'] = async (options, query) => {
-  const { flows } = await readMirrorConfig(options)
-  return await Promise.all(flows.map((flow) => mirrorStatus(flow, query)))
+  const { flows } = await readMirrorConfig(options, nodeServiceWorld)
+  // A service's timers keep no process alive, and the status waits for the source to be quiet.
+  const keepAlive = repeat(createNodeClock({ keepsAlive: true }), 60_000, () => {})
+  const statuses = flows.map((flow) => mirrorStatus(flow, query, nodeServiceWorld))
+  return await Promise.all(statuses).finally(() => keepAlive.cancel())
 }

@@ -38,3 +38,8 @@ export function repeat(clock: Clock, intervalMs: number, callback: () => void): 
   let timer = clock.schedule(intervalMs, run)
   return { cancel: () => timer.cancel() }
 }
+
+/** Lets the event loop run its I/O and timers, for a loop whose other awaits may never wait. */
+export function nextTurn(clock: Clock): Promise<void> {
+  return new Promise((resolve) => clock.endOfTurn(resolve))
+}

@@ -1,7 +1,9 @@
 /** Assembles a Connect worker. */
+
 import { sharedAbortController } from '../../client/abort.ts'
 import { Client } from '../../client/client.ts'
 import { ClientError } from '../../client/client-error.ts'
+import { messageOf } from '../../common/errors.ts'
 import { decodeProperties, parseProperties } from '../../common/properties.ts'
 import { Resources } from '../../common/resources.ts'
 import { readConfigFile } from '../common/config.ts'
@@ -89,19 +91,20 @@ async function runStandalone(context: WorkerContext, worker: Worker, leaderUrl: 
       const { name, properties, state } = readConnectorFile(path)
       await new Connectors(context).put(term, name, properties, state)
     } catch (error) {
-      throw new Error(`${path}: ${(error as Error).message}`)
+      throw new Error(`${path}: ${messageOf(error)}`)
     }
 }
 
 export function startConnect(service: ServiceContext): Promise<RunningService> {
   return runService(async (resources) => {
-    const { log } = service
+    const { log, world } = service
     const config = workerConfigOf(service.config)
     const { connection, connections } = await connectionsOf(service)
-    const cluster = resources.add(service.world.connect({ ...connection, clientId: 'sluice-connect' }))
+    const cluster = resources.add(world.connect({ ...connection, clientId: 'sluice-connect' }))
     const client = new Client(cluster)
     // Tasks have waited for their own writes, and the cluster may be down.
     resources.add({ close: () => client.close({ signal: AbortSignal.abort() }) })
+
     // Closed after the server, so that requests in progress still have their stores.
     const background = resources.add(new Resources())
     const server = resources.add(
@@ -117,22 +120,36 @@ export function startConnect(service: ServiceContext): Promise<RunningService> {
     const directories = config.allowedDirectories.length > 0 ? config.allowedDirectories : presets
     const providers = new ConfigProviders(service.config, directories)
     server.checkConfigs()
+
     const plugins = new Plugins(await loadPluginPath(config.pluginPath, log))
     await checkConverters(config, plugins)
     const { failures, ...stores } =
       config.offsetFile === null
-        ? await openDistributedStores(client, config, background, log)
+        ? await openDistributedStores({ client, clock: world.clock, config, log }, background)
         : await openStandaloneStores(config.offsetFile)
     const metrics = new ConnectMetrics(server.metrics)
-    const context = { ...stores, config, log, plugins, providers, directories, metrics, client, connections }
+    const context = {
+      ...stores,
+      world,
+      config,
+      log,
+      plugins,
+      providers,
+      directories,
+      metrics,
+      client,
+      connections,
+    }
+
     let worker: Worker | null = null
-    const forwarder = new Forwarder(service.world.http, server.listener)
+    const forwarder = new Forwarder(world.http, server.listener)
     acceptJson(server.app, /^application\/json\b/, parseExactJson)
     addRoutes(new Router(server.app, context, forwarder, () => worker?.assignment ?? NO_ASSIGNMENT), context)
     const bound = await server.listen()
     const url = new URL(bound.url)
     url.hostname = config.advertisedHost || url.hostname
     url.port = String(config.advertisedPort || url.port)
+
     worker = background.add(new Worker(context, url.host))
     if (config.offsetFile !== null) await runStandalone(context, worker, url.origin)
     const group =

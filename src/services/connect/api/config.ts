@@ -1,4 +1,5 @@
 /** Declares a plugin's configs, and parses and validates their values. */
+import { messageOf } from '../../../common/errors.ts'
 import { ConfigError } from './errors.ts'
 
 export type Properties = Readonly<Record<string, string>>
@@ -150,7 +151,7 @@ export function validateConfig<Config>(
       else if (declared.default !== undefined) config[name] = declared.default
       else problems.set(name, 'is required')
     } catch (error) {
-      problems.set(name, (error as Error).message)
+      problems.set(name, messageOf(error))
     }
   }
   if (problems.size === 0)

@@ -3,16 +3,25 @@
  *
  * Tasks share the worker's event loop, so they must not block it. The worker never overlaps two calls to one sink task.
  */
+
 import type { Client } from '../../../client/client.ts'
 import type { RecordMetadata } from '../../../client/producer/records.ts'
 import type { PartitionOffset, TopicPartition } from '../../../client/types.ts'
+import type { Clock } from '../../../runtime/clock.ts'
+import type { StreamingHttpClient } from '../../../runtime/http-client.ts'
 import type { Log } from '../../../runtime/log.ts'
 import type { ConfigDefinition, ConfigProblems, Properties } from './config.ts'
 import type { SinkRecord, SourceOffset, SourcePartition, SourceRecord } from './records.ts'
 
 export type Awaitable<T> = T | Promise<T>
 
-export interface PluginContext {
+/** A plugin that waits and calls servers only through these can be tested without real time or a network. */
+export interface PluginWorld {
+  readonly clock: Clock
+  readonly http: StreamingHttpClient
+}
+
+export interface PluginContext extends PluginWorld {
   readonly connectorName: string
   /** Every config as text, with the placeholders of config providers resolved. A task's include those from `taskConfigs`. */
   readonly properties: Properties

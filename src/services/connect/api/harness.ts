@@ -1,10 +1,20 @@
 /** Runs a connector's task in a test, without a worker or a broker. */
+
 import { resolve } from 'node:path'
 import type { Client } from '../../../client/client.ts'
 import type { PartitionOffset, TopicPartition } from '../../../client/types.ts'
 import { type Log, silentLog } from '../../../runtime/log.ts'
+import { createNodeClock } from '../../../runtime/node/clock.ts'
+import { nodeHttpClient } from '../../../runtime/node/http/client.ts'
 import { type Properties, parseConfig } from './config.ts'
-import type { Connector, OffsetReader, SinkConnector, SourceConnector, TaskContext } from './connector.ts'
+import type {
+  Connector,
+  OffsetReader,
+  PluginWorld,
+  SinkConnector,
+  SourceConnector,
+  TaskContext,
+} from './connector.ts'
 import {
   type ConnectRecord,
   type SinkRecord,
@@ -13,7 +23,7 @@ import {
   sourcePartitionKey,
 } from './records.ts'
 
-export interface HarnessOptions {
+export interface HarnessOptions extends Partial<PluginWorld> {
   /** Only for a connector that uses `context.client`. */
   readonly client?: Client
   readonly log?: Log
@@ -56,9 +66,12 @@ async function prepare<Config>(
   options: HarnessOptions,
   reader: OffsetReader,
 ) {
+  const { clock = createNodeClock({ keepsAlive: true }), http = nodeHttpClient } = options
   const stopping = new AbortController()
   const contextOf = (own: Properties): TaskContext & OffsetReader => ({
     ...reader,
+    clock,
+    http,
     connectorName: 'test',
     taskId: options.taskId ?? 0,
     properties: own,
@@ -108,7 +121,7 @@ export async function testSource<Config>(
   const poll = async (): Promise<readonly SourceRecord[]> => {
     const records = await task.poll()
     if (records.length === 0 && task.offsetsOf === undefined) return records
-    const results = records.map(({ topic, partition = 0, timestampMs = Date.now() }) => ({
+    const results = records.map(({ topic, partition = 0, timestampMs = context.clock.wallMs() }) => ({
       topic,
       partition,
       timestampMs,
@@ -174,7 +187,13 @@ export async function testSink<Config>(
     async put(inputs) {
       const records: SinkRecord[] = []
       for (const input of inputs) {
-        const { topic = 'test', partition = 0, timestampMs = Date.now(), key = null, value = null } = input
+        const {
+          topic = 'test',
+          partition = 0,
+          timestampMs = context.clock.wallMs(),
+          key = null,
+          value = null,
+        } = input
         const name = nameOf({ topic, partition })
         if (!positions.has(name)) await task.open?.([{ topic, partition }])
         const offset = input.offset ?? positions.get(name)?.offset ?? 0

@@ -2,6 +2,8 @@
 
 export type { RecordMetadata } from '../../../client/producer/records.ts'
 export type { PartitionOffset, TopicPartition } from '../../../client/types.ts'
+export type { Clock } from '../../../runtime/clock.ts'
+export type { StreamingHttpClient } from '../../../runtime/http-client.ts'
 export type { Log } from '../../../runtime/log.ts'
 export { Decimal, Timestamp } from '../../../serde/values.ts'
 export {
@@ -25,6 +27,7 @@ export {
   defineSource,
   type OffsetReader,
   type PluginContext,
+  type PluginWorld,
   type SinkConnector,
   type SinkTask,
   type SinkTaskContext,

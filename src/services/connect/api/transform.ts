@@ -1,6 +1,7 @@
 /** The plugins that work on single records: transforms, predicates and converters. */
+
 import type { Properties } from './config.ts'
-import type { Awaitable, Plugin } from './connector.ts'
+import type { Awaitable, Plugin, PluginWorld } from './connector.ts'
 import type { ConnectRecord } from './records.ts'
 import type { Data, Schema, SchemaAndValue } from './schema.ts'
 
@@ -29,7 +30,7 @@ export interface ConverterPlugin<Config = unknown> extends Plugin<Config> {
   readonly type: 'converter'
   create(
     config: Config,
-    context: { readonly isKey: boolean; readonly properties: Properties },
+    context: { readonly isKey: boolean; readonly properties: Properties } & Partial<PluginWorld>,
   ): Awaitable<Converter>
 }
 

@@ -19,7 +19,9 @@ export function assignTasks(
     tasks: owned.filter((task) => free.delete(task)),
   }))
   shares.sort((a, b) => b.tasks.length - a.tasks.length || (a.memberId < b.memberId ? -1 : 1))
-  const [base, remainder] = [Math.floor(tasks.length / members.length), tasks.length % members.length]
+
+  const base = Math.floor(tasks.length / members.length)
+  const remainder = tasks.length % members.length
   const position = new Map(tasks.map((task, index) => [task, index]))
   for (const [index, share] of shares.entries()) {
     const quota = base + (index < remainder ? 1 : 0)
@@ -31,6 +33,7 @@ export function assignTasks(
         (_, kept) => owned[Math.floor((kept * owned.length) / quota)] as string,
       )
   }
+
   for (const task of free)
     shares
       .reduce((least, share) => (share.tasks.length < least.tasks.length ? share : least))

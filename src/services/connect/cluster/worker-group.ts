@@ -1,9 +1,12 @@
 /** A worker's membership in its group, which elects the leader and assigns the tasks. */
+
 import { sharedAbortController } from '../../../client/abort.ts'
 import { ClientError } from '../../../client/client-error.ts'
 import type { Cluster } from '../../../client/cluster.ts'
 import type { Generation, JoinedGroup } from '../../../client/group/classic-member.ts'
 import { ClassicMembership } from '../../../client/group/classic-membership.ts'
+import { reportedElsewhere } from '../../../common/errors.ts'
+import { timeoutSignal } from '../../../runtime/waiting.ts'
 import { NO_ASSIGNMENT, type Worker } from '../runtime/worker.ts'
 import type { WorkerContext } from '../runtime/worker-context.ts'
 import { assignTasks } from './assignor.ts'
@@ -41,12 +44,16 @@ export class WorkerGroup {
       },
     )
     this.failure = new Promise((_resolve, reject) => void this.#membership.run().catch(reject))
-    this.failure.catch(() => {})
-    let pending: NodeJS.Immediate | undefined
+    // The service takes this promise only when it has started.
+    void reportedElsewhere(this.failure)
+
+    let isPending = false
     // Deferred, so that the records of one write take effect together.
     context.configs.onChange = () => {
-      clearImmediate(pending)
-      pending = setImmediate(() => {
+      if (isPending) return
+      isPending = true
+      context.world.clock.endOfTurn(() => {
+        isPending = false
         worker.reconcile()
         this.#rejoinIfTasksChanged()
       })
@@ -66,10 +73,11 @@ export class WorkerGroup {
   }
 
   async #assign({ members }: JoinedGroup): Promise<Map<string, Buffer>> {
-    const { configs, configLog, config } = this.#context
-    await configLog.catchUp(AbortSignal.timeout(config.sessionTimeoutMs)).catch((error: Error) => {
+    const { configs, configLog, config, world } = this.#context
+    await configLog.catchUp(timeoutSignal(world.clock, config.sessionTimeoutMs)).catch((error: Error) => {
       throw new ClientError('TIMED_OUT', `cannot read ${config.configTopic.name}: ${error.message}`, true)
     })
+
     const { taskKeys } = configs
     this.#assignedKeys = JSON.stringify(taskKeys)
     const owners = members.map(({ memberId, metadata }) => ({
@@ -93,6 +101,7 @@ export class WorkerGroup {
     this.#context.log.info(
       `Joined generation ${generation} with ${tasks.length} tasks; the leader is ${leaderUrl}`,
     )
+
     await this.#worker.assign({ generation, taskKeys, leaderUrl, term: this.#term?.signal ?? null })
     if (hasRevoked) this.#membership.requestRejoin()
     this.#rejoinIfTasksChanged()

@@ -1,6 +1,7 @@
 /** The connector configs that the worker reads itself. */
+
 import { type ConfigOf, defineConfig, key } from '../api/index.ts'
-import { compilePattern, patternProblem } from './patterns.ts'
+import { compilePattern, patternProblem, patternsProblem } from './patterns.ts'
 
 const TASKS_MAX = 1_000
 const NAME_LENGTH_MAX = 200
@@ -137,9 +138,6 @@ export const SOURCE_CONFIG = defineConfig(
     },
   },
 )
-
-const patternsProblem = (patterns: readonly string[]): string | undefined =>
-  patterns.map(patternProblem).find(Boolean)
 
 /** Under `topic.creation.GROUP.`. The other keys are topic configs. */
 export const TOPIC_GROUP_CONFIG = defineConfig(

@@ -90,6 +90,7 @@ class Inspector {
     const common = this.#parse('', 'Common', COMMON_CONFIG, properties, () => true)
     const plugin = await this.#load('connector', 'connector.class', common['connector.class'])
     if (plugin === undefined) return null
+
     const typed: ConfigDefinition = plugin.type === 'sink' ? SINK_CONFIG : SOURCE_CONFIG
     const own = this.#parse('', 'Common', typed, properties, (name) => !declares(typed, name))
     const prefixes = [
@@ -102,6 +103,7 @@ class Inspector {
       isTask || declares(COMMON_CONFIG, name) || declares(typed, name) || isUnder(name, prefixes)
     const config = this.#parse('', 'Connector', plugin.config, properties, isForeign)
     if (plugin.type === 'source') this.#checkTopicGroups(own as SourceConfig)
+
     const converters = {
       key: await this.#converter('key', plugin),
       value: await this.#converter('value', plugin),
@@ -111,6 +113,7 @@ class Inspector {
     const producer = this.#client('producer', PRODUCER_CONFIG)
     const consumer = this.#client('consumer', CONSUMER_CONFIG)
     this.#refuse('admin.override.', [], "is not supported: a connector uses the worker's admin client")
+
     if (this.problems.size > 0) return null
     return {
       plugin,
@@ -161,6 +164,7 @@ class Inspector {
     const name = connector.usesRawBytes ? 'ByteArrayConverter' : this.#properties[key]?.trim()
     const plugin = await this.#load('converter', key, name || preset.name)
     if (plugin === undefined) return undefined
+
     const given = { ...(!name && preset.properties), ...withPrefix(this.#properties, `${key}.`) }
     // The worker's login must not be sent to a registry that the connector chooses.
     const inherits =

@@ -1,4 +1,5 @@
 /** The worker's configs, under Kafka Connect's names. */
+import { messageOf } from '../../../common/errors.ts'
 import type { ServiceConfig } from '../../common/config.ts'
 import { type ConfigDefinition, type Properties, parseConfig } from '../api/index.ts'
 import { CONSUMER_CONFIG, PRODUCER_CONFIG } from './client-configs.ts'
@@ -14,7 +15,7 @@ function clientProperties(config: ServiceConfig, prefix: string, definition: Con
   try {
     parseConfig(definition, properties)
   } catch (error) {
-    throw new Error(prefix + (error as Error).message)
+    throw new Error(prefix + messageOf(error))
   }
   return properties
 }

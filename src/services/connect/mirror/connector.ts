@@ -3,9 +3,12 @@
  *
  * It gets the flow from the process and not from its properties, so that no credential reaches the config topic.
  */
+
 import { abortable } from '../../../client/abort.ts'
 import { Resources } from '../../../common/resources.ts'
+import { pause } from '../../../runtime/waiting.ts'
 import { ensureCompactedTopic } from '../../common/compacted-topic.ts'
+import type { ServiceWorld } from '../../common/world.ts'
 import {
   type ConnectorContext,
   type ConnectorInstance,
@@ -18,7 +21,7 @@ import {
   type SourceTask,
   type SourceTaskContext,
 } from '../api/index.ts'
-import { pause } from '../runtime/supervisor.ts'
+import { isTimeout } from '../runtime/supervisor.ts'
 import { createIfMissing } from '../runtime/topic-creator.ts'
 import { syncAcls } from './acls.ts'
 import { type Flow, namesOf } from './flow-config.ts'
@@ -44,11 +47,13 @@ const PAGE_SEGMENT_BYTES = 64 * 1024 * 1024
 /** Opens the source for `start`, and closes it if that fails. */
 async function withLink<Started>(
   flow: Flow,
+  world: ServiceWorld,
   context: PluginContext,
   start: (link: Link, stop: () => Promise<void>) => Promise<Started>,
 ): Promise<Started> {
   const resources = new Resources()
-  const link = { flow, source: openClient(flow.source.connection, resources), target: context.client }
+  const source = openClient(world, flow.source.connection, resources)
+  const link = { flow, source, target: context.client, clock: world.clock }
   try {
     return await abortable(
       start(link, () => resources.close()),
@@ -95,17 +100,16 @@ function reporting(
 }
 
 async function repeat(
-  { signal, log, fail }: ConnectorContext,
+  { signal, log, fail, clock }: ConnectorContext,
   seconds: number,
   round: () => Promise<void>,
 ): Promise<void> {
   while (!signal.aborted) {
-    await pause(seconds * 1_000, signal)
+    await pause(clock, seconds * 1_000, signal)
     if (signal.aborted) return
     await abortable(round(), signal).catch((error: Error) => {
       if (signal.aborted) return
-      if (isRetriable(error) || error.name === 'TimeoutError')
-        log.warn(`Retrying in ${seconds} s: ${error.message}`)
+      if (isRetriable(error) || isTimeout(error)) log.warn(`Retrying in ${seconds} s: ${error.message}`)
       else fail(error)
     })
   }
@@ -136,6 +140,7 @@ async function startInstance(
     }
     // Of two mirrors that start in opposite directions, at least one sees the other's origins when it looks again.
     if (await recordOrigins(producer, selected.filter(isCopied))) selected = (await selectTopics(link)).topics
+
     // Tasks also get the foreign topics, which they report as halted.
     const ready = selected.filter(isCopied).filter(({ hasOrigin, isForeign }) => hasOrigin || isForeign)
     const own = ready.filter(({ isForeign }) => !isForeign)
@@ -145,11 +150,13 @@ async function startInstance(
       if (topic.isForeign && !isCopied(topic))
         problems.push(`Not copying ${topic.name}: ${foreignProblem(topic)}`)
     if (ready.length === 0) problems.push('No topic of the source is selected yet')
+
     if (assignmentOf(ready) === assignmentOf(topics)) return
     topics = ready
     context.log.info(`Copying ${partitionsOf(topics).length} partitions of ${topics.length} topics`)
     context.requestTaskReconfiguration()
   })
+
   await createStateTopics(link, context)
   await refresh()
   void repeat(context, config['refresh.topics.interval.seconds'], refresh)
@@ -158,6 +165,7 @@ async function startInstance(
     const sync = reporting(context, (problems) => groups.run(partitionsOf(topics), problems))
     void repeat(context, config['sync.group.offsets.interval.seconds'], sync)
   }
+
   return {
     taskConfigs(tasksMax) {
       const count = Math.min(tasksMax, partitionsOf(topics).length)
@@ -189,13 +197,15 @@ async function startTask(
   return Object.assign(await MirrorTask.start(link, context, own), { stop })
 }
 
-export function mirrorConnector(flow: Flow): SourceConnector {
+export function mirrorConnector(flow: Flow, world: ServiceWorld): SourceConnector {
   return defineSource({
     name: 'Mirror',
     config: defineConfig({}),
     usesRawBytes: true,
     supportsExactlyOnce: () => true,
-    start: (_config, context) => withLink(flow, context, (link, stop) => startInstance(link, context, stop)),
-    startTask: (_config, context) => withLink(flow, context, (link, stop) => startTask(link, context, stop)),
+    start: (_config, context) =>
+      withLink(flow, world, context, (link, stop) => startInstance(link, context, stop)),
+    startTask: (_config, context) =>
+      withLink(flow, world, context, (link, stop) => startTask(link, context, stop)),
   })
 }

@@ -1,14 +1,12 @@
 /** The configs of one replication flow, under MirrorMaker 2's names. */
+
 import type { KafkaConnection } from '../../common/service.ts'
 import { type ConfigOf, defineConfig, key, type Properties } from '../api/index.ts'
-import { compilePattern, patternProblem } from '../config/patterns.ts'
+import { compilePattern, patternsProblem } from '../config/patterns.ts'
 
 const POLICY_PACKAGE = 'org.apache.kafka.connect.mirror.'
 export const PREFIX_POLICY = `${POLICY_PACKAGE}DefaultReplicationPolicy`
 export const IDENTITY_POLICY = `${POLICY_PACKAGE}IdentityReplicationPolicy`
-
-const patternsProblem = (patterns: readonly string[]): string | undefined =>
-  patterns.map(patternProblem).find(Boolean)
 
 /** Such a pattern would silently match nothing. */
 const namesProblem = (patterns: readonly string[]): string | undefined =>
@@ -170,6 +168,7 @@ export function matcherOf(
   included: readonly string[],
   excluded: readonly string[] = [],
 ): (name: string) => boolean {
-  const [includes, excludes] = [included.map(compilePattern), excluded.map(compilePattern)]
+  const includes = included.map(compilePattern)
+  const excludes = excluded.map(compilePattern)
   return (name) => includes.some((one) => one.matches(name)) && !excludes.some((one) => one.matches(name))
 }

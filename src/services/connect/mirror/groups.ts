@@ -61,7 +61,7 @@ function stateOf(
 const isActive = (group: GroupListing | undefined): boolean =>
   group !== undefined && !/^(empty|dead)$/i.test(group.state)
 
-function offsetsOf({ admin }: Client, groupId: string): Promise<PartitionOffset[]> {
+function fetchOffsets({ admin }: Client, groupId: string): Promise<PartitionOffset[]> {
   return admin.listGroupOffsets(groupId, { requireStable: true }).catch(noneIf('GROUP_ID_NOT_FOUND'))
 }
 
@@ -78,11 +78,14 @@ export async function inspectGroups(
   const [sources, targets] = await Promise.all([source.admin.listGroups(), target.admin.listGroups()])
   const inTarget = new Map(targets.map((group) => [group.groupId, group]))
   const groups: MirroredGroup[] = []
+
   const inspect = async (group: GroupListing): Promise<void> => {
     const { groupId } = group
-    const all = (await offsetsOf(source, groupId)).filter((one) => byName.has(partitionName(one)))
+    const all = (await fetchOffsets(source, groupId)).filter((one) => byName.has(partitionName(one)))
     if (all.length === 0) return
-    const copied = new Map((await offsetsOf(target, groupId)).map((one) => [partitionName(one), one.offset]))
+    const copied = new Map(
+      (await fetchOffsets(target, groupId)).map((one) => [partitionName(one), one.offset]),
+    )
     const offsets = all.map((committed): GroupOffset => {
       const partition = byName.get(partitionName(committed)) as MirroredPartition
       const checkpointKey = JSON.stringify([groupId, committed.topic, committed.partition])
@@ -102,6 +105,7 @@ export async function inspectGroups(
       offsets,
     })
   }
+
   for (const group of sources)
     if (matches(group.groupId) && ['', 'consumer', 'streams'].includes(group.protocolType))
       await inspect(group).catch(reportTo(problems, `Cannot read the offsets of group ${group.groupId}`))
@@ -123,10 +127,11 @@ export class GroupSync {
   }
 
   async run(partitions: readonly MirroredPartition[], problems: string[]): Promise<void> {
-    const { flow, target } = this.#link
-    this.#checkpoints ??= await readTable(target, namesOf(flow).checkpointTopic)
+    const { flow, target, clock } = this.#link
+    this.#checkpoints ??= await readTable(target, clock, namesOf(flow).checkpointTopic)
     const groups = await inspectGroups(this.#link, partitions, this.#checkpoints, problems)
     if (problems.length === 0) await this.#forgetDeleted(groups)
+
     const waiting = groups.filter(
       (group) => !group.isActiveInTarget && group.offsets.some(({ state }) => state === 'pending'),
     )
@@ -149,6 +154,7 @@ export class GroupSync {
       pending.map(({ partition }) => partition.target),
       'earliest',
     )
+
     const checkpoints = new Map<string, Checkpoint>()
     const commits: PartitionOffset[] = []
     for (const [
@@ -175,6 +181,7 @@ export class GroupSync {
       if (isReplacing)
         commits.push({ ...partition.target, offset: target, metadata: committed.metadata ?? '' })
     }
+
     await this.#store([...checkpoints])
     if (commits.length === 0) return
     this.#context.signal.throwIfAborted()

@@ -3,22 +3,27 @@
 import { Client } from '../../../client/client.ts'
 import { ClientError } from '../../../client/client-error.ts'
 import type { Resources } from '../../../common/resources.ts'
-import { connectCluster, type KafkaConnection } from '../../common/service.ts'
+import { closeQuietly } from '../../../common/resources.ts'
+import type { Clock } from '../../../runtime/clock.ts'
+import { timeoutSignal } from '../../../runtime/waiting.ts'
+import type { KafkaConnection } from '../../common/service.ts'
 import { TopicReader } from '../../common/topic-reader.ts'
-import { nodeServiceWorld } from '../../common/world.ts'
+import type { ServiceWorld } from '../../common/world.ts'
 import type { Flow } from './flow-config.ts'
 
 export interface Link {
   readonly flow: Flow
   readonly source: Client
   readonly target: Client
+  readonly clock: Clock
 }
 
 const READ_TIMEOUT_MS = 60_000
 
-export function openClient(connection: KafkaConnection, resources: Resources): Client {
-  const client = new Client(resources.add(connectCluster({ ...connection, clientId: 'sluice-mirror' })))
-  resources.add({ close: () => client.close({ signal: AbortSignal.abort() }).catch(() => {}) })
+export function openClient(world: ServiceWorld, connection: KafkaConnection, resources: Resources): Client {
+  const client = new Client(resources.add(world.connect({ ...connection, clientId: 'sluice-mirror' })))
+  // Writers have waited for their own records, and the cluster may be down.
+  resources.defer(() => closeQuietly({ close: () => client.close({ signal: AbortSignal.abort() }) }))
   return client
 }
 
@@ -31,18 +36,18 @@ export function noneIf(code: string): (error: unknown) => never[] {
 }
 
 /** The latest committed value of each key. A topic that does not exist has none. */
-export async function readTable(client: Client, topic: string): Promise<Map<string, string>> {
+export async function readTable(client: Client, clock: Clock, topic: string): Promise<Map<string, string>> {
   const table = new Map<string, string>()
   const [details] = await client.admin.describeTopics([topic]).catch(noneIf('UNKNOWN_TOPIC_OR_PARTITION'))
   if (details === undefined) return table
   const reader = new TopicReader(
     client,
-    nodeServiceWorld.clock,
+    clock,
     topic,
     ({ key, value }) =>
       void (value === null ? table.delete(String(key)) : table.set(String(key), String(value))),
     details.partitions.length,
   )
-  await reader.catchUp(AbortSignal.timeout(READ_TIMEOUT_MS)).finally(() => reader.close())
+  await reader.catchUp(timeoutSignal(clock, READ_TIMEOUT_MS)).finally(() => reader.close())
   return table
 }

@@ -7,8 +7,8 @@
 
 import { Client } from '../../../client/client.ts'
 import { ServiceConfig } from '../../common/config.ts'
-import { connectCluster, type KafkaConnection, kafkaConnection } from '../../common/service.ts'
-import { nodeServiceWorld } from '../../common/world.ts'
+import { type KafkaConnection, kafkaConnection } from '../../common/service.ts'
+import type { ServiceWorld } from '../../common/world.ts'
 import { splitList } from '../api/config.ts'
 import {
   type ConfigDefinition,
@@ -35,19 +35,51 @@ export interface MirrorInput {
   readonly to?: string | undefined
 }
 
+/** Matches a name that is listed, or that starts with what precedes the `*` of an entry. */
+function listed(entries: readonly string[]): (name: string) => boolean {
+  return (name) =>
+    entries.some((one) => (one.endsWith('*') ? name.startsWith(one.slice(0, -1)) : name === one))
+}
+
 /** The process's own configs, which its HTTP server reads. */
-const SERVICE_KEY =
-  /^(listeners($|\.https\.)|host\.name$|log\.level$|allowed\.hosts$|authentication\.|oauthbearer\.|config\.providers)/
-const CONNECTION_KEY = /^(bootstrap\.servers$|security\.protocol$|ssl\.|sasl\.)/
-const WORKER_KEY =
-  /^((config|offset|status)\.storage\.replication\.factor|(offset|status)\.storage\.partitions|(session|rebalance)\.timeout\.ms|heartbeat\.interval\.ms|task\.(shutdown\.graceful\.timeout|restart\.backoff(\.max)?)\.ms)$/
+const isServiceKey = listed([
+  'listeners',
+  'listeners.https.*',
+  'host.name',
+  'log.level',
+  'allowed.hosts',
+  'authentication.*',
+  'oauthbearer.*',
+])
+const isConnectionKey = listed(['bootstrap.servers', 'security.protocol', 'ssl.*', 'sasl.*'])
+const isWorkerKey = listed([
+  'config.storage.replication.factor',
+  'offset.storage.replication.factor',
+  'status.storage.replication.factor',
+  'offset.storage.partitions',
+  'status.storage.partitions',
+  'session.timeout.ms',
+  'rebalance.timeout.ms',
+  'heartbeat.interval.ms',
+  'task.shutdown.graceful.timeout.ms',
+  'task.restart.backoff.ms',
+  'task.restart.backoff.max.ms',
+])
 /** A mirror is always exactly once, and commits after each poll. */
-const NO_EFFECT =
-  /^(exactly\.once\.source\.support|offset\.flush\.(interval|timeout)\.ms|scheduled\.rebalance\.max\.delay\.ms|client\.id|request\.timeout\.ms|retry\.backoff\.ms|plugin\.discovery)$/
+const hasNoEffect = listed([
+  'exactly.once.source.support',
+  'offset.flush.interval.ms',
+  'offset.flush.timeout.ms',
+  'scheduled.rebalance.max.delay.ms',
+  'client.id',
+  'request.timeout.ms',
+  'retry.backoff.ms',
+  'plugin.discovery',
+])
 const FIXED_CONSUMER = { 'auto.offset.reset': 'earliest', 'isolation.level': 'read_committed' }
 
-const select = (properties: Properties, pattern: RegExp): Properties =>
-  Object.fromEntries(Object.entries(properties).filter(([name]) => pattern.test(name)))
+const select = (properties: Properties, isSelected: (name: string) => boolean): Properties =>
+  Object.fromEntries(Object.entries(properties).filter(([name]) => isSelected(name)))
 
 function check(prefix: string, definition: ConfigDefinition, properties: Properties): void {
   // A check across keys needs the whole flow.
@@ -62,7 +94,7 @@ function checkKey(scope: string, name: string, value: string): void {
     throw new ConfigError(scope + name, reason)
   }
   const isFlow = scope.includes('->')
-  if (CONNECTION_KEY.test(own ?? name)) {
+  if (isConnectionKey(own ?? name)) {
     if (own !== undefined || isFlow)
       refuse(`is not supported: set ALIAS.${own ?? name} for the whole cluster`)
   } else if (own !== undefined && name === `${client}.${own}` && !/^(poll\.)?timeout\.ms$/.test(own)) {
@@ -71,8 +103,8 @@ function checkKey(scope: string, name: string, value: string): void {
       refuse(`is not supported: it is always ${fixed}`)
     if (client !== 'admin')
       check(`${scope}${client}.`, client === 'consumer' ? CONSUMER_CONFIG : PRODUCER_CONFIG, { [own]: value })
-    else if (!NO_EFFECT.test(own)) refuse('is not supported')
-  } else if (!WORKER_KEY.test(name) && !NO_EFFECT.test(name)) {
+    else if (!hasNoEffect(own)) refuse('is not supported')
+  } else if (!isWorkerKey(name) && !hasNoEffect(name)) {
     check(scope, FLOW_CONFIG, { [name]: value })
     if (scope !== '' && !isFlow)
       refuse(`belongs to a flow: write SOURCE->TARGET.${name}, or ${name} for all flows`)
@@ -87,7 +119,7 @@ function scopesOf(properties: Properties, aliases: readonly string[]): Map<strin
   ])
   const scopes = new Map<string, Record<string, string>>()
   for (const [key, value] of Object.entries(properties)) {
-    if (key === 'clusters' || SERVICE_KEY.test(key)) continue
+    if (key === 'clusters' || key.startsWith('config.providers') || isServiceKey(key)) continue
     const scope = prefixes.find((prefix) => key.startsWith(prefix)) ?? ''
     if (scope === '' && /->|\.bootstrap\.servers$/.test(key))
       throw new ConfigError(
@@ -100,8 +132,8 @@ function scopesOf(properties: Properties, aliases: readonly string[]): Map<strin
   return scopes
 }
 
-async function clusterIdOf(connection: KafkaConnection): Promise<string> {
-  const cluster = connectCluster({ ...connection, clientId: 'sluice-mirror' })
+async function fetchClusterId(world: ServiceWorld, connection: KafkaConnection): Promise<string> {
+  const cluster = world.connect({ ...connection, clientId: 'sluice-mirror' })
   try {
     return String((await new Client(cluster).admin.describeCluster()).clusterId).replace(/[^\w-]/g, '_')
   } finally {
@@ -120,7 +152,7 @@ function presetsOf({ prefix }: NonNullable<MirrorInput['clusters']>): [string, s
   })
 }
 
-async function propertiesOf({ configFile: file, overrides, clusters }: MirrorInput): Promise<Properties> {
+async function readProperties({ configFile: file, overrides, clusters }: MirrorInput): Promise<Properties> {
   const all = [...(clusters ? presetsOf(clusters) : []), ...overrides]
   const config = ServiceConfig.load({ file, environment: {}, overrides: all }, '')
   // The operator writes these configs, so they may name any file.
@@ -130,27 +162,27 @@ async function propertiesOf({ configFile: file, overrides, clusters }: MirrorInp
 
 export async function readMirrorConfig(
   input: MirrorInput,
+  world: ServiceWorld,
 ): Promise<{ flows: Flow[]; service: ServiceConfig }> {
-  const properties = await propertiesOf(input)
+  const properties = await readProperties(input)
   const aliases = [...new Set(splitList(properties.clusters ?? ''))]
   const problem =
     aliases.length < 2
       ? 'needs two or more aliases, separated by commas'
       : aliases.map(aliasProblem).find(Boolean)
   if (problem !== undefined) throw new ConfigError('clusters', problem)
+
   const scopes = scopesOf(properties, aliases)
   const merged = (...names: string[]): Properties =>
     Object.assign({}, ...['', ...names].map((name) => scopes.get(name)))
-  const clusterOf = async (alias: string, preset: KafkaConnection = { bootstrap: [] }) => {
-    const own = Object.entries(select(merged(`${alias}.`), CONNECTION_KEY))
+  const loadCluster = async (alias: string, preset: KafkaConnection = { bootstrap: [] }) => {
+    const own = Object.entries(select(merged(`${alias}.`), isConnectionKey))
     const config = new ServiceConfig(own.map(([name, value]) => [`${alias}.${name}`, value]))
-    const connection = await kafkaConnection(
-      { config, world: nodeServiceWorld, connection: preset },
-      `${alias}.`,
-    )
+    const connection = await kafkaConnection({ config, world, connection: preset }, `${alias}.`)
     if (connection.bootstrap.length === 0) throw new ConfigError(`${alias}.bootstrap.servers`, 'is required')
     return { alias, connection }
   }
+
   const flows: Flow[] = []
   for (const from of aliases.filter((alias) => alias === (input.from ?? alias)))
     for (const to of aliases.filter((alias) => alias !== from && alias === (input.to ?? alias))) {
@@ -158,20 +190,21 @@ export async function readMirrorConfig(
       const { config, problems } = validateConfig(FLOW_CONFIG, merged(scope), () => true)
       if (!config.enabled) continue
       for (const [name, reason] of problems) throw new ConfigError(scope + name, reason)
-      const source = await clusterOf(from, input.clusters?.source)
+      const source = await loadCluster(from, input.clusters?.source)
       const hasAlias = input.clusters === undefined || input.clusters.prefix !== undefined
       flows.push({
-        name: config['mirror.name'] ?? (hasAlias ? from : await clusterIdOf(source.connection)),
+        name: config['mirror.name'] ?? (hasAlias ? from : await fetchClusterId(world, source.connection)),
         source,
-        target: await clusterOf(to, input.clusters?.target),
+        target: await loadCluster(to, input.clusters?.target),
         config,
-        consumer: select(withPrefix(merged(`${from}.`, scope), 'consumer.'), /^(?!poll\.timeout\.ms$)/),
-        worker: {
-          ...select(merged(`${to}.`, scope), WORKER_KEY),
-          ...select(merged(`${to}.`, scope), /^producer\./),
-        },
+        consumer: select(
+          withPrefix(merged(`${from}.`, scope), 'consumer.'),
+          (name) => name !== 'poll.timeout.ms',
+        ),
+        worker: select(merged(`${to}.`, scope), (name) => isWorkerKey(name) || name.startsWith('producer.')),
       })
     }
+
   if (flows.length === 0)
     throw new Error(
       `No flow is enabled; set ${input.from ?? aliases[0]}->${input.to ?? aliases[1]}.enabled=true`,
@@ -180,8 +213,6 @@ export async function readMirrorConfig(
     throw new ConfigError('mirror.name', 'must differ between flows with the same target')
   return {
     flows,
-    service: new ServiceConfig(
-      Object.entries(select(properties, SERVICE_KEY)).filter(([name]) => !name.startsWith('config.')),
-    ),
+    service: new ServiceConfig(Object.entries(select(properties, isServiceKey))),
   }
 }

@@ -2,18 +2,18 @@
 
 import { isDeepStrictEqual } from 'node:util'
 import { Client } from '../../../client/client.ts'
+import { messageOf, reportedElsewhere } from '../../../common/errors.ts'
 import { Resources } from '../../../common/resources.ts'
-import type { Log } from '../../../runtime/log.ts'
+import { pause } from '../../../runtime/waiting.ts'
 import { ServiceConfig } from '../../common/config.ts'
 import { createHttpServer } from '../../common/http/server.ts'
-import { connectCluster, type RunningService, runService } from '../../common/service.ts'
-import { nodeServiceWorld } from '../../common/world.ts'
+import type { ServiceContext } from '../../common/service.ts'
+import { type RunningService, runService } from '../../common/service.ts'
 import { WorkerGroup } from '../cluster/worker-group.ts'
 import { ConfigProviders } from '../config/providers.ts'
 import { workerConfigOf } from '../config/worker-config.ts'
 import { entryOf, Plugins } from '../plugins/plugins.ts'
 import { ConnectMetrics } from '../runtime/metrics.ts'
-import { pause } from '../runtime/supervisor.ts'
 import { Worker } from '../runtime/worker.ts'
 import type { WorkerContext } from '../runtime/worker-context.ts'
 import { configRecords } from '../storage/config-state.ts'
@@ -25,7 +25,7 @@ const RETRY_MS = 1_000
 
 /** There is no REST API, so the leader stores the connector itself. */
 async function storeConnector(
-  { configs, configLog, log }: WorkerContext,
+  { configs, configLog, log, world }: WorkerContext,
   flow: Flow,
   term: AbortSignal,
 ): Promise<void> {
@@ -39,8 +39,8 @@ async function storeConnector(
           : [configRecords.connector(name, properties)],
       )
     } catch (error) {
-      if (!term.aborted) log.warn(`Cannot store the mirror's config yet: ${(error as Error).message}`)
-      await pause(RETRY_MS, term)
+      if (!term.aborted) log.warn(`Cannot store the mirror's config yet: ${messageOf(error)}`)
+      await pause(world.clock, RETRY_MS, term)
     }
 }
 
@@ -49,7 +49,7 @@ async function startFlow(
   flow: Flow,
   url: URL,
   metrics: ConnectMetrics,
-  log: Log,
+  { log, world }: Pick<ServiceContext, 'log' | 'world'>,
   resources: Resources,
 ): Promise<Promise<never>[]> {
   const own = {
@@ -61,35 +61,41 @@ async function startFlow(
   const service = new ServiceConfig(Object.entries(own))
   const config = workerConfigOf(service)
   const { connection } = flow.target
-  const cluster = resources.add(connectCluster({ ...connection, clientId: 'sluice-mirror' }))
+
+  const cluster = resources.add(world.connect({ ...connection, clientId: 'sluice-mirror' }))
   const client = new Client(cluster)
   resources.add({ close: () => client.close({ signal: AbortSignal.abort() }) })
-  const { failures, ...stores } = await openDistributedStores(client, config, resources, log)
+  const { failures, ...stores } = await openDistributedStores(
+    { client, clock: world.clock, config, log },
+    resources,
+  )
   const context: WorkerContext = {
     ...stores,
+    world,
     config,
     log,
-    plugins: new Plugins([entryOf(mirrorConnector(flow))]),
+    plugins: new Plugins([entryOf(mirrorConnector(flow, world))]),
     providers: new ConfigProviders(service, []),
     directories: [],
     metrics,
     client,
     connections: { producer: connection, consumer: connection, admin: connection },
   }
+
   const worker = resources.add(new Worker(context, url.host))
   // No operator can restart a failed task here, so the process ends.
   const failure = new Promise<never>((_resolve, reject) => {
     worker.onFailed = (trace) => reject(new Error(trace.split('\n')[0]))
   })
-  failure.catch(() => {})
+  // The service takes this promise only when all flows have started.
+  void reportedElsewhere(failure)
   worker.onElected = (term) => void storeConnector(context, flow, term)
   return [...failures, failure, resources.add(new WorkerGroup(cluster, context, worker, url.origin)).failure]
 }
 
 export function startMirror(
   flows: readonly Flow[],
-  config: ServiceConfig,
-  log: Log,
+  { config, log, world }: Omit<ServiceContext, 'connection'>,
 ): Promise<RunningService> {
   return runService(async (resources) => {
     const options = {
@@ -100,19 +106,23 @@ export function startMirror(
       mapError: () => null,
     }
     const server = resources.add(
-      await createHttpServer(
-        { config, log, world: nodeServiceWorld, connection: { bootstrap: [] } },
-        options,
-      ),
+      await createHttpServer({ config, log, world, connection: { bootstrap: [] } }, options),
     )
     server.checkConfigs()
     const metrics = new ConnectMetrics(server.metrics)
     const bound = await server.listen()
+
     const failures: Promise<never>[] = []
     for (const flow of flows) {
       const own = log.child({ flow: `${flow.source.alias}->${flow.target.alias}` })
       failures.push(
-        ...(await startFlow(flow, new URL(bound.url), metrics, own, resources.add(new Resources()))),
+        ...(await startFlow(
+          flow,
+          new URL(bound.url),
+          metrics,
+          { log: own, world },
+          resources.add(new Resources()),
+        )),
       )
     }
     return { ...bound, failure: Promise.race(failures) }

@@ -32,7 +32,8 @@ function encode(entries: readonly Entry[]): string {
 }
 
 function decode(page: string): Entry[] {
-  let [source, target] = [0, 0]
+  let source = 0
+  let target = 0
   return (page.match(/\S+/g) ?? []).map((text) => {
     const [sourceStep, targetStep, count] = text.split(',').map(Number) as Entry
     source += sourceStep

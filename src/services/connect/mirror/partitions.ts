@@ -55,7 +55,8 @@ export async function inspectPartitions(
   partitions: readonly MirroredPartition[],
   readOffsets: (partitions: readonly SourcePartition[]) => Promise<(SourceOffset | null)[]>,
 ): Promise<PartitionFacts[]> {
-  const [sources, targets] = [partitions.map((one) => one.source), partitions.map((one) => one.target)]
+  const sources = partitions.map((one) => one.source)
+  const targets = partitions.map((one) => one.target)
   const [sourceStarts, targetStarts, targetEnds] = await Promise.all([
     source.admin.listOffsets(sources, 'earliest'),
     target.admin.listOffsets(targets, 'earliest'),
@@ -63,13 +64,13 @@ export async function inspectPartitions(
   ])
   const stored = await readOffsets(sources)
   const sourceEnds = await source.admin.listOffsets(sources, 'latest')
+
   return partitions.map((partition, index) => {
-    const [sourceStart = 0, sourceEnd = 0, targetStart = 0, targetEnd = 0] = [
-      sourceStarts,
-      sourceEnds,
-      targetStarts,
-      targetEnds,
-    ].map((all) => all[index]?.offset)
+    const sourceStart = sourceStarts[index]?.offset ?? 0
+    const sourceEnd = sourceEnds[index]?.offset ?? 0
+    const targetStart = targetStarts[index]?.offset ?? 0
+    const targetEnd = targetEnds[index]?.offset ?? 0
+
     const progress = progressOf(partition, stored[index])
     const restart = `delete topic ${partition.target.topic} in the target to copy it anew`
     const problemOf = (): string | null => {

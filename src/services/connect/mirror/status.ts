@@ -1,7 +1,9 @@
 /** Judges whether clients can move to the target. It only reads the two clusters, so it also works while the mirror is down. */
-import { setTimeout as sleep } from 'node:timers/promises'
+
 import { partitionName } from '../../../client/group/partitions.ts'
 import { Resources } from '../../../common/resources.ts'
+import { pause } from '../../../runtime/waiting.ts'
+import type { ServiceWorld } from '../../common/world.ts'
 import { OffsetState as StoredOffsets } from '../storage/offset-state.ts'
 import { missingAcls } from './acls.ts'
 import { type Flow, namesOf } from './flow-config.ts'
@@ -53,7 +55,7 @@ async function metadataBlockers(link: Link, topics: readonly CopiedTopic[]): Pro
 }
 
 async function recordBlockers(
-  { source }: Link,
+  { source, clock }: Link,
   facts: readonly PartitionFacts[],
   quietMs: number,
 ): Promise<string[]> {
@@ -63,7 +65,8 @@ async function recordBlockers(
   const behind = topicsOf(facts.filter((one) => one.problem === null && lagOf(one) > 0))
   if (behind.length > 0)
     return behind.map((name) => `Topic ${name} has records that are not copied yet, or an open transaction`)
-  await sleep(quietMs)
+
+  await pause(clock, quietMs)
   const ends = await source.admin.listOffsets(
     facts.map((one) => one.source),
     'latest',
@@ -74,16 +77,17 @@ async function recordBlockers(
 }
 
 async function inspect(link: Link, options: StatusOptions) {
-  const { flow, target } = link
+  const { flow, target, clock } = link
   const names = namesOf(flow)
   const { topics, looping } = await selectTopics(link)
   const copied = topics.filter(isCopied)
   const partitions = partitionsOf(copied)
   const facts = await inspectPartitions(link, partitions, async (wanted) => {
     const stored = new StoredOffsets()
-    for (const [key, value] of await readTable(target, names.offsetTopic)) stored.apply({ key, value })
+    for (const [key, value] of await readTable(target, clock, names.offsetTopic)) stored.apply({ key, value })
     return wanted.map((partition) => stored.get(names.connector, partition))
   })
+
   const isWhole = options.groups.length === 0
   const blockers = topics
     .filter((one) => !isCopied(one))
@@ -101,7 +105,13 @@ async function inspect(link: Link, options: StatusOptions) {
         copied.filter(({ isForeign }) => !isForeign),
       )),
     )
-  const all = await inspectGroups(link, partitions, await readTable(target, names.checkpointTopic), blockers)
+
+  const all = await inspectGroups(
+    link,
+    partitions,
+    await readTable(target, clock, names.checkpointTopic),
+    blockers,
+  )
   const groups = all.filter(({ groupId }) => isWhole || options.groups.includes(groupId))
   const read = new Set(groups.flatMap(({ offsets }) => offsets.map(({ partition }) => partition.topic.name)))
   for (const { source, problem } of facts)
@@ -116,12 +126,13 @@ async function inspect(link: Link, options: StatusOptions) {
   return { facts, groups, looping, blockers }
 }
 
-export async function mirrorStatus(flow: Flow, options: StatusOptions) {
+export async function mirrorStatus(flow: Flow, options: StatusOptions, world: ServiceWorld) {
   const resources = new Resources()
   const link = {
     flow,
-    source: openClient(flow.source.connection, resources),
-    target: openClient(flow.target.connection, resources),
+    source: openClient(world, flow.source.connection, resources),
+    target: openClient(world, flow.target.connection, resources),
+    clock: world.clock,
   }
   const { facts, groups, looping, blockers } = await inspect(link, options).finally(() => resources.close())
   return {

@@ -1,8 +1,10 @@
 /** Copies a share of a flow's partitions. Each poll's records, positions and offset maps commit in one transaction. */
+
 import type { Consumer } from '../../../client/consumer/consumer.ts'
 import { PartitionError } from '../../../client/consumer/consumer-record.ts'
 import type { Position } from '../../../client/consumer/record-set.ts'
 import { partitionName } from '../../../client/group/partitions.ts'
+import { pause } from '../../../runtime/waiting.ts'
 import {
   parseConfig,
   type RecordMetadata,
@@ -13,7 +15,6 @@ import {
   type SourceTaskContext,
 } from '../api/index.ts'
 import { CONSUMER_CONFIG, consumerOptions } from '../config/client-configs.ts'
-import { pause } from '../runtime/supervisor.ts'
 import { namesOf } from './flow-config.ts'
 import type { Link } from './link.ts'
 import { OffsetMap } from './offset-map.ts'
@@ -72,6 +73,7 @@ export class MirrorTask implements SourceTask {
       offsetReset: 'none',
       isolation: 'read_committed',
     })
+
     const assignment = facts.flatMap((one) => {
       const { progress, problem, sourceStart } = one
       const name = partitionName(one.source)
@@ -113,9 +115,11 @@ export class MirrorTask implements SourceTask {
     // would look like another producer's.
     const records = this.#hasPolled ? await this.#fetch() : []
     this.#hasPolled = true
+
     const positions = new Map<Copy, Position>()
-    const updatesGauges = performance.now() >= this.#nextGaugesMs
-    if (updatesGauges) this.#nextGaugesMs = performance.now() + GAUGE_INTERVAL_MS
+    const nowMs = this.#context.clock.monotonicMs()
+    const updatesGauges = nowMs >= this.#nextGaugesMs
+    if (updatesGauges) this.#nextGaugesMs = nowMs + GAUGE_INTERVAL_MS
     // A position also advances without records, over markers and aborted transactions.
     for (const progress of this.#consumer.progress()) {
       const { position, lag } = progress
@@ -155,14 +159,16 @@ export class MirrorTask implements SourceTask {
   }
 
   async #fetch(): Promise<CopiedRecord[]> {
-    const { signal } = this.#context
-    if (performance.now() < this.#nextPollMs) await pause(this.#nextPollMs - performance.now(), signal)
+    const { signal, clock } = this.#context
+    if (clock.monotonicMs() < this.#nextPollMs)
+      await pause(clock, this.#nextPollMs - clock.monotonicMs(), signal)
     const batches = await this.#consumer
       .poll({ timeoutMs: POLL_TIMEOUT_MS, signal })
       .catch((error: unknown) => {
         if (!(error instanceof PartitionError) || error.code !== 'OFFSET_OUT_OF_RANGE') throw error
         return this.#onLogChanged(error)
       })
+
     const records: CopiedRecord[] = []
     for (const batch of batches) {
       const copy = this.#copies.get(partitionName(batch)) as Copy
@@ -180,11 +186,12 @@ export class MirrorTask implements SourceTask {
           offset,
         })
     }
+
     if (
       batches.length > 0 &&
       batches.every(({ nextOffset, lastStableOffset }) => nextOffset >= lastStableOffset)
     )
-      this.#nextPollMs = performance.now() + TRANSACTION_INTERVAL_MS
+      this.#nextPollMs = clock.monotonicMs() + TRANSACTION_INTERVAL_MS
     return records
   }
 

@@ -4,12 +4,14 @@
  * To prevent loops, a mirror records in its target which topics each copy descends from. No mirror copies a topic to a cluster
  * that has one of its ancestors. That also holds for topics that keep their names, and for rings of any length.
  */
+
 import { existingOnly } from '../../../client/admin/batch.ts'
 import type { TopicDetails } from '../../../client/admin/topics.ts'
 import type { Client } from '../../../client/client.ts'
 import { ClientError } from '../../../client/client-error.ts'
 import type { Producer } from '../../../client/producer/producer.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
+import type { Clock } from '../../../runtime/clock.ts'
 import { type Flow, matcherOf, PREFIX_POLICY, STATE_PREFIX } from './flow-config.ts'
 import { type Link, readTable } from './link.ts'
 
@@ -61,7 +63,7 @@ function namingOf({ config, source, target }: Flow) {
   }
 }
 
-async function topicsOf({ admin }: Client): Promise<Map<string, ClusterTopic>> {
+async function fetchTopics({ admin }: Client): Promise<Map<string, ClusterTopic>> {
   const described = await existingOnly(admin.describeTopics(await admin.listTopics()))
   const { clusterId } = await admin.describeCluster()
   const idOf = ({ name, topicId }: TopicDetails): string =>
@@ -74,9 +76,12 @@ async function topicsOf({ admin }: Client): Promise<Map<string, ClusterTopic>> {
 /** Returns a function that looks up the ancestors of one of the cluster's topics. */
 async function readOrigins(
   client: Client,
+  clock: Clock,
   topics: ReadonlyMap<string, ClusterTopic>,
 ): Promise<(name: string) => readonly string[]> {
-  const origins = topics.has(ORIGIN_TOPIC) ? await readTable(client, ORIGIN_TOPIC) : new Map<string, string>()
+  const origins = topics.has(ORIGIN_TOPIC)
+    ? await readTable(client, clock, ORIGIN_TOPIC)
+    : new Map<string, string>()
   return (name) => {
     const origin: Origin | null = JSON.parse(origins.get(name) ?? 'null')
     return origin !== null && origin.id === topics.get(name)?.id ? origin.ancestors : []
@@ -94,15 +99,17 @@ export async function selectTopics({
   flow,
   source,
   target,
+  clock,
 }: Link): Promise<{ topics: MirroredTopic[]; looping: string[] }> {
-  const [sources, targets] = await Promise.all([topicsOf(source), topicsOf(target)])
+  const [sources, targets] = await Promise.all([fetchTopics(source), fetchTopics(target)])
   const [ancestorsInSource, ancestorsInTarget] = await Promise.all([
-    readOrigins(source, sources),
-    readOrigins(target, targets),
+    readOrigins(source, clock, sources),
+    readOrigins(target, clock, targets),
   ])
   const targetIds = new Set([...targets.values()].map(({ id }) => id))
   const matches = matcherOf(flow.config.topics, flow.config['topics.exclude'])
   const { targetNameOf, cameFromTarget } = namingOf(flow)
+
   const topics: MirroredTopic[] = []
   const looping: string[] = []
   for (const [name, topic] of sources) {
@@ -112,8 +119,10 @@ export async function selectTopics({
       looping.push(name)
       continue
     }
+
     const targetName = targetNameOf(name)
-    const [copy, ancestors] = [targets.get(targetName), ancestorsInTarget(targetName)]
+    const copy = targets.get(targetName)
+    const ancestors = ancestorsInTarget(targetName)
     const isForeign =
       copy !== undefined && !ancestors.includes(topic.id) && (await hasRecords(target, targetName))
     const hasOrigin = lineage.every((id) => ancestors.includes(id))

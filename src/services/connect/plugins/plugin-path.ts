@@ -1,7 +1,10 @@
 /** Loads the plugins on `plugin.path`: modules, npm packages, and directories of either. */
+
+import { existsSync } from 'node:fs'
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { basename, join, resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { messageOf } from '../../../common/errors.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { type AnyPlugin, entryOf, type PluginEntry } from './plugins.ts'
 
@@ -31,22 +34,23 @@ function exportedPath(exports: unknown): string | undefined {
 }
 
 /** Null for a directory that is no package, or a project that only lists dependencies. */
-async function mainOf(directory: string): Promise<string | null> {
-  const text = await readFile(join(directory, 'package.json'), 'utf8').catch(() => null)
-  if (text === null) return null
+async function findMain(directory: string): Promise<string | null> {
+  const manifest = join(directory, 'package.json')
+  if (!existsSync(manifest)) return null
+  const text = await readFile(manifest, 'utf8')
   const { exports, main } = JSON.parse(text) as { exports?: unknown; main?: string }
   const path = join(directory, exportedPath(exports) ?? main ?? 'index.js')
-  return (await stat(path).catch(() => null)) === null ? null : path
+  return existsSync(path) ? path : null
 }
 
 async function modulesAt(path: string, log: Log): Promise<string[]> {
   if (!(await stat(path)).isDirectory()) return [path]
-  const main = await mainOf(path)
+  const main = await findMain(path)
   if (main !== null) return [main]
   const modules: string[] = []
   for (const name of (await readdir(path)).sort()) {
     const child = join(path, name)
-    const module = MODULE.test(name) ? child : await mainOf(child)
+    const module = MODULE.test(name) ? child : await findMain(child)
     if (module !== null) modules.push(module)
     else if (name.endsWith('.jar')) log.warn(`Skipped ${child}: a Java plugin needs Kafka's own worker`)
   }
@@ -69,7 +73,7 @@ export async function loadPluginPath(paths: readonly string[], log: Log): Promis
         }
       }
     } catch (error) {
-      throw new Error(`plugin.path: cannot load ${path}: ${(error as Error).message}`)
+      throw new Error(`plugin.path: cannot load ${path}: ${messageOf(error)}`)
     }
   if (plugins.size > 0) log.info(`Loaded plugins: ${[...plugins.keys()].join(', ')}`)
   return [...plugins.values()].map(entryOf)

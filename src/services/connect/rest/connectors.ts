@@ -81,6 +81,7 @@ export class Connectors {
     const hidden = Object.keys(properties).find((key) => properties[key]?.includes(HIDDEN))
     if (hidden !== undefined) throw new HttpError(400, `${hidden}: replace ${HIDDEN} with the password`)
     requireNoProblems(await validateConnector(this.#worker, properties))
+
     let isNew = false
     await configLog.write(term, () => {
       isNew = !configs.connectors.has(name)

@@ -1,6 +1,8 @@
 /** Reads, alters and resets the offsets of a connector (KIP-875). */
-import { setTimeout as sleep } from 'node:timers/promises'
+
 import { ClientError } from '../../../client/client-error.ts'
+import { messageOf } from '../../../common/errors.ts'
+import { pause, timeoutSignal } from '../../../runtime/waiting.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { isObject } from '../../common/http/json-body.ts'
 import { isStruct, type SourceConnector, type SourceOffset } from '../api/index.ts'
@@ -11,6 +13,7 @@ import { type StoredConnector, splitTaskKey } from '../storage/config-state.ts'
 import type { OffsetEntry } from '../storage/offset-state.ts'
 
 const TIMEOUT_MS = 30_000
+const STATUS_POLL_MS = 20
 const TASK_STATUS = 'status-task-'
 
 async function configOf(worker: WorkerContext, { properties }: StoredConnector): Promise<ConnectorConfig> {
@@ -20,7 +23,7 @@ async function configOf(worker: WorkerContext, { properties }: StoredConnector):
 export async function listOffsets(worker: WorkerContext, stored: StoredConnector): Promise<OffsetEntry[]> {
   const { plugin, consumer } = await configOf(worker, stored)
   if (plugin.type === 'source') {
-    await worker.offsetLog.catchUp(AbortSignal.timeout(TIMEOUT_MS))
+    await worker.offsetLog.catchUp(timeoutSignal(worker.world.clock, TIMEOUT_MS))
     return worker.offsets.list(stored.name)
   }
   return (await worker.client.admin.listGroupOffsets(consumer.groupId ?? '')).map(
@@ -46,11 +49,15 @@ export function offsetEntriesOf(body: unknown): OffsetEntry[] {
 }
 
 /** A task that is still stopping would overwrite the new offsets. A dead worker's status stays, so the wait is limited. */
-async function awaitStoppedTasks({ statuses, config }: WorkerContext, name: string): Promise<void> {
+async function awaitStoppedTasks(
+  { statuses, config, world: { clock } }: WorkerContext,
+  name: string,
+): Promise<void> {
   const isRunning = (key: string): boolean =>
     key.startsWith(TASK_STATUS) && splitTaskKey(key.slice(TASK_STATUS.length)).connector === name
-  const deadline = AbortSignal.timeout(config.shutdownTimeoutMs * 2)
-  while ([...statuses.statuses.keys()].some(isRunning) && !deadline.aborted) await sleep(20)
+  const deadline = timeoutSignal(clock, config.shutdownTimeoutMs * 2)
+  while ([...statuses.statuses.keys()].some(isRunning) && !deadline.aborted)
+    await pause(clock, STATUS_POLL_MS)
 }
 
 async function alterSinkOffsets(
@@ -77,6 +84,7 @@ async function alterSinkOffsets(
       }
     },
   )
+
   const altered = positions.filter(({ offset }) => offset >= 0)
   const removed = positions
     .filter(({ offset }) => offset < 0)
@@ -94,7 +102,7 @@ function checkSourceOffsets(plugin: SourceConnector, config: unknown, entries: r
   try {
     for (const { partition, offset } of entries) plugin.checkOffset?.(config, partition, offset)
   } catch (error) {
-    throw new HttpError(400, `The connector refuses these offsets: ${(error as Error).message}`)
+    throw new HttpError(400, `The connector refuses these offsets: ${messageOf(error)}`)
   }
 }
 
@@ -113,10 +121,12 @@ export async function alterOffsets(
         `Connectors must be in the STOPPED state before their offsets can be modified. Stop ${name} first.`,
       )
   }
+
   requireStopped()
   const { plugin, config, consumer } = await configOf(worker, stored)
   await awaitStoppedTasks(worker, name)
   if (plugin.type === 'sink') return await alterSinkOffsets(worker, consumer.groupId ?? '', entries)
+
   await fenceOldTasks(worker, name, term)
   const changes =
     entries ?? (await listOffsets(worker, stored)).map(({ partition }) => ({ partition, offset: null }))

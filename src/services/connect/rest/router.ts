@@ -1,6 +1,8 @@
 /** Lets any worker take any request: reads wait for the config topic, and writes go to the leader. */
-import { setTimeout as sleep } from 'node:timers/promises'
+
 import type { FastifyInstance, FastifyReply, FastifyRequest, HTTPMethods } from 'fastify'
+import { reportedElsewhere } from '../../../common/errors.ts'
+import { pause, timeoutSignal } from '../../../runtime/waiting.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { FORWARDED_HEADER, type Forwarder } from '../../common/http/forward.ts'
 import { printExactJson } from '../converters/exact-json.ts'
@@ -49,8 +51,8 @@ export class Router {
 
   write(route: string, summary: string, handle: (call: Call, term: AbortSignal) => Promise<unknown>): void {
     this.#add(route, summary, async (call, request) => {
-      const deadline = AbortSignal.timeout(LEADER_TIMEOUT_MS)
-      for (; !deadline.aborted; await sleep(RETRY_MS)) {
+      const deadline = timeoutSignal(this.#worker.world.clock, LEADER_TIMEOUT_MS)
+      for (; !deadline.aborted; await pause(this.#worker.world.clock, RETRY_MS)) {
         const { term, leaderUrl } = this.#assignment()
         if (term !== null) {
           await this.#catchUp()
@@ -81,7 +83,10 @@ export class Router {
   }
 
   #catchUp(): Promise<void> {
-    return this.#worker.configLog.catchUp(AbortSignal.timeout(CATCH_UP_MS)).catch(() => {})
+    // A reader that has failed for good stops the worker.
+    return reportedElsewhere(
+      this.#worker.configLog.catchUp(timeoutSignal(this.#worker.world.clock, CATCH_UP_MS)),
+    )
   }
 
   #add(

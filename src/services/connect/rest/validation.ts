@@ -1,5 +1,8 @@
 /** Validates a submitted connector config, and describes config definitions as the REST API does. */
+
 import { abortable } from '../../../client/abort.ts'
+import { messageOf } from '../../../common/errors.ts'
+import { timeoutSignal } from '../../../runtime/waiting.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { isObject } from '../../common/http/json-body.ts'
 import { keysOf } from '../api/config.ts'
@@ -39,15 +42,19 @@ async function connectorProblems(
       return [['exactly.once.support', 'the connector cannot provide it with this config']]
   }
   if (plugin.validate === undefined) return []
-  const signal = AbortSignal.timeout(VALIDATION_TIMEOUT_MS)
+
+  const signal = timeoutSignal(worker.world.clock, VALIDATION_TIMEOUT_MS)
   const run = { signal, abandon: signal, log: worker.log.child({ connector: common.name }) }
   const connection = { ...worker.connections.admin, clientId: `connector-adminclient-${common.name}` }
   return await withPluginContext(worker, config, run, connection, async (context) =>
     Object.entries(
       (await abortable(Promise.resolve(plugin.validate?.(config.config, context)), signal)) ?? {},
     ),
-  ).catch((error: Error) => [
-    [error instanceof ConfigError ? error.key : 'connector.class', `the validation failed: ${error.message}`],
+  ).catch((error: unknown) => [
+    [
+      error instanceof ConfigError ? error.key : 'connector.class',
+      `the validation failed: ${messageOf(error)}`,
+    ],
   ])
 }
 
@@ -57,10 +64,12 @@ export async function validateConnector(worker: WorkerContext, submitted: Proper
     const problems = new Map([[resolved.key, resolved.message.slice(resolved.key.length + 2)]])
     return { ...(await inspectConnector(submitted, worker)), config: null, problems }
   }
+
   const inspection = await inspectConnector(resolved.properties, worker)
   const { problems, config } = inspection
   for (const [name, problem] of config === null ? [] : await connectorProblems(worker, config))
     if (problem !== undefined) problems.set(name, problem)
+
   const secrets = [...resolved.secrets, ...secretsOf(inspection).valuesIn(resolved.properties)]
   for (const [name, problem] of problems) problems.set(name, scrub(problem, secrets))
   return inspection

@@ -1,7 +1,9 @@
 /** Runs a connector's instance on the leader, and stores the task configs that it returns. */
+
 import { once } from 'node:events'
 import { isDeepStrictEqual } from 'node:util'
 import { abortable } from '../../../client/abort.ts'
+import { reportedElsewhere } from '../../../common/errors.ts'
 import type { ConnectorInstance, Properties } from '../api/index.ts'
 import { configRecords } from '../storage/config-state.ts'
 import { loadConfig, withPluginContext } from './plugin-context.ts'
@@ -41,6 +43,7 @@ export async function runConnector(
     isStale = true
     events.dispatchEvent(new Event('stale'))
   }
+
   const reconfigure = async (instance: ConnectorInstance | undefined): Promise<void> => {
     const added =
       (await instance?.taskConfigs(tasksMax)) ?? Array(plugin.type === 'sink' ? tasksMax : 1).fill({})
@@ -54,6 +57,7 @@ export async function runConnector(
     })
     if (plugin.type === 'source') await fenceOldTasks(worker, name, term)
   }
+
   const connection = { ...worker.connections.admin, clientId: `connector-adminclient-${name}` }
   await withPluginContext(worker, config, run, connection, async (context) => {
     const instance = await plugin.start?.(config.config, {
@@ -66,7 +70,8 @@ export async function runConnector(
         isStale = false
         await abortable(reconfigure(instance), run.signal)
         run.onRunning()
-        if (!isStale) await once(events, 'stale', { signal: run.signal }).catch(() => {})
+        // A stop rejects it with an error of its own, which is no failure.
+        if (!isStale) await reportedElsewhere(once(events, 'stale', { signal: run.signal }))
       }
     } catch (error) {
       run.fail(error)

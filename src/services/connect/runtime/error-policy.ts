@@ -1,10 +1,15 @@
 /** Applies `errors.*`: which failures are retried, which records are skipped, and what is logged. */
+
 import { abortable } from '../../../client/abort.ts'
+import { backoffMs } from '../../../common/backoff.ts'
+import { toError } from '../../../common/errors.ts'
+import type { Clock } from '../../../runtime/clock.ts'
+import { pause } from '../../../runtime/waiting.ts'
 import { type Awaitable, DataError, isRetriable } from '../api/index.ts'
 import type { CommonConfig } from '../config/common-configs.ts'
 import type { TaskMetrics } from './metrics.ts'
 import type { Step } from './pipeline.ts'
-import { pause, type Run } from './supervisor.ts'
+import type { Run } from './supervisor.ts'
 
 const FIRST_RETRY_MS = 300
 const LOG_INTERVAL_MS = 10_000
@@ -13,13 +18,15 @@ export class ErrorPolicy {
   readonly #config: CommonConfig
   readonly #run: Run
   readonly #metrics: TaskMetrics
+  readonly #clock: Clock
   #nextLogMs = 0
   #skippedCount = 0
 
-  constructor(config: CommonConfig, run: Run, metrics: TaskMetrics) {
+  constructor(config: CommonConfig, run: Run, metrics: TaskMetrics, clock: Clock) {
     this.#config = config
     this.#run = run
     this.#metrics = metrics
+    this.#clock = clock
   }
 
   get toleratesErrors(): boolean {
@@ -29,19 +36,22 @@ export class ErrorPolicy {
   /** Repeats `work` after retriable errors. A stop ends it with the signal's reason. -1 is no timeout. */
   async retrying<Result>(work: () => Awaitable<Result>, timeoutMs = -1): Promise<Result> {
     const run = this.#run
-    const endMs = timeoutMs < 0 ? Number.POSITIVE_INFINITY : performance.now() + timeoutMs
+    const endMs = timeoutMs < 0 ? Number.POSITIVE_INFINITY : this.#clock.monotonicMs() + timeoutMs
+    const backoff = { initialMs: FIRST_RETRY_MS, maxMs: this.#config['errors.retry.delay.max.ms'] }
     for (let failures = 0; ; failures++)
       try {
         const result = await abortable(Promise.resolve(work()), run.abandon)
         if (failures > 0) run.onRunning()
         return result
-      } catch (error) {
-        if (run.signal.aborted && (error as Error)?.name === 'AbortError') throw run.signal.reason
-        if (!isRetriable(error) || performance.now() >= endMs) throw error
-        const delayMs = Math.min(FIRST_RETRY_MS * 2 ** failures, this.#config['errors.retry.delay.max.ms'])
-        run.log.warn(`Retrying in ${delayMs} ms: ${(error as Error).message}`)
-        run.onRunning(error as Error)
-        await pause(delayMs, run.signal)
+      } catch (thrown) {
+        const error = toError(thrown)
+        if (run.signal.aborted && error.name === 'AbortError') throw run.signal.reason
+        if (!isRetriable(error) || this.#clock.monotonicMs() >= endMs) throw thrown
+
+        const delayMs = backoffMs(backoff, failures)
+        run.log.warn(`Retrying in ${delayMs} ms: ${error.message}`)
+        run.onRunning(error)
+        await pause(this.#clock, delayMs, run.signal)
         run.signal.throwIfAborted()
       }
   }
@@ -64,7 +74,7 @@ export class ErrorPolicy {
         outputs.push(
           await retried.catch((error: unknown) => {
             if (isRetriable(error) || error === this.#run.signal.reason) throw error
-            onBadRecord(input, error instanceof Error ? error : new Error(String(error)))
+            onBadRecord(input, toError(error))
             return null
           }),
         )
@@ -77,10 +87,11 @@ export class ErrorPolicy {
     const message = `${record} failed in ${stage} (${className}): ${error.message}`
     if (!this.toleratesErrors)
       throw new DataError(`${message}. errors.tolerance=all would skip it`, { cause: error })
+
     this.#metrics.count('records_skipped_total')
     this.#skippedCount++
-    if (!this.#config['errors.log.enable'] && performance.now() < this.#nextLogMs) return
-    this.#nextLogMs = performance.now() + LOG_INTERVAL_MS
+    if (!this.#config['errors.log.enable'] && this.#clock.monotonicMs() < this.#nextLogMs) return
+    this.#nextLogMs = this.#clock.monotonicMs() + LOG_INTERVAL_MS
     this.#run.log.warn(`${message}. Skipped so far: ${this.#skippedCount}`)
   }
 }

@@ -1,6 +1,8 @@
 /** Passes single records through the converters and transforms. It makes a promise only if a converter does. */
+
 import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
 import type { ProducerRecord } from '../../../client/producer/records.ts'
+import type { PluginWorld } from '../api/connector.ts'
 import type {
   Awaitable,
   ConnectRecord,
@@ -54,10 +56,10 @@ export class Pipeline {
     this.step = this.#steps.key
   }
 
-  static async open(connector: ConnectorConfig): Promise<Pipeline> {
+  static async open(connector: ConnectorConfig, { clock, http }: PluginWorld): Promise<Pipeline> {
     const create = (role: ConverterRole): Awaitable<Converter> => {
       const { plugin, config, properties } = connector.converters[role]
-      return plugin.create(config, { isKey: role === 'key', properties })
+      return plugin.create(config, { isKey: role === 'key', properties, clock, http })
     }
     return new Pipeline(connector, {
       key: await create('key'),

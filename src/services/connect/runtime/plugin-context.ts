@@ -1,7 +1,8 @@
 /** Prepares what a connector or a task needs to start. */
 
 import { Client } from '../../../client/client.ts'
-import { connectCluster, type KafkaConnection } from '../../common/service.ts'
+import { closeQuietly } from '../../../common/resources.ts'
+import type { KafkaConnection } from '../../common/service.ts'
 import type { OffsetReader, PluginContext, Properties } from '../api/index.ts'
 import { resolveAllowedPath } from '../config/allowed-directories.ts'
 import {
@@ -39,15 +40,18 @@ export async function withPluginContext<Result>(
   connection: KafkaConnection & { readonly clientId: string },
   work: (context: PluginContext & OffsetReader) => Promise<Result>,
 ): Promise<Result> {
-  const cluster = connectCluster(connection)
+  const cluster = worker.world.connect(connection)
   const client = new Client(cluster)
   // An abandoned task must not write any more.
-  const disconnect = (): void => void cluster.close().catch(() => {})
+  const disconnect = (): void => void closeQuietly(cluster, log)
   abandon.addEventListener('abort', disconnect)
+
   try {
     return await work({
       connectorName: common.name,
       properties,
+      clock: worker.world.clock,
+      http: worker.world.http,
       log,
       signal,
       client,
@@ -62,7 +66,7 @@ export async function withPluginContext<Result>(
       },
     })
   } finally {
-    await client.close({ signal: AbortSignal.abort() }).catch(() => {})
+    await closeQuietly({ close: () => client.close({ signal: AbortSignal.abort() }) }, log)
     abandon.removeEventListener('abort', disconnect)
     await cluster.close()
   }

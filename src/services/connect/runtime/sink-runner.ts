@@ -1,10 +1,12 @@
 /** Consumes for a sink task, and commits only the offsets that the task has flushed. */
-import { setImmediate as nextTurn } from 'node:timers/promises'
+
 import { abortable, sharedAbortController } from '../../../client/abort.ts'
 import type { Consumer } from '../../../client/consumer/consumer.ts'
 import type { ConsumerBatch, ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
 import { isMembershipError } from '../../../client/group/membership.ts'
 import { partitionName } from '../../../client/group/partitions.ts'
+import { messageOf, reportedElsewhere } from '../../../common/errors.ts'
+import { nextTurn } from '../../../runtime/waiting.ts'
 import {
   type Awaitable,
   isRetriable,
@@ -43,7 +45,7 @@ export class SinkRunner {
     const { topics, 'topics.regex': pattern } = env.config.sink
     this.#env = env
     this.#deadLetters = new DeadLetters(env)
-    this.#commitDueMs = performance.now() + env.worker.config.flushIntervalMs
+    this.#commitDueMs = env.context.clock.monotonicMs() + env.worker.config.flushIntervalMs
     this.#consumer = env.context.client.consumer({
       ...env.config.consumer,
       topics: pattern === '' ? topics : new TopicPattern(pattern),
@@ -63,6 +65,7 @@ export class SinkRunner {
     this.#task = task
     run.onRunning()
     await this.#consume().catch(run.fail)
+
     await this.#onRemoved(this.#consumer.assignment, true).catch(run.fail)
     this.#task = null
     this.#ended.abort()
@@ -96,14 +99,15 @@ export class SinkRunner {
 
   async #consume(): Promise<void> {
     const { run, worker } = this.#env
+    const { clock } = worker.world
     while (!run.signal.aborted) {
       const timeoutMs = Math.min(IDLE_POLL_MS, worker.config.flushIntervalMs)
       await this.#deliver(await this.#consumer.poll({ timeoutMs, signal: run.signal }))
-      if (performance.now() >= this.#commitDueMs) {
-        this.#commitDueMs = performance.now() + worker.config.flushIntervalMs
+      if (clock.monotonicMs() >= this.#commitDueMs) {
+        this.#commitDueMs = clock.monotonicMs() + worker.config.flushIntervalMs
         await this.#commit([...this.#open], false)
       }
-      await nextTurn()
+      await nextTurn(clock)
     }
   }
 
@@ -122,6 +126,7 @@ export class SinkRunner {
       )
     }
     run.signal.throwIfAborted()
+
     await this.#call(async (task) => {
       // A partition can be lost while its records are converted.
       const owned = batches.filter((batch) => this.#open.has(partitionName(batch)))
@@ -145,7 +150,7 @@ export class SinkRunner {
         throw error
       }
     })
-    this.#queue = result.catch(() => {})
+    this.#queue = reportedElsewhere(result)
     return result
   }
 
@@ -158,6 +163,7 @@ export class SinkRunner {
       await this.#deadLetters.flush()
       return offsets
     })
+
     const offsets = (safe ?? []).filter((one) => {
       const name = partitionName(one)
       return one.offset <= (this.#current.get(name)?.offset ?? -1) && one.offset !== this.#committed.get(name)
@@ -175,7 +181,7 @@ export class SinkRunner {
     } catch (error) {
       metrics.count('commit_failures_total')
       if (!isRetriable(error) && !isMembershipError(error)) throw error
-      run.log.warn(`Could not commit offsets, so records may be delivered again: ${(error as Error).message}`)
+      run.log.warn(`Could not commit offsets, so records may be delivered again: ${messageOf(error)}`)
       return false
     }
   }

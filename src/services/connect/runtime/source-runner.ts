@@ -4,9 +4,11 @@
  * At least once, a batch's offsets are stored some time after it and all earlier batches are acknowledged. Exactly once, they are
  * written in the batch's transaction.
  */
-import { setImmediate as nextTurn } from 'node:timers/promises'
+
 import { abortable } from '../../../client/abort.ts'
 import type { Producer, Transaction } from '../../../client/producer/producer.ts'
+import { reportedElsewhere } from '../../../common/errors.ts'
+import { nextTurn, pause } from '../../../runtime/waiting.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'
 import {
   type RecordMetadata,
@@ -17,7 +19,6 @@ import {
 } from '../api/index.ts'
 import type { OffsetEntry } from '../storage/offset-state.ts'
 import type { EncodedRecord } from './pipeline.ts'
-import { pause } from './supervisor.ts'
 import type { TaskEnvironment } from './task-environment.ts'
 import { createIfMissing, newTopicOf } from './topic-creator.ts'
 import { transactionalIdOf } from './worker-context.ts'
@@ -33,6 +34,34 @@ const EMPTY_POLL_MS = 5
 interface SentBatch {
   readonly records: readonly SourceRecord[]
   readonly results: Promise<(RecordMetadata | null)[]>
+}
+
+/** Consecutive records of one topic, which one call sends. */
+interface Part {
+  readonly topic: string
+  /** The index of its first record in the batch. */
+  readonly start: number
+  readonly records: EncodedRecord[]
+  bytes: number
+}
+
+/** A null stands for a record that was filtered out or skipped. */
+function partsOf(encoded: readonly (EncodedRecord | null)[]): Part[] {
+  const parts: Part[] = []
+  let part: Part | null = null
+  for (const [index, record] of encoded.entries()) {
+    if (record === null) {
+      part = null
+      continue
+    }
+    if (part === null || part.topic !== record.topic || part.bytes >= SEND_BYTES_MAX) {
+      part = { topic: record.topic, start: index, records: [], bytes: 0 }
+      parts.push(part)
+    }
+    part.records.push(record)
+    part.bytes += (record.value?.length ?? 0) + (record.key?.length ?? 0)
+  }
+  return parts
 }
 
 class SourceRunner {
@@ -59,7 +88,7 @@ class SourceRunner {
     const { run } = this.#env
     const committing = this.#commitPeriodically().catch(run.fail)
     await this.#pollUntilStopped().catch(run.fail)
-    await abortable(Promise.all([committing, this.#acknowledged.catch(() => {})]), run.abandon)
+    await abortable(Promise.all([committing, reportedElsewhere(this.#acknowledged)]), run.abandon)
     await abortable(this.#commit(), run.abandon)
   }
 
@@ -73,9 +102,10 @@ class SourceRunner {
       const records = await errors.retrying(() => this.#task.poll())
       if (run.signal.aborted) return
       if (records.length === 0) {
-        await pause(EMPTY_POLL_MS, run.signal)
+        await pause(worker.world.clock, EMPTY_POLL_MS, run.signal)
         if (this.#task.offsetsOf === undefined) continue
       }
+
       metrics.count('records_read_total', records.length)
       const encoded = await errors.convertAll(records, pipeline.encode, onBadRecord)
       await abortable(
@@ -85,7 +115,7 @@ class SourceRunner {
         run.abandon,
       )
       // A task that never waits would starve the heartbeats and the other tasks.
-      await nextTurn()
+      await nextTurn(worker.world.clock)
     }
   }
 
@@ -99,6 +129,7 @@ class SourceRunner {
     })
     done.catch(this.#env.run.fail)
     this.#acknowledged = done
+
     this.#unacknowledged.push({ count: records.length, done })
     while (this.#unacknowledged.reduce((sum, { count }) => sum + count, 0) > UNACKNOWLEDGED_RECORDS_MAX)
       await this.#unacknowledged[0]?.done
@@ -136,24 +167,21 @@ class SourceRunner {
   ): Promise<SentBatch> {
     const results = new Array<RecordMetadata | null>(records.length).fill(null)
     const sends: Promise<void>[] = []
-    for (let start = 0, end = 0; start < encoded.length; start = end) {
-      const topic = encoded[end++]?.topic
-      if (topic === undefined) continue
-      for (let bytes = 0; encoded[end]?.topic === topic && bytes < SEND_BYTES_MAX; end++)
-        bytes += (encoded[end]?.value?.length ?? 0) + (encoded[end]?.key?.length ?? 0)
+    for (const { topic, start, records: part } of partsOf(encoded)) {
       if (!this.#knownTopics.has(topic)) await this.#createTopic(topic)
       if (!this.#producer.hasRoom) await this.#producer.ready()
       this.#env.trackTopic(topic)
-      const first = start
-      const sent = target.send(topic, encoded.slice(start, end) as EncodedRecord[]).then((all) => {
-        for (const [index, result] of all.entries()) results[first + index] = result
+
+      const sent = target.send(topic, part).then((all) => {
+        for (const [index, result] of all.entries()) results[start + index] = result
         this.#env.metrics.count('records_written_total', all.length)
       })
       sent.catch(this.#env.run.fail)
       sends.push(sent)
     }
+
     const all = Promise.all(sends).then(() => results)
-    all.catch(() => {})
+    void reportedElsewhere(all)
     return { records, results: all }
   }
 
@@ -193,7 +221,7 @@ class SourceRunner {
     const { run, worker, config } = this.#env
     const intervalMs = config.source['transaction.boundary.interval.ms'] ?? worker.config.flushIntervalMs
     for (;;) {
-      await pause(intervalMs, run.signal)
+      await pause(worker.world.clock, intervalMs, run.signal)
       if (run.signal.aborted) return
       await this.#commit()
     }
@@ -217,8 +245,9 @@ class SourceRunner {
     for (const batch of batches) await this.#collectTaskOffsets(batch)
     // The commit waits for this send, and fails with it.
     if (this.#offsets.size > 0)
-      transaction.send(this.#env.worker.config.offsetTopic.name, this.#takeOffsets()).catch(() => {})
+      void reportedElsewhere(transaction.send(this.#env.worker.config.offsetTopic.name, this.#takeOffsets()))
     await transaction.commit()
+
     for (const batch of batches) await this.#acknowledge(batch)
     await this.#task.onOffsetsCommitted?.()
   }
@@ -242,9 +271,11 @@ export async function runSource(plugin: SourceConnector, env: TaskEnvironment): 
     await worker.configLog.catchUp(run.signal)
     if (!env.isCurrent()) throw new RetriableError('The connector has newer task configs')
   }
+
   const task = await plugin.startTask(config.config, { ...context, isExactlyOnce })
   run.onRunning()
   await new SourceRunner(env, task, producer).run().catch(run.fail)
+
   await task.stop?.()
   // Aborts an open transaction, which would otherwise hold readers back until it times out.
   await producer.close({ signal: run.abandon })

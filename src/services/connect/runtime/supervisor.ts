@@ -1,7 +1,12 @@
 /** Runs one connector or task, and restarts it with back-off after a failure that may pass. */
-import { setTimeout as sleep } from 'node:timers/promises'
+
 import { abortable, sharedAbortController } from '../../../client/abort.ts'
+import { AbortableTransactionError, ProducerFencedError } from '../../../client/client-error.ts'
+import { backoffMs } from '../../../common/backoff.ts'
+import type { Clock, Timer } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
+import { pause } from '../../../runtime/waiting.ts'
+import { WriteError } from '../../common/fenced-writer.ts'
 import { isRetriable } from '../api/index.ts'
 import { scrub } from '../config/secrets.ts'
 import type { WorkerConfig } from '../config/worker-config.ts'
@@ -31,17 +36,22 @@ const TRACE_LENGTH_MAX = 8_000
 /** After `abandon`, a run only closes its connections. */
 const CLEANUP_MS = 1_000
 /** A producer that was fenced or timed out is replaced, if this worker still owns the task by then. */
-const RESTARTABLE = ['ProducerFencedError', 'AbortableTransactionError', 'WriteError', 'TimeoutError']
+const RESTARTABLE = [ProducerFencedError, AbortableTransactionError, WriteError]
+
+/** A signal's timeout has no class of its own, and libraries use the same name. */
+export function isTimeout(error: unknown): boolean {
+  return error instanceof Error && error.name === 'TimeoutError'
+}
+
+function isRestartable(error: unknown): boolean {
+  return isRetriable(error) || isTimeout(error) || RESTARTABLE.some((type) => error instanceof type)
+}
 
 export function traceOf(error: unknown, depth = 0): string {
   if (!(error instanceof Error)) return String(error)
   const cause =
     error.cause === undefined || depth > 4 ? '' : `\nCaused by: ${traceOf(error.cause, depth + 1)}`
   return `${error.name}: ${error.message}${(error.stack ?? '').match(/\n {4}at .*/g)?.join('') ?? ''}${cause}`
-}
-
-export function pause(ms: number, signal: AbortSignal): Promise<void> {
-  return sleep(Math.min(ms, 2 ** 31 - 1), undefined, { signal }).catch(() => {})
 }
 
 function scrubbedLog(log: Log, secrets: readonly string[]): Log {
@@ -64,13 +74,15 @@ function scrubbedLog(log: Log, secrets: readonly string[]): Log {
 export class Supervisor {
   readonly #unit: Supervised
   readonly #config: WorkerConfig
+  readonly #clock: Clock
   readonly #stop = new AbortController()
   readonly #done: Promise<void>
 
   /** Starts when `predecessor` has stopped. */
-  constructor(unit: Supervised, config: WorkerConfig, predecessor: Promise<void> | undefined) {
+  constructor(unit: Supervised, config: WorkerConfig, clock: Clock, predecessor: Promise<void> | undefined) {
     this.#unit = unit
     this.#config = config
+    this.#clock = clock
     this.#done = Promise.resolve(predecessor).then(() => this.#supervise())
   }
 
@@ -80,44 +92,45 @@ export class Supervisor {
   }
 
   async #supervise(): Promise<void> {
-    const { restartBackoffMs, restartBackoffMaxMs } = this.#config
+    const backoff = { initialMs: this.#config.restartBackoffMs, maxMs: this.#config.restartBackoffMaxMs }
     const { signal } = this.#stop
     const { log, report } = this.#unit
     for (let failures = 0; !signal.aborted; failures++) {
-      const startedMs = performance.now()
+      const startedMs = this.#clock.monotonicMs()
       const secrets: string[] = []
       const failure = await this.#attempt(secrets)
       if (failure === null) return
+
       const trace = scrub(traceOf(failure.error), secrets).slice(0, TRACE_LENGTH_MAX)
       const [summary] = trace.split('\n')
       if (signal.aborted) return log.warn(`Did not stop cleanly: ${summary}`)
-      if (!isRetriable(failure.error) && !RESTARTABLE.includes((failure.error as Error)?.name)) {
+      if (!isRestartable(failure.error)) {
         log.error(`Failed, and stays down until it is restarted: ${summary}`)
         return report('FAILED', trace)
       }
-      if (performance.now() - startedMs > restartBackoffMaxMs) failures = 0
-      const delayMs = Math.min(restartBackoffMs * 2 ** failures, restartBackoffMaxMs)
+
+      if (this.#clock.monotonicMs() - startedMs > backoff.maxMs) failures = 0
+      const delayMs = backoffMs(backoff, failures)
       log.warn(`Restarting in ${delayMs} ms: ${summary}`)
       report('RESTARTING', `Restart ${failures + 1} follows ${delayMs} ms after ${trace}`)
-      await pause(delayMs, signal)
+      await pause(this.#clock, delayMs, signal)
     }
   }
 
   async #attempt(secrets: string[]): Promise<{ error: unknown } | null> {
-    const [ending, abandon, cutOff] = [
-      sharedAbortController(),
-      sharedAbortController(),
-      new AbortController(),
-    ]
-    const timers: NodeJS.Timeout[] = []
+    const ending = sharedAbortController()
+    const abandon = sharedAbortController()
+    const cutOff = new AbortController()
+    const timers: Timer[] = []
     const { shutdownTimeoutMs } = this.#config
     const end = (): void => {
       if (ending.signal.aborted) return
       const late = new Error(`it took more than task.shutdown.graceful.timeout.ms (${shutdownTimeoutMs})`)
-      timers.push(setTimeout(() => abandon.abort(late), shutdownTimeoutMs))
-      timers.push(setTimeout(() => cutOff.abort(late), shutdownTimeoutMs + CLEANUP_MS))
+      timers.push(this.#clock.schedule(shutdownTimeoutMs, () => abandon.abort(late)))
+      timers.push(this.#clock.schedule(shutdownTimeoutMs + CLEANUP_MS, () => cutOff.abort(late)))
       ending.abort()
     }
+
     let failure: { error: unknown } | null = null
     const fail = (error: unknown): void => {
       if (!ending.signal.aborted || error !== ending.signal.reason) failure ??= { error }
@@ -129,13 +142,15 @@ export class Supervisor {
         : null
       if (!ending.signal.aborted) this.#unit.report('RUNNING', trace)
     }
+
     this.#stop.signal.addEventListener('abort', end)
     const log = scrubbedLog(this.#unit.log, secrets)
     const run = { signal: ending.signal, abandon: abandon.signal, secrets, log, onRunning, fail }
     await abortable(this.#unit.run(run), cutOff.signal).catch(fail)
+
     end()
     this.#stop.signal.removeEventListener('abort', end)
-    timers.forEach(clearTimeout)
+    for (const timer of timers) timer.cancel()
     return failure
   }
 }

@@ -19,14 +19,16 @@ export interface TaskSpec {
 }
 
 function topicTracker(
-  { statuses, statusLog }: WorkerContext,
+  { statuses, statusLog, world }: WorkerContext,
   { connector, task }: TaskSpec,
 ): (topic: string) => void {
   const writing = new Set<string>()
   return (name) => {
     if (writing.has(name) || statuses.topicsOf(connector).has(name)) return
     writing.add(name)
-    const value = JSON.stringify({ topic: { name, connector, task, discoverTimestamp: Date.now() } })
+    const value = JSON.stringify({
+      topic: { name, connector, task, discoverTimestamp: world.clock.wallMs() },
+    })
     // The next batch repeats a write that has failed.
     const done = (): boolean => writing.delete(name)
     statusLog.append([{ key: statusKeys.topic(connector, name), value }]).then(done, done)
@@ -44,7 +46,8 @@ export async function runTask(
   const { plugin } = config
   const role = plugin.type === 'source' ? 'producer' : 'consumer'
   const connection = { ...worker.connections[role], clientId: `connector-${role}-${connector}-${task}` }
-  const pipeline = await Pipeline.open(config)
+
+  const pipeline = await Pipeline.open(config, worker.world)
   await withPluginContext(worker, config, run, connection, (context) => {
     const environment: TaskEnvironment = {
       worker,
@@ -52,7 +55,7 @@ export async function runTask(
       context: { ...context, taskId: task, setGauge: metrics.setGauge },
       run,
       pipeline,
-      errors: new ErrorPolicy(config.common, run, metrics),
+      errors: new ErrorPolicy(config.common, run, metrics, worker.world.clock),
       metrics,
       trackTopic: topicTracker(worker, spec),
       isCurrent: () => worker.configs.connectors.get(connector)?.tasks === configs,

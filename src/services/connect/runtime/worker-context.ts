@@ -1,8 +1,10 @@
 /** What the parts of a worker share. */
+
 import type { Client } from '../../../client/client.ts'
 import type { Log } from '../../../runtime/log.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'
 import type { KafkaConnection } from '../../common/service.ts'
+import type { ServiceWorld } from '../../common/world.ts'
 import type { ConfigProviders } from '../config/providers.ts'
 import type { WorkerConfig } from '../config/worker-config.ts'
 import type { Plugins } from '../plugins/plugins.ts'
@@ -30,6 +32,7 @@ export interface Stores {
 }
 
 export interface WorkerContext extends Stores {
+  readonly world: ServiceWorld
   readonly config: WorkerConfig
   readonly log: Log
   readonly plugins: Plugins

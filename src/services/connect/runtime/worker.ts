@@ -4,8 +4,12 @@
  * Only tasks are spread over the workers. Connector instances run on the leader, which alone may write their task configs, so
  * workers need no credentials to call each other.
  */
+
 import { abortable } from '../../../client/abort.ts'
+import { reportedElsewhere } from '../../../common/errors.ts'
 import { SOFTWARE_VERSION } from '../../../protocol/software-version.ts'
+import type { Timer } from '../../../runtime/clock.ts'
+import { repeat, timeoutSignal } from '../../../runtime/waiting.ts'
 import type { Properties } from '../api/index.ts'
 import {
   type RestartRequest,
@@ -61,13 +65,14 @@ export class Worker {
   readonly #units = new Map<string, Unit>()
   readonly #stopping = new Map<string, Promise<void>>()
   readonly #publishing = new Set<string>()
-  readonly #timer = setInterval(() => this.#repairStatuses(), STATUS_CHECK_MS)
+  readonly #timer: Timer
   #assignment = NO_ASSIGNMENT
   #isClosed = false
 
   constructor(context: WorkerContext, workerId: string) {
     this.#context = context
     this.#workerId = workerId
+    this.#timer = repeat(context.world.clock, STATUS_CHECK_MS, () => this.#repairStatuses())
     context.configs.onRestart = (request) => this.#restart(request)
     context.metrics.observe('leader', '1 if this worker is the leader.', [], () => [
       [{}, this.#assignment.term ? 1 : 0],
@@ -109,7 +114,7 @@ export class Worker {
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#timer)
+    this.#timer.cancel()
     this.#isClosed = true
     this.#assignment = NO_ASSIGNMENT
     this.reconcile()
@@ -131,6 +136,7 @@ export class Worker {
         { ...shared, task: null, inputs: [properties, target, term], run },
       ])
     }
+
     const awaitsFencing = context.config.isExactlyOnce && !isFenced && entryOf(configs[0])?.type === 'source'
     if (awaitsFencing && target === 'STARTED') return specs
     for (const task of configs.keys()) {
@@ -142,7 +148,7 @@ export class Worker {
   }
 
   #start(key: string, spec: Spec): void {
-    const { log, config, metrics } = this.#context
+    const { log, config, metrics, world } = this.#context
     const { connector, task, target, version } = spec
     const unit: Unit = {
       spec,
@@ -162,11 +168,12 @@ export class Worker {
       }
       if (this.#units.get(key) === unit) void this.#publish(key, unit.status)
     }
+
     // Pausing stops a task, which commits its offsets and releases its connections.
     const run = async (own: Run): Promise<void> =>
       target === 'STARTED' ? spec.run(own, unit.metrics) : report(target, null)
     const supervised = { log: log.child({ connector, ...(task !== null && { task }) }), run, report }
-    unit.supervisor = new Supervisor(supervised, config, this.#stopping.get(key))
+    unit.supervisor = new Supervisor(supervised, config, world.clock, this.#stopping.get(key))
     this.#units.set(key, unit)
   }
 
@@ -191,10 +198,11 @@ export class Worker {
     const successor = this.#units.get(key)?.spec
     // A paused or stopped successor publishes its own state at once.
     if (successor !== undefined && successor.target !== 'STARTED') return
+
     const isRestarting = successor?.inputs.every((input, index) => input === spec.inputs[index])
     const state = isRestarting ? 'RESTARTING' : 'UNASSIGNED'
     const published = this.#publish(key, exists ? { ...status, state, trace: null } : null)
-    await abortable(published, AbortSignal.timeout(STATUS_CHECK_MS)).catch(() => {})
+    await reportedElsewhere(abortable(published, timeoutSignal(this.#context.world.clock, STATUS_CHECK_MS)))
   }
 
   async #publish(key: string, status: Status | null): Promise<void> {

@@ -2,11 +2,12 @@
 
 import { open, readFile, rename } from 'node:fs/promises'
 import type { Client } from '../../../client/client.ts'
+import { reportedElsewhere } from '../../../common/errors.ts'
+import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { type CompactedTopic, ensureCompactedTopic } from '../../common/compacted-topic.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'
 import { TopicReader } from '../../common/topic-reader.ts'
-import { nodeServiceWorld } from '../../common/world.ts'
 
 export type Apply = (record: StateRecord) => void
 
@@ -23,6 +24,7 @@ export function memoryLog(apply: Apply): StateLog {
 /** A record that no worker can have written is skipped, because nothing could remove it while the workers are down. */
 export async function readTopic(
   client: Client,
+  clock: Clock,
   topic: CompactedTopic,
   apply: Apply,
   log: Log,
@@ -30,12 +32,13 @@ export async function readTopic(
   const partitionCount = await ensureCompactedTopic(client, topic, log)
   return new TopicReader(
     client,
-    nodeServiceWorld.clock,
+    clock,
     topic.name,
     ({ key, value, partition, offset }) => {
       try {
         apply({ key: key?.toString() ?? '', value: value?.toString() ?? null })
       } catch {
+        // The error could quote the record, which may hold a password.
         log.error(`Skipped the malformed record at offset ${offset} of ${topic.name}-${partition}`)
       }
     },
@@ -68,6 +71,7 @@ export async function fileLog(path: string, apply: Apply): Promise<StateLog> {
   const entries = new Map(await readEntries(path))
   for (const [key, value] of entries) apply({ key, value })
   let queue: Promise<unknown> = Promise.resolve()
+
   const write = async (records: readonly StateRecord[]): Promise<void> => {
     for (const { key, value } of records) value === null ? entries.delete(key) : entries.set(key, value)
     const file = await open(`${path}.tmp`, 'w')
@@ -80,12 +84,13 @@ export async function fileLog(path: string, apply: Apply): Promise<StateLog> {
     await rename(`${path}.tmp`, path)
     records.forEach(apply)
   }
+
   // Fails at the start if the file cannot be written.
   await write([])
   return {
     append(records) {
       const written = queue.then(() => write(records))
-      queue = written.catch(() => {})
+      queue = reportedElsewhere(written)
       return written
     },
     catchUp: async () => void (await queue),

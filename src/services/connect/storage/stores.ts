@@ -1,12 +1,14 @@
 /** Opens the three stores of a distributed or a standalone worker. */
 
 import type { Client } from '../../../client/client.ts'
+import { reportedElsewhere } from '../../../common/errors.ts'
 import type { Resources } from '../../../common/resources.ts'
+import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
+import { timeoutSignal } from '../../../runtime/waiting.ts'
 import { type CompactedTopic, whenReachable } from '../../common/compacted-topic.ts'
 import { FencedWriter } from '../../common/fenced-writer.ts'
 import type { TopicReader } from '../../common/topic-reader.ts'
-import { nodeServiceWorld } from '../../common/world.ts'
 import type { WorkerConfig } from '../config/worker-config.ts'
 import type { Stores } from '../runtime/worker-context.ts'
 import { ConfigState } from './config-state.ts'
@@ -22,7 +24,10 @@ export interface OpenStores extends Stores {
 }
 
 export async function openStandaloneStores(offsetFile: string): Promise<OpenStores> {
-  const [configs, offsets, statuses] = [new ConfigState(), new OffsetState(), new StatusState()]
+  const configs = new ConfigState()
+  const offsets = new OffsetState()
+  const statuses = new StatusState()
+
   let queue: Promise<unknown> = Promise.resolve()
   return {
     configs,
@@ -32,7 +37,7 @@ export async function openStandaloneStores(offsetFile: string): Promise<OpenStor
       catchUp: async () => {},
       write(_term, decide) {
         const written = queue.then(async () => (await decide()).forEach(configs.apply))
-        queue = written.catch(() => {})
+        queue = reportedElsewhere(written)
         return written
       },
     },
@@ -43,26 +48,23 @@ export async function openStandaloneStores(offsetFile: string): Promise<OpenStor
 }
 
 export async function openDistributedStores(
-  client: Client,
-  config: WorkerConfig,
+  { client, clock, config, log }: { client: Client; clock: Clock; config: WorkerConfig; log: Log },
   resources: Resources,
-  log: Log,
 ): Promise<OpenStores> {
-  const [configs, offsets, statuses] = [new ConfigState(), new OffsetState(), new StatusState()]
+  const configs = new ConfigState()
+  const offsets = new OffsetState()
+  const statuses = new StatusState()
+
   const read = async (topic: CompactedTopic, apply: Apply): Promise<TopicReader> =>
     resources.add(
-      await whenReachable(
-        () => readTopic(client, topic, apply, log),
-        START_TIMEOUT_MS,
-        nodeServiceWorld.clock,
-        log,
-      ),
+      await whenReachable(() => readTopic(client, clock, topic, apply, log), START_TIMEOUT_MS, clock, log),
     )
   const configReader = await read(config.configTopic, configs.apply)
   const offsetReader = await read(config.offsetTopic, offsets.apply)
   const statusReader = await read(config.statusTopic, statuses.apply)
   const readers = [configReader, offsetReader, statusReader]
-  await Promise.all(readers.map((reader) => reader.catchUp(AbortSignal.timeout(START_TIMEOUT_MS))))
+  await Promise.all(readers.map((reader) => reader.catchUp(timeoutSignal(clock, START_TIMEOUT_MS))))
+
   const target = { topic: config.configTopic.name, transactionalId: `connect-cluster-${config.groupId}` }
   const writer = resources.add(new FencedWriter(client, configReader, target))
   return {
@@ -72,7 +74,7 @@ export async function openDistributedStores(
     configLog: {
       catchUp: (deadline) => configReader.catchUp(deadline),
       write: (term, decide) =>
-        writer.write(term, AbortSignal.timeout(WRITE_TIMEOUT_MS), async () => ({
+        writer.write(term, timeoutSignal(clock, WRITE_TIMEOUT_MS), async () => ({
           records: await decide(),
           result: undefined,
         })),

@@ -225,7 +225,9 @@ function timestampConversion({
   'target.type': target,
   'unix.precision': precision,
 }: ConfigOf<typeof timestampConfig>): Conversion {
-  const [print, parse, unit] = [dateFormatter(format), dateParser(format), UNIX_NANOS[precision]]
+  const print = dateFormatter(format)
+  const parse = dateParser(format)
+  const unit = UNIX_NANOS[precision]
   const nanosOf = (value: Data): bigint => {
     if (value instanceof Timestamp) return value.epochNanos
     if (typeof value === 'string' && format !== '') return BigInt(parse(value)) * NANOS_PER.millis
@@ -240,7 +242,8 @@ function timestampConversion({
       if (schema?.type === 'int32' && logicalTypeOf(schema) === null)
         throw new DataError('An int32 is not a timestamp')
       const nanos = nanosOf(value)
-      const [millis, midnight] = [floorTo(nanos, NANOS_PER.millis), floorTo(nanos, NANOS_PER.days)]
+      const millis = floorTo(nanos, NANOS_PER.millis)
+      const midnight = floorTo(nanos, NANOS_PER.days)
       if (target === 'string') return print(Number(millis / NANOS_PER.millis))
       if (target === 'unix') return nanos / unit
       return new Timestamp(target === 'Date' ? midnight : target === 'Time' ? millis - midnight : millis)

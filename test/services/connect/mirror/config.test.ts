@@ -1,3 +1,4 @@
+import { nodeServiceWorld } from '../../../../src/services/common/world.ts'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -16,7 +17,7 @@ A->B.enabled = true
 function read(text: string | Buffer, selection = {}) {
   const configFile = join(directory, 'mm2.properties')
   writeFileSync(configFile, text)
-  return readMirrorConfig({ configFile, overrides: [], ...selection })
+  return readMirrorConfig({ configFile, overrides: [], ...selection }, nodeServiceWorld)
 }
 
 describe('mm2.properties', () => {

@@ -1,4 +1,5 @@
 /** The mirror between two clusters in this process. The source has TLS, SCRAM and ACLs; the target has other users and no TLS. */
+import { nodeServiceWorld } from '../../../../src/services/common/world.ts'
 import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
 import { Client, ClientError } from '../../../../src/client/index.ts'
 import { startCluster } from '../../../../src/embedded/testing.ts'
@@ -42,9 +43,9 @@ async function mirror(from, to, configs, prefix = undefined) {
       ...configs,
     }),
     clusters: { source: from.connection, target: to.connection, prefix },
-  })
-  const running = await startMirror(flows, service, silentLog)
-  const status = (groups = []) => mirrorStatus(flows[0], { groups, quietMs: 0 })
+  }, nodeServiceWorld)
+  const running = await startMirror(flows, { config: service, log: silentLog, world: nodeServiceWorld })
+  const status = (groups = []) => mirrorStatus(flows[0], { groups, quietMs: 0 }, nodeServiceWorld)
   const until = async (expected) => {
     await Promise.race([
       vi.waitFor(async () => expect(await status()).toMatchObject(expected), {
@@ -84,8 +85,8 @@ it('selects topics while one is deleted', async () => {
   await a.admin.createTopics([{ name: 'stays', partitions: 1 }])
   using _listing = vi.spyOn(a.admin, 'listTopics').mockResolvedValue(['deleted', 'stays'])
   const clusters = { source: a.connection, target: b.connection }
-  const { flows } = await readMirrorConfig({ configFile: null, overrides: [], clusters })
-  const { topics } = await selectTopics({ flow: flows[0], source: a.client, target: b.client })
+  const { flows } = await readMirrorConfig({ configFile: null, overrides: [], clusters }, nodeServiceWorld)
+  const { topics } = await selectTopics({ flow: flows[0], source: a.client, target: b.client, clock: nodeServiceWorld.clock })
   expect(topics).toMatchObject([{ name: 'stays' }])
 })
 

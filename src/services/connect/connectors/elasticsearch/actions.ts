@@ -53,6 +53,7 @@ export function actionOf(record: SinkRecord, config: ElasticsearchConfig): Actio
       throw new DataError('The record is a tombstone; set behavior.on.null.values to delete or ignore')
     if (behavior === 'ignore' || ignoresKey || record.key === null) return null
   }
+
   const index = indexOf(topic)
   const id = ignoresKey ? `${topic}+${partition}+${offset}` : idOf(record)
   const header = config['external.version.header']
@@ -62,6 +63,7 @@ export function actionOf(record: SinkRecord, config: ElasticsearchConfig): Actio
   const version = versionedBy ? `,"version_type":"external","version":${versionOf(record, header)}` : ''
   const target = `"_index":${JSON.stringify(index)},"_id":${JSON.stringify(id)}${version}`
   if (value === null) return { record, index, id, versionedBy, text: `{"delete":{${target}}}\n` }
+
   const document = toJson(record.valueSchema, value, config['compact.map.entries'])
   if (!document.startsWith('{'))
     throw new DataError('The value must be a struct or a JSON object; check value.converter')

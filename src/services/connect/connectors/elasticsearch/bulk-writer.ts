@@ -1,6 +1,8 @@
 /** Sends actions in order, and retries those that the server was too busy for. */
+import { backoffMs } from '../../../../common/backoff.ts'
+import { pause } from '../../../../runtime/waiting.ts'
+import type { PluginContext } from '../../api/connector.ts'
 import { isRetriable, RetriableError } from '../../api/index.ts'
-import { pause } from '../common/pause.ts'
 import type { Action } from './actions.ts'
 import type { ElasticsearchConfig } from './config.ts'
 import {
@@ -25,7 +27,8 @@ const TOO_LARGE: ItemResult = {
 
 function* requestsOf(actions: readonly Action[], config: ElasticsearchConfig): Generator<Action[]> {
   const bytesMax = config['bulk.size.bytes'] < 0 ? Infinity : config['bulk.size.bytes']
-  let [start, bytes] = [0, 0]
+  let start = 0
+  let bytes = 0
   for (const [index, { text }] of actions.entries()) {
     bytes += text.length
     if (index + 1 - start < config['batch.size'] && bytes < bytesMax && index + 1 < actions.length) continue
@@ -69,8 +72,9 @@ export async function writeActions(
   client: SearchClient,
   actions: readonly Action[],
   config: ElasticsearchConfig,
-  signal: AbortSignal,
+  { clock, signal }: PluginContext,
 ): Promise<Refusal[]> {
+  const backoff = { initialMs: config['retry.backoff.ms'], maxMs: BACKOFF_MS_MAX }
   const refusals: Refusal[] = []
   for (let pending of requestsOf(actions, config)) {
     for (let attempt = 0; pending.length > 0; attempt++) {
@@ -80,7 +84,7 @@ export async function writeActions(
         if (again.length > 0) throw new RetriableError(reason)
       } catch (error) {
         if (!isRetriable(error) || attempt >= config['max.retries'] || signal.aborted) throw error
-        await pause(Math.min(config['retry.backoff.ms'] * 2 ** attempt, BACKOFF_MS_MAX), signal)
+        await pause(clock, backoffMs(backoff, attempt), signal)
       }
     }
   }

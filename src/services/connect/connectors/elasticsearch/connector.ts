@@ -40,10 +40,12 @@ class ElasticsearchTask implements SinkTask {
         invalid.push([record, error])
       }
     }
+
     for (const action of actions)
       if (!this.#mappedIndices.has(action.index)) await this.#ensureMapping(action)
-    const refusals = await writeActions(this.#client, actions, this.#config, this.#context.signal)
+    const refusals = await writeActions(this.#client, actions, this.#config, this.#context)
     const shadowed = await this.#shadowed(refusals.filter(({ status }) => status === 409))
+
     for (const { action, status, error } of refusals) {
       if (status === 409) continue
       const message = `Index ${action.index} refused the document: ${describeError(error)}`

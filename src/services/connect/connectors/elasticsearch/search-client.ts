@@ -1,6 +1,5 @@
 /** The few requests that the sink sends. They are the same in Elasticsearch 7 and later, and in OpenSearch. */
-import type { HttpRequest } from '../../../../runtime/http-client.ts'
-import { nodeHttpClient } from '../../../../runtime/node/http/client.ts'
+import type { HttpClient, HttpRequest } from '../../../../runtime/http-client.ts'
 import type { TlsClientOptions } from '../../../../runtime/tls.ts'
 import { type PluginContext, RetriableError, withPrefix } from '../../api/index.ts'
 import { loadTls } from '../common/tls.ts'
@@ -45,18 +44,24 @@ function parseBody(text: string): Response['body'] {
 
 export class SearchClient {
   readonly #config: ElasticsearchConfig
+  readonly #http: HttpClient
   readonly #tls: TlsClientOptions | undefined
   /** Advances to the next URL when a node fails. */
   #turn = 0
 
-  private constructor(config: ElasticsearchConfig, tls: TlsClientOptions | undefined) {
+  private constructor(config: ElasticsearchConfig, http: HttpClient, tls: TlsClientOptions | undefined) {
     this.#config = config
+    this.#http = http
     this.#tls = tls
   }
 
   static async create(config: ElasticsearchConfig, context: PluginContext): Promise<SearchClient> {
     const ssl = withPrefix(context.properties, TLS_PREFIX)
-    return new SearchClient(config, Object.keys(ssl).length > 0 ? await loadTls(ssl, context) : undefined)
+    return new SearchClient(
+      config,
+      context.http,
+      Object.keys(ssl).length > 0 ? await loadTls(ssl, context) : undefined,
+    )
   }
 
   /** Rejects if no node responds, or if it refuses the login. A user without cluster privileges gets 403. */
@@ -124,7 +129,7 @@ export class SearchClient {
       const message = `The request to ${url} failed: ${reason}`
       throw /certificate/i.test(reason) ? new Error(message) : new RetriableError(message)
     }
-    const { status, body: text } = await nodeHttpClient
+    const { status, body: text } = await this.#http
       .request({
         url: url + path,
         method,

@@ -1,7 +1,8 @@
 /** Follows a file like `tail -F`, and produces each line as a record. */
+
 import { readdir, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
+import { pause } from '../../../../runtime/waiting.ts'
 import {
   type ConfigOf,
   defineConfig,
@@ -36,6 +37,7 @@ const definition = defineConfig({
 /** The uncompressed files such as `app.log.1` beside `app.log`, oldest first. */
 async function rotatedFiles(path: string): Promise<string[]> {
   const name = basename(path)
+  // The directory need not exist yet, and a rotation can remove a file at any time.
   const names = await readdir(dirname(path)).catch(() => [])
   const files: { path: string; modifiedMs: number }[] = []
   for (const other of names) {
@@ -96,6 +98,7 @@ class FileSourceTask implements SourceTask {
   }
 
   async #wasReplaced(reader: LineReader): Promise<boolean> {
+    // During a rotation there may be no file, and the next poll looks again.
     const stats = await stat(this.#config.file, { bigint: true }).catch(() => null)
     return stats !== null && String(stats.ino) !== reader.inode
   }
@@ -138,7 +141,7 @@ class FileSourceTask implements SourceTask {
   }
 
   #wait(ms: number): Promise<void> {
-    return sleep(ms, undefined, { signal: this.#context.signal }).catch(() => {})
+    return pause(this.#context.clock, ms, this.#context.signal)
   }
 }
 

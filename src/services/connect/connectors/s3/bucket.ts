@@ -1,11 +1,14 @@
 /** Uploads objects to a bucket, with one part in memory at a time. */
+
 import { createHash } from 'node:crypto'
 import { AwsV4Signer } from 'aws4fetch'
+import { messageOf, reportedElsewhere } from '../../../../common/errors.ts'
+import type { HttpClient, HttpRequest } from '../../../../runtime/http-client.ts'
 import { RetriableError } from '../../api/index.ts'
 import type { S3Config } from './config.ts'
-import { type Credentials, credentialsOf } from './credentials.ts'
+import { type Credentials, findCredentials } from './credentials.ts'
 
-const REQUEST_TIMEOUT_MS = 120_000
+const LIMITS = { timeoutMs: 120_000, responseBytesMax: 1024 * 1024 }
 const TRANSIENT_CODES = /^(RequestTimeout|SlowDown|InternalError|ExpiredToken|NoSuchUpload|OperationAborted)$/
 
 type Headers = Readonly<Record<string, string>>
@@ -44,18 +47,20 @@ async function* partsOf(
 
 export class Bucket {
   readonly #config: S3Config
+  readonly #http: HttpClient
   readonly #url: string
   readonly #credentials: () => Promise<Credentials>
   readonly #signingKeys = new Map<string, ArrayBuffer>()
 
-  private constructor(config: S3Config, credentials: () => Promise<Credentials>) {
+  private constructor(config: S3Config, http: HttpClient, credentials: () => Promise<Credentials>) {
     this.#config = config
+    this.#http = http
     this.#url = bucketUrl(config)
     this.#credentials = credentials
   }
 
-  static async open(config: S3Config): Promise<Bucket> {
-    return new Bucket(config, await credentialsOf(config))
+  static async open(config: S3Config, http: HttpClient): Promise<Bucket> {
+    return new Bucket(config, http, await findCredentials(config))
   }
 
   /** Rejects if the bucket is missing or the keys are wrong. The sink itself needs no right to list it. */
@@ -85,7 +90,8 @@ export class Bucket {
         Buffer.from(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`),
       )
     } catch (error) {
-      if (upload !== undefined) this.#request('DELETE', upload).catch(() => {})
+      // If the store is down, its lifecycle rule removes the parts.
+      if (upload !== undefined) void reportedElsewhere(this.#request('DELETE', upload))
       throw error
     }
   }
@@ -106,11 +112,11 @@ export class Bucket {
   }
 
   async #request(
-    method: string,
+    method: HttpRequest['method'],
     path: string,
     body?: Buffer,
     extra: Headers = {},
-  ): Promise<{ text: string; etag: string | null }> {
+  ): Promise<{ text: string; etag: string }> {
     // The signed hash lets the store detect corruption.
     const hash = createHash('sha256')
       .update(body ?? '')
@@ -122,19 +128,18 @@ export class Bucket {
       headers: { ...extra, 'x-amz-content-sha256': hash },
       cache: this.#signingKeys,
     }).sign()
+
     const failure = `The request to ${this.#url} failed`
-    let response: Response
-    let text: string
-    try {
-      const signal = AbortSignal.timeout(REQUEST_TIMEOUT_MS)
-      response = await fetch(url, { method, headers, body: body ?? null, signal, redirect: 'manual' })
-      text = await response.text()
-    } catch (error) {
-      const { message, code } = ((error as Error).cause ?? error) as NodeJS.ErrnoException
-      throw new (/certificate/i.test(message) ? Error : RetriableError)(`${failure}: ${message || code}`)
-    }
+    const request = { url: url.href, method, headers: Object.fromEntries(headers), body }
+    const response = await this.#http.request({ ...request, ...LIMITS }).catch((error: unknown) => {
+      const reason = messageOf(error)
+      throw new (/certificate/i.test(reason) ? Error : RetriableError)(`${failure}: ${reason}`)
+    })
+
+    const text = response.body
     // Completing an upload can fail after the status 200 was sent.
-    if (response.ok && !text.includes('<Error>')) return { text, etag: response.headers.get('etag') }
+    if (response.status < 300 && !text.includes('<Error>'))
+      return { text, etag: String(response.headers.etag) }
     const code = elementOf(text, 'Code') ?? `HTTP ${response.status}`
     const isTransient = response.status >= 500 || response.status === 429 || TRANSIENT_CODES.test(code)
     throw new (isTransient ? RetriableError : Error)(

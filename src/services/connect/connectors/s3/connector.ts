@@ -51,7 +51,7 @@ class S3Task implements SinkTask {
   async put(records: readonly SinkRecord[]): Promise<void> {
     const { config, context } = this.#env
     const writers = [...this.#writers.values()]
-    const nowMs = Date.now()
+    const nowMs = context.clock.wallMs()
     for (const writer of writers) writer.sealIfDue(nowMs)
     for (const record of records) {
       if (record.value === null && config['behavior.on.null.values'] === 'ignore') continue
@@ -62,6 +62,7 @@ class S3Task implements SinkTask {
         context.reportError(record, error)
       }
     }
+
     for (const writer of writers) await writer.upload()
     if (writers.reduce((sum, writer) => sum + writer.memoryBytes, 0) > BUFFERED_BYTES_MAX)
       for (const writer of writers) await writer.spill()
@@ -92,15 +93,16 @@ class S3Task implements SinkTask {
 export const s3Sink = defineSink({
   name: 'io.confluent.connect.s3.S3SinkConnector',
   config: s3Config,
-  validate: (config) =>
-    Bucket.open(config)
+  validate: (config, { http }) =>
+    Bucket.open(config, http)
       .then((bucket) => bucket.check())
       .then(
         () => ({}),
         (error: Error) => ({ 's3.bucket.name': error.message }),
       ),
   async startTask(config, context) {
-    const [bucket, format] = [await Bucket.open(config), await loadFormat(config)]
+    const bucket = await Bucket.open(config, context.http)
+    const format = await loadFormat(config)
     return new S3Task({ config, context, bucket, format, partitioner: new Partitioner(config) })
   },
 })

@@ -9,7 +9,7 @@ export interface Credentials {
 }
 
 /** Call the result for each request, because the keys of a role expire. */
-export async function credentialsOf(config: S3Config): Promise<() => Promise<Credentials>> {
+export async function findCredentials(config: S3Config): Promise<() => Promise<Credentials>> {
   const { 'aws.access.key.id': accessKeyId, 'aws.secret.access.key': secretAccessKey } = config
   if (accessKeyId) return async () => ({ accessKeyId, secretAccessKey })
   const {

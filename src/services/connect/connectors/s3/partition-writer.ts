@@ -56,6 +56,7 @@ export class PartitionWriter {
     if (offset < this.#nextOffset) return
     this.#advanceTo(offset)
     this.#nextOffset = offset + 1
+
     const encoder = format.encoderFor(record)
     const bytes = encoder.encode(record)
     const timeMs = partitioner.timeOf(record)
@@ -64,6 +65,7 @@ export class PartitionWriter {
       (this.#open.start.encoder.identity !== encoder.identity || this.#isPastInterval(timeMs))
     )
       this.#seal()
+
     const clockMs = this.#open?.start.clockMs ?? this.#replay?.clockMs ?? nowMs
     const prefix = partitioner.prefixOf(record, timeMs ?? clockMs)
     this.#open ??= new Segment({
@@ -74,6 +76,7 @@ export class PartitionWriter {
       dueMs: this.#dueMs(nowMs),
     })
     this.#open.add(prefix, offset, bytes)
+
     const { recordCount, sizeBytes, objects } = this.#open
     const isFull =
       recordCount >= config['flush.size'] ||

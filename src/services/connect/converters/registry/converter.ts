@@ -123,8 +123,11 @@ export function registryConverter(name: string, format: Format): ConverterPlugin
   return defineConverter({
     name,
     config: definition,
-    async create(config, { isKey, properties }) {
-      const registry = await registryClientOf(new ServiceConfig(Object.entries(properties)), nodeServiceWorld)
+    async create(config, { isKey, properties, ...world }) {
+      const registry = await registryClientOf(new ServiceConfig(Object.entries(properties)), {
+        ...nodeServiceWorld,
+        ...world,
+      })
       if (registry === null) throw new Error('schema.registry.url: must not be empty')
       return new RegistryConverter(format, registry, config, isKey)
     },

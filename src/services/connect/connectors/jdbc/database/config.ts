@@ -1,5 +1,6 @@
 /** The configs that the JDBC source and sink share. */
 
+import { messageOf } from '../../../../../common/errors.ts'
 import { timeZoneProblem } from '../../../../../common/time-zone.ts'
 import {
   type ConfigOf,
@@ -54,6 +55,6 @@ export function checkConnection(config: ConnectionConfig, properties: Properties
       ? {}
       : { 'connection.user': 'is required, unless the URL names a user' }
   } catch (error) {
-    return { 'connection.url': (error as Error).message }
+    return { 'connection.url': messageOf(error) }
   }
 }

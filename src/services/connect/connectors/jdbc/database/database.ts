@@ -1,5 +1,7 @@
 /** A connection that is opened on demand, and whose failures become the errors that the worker understands. */
+
 import { readFile } from 'node:fs/promises'
+import { messageOf, toError } from '../../../../../common/errors.ts'
 import { type TimeZone, timeZone } from '../../../../../common/time-zone.ts'
 import {
   type ConfigProblems,
@@ -35,7 +37,7 @@ export class Database {
     this.zone = timeZone(config['db.timezone'])
     this.#context = context
     this.#foldsNames = config['quote.sql.identifiers'] === 'never' && this.url.dialect === 'postgresql'
-    context.signal.addEventListener('abort', () => setTimeout(() => this.close(), STOP_GRACE_MS).unref())
+    context.signal.addEventListener('abort', () => context.clock.schedule(STOP_GRACE_MS, () => this.close()))
   }
 
   /** The name that the database stores for a name from a config or a record. */
@@ -77,6 +79,7 @@ export class Database {
     const driver = await this.dialect.connect({ ...this.url, user, password }, tls, onLost).catch((error) => {
       throw this.#translate(error)
     })
+
     const call = <T>(start: () => Promise<T>): Promise<T> =>
       this.#guard(() => (loss ? Promise.reject(loss) : start()))
     const session: Session = {
@@ -95,7 +98,9 @@ export class Database {
     const { socketTimeoutMs } = this.url
     const timer =
       socketTimeoutMs > 0
-        ? setTimeout(() => this.close(`no response within ${socketTimeoutMs} ms`), socketTimeoutMs)
+        ? this.#context.clock.schedule(socketTimeoutMs, () =>
+            this.close(`no response within ${socketTimeoutMs} ms`),
+          )
         : undefined
     try {
       return await new Promise<T>((resolve, reject) => {
@@ -103,10 +108,10 @@ export class Database {
         start().then(resolve, reject)
       })
     } catch (error) {
-      throw this.#translate(error as Error)
+      throw this.#translate(toError(error))
     } finally {
       this.#rejectPending = null
-      clearTimeout(timer)
+      timer?.cancel()
     }
   }
 
@@ -129,7 +134,8 @@ export class Database {
     if (tlsIdentity === null) return { mode, options }
     const read = async (path: string): Promise<string> =>
       readFile(await this.#context.resolvePath(path), 'utf8')
-    const [cert, key] = [await read(tlsIdentity.cert), await read(tlsIdentity.key)]
+    const cert = await read(tlsIdentity.cert)
+    const key = await read(tlsIdentity.key)
     return { mode, options: { ...options, ...tlsIdentity, cert, key } }
   }
 }
@@ -142,7 +148,7 @@ export async function validateLogin(
   try {
     return await database.run(async () => ({}))
   } catch (error) {
-    return { 'connection.url': (error as Error).message }
+    return { 'connection.url': messageOf(error) }
   } finally {
     database.close()
   }

@@ -137,6 +137,8 @@ export async function connectMysql(
     dateStrings: true,
     jsonStrings: true,
   })
+
+  // Until the login has succeeded, the pending call reports the same error.
   const session = new MysqlSession(
     socket,
     connection.on('error', () => {}),

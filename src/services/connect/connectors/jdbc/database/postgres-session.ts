@@ -1,5 +1,8 @@
 /** A PostgreSQL connection through pg. */
+
 import pg, { type FieldDef } from 'pg'
+import { messageOf } from '../../../../../common/errors.ts'
+import { closeQuietly } from '../../../../../common/resources.ts'
 import type { Address, ColumnType, Result, Session, SqlValue, TlsPolicy } from './dialect.ts'
 
 const { builtins: OID } = pg.types
@@ -61,7 +64,7 @@ function sessionOf(client: pg.Client): Session {
       if (result.rows.length < count) await query('COMMIT')
       return result
     },
-    close: () => void client.end().catch(() => {}),
+    close: () => void closeQuietly({ close: () => client.end() }),
   }
 }
 
@@ -86,6 +89,8 @@ export async function connectPostgres(
     keepAliveInitialDelayMillis: 30_000,
     types: { getTypeParser: (oid: number) => PARSERS.get(oid) ?? String },
   })
+
+  // Until the login has succeeded, the pending call reports the same error.
   const session = sessionOf(client.on('error', () => {}))
   try {
     await client.connect()
@@ -93,7 +98,7 @@ export async function connectPostgres(
     if (searchPath) await session.query("SELECT set_config('search_path', $1, false)", [searchPath])
   } catch (error) {
     session.close()
-    if (tls.mode !== 'preferred' || !/does not support SSL/.test((error as Error).message)) throw error
+    if (tls.mode !== 'preferred' || !/does not support SSL/.test(messageOf(error))) throw error
     return await connectPostgres(address, { ...tls, mode: 'disabled' }, onLost)
   }
   client.on('error', onLost)

@@ -106,9 +106,11 @@ function postgresTls(parameters: Parameters): TlsFields {
     throw new Error('sslfactory names a Java class that is not supported; use sslmode and sslrootcert')
   const withSsl = factory?.includes('NonValidating') ? 'required' : 'verify-full'
   const implied = parameters.flag('ssl') ? withSsl : 'preferred'
-  const [ca, cert, key, passphrase] = ['sslrootcert', 'sslcert', 'sslkey', 'sslpassword'].map((name) =>
-    parameters.take(name),
-  )
+
+  const ca = parameters.take('sslrootcert')
+  const cert = parameters.take('sslcert')
+  const key = parameters.take('sslkey')
+  const passphrase = parameters.take('sslpassword')
   if (!cert !== !key) throw new Error('sslcert and sslkey must be set together')
   return {
     tlsMode: explicitTlsMode(parameters) ?? implied,
@@ -118,14 +120,15 @@ function postgresTls(parameters: Parameters): TlsFields {
 }
 
 function mysqlTls(parameters: Parameters): TlsFields {
-  const [uses, requires, verifies] = ['useSSL', 'requireSSL', 'verifyServerCertificate'].map((name) =>
-    parameters.flag(name),
-  )
+  const uses = parameters.flag('useSSL')
+  const requires = parameters.flag('requireSSL')
+  const verifies = parameters.flag('verifyServerCertificate')
   // Connector/J takes useSSL=true as a mere preference. A user who writes it expects encryption.
   let implied: TlsMode = uses === false ? 'disabled' : 'preferred'
   if (uses || requires) implied = 'required'
   if (verifies && implied !== 'disabled') implied = 'verify-ca'
   const tlsMode = explicitTlsMode(parameters) ?? implied
+
   const path = (name: string): string | undefined => parameters.take(name)?.replace(/^file:(\/\/)?/, '')
   const stores = Object.entries({
     'ssl.truststore.location': path('trustCertificateKeyStoreUrl') ?? path('serverSslCert'),
@@ -156,6 +159,7 @@ export function parseJdbcUrl(text: string, extra: Properties = {}): JdbcUrl {
   const escaped = `jdbc:${rest.replaceAll('#', '%23')}`
   if (!URL.canParse(escaped)) throw new Error('the host or port is malformed')
   const url = new URL(escaped)
+
   const dialect = /^postgres/i.test(scheme) ? 'postgresql' : 'mysql'
   const isMysql = dialect === 'mysql'
   const parameters = new Parameters([...Object.entries(extra), ...url.searchParams])
@@ -163,6 +167,7 @@ export function parseJdbcUrl(text: string, extra: Properties = {}): JdbcUrl {
   const zeroDates = (isMysql && parameters.take('zeroDateTimeBehavior')) || 'exception'
   if (!/^(exception|convert_?to_?null)$/i.test(zeroDates))
     throw new Error('zeroDateTimeBehavior must be EXCEPTION or CONVERT_TO_NULL')
+
   const parsed: JdbcUrl = {
     dialect,
     host: url.hostname.replace(/^\[|\]$/g, '') || 'localhost',

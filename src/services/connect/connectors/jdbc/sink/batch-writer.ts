@@ -102,6 +102,7 @@ export class BatchWriter {
         return toSqlValue(schema, value, zone)
       }
     })
+
     const rowsMax = rowsPerStatement(layout, this.#config['batch.size'])
     const chunks: Chunk[] = []
     let bytes = 0
@@ -132,6 +133,7 @@ export class BatchWriter {
     } catch (error) {
       if (!(error instanceof DataError)) throw error
     }
+
     await session.query('ROLLBACK')
     await session.query('BEGIN')
     // A deferred constraint would fail at the commit, where no record can be blamed.
@@ -148,6 +150,7 @@ export class BatchWriter {
     if (failure) await session.query('ROLLBACK TO SAVEPOINT attempt')
     await session.query('RELEASE SAVEPOINT attempt')
     if (!failure) return
+
     const [first, second] = entries
     if (first && !second)
       return reject(

@@ -29,11 +29,13 @@ export class TableCatalog {
         throw new DataError(
           `Field ${name} is a nested ${schema.type}; use the Flatten transform or fields.whitelist`,
         )
+
     let columns = this.#tables.get(tableLabel(layout.table))
     if (columns !== undefined && this.#missing(layout, columns).length === 0) return columns
     columns = await this.#describe(session, layout.table)
     // A tombstone has no fields to make a table from.
     if (columns.size === 0 && layout.operation === 'delete' && this.#config['auto.create']) return columns
+
     for (let missing = this.#missing(layout, columns); missing.length > 0; ) {
       const ddl = columns.size === 0 ? this.#createTable(layout) : this.#addColumns(layout, missing)
       const failure = await session.query(ddl).then(

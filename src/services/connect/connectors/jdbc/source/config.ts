@@ -1,16 +1,8 @@
 /** The configs of the JDBC source. */
-import { RE2JS } from 're2js'
-import { type ConfigOf, defineConfig, key } from '../../../api/index.ts'
-import { ACCEPTED_CONNECTION_KEYS, checkConnection, connectionConfig } from '../database/config.ts'
 
-function checkPatterns(patterns: readonly string[]): string | undefined {
-  try {
-    for (const pattern of patterns) RE2JS.compile(pattern)
-    return undefined
-  } catch (error) {
-    return (error as Error).message
-  }
-}
+import { type ConfigOf, defineConfig, key } from '../../../api/index.ts'
+import { patternsProblem } from '../../../config/patterns.ts'
+import { ACCEPTED_CONNECTION_KEYS, checkConnection, connectionConfig } from '../database/config.ts'
 
 /** Splits `PATTERN:column` or `PATTERN:[column|column]`. */
 export function parseMapping(entry: string): { readonly pattern: string; readonly columns: string[] } {
@@ -21,7 +13,7 @@ export function parseMapping(entry: string): { readonly pattern: string; readonl
 
 function checkMappings(entries: readonly string[]): string | undefined {
   if (entries.some((entry) => !/.:./.test(entry))) return 'expected PATTERN:COLUMN'
-  return checkPatterns(entries.map((entry) => parseMapping(entry).pattern))
+  return patternsProblem(entries.map((entry) => parseMapping(entry).pattern))
 }
 
 const TABLE_FILTERS = [
@@ -77,12 +69,12 @@ export const sourceConfig = defineConfig(
     'table.include.list': key.list({
       doc: 'Patterns of SCHEMA.TABLE to copy.',
       default: [],
-      check: checkPatterns,
+      check: patternsProblem,
     }),
     'table.exclude.list': key.list({
       doc: 'Patterns of SCHEMA.TABLE to omit.',
       default: [],
-      check: checkPatterns,
+      check: patternsProblem,
     }),
     'table.types': key.list({
       doc: 'TABLE, VIEW or both.',

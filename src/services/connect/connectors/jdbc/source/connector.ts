@@ -1,4 +1,5 @@
 /** The JDBC source: copies tables or a query from MySQL or PostgreSQL. */
+import { pause } from '../../../../../runtime/waiting.ts'
 import {
   type ConnectorContext,
   type ConnectorInstance,
@@ -7,7 +8,6 @@ import {
   type SourceTask,
   type SourceTaskContext,
 } from '../../../api/index.ts'
-import { pause } from '../../common/pause.ts'
 import { Database, validateLogin } from '../database/database.ts'
 import type { TableId } from '../database/dialect.ts'
 import { type SourceConfig, sourceConfig } from './config.ts'
@@ -27,9 +27,10 @@ async function start(config: SourceConfig, context: ConnectorContext): Promise<C
     return tables
   }
   let tables = await find()
+
   const watch = async (): Promise<void> => {
     for (;;) {
-      await pause(config['table.poll.interval.ms'], context.signal)
+      await pause(context.clock, config['table.poll.interval.ms'], context.signal)
       if (context.signal.aborted) return
       const found = await find().catch((error) => (isRetriable(error) ? tables : Promise.reject(error)))
       if (JSON.stringify(found) === JSON.stringify(tables)) continue
@@ -51,13 +52,14 @@ function startTask(config: SourceConfig, context: SourceTaskContext): SourceTask
   const tables: (TableId | null)[] = config.query
     ? [null]
     : JSON.parse(context.properties[TASK_TABLES] ?? '[]')
+  const { clock, signal } = context
   const readers = tables.map((table) => new TableReader(database, config, context, table))
   return {
     async poll() {
       const reader =
         readers.find((one) => one.isReading) ?? readers.toSorted((a, b) => a.dueAtMs - b.dueAtMs)[0]
-      if (!reader?.isReading) await pause((reader?.dueAtMs ?? Infinity) - performance.now(), context.signal)
-      if (reader === undefined || context.signal.aborted) return []
+      if (!reader?.isReading) await pause(clock, (reader?.dueAtMs ?? Infinity) - clock.monotonicMs(), signal)
+      if (reader === undefined || signal.aborted) return []
       try {
         return await database.run((session) => reader.read(session))
       } catch (error) {

@@ -20,8 +20,8 @@ export class IncrementingScan implements Scan {
   }
 
   async next(session: Session): Promise<Batch> {
-    const { database, from } = this.#target
-    this.#horizon.advance(performance.now())
+    const { database, from, clock } = this.#target
+    this.#horizon.advance(clock.monotonicMs())
     const { columns, rows, ids, hasMore } = await this.#readPage(session)
     const gap = ids.findIndex((id, index) => !this.#horizon.allows(ids[index - 1] ?? this.#lastId, id))
     if (gap >= 0) {
@@ -29,8 +29,9 @@ export class IncrementingScan implements Scan {
         `SELECT MAX(${database.dialect.quote(this.#column)}) FROM ${from}`,
         [],
       )
-      this.#horizon.observe(idOf(this.#target, highest.rows[0]?.[0] ?? ids.at(-1)), performance.now())
+      this.#horizon.observe(idOf(this.#target, highest.rows[0]?.[0] ?? ids.at(-1)), clock.monotonicMs())
     }
+
     const count = gap < 0 ? ids.length : gap
     this.#lastId = ids[count - 1] ?? this.#lastId
     const offset = count === 0 ? undefined : { incrementing: this.#lastId }

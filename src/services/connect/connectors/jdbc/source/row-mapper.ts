@@ -1,5 +1,6 @@
 /** Turns the rows of a result into structs. */
 
+import { messageOf } from '../../../../../common/errors.ts'
 import { UTC } from '../../../../../common/time-zone.ts'
 import {
   type Data,
@@ -132,7 +133,7 @@ export function rowMapper(
           const isNull = value === null || (nullsZeroDate && String(value).startsWith(ZERO_DATE))
           setField(struct, name, isNull ? null : read(value))
         } catch (error) {
-          throw new DataError(`Cannot read column ${name} of ${source}: ${(error as Error).message}`)
+          throw new DataError(`Cannot read column ${name} of ${source}: ${messageOf(error)}`)
         }
       }
       return struct

@@ -1,4 +1,5 @@
 /** What the four modes have in common: a scan reads the new rows of one table or query, one batch at a time. */
+import type { Clock } from '../../../../../runtime/clock.ts'
 import type { SourceOffset } from '../../../api/index.ts'
 import type { Database } from '../database/database.ts'
 import type { Result, ResultColumn, Session } from '../database/dialect.ts'
@@ -17,6 +18,7 @@ export interface Scan {
 
 export interface ScanTarget {
   readonly database: Database
+  readonly clock: Clock
   /** For messages. */
   readonly label: string
   /** What follows FROM. */

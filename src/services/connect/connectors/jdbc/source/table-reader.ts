@@ -17,7 +17,7 @@ import { matchesTable } from './tables.ts'
 import { TimestampScan } from './timestamp-scan.ts'
 
 export class TableReader {
-  /** When to look for new rows, by `performance.now`. */
+  /** When to look for new rows, by the monotonic clock. */
   dueAtMs = 0
   /** More batches follow, and may come from a cursor that occupies the connection. */
   isReading = false
@@ -48,14 +48,16 @@ export class TableReader {
         this.#context.log.warn('A table of the JDBC source no longer exists', {
           table: tableLabel(this.#table),
         })
-        this.dueAtMs = performance.now() + this.#config['table.poll.interval.ms']
+        this.dueAtMs = this.#context.clock.monotonicMs() + this.#config['table.poll.interval.ms']
         return []
       }
     }
+
     this.#scan ??= await this.#createScan()
     const { columns, rows, offset, isLast } = await this.#scan.next(session, !this.isReading)
     this.isReading = !isLast
-    if (isLast) this.dueAtMs = performance.now() + this.#config['poll.interval.ms']
+    if (isLast) this.dueAtMs = this.#context.clock.monotonicMs() + this.#config['poll.interval.ms']
+
     const { schema, toStruct } = this.#mapperFor(columns)
     const topic = this.#config['topic.prefix'] + (this.#table?.name ?? '')
     return rows.map((row, index) => ({
@@ -85,12 +87,20 @@ export class TableReader {
   }
 
   async #createScan(): Promise<Scan> {
-    const [database, config] = [this.#database, this.#config]
+    const database = this.#database
+    const config = this.#config
     const query = config.query.replace(/;\s*$/, '')
     // The line break ends a comment on the query's last line.
     const from = this.#table === null ? `(${query}\n) AS q` : quoteTable(database.dialect, this.#table)
-    const target: ScanTarget = { database, label: this.#label, from, batchRows: config['batch.max.rows'] }
+    const target: ScanTarget = {
+      database,
+      clock: this.#context.clock,
+      label: this.#label,
+      from,
+      batchRows: config['batch.max.rows'],
+    }
     if (config.mode === 'bulk') return bulkScan(query || `SELECT * FROM ${from}`, target.batchRows)
+
     const offset = await this.#context.readOffset(this.#partition)
     if (config.mode === 'incrementing')
       return new IncrementingScan(target, this.#idColumn(), config['incrementing.gap.timeout.ms'], offset)
@@ -115,7 +125,8 @@ export class TableReader {
     mappingKey: 'incrementing.column.mapping' | 'timestamp.columns.mapping',
     fallback: readonly string[],
   ): string[] {
-    const [database, table] = [this.#database, this.#table]
+    const database = this.#database
+    const table = this.#table
     const mapping = this.#config[mappingKey]
       .map(parseMapping)
       .find(({ pattern }) => table !== null && matchesTable(database, pattern, table))
@@ -124,6 +135,7 @@ export class TableReader {
       throw new Error(`No column tracks ${this.#label}; set ${mappingKey.replace(/s?\.mapping/, '.name')}`)
     // Outside of the query, its table aliases are unknown.
     if (table === null) return names.map((name) => name.slice(name.lastIndexOf('.') + 1))
+
     const columns = names.map((name) => {
       const column = this.#tableColumns.find(
         (one) => database.columnKey(one.name) === database.columnKey(name),

@@ -1,5 +1,5 @@
 /** Finds the tables that the source copies. */
-import { RE2JS } from 're2js'
+import { compilePattern } from '../../../config/patterns.ts'
 import type { Database } from '../database/database.ts'
 import { type TableId, tableLabel } from '../database/dialect.ts'
 import type { SourceConfig } from './config.ts'
@@ -9,7 +9,7 @@ function qualifiedNames(database: Database, table: TableId): string[] {
 }
 
 export function matchesTable(database: Database, pattern: string, table: TableId): boolean {
-  const compiled = RE2JS.compile(pattern)
+  const compiled = compilePattern(pattern)
   return [table.name, ...qualifiedNames(database, table)].some((name) => compiled.matches(name))
 }
 

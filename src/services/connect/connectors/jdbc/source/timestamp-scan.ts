@@ -97,6 +97,7 @@ export class TimestampScan implements Scan {
     const quoted = timeColumns.map(dialect.quote).join(', ')
     const time = timeColumns.length > 1 ? `COALESCE(${quoted})` : quoted
     const id = idColumn === null ? null : dialect.quote(idColumn)
+
     const values: string[] = []
     const bind = (value: Timestamp | bigint): string =>
       typeof value === 'bigint'
@@ -110,6 +111,7 @@ export class TimestampScan implements Scan {
         `(${time} > ${bind(from.time)} OR ${id} > ${bind(from.id)})`,
       )
     else if (from !== null) conditions.push(`${time} > ${bind(from.time)}`)
+
     this.#lookahead = []
     await session.openCursor(
       `SELECT * FROM ${this.#target.from} WHERE ${conditions.join(' AND ')} ORDER BY ${time}${id ? `, ${id}` : ''}`,
@@ -130,6 +132,7 @@ export class TimestampScan implements Scan {
       digits = Math.min(digits, type.fractionDigits)
       this.#zone = type.kind === 'instant' ? UTC : database.zone
     }
+
     const now = parseDatetime(String((await session.query(database.dialect.nowQuery)).rows[0]?.[0]), UTC)
     if (initialMs !== null)
       this.#position ??= {

@@ -1,4 +1,5 @@
 /** A file format works in two steps, so that records can wait on disk: it encodes each on arrival, and frames them for the upload. */
+import { messageOf } from '../../../../../common/errors.ts'
 import { DataError, type Schema, type SinkRecord } from '../../../api/index.ts'
 
 /** Encoded records, back to back. */
@@ -35,6 +36,6 @@ export function asDataError<T>(encode: () => T): T {
   try {
     return encode()
   } catch (error) {
-    throw error instanceof DataError ? error : new DataError((error as Error).message)
+    throw error instanceof DataError ? error : new DataError(messageOf(error))
   }
 }
