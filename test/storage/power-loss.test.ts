@@ -118,15 +118,15 @@ async function runSeed(seed: number): Promise<void> {
     const log = world.log()
     expect(log.corruption).toBeNull()
     log.setListener({
-      written() {},
-      durable: (end) => {
+      onWritten() {},
+      onDurable: (end) => {
         model.durableOffset = Math.max(model.durableOffset, end)
       },
-      failed: () => {
+      onFailed: () => {
         throw new Error('nothing may fail here')
       },
-      logStartOffsetMoved() {},
-      offline: (reason) => {
+      onLogStartOffsetMoved() {},
+      onOffline: (reason) => {
         throw new Error(reason)
       },
     })

@@ -338,18 +338,18 @@ export class Partition implements LogListener {
     this.watchers.notifyChanged()
   }
 
-  written(endOffset: number): void {
+  onWritten(endOffset: number): void {
     this.#onLogAdvanced()
     // Consumers read only durable records, so sync at once whatever the producer's acks.
     if (this.#log.persistedOffset < endOffset) this.#log.requestDurable()
     this.watchers.notifyAppended()
   }
 
-  durable(): void {
+  onDurable(): void {
     this.#onLogAdvanced()
   }
 
-  failed(fromOffset: number, code: number): void {
+  onFailed(fromOffset: number, code: number): void {
     this.#assignLeaderEpoch()
     this.#receive({ type: 'rolled-back', endOffset: this.#log.logEndOffset })
     // Remove all before failing any: an error response lets the client's next request append at the same
@@ -359,11 +359,11 @@ export class Partition implements LogListener {
     this.#follower?.onAppendRolledBack()
   }
 
-  logStartOffsetMoved(): void {
+  onLogStartOffsetMoved(): void {
     this.watchers.notifyAdvanced()
   }
 
-  offline(): void {
+  onOffline(): void {
     this.#failAll(errorCode.KAFKA_STORAGE_ERROR)
     this.#follower?.onLogOffline()
     this.watchers.notifyChanged()

@@ -2,7 +2,7 @@
  * The options and the result of an append.
  *
  * An `ok` outcome means that the batches are validated, have offsets and are queued. The log reports the
- * write later, through `LogListener.written`, `durable` or `failed`.
+ * write later, through `LogListener.onWritten`, `onDurable` or `onFailed`.
  */
 
 import type { VerificationGuard } from '../producers/transaction-verification.ts'

@@ -96,7 +96,7 @@ export class Log implements PartitionLog {
     const owner: CleanupOwner = {
       diskFailed: (error) => this.#onDiskFailed(error),
       onCorruption: (offset, reason) => this.#onCorruption(offset, reason),
-      logStartMoved: () => this.#listener.logStartOffsetMoved(state.logStartOffset),
+      logStartMoved: () => this.#listener.onLogStartOffsetMoved(state.logStartOffset),
     }
     this.cleanup = new LogCleanup(this, owner)
     this.#truncator = new LogTruncator(this, {
@@ -228,7 +228,7 @@ export class Log implements PartitionLog {
       state.environment.recentAppends.add(state, append)
       append.released?.()
     }
-    this.#listener.written(state.writtenOffset)
+    this.#listener.onWritten(state.writtenOffset)
     this.syncer.applyFlushPolicy()
     this.syncer.maybeSync()
   }
@@ -256,12 +256,12 @@ export class Log implements PartitionLog {
     const { code } = error
     environment.rollbackWarnings.warn({ topic, partition, fromOffset: first.baseOffset, code })
     this.#failDurableWaiters(first.baseOffset)
-    this.#listener.failed(first.baseOffset, errorCode.KAFKA_STORAGE_ERROR)
+    this.#listener.onFailed(first.baseOffset, errorCode.KAFKA_STORAGE_ERROR)
   }
 
   #onDurable(offset: number): void {
     this.recoveryTracker.onDurable()
-    this.#listener.durable(offset)
+    this.#listener.onDurable(offset)
     if (this.#durableWaiters.length === 0) return
     const ready = this.#durableWaiters.filter((waiter) => waiter.offset <= offset)
     this.#durableWaiters = this.#durableWaiters.filter((waiter) => waiter.offset > offset)
@@ -281,7 +281,7 @@ export class Log implements PartitionLog {
     this.syncer.stop()
     this.#writer.abandon(error)
     this.#failDurableWaiters(-1)
-    this.#listener.offline(error.message)
+    this.#listener.onOffline(error.message)
   }
 
   /** An error in a deleted partition directory says nothing about the log directory. */
@@ -448,7 +448,7 @@ export class Log implements PartitionLog {
   deleteRecordsBefore(offset: number): boolean {
     if (offset > this.state.highWatermark) return false
     if (advanceLogStart(this.state, offset)) {
-      this.#listener.logStartOffsetMoved(this.state.logStartOffset)
+      this.#listener.onLogStartOffsetMoved(this.state.logStartOffset)
     }
     return true
   }

@@ -89,7 +89,7 @@ export interface PartitionLog {
    */
   append(records: Buffer, options: AppendOptions): AppendOutcome
   /**
-   * Requests a sync of all appends so far, which `LogListener.durable` reports. Concurrent requests share a
+   * Requests a sync of all appends so far, which `LogListener.onDurable` reports. Concurrent requests share a
    * sync.
    */
   requestDurable(): void

@@ -76,14 +76,14 @@ export class Scene {
 
   #follow(partition: number, log: Log): void {
     log.setListener({
-      written() {},
-      durable: (endOffset) => this.ledger.acknowledged(partition, endOffset),
-      failed: (fromOffset, code) => {
+      onWritten() {},
+      onDurable: (endOffset) => this.ledger.acknowledged(partition, endOffset),
+      onFailed: (fromOffset, code) => {
         this.errors.push(`append failed with ${code}`)
         this.ledger.endsAt(partition, fromOffset)
       },
-      logStartOffsetMoved() {},
-      offline: (reason) => void this.errors.push(reason),
+      onLogStartOffsetMoved() {},
+      onOffline: (reason) => void this.errors.push(reason),
     })
   }
 

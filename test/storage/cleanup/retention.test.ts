@@ -92,11 +92,11 @@ describe('retention', () => {
     const log = world.create()
     const starts: number[] = []
     log.setListener({
-      written() {},
-      durable() {},
-      failed() {},
-      offline() {},
-      logStartOffsetMoved: (start) => starts.push(start),
+      onWritten() {},
+      onDurable() {},
+      onFailed() {},
+      onOffline() {},
+      onLogStartOffsetMoved: (start) => starts.push(start),
     })
     for (let i = 0; i < 9; i++) {
       log.append(sizedBatch(400, { baseTimestamp: world.clock.nowMs }), {

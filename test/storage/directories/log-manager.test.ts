@@ -291,11 +291,11 @@ describe('the log manager', () => {
     const offline: number[] = []
     for (const log of logs) {
       log.setListener({
-        written() {},
-        durable() {},
-        failed() {},
-        logStartOffsetMoved() {},
-        offline: () => offline.push(log.partition),
+        onWritten() {},
+        onDurable() {},
+        onFailed() {},
+        onLogStartOffsetMoved() {},
+        onOffline: () => offline.push(log.partition),
       })
       log.append(testBatch(), OPTIONS)
       log.requestDurable()

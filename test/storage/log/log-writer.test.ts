@@ -9,11 +9,11 @@ import { DIRECTORY, TestWorld } from '../support/world.ts'
 function listen(log: Log): string[] {
   const events: string[] = []
   log.setListener({
-    written: (end) => events.push(`written ${end}`),
-    durable: (end) => events.push(`durable ${end}`),
-    failed: (from, code) => events.push(`failed ${from} ${code}`),
-    logStartOffsetMoved: (start) => events.push(`start ${start}`),
-    offline: (reason) => events.push(`offline ${reason}`),
+    onWritten: (end) => events.push(`written ${end}`),
+    onDurable: (end) => events.push(`durable ${end}`),
+    onFailed: (from, code) => events.push(`failed ${from} ${code}`),
+    onLogStartOffsetMoved: (start) => events.push(`start ${start}`),
+    onOffline: (reason) => events.push(`offline ${reason}`),
   })
   return events
 }

@@ -35,13 +35,13 @@ class History {
     this.#durableOffset = 8
     const log = world.log()
     log.setListener({
-      written() {},
-      durable: (offset) => {
+      onWritten() {},
+      onDurable: (offset) => {
         this.#durableOffset = log.isTruncating ? this.#durableOffset : offset
       },
-      failed() {},
-      logStartOffsetMoved() {},
-      offline() {},
+      onFailed() {},
+      onLogStartOffsetMoved() {},
+      onOffline() {},
     })
     world.later = (callback) => this.#pending.push(callback)
     world.disk.fault = (operation, path) =>

@@ -225,14 +225,14 @@ export class RandomHistory {
 
   #follow(log: Log): void {
     log.setListener({
-      written() {},
-      durable: (endOffset) => this.#model.acknowledged(endOffset),
-      failed: (fromOffset) => {
+      onWritten() {},
+      onDurable: (endOffset) => this.#model.acknowledged(endOffset),
+      onFailed: (fromOffset) => {
         this.#trace(`rolled back from ${fromOffset}`)
         this.#model.rollBack(fromOffset)
       },
-      logStartOffsetMoved() {},
-      offline: (reason) => this.#trace(reason),
+      onLogStartOffsetMoved() {},
+      onOffline: (reason) => this.#trace(reason),
     })
   }
 

@@ -189,7 +189,7 @@ export class RaftLog implements LogListener {
     this.#waiting = []
   }
 
-  written(endOffset: number): void {
+  onWritten(endOffset: number): void {
     if (this.#isClosed) return
     this.#setReplica(this.#replica.filter((entries) => !entries.isQueued || entries.endOffset > endOffset))
     const announced = this.#own.filter(({ span }) => span.endOffset <= endOffset)
@@ -208,12 +208,12 @@ export class RaftLog implements LogListener {
     clock.endOfTurn(() => clock.endOfTurn(() => this.#log.requestDurable()))
   }
 
-  durable(endOffset: number): void {
+  onDurable(endOffset: number): void {
     if (this.#isClosed || this.#pendingTruncations > 0) return
     this.#listener.persisted(Math.min(endOffset, this.#knownEndOffset))
   }
 
-  failed(fromOffset: number): void {
+  onFailed(fromOffset: number): void {
     if (this.#isClosed) return
     // A permanent failure is reported right after this call. Wait for it, because it decides the error that
     // commands get.
@@ -235,15 +235,15 @@ export class RaftLog implements LogListener {
     this.#listener.rolledBack(fromOffset)
   }
 
-  logStartOffsetMoved(): void {}
+  onLogStartOffsetMoved(): void {}
 
-  offline(reason: string): void {
+  onOffline(reason: string): void {
     if (!this.#isClosed) this.#listener.failed(reason)
   }
 
   /** Reports the durable offset, which was suppressed during the truncation. */
   #reportPersisted(): void {
-    this.durable(this.#log.durableOffset)
+    this.onDurable(this.#log.durableOffset)
   }
 
   #appendOwn(
@@ -333,7 +333,7 @@ export class RaftLog implements LogListener {
       truncate(() => {
         // The retained part is corrupt and nothing was removed. The old entries would pass for the new ones.
         if (this.#log.corruption !== null) {
-          this.offline(this.#log.corruption.reason)
+          this.onOffline(this.#log.corruption.reason)
           return
         }
         this.#isTruncating = false

@@ -126,7 +126,7 @@ it('discards its state if the append fails after the timeout', () => {
   commit(5n)
   storage.clock.advance(COMMIT_TIMEOUT_MS)
   const { state } = coordinator
-  partition.failed(0, 56)
+  partition.onFailed(0, 56)
   expect(coordinator.state).not.toBe(state)
 })
 
@@ -137,7 +137,7 @@ it('serves no request from discarded state', () => {
   // The response starts the client's next pipelined request.
   sendCommit(6n, () => served.push(coordinator.unavailableCode))
   storage.settle()
-  partition.failed(1, 56)
+  partition.onFailed(1, 56)
   expect(served).toEqual([COORDINATOR_LOAD_IN_PROGRESS])
 })
 

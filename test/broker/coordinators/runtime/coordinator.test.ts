@@ -104,7 +104,7 @@ it('rebuilds the state and its timers from the log', () => {
 
 it('reloads after a failed append', () => {
   add(2)
-  partition.failed(0, errorCode.KAFKA_STORAGE_ERROR)
+  partition.onFailed(0, errorCode.KAFKA_STORAGE_ERROR)
   expect([coordinator.phase, coordinator.state]).toEqual(['loading', 0])
   expect(replies).toMatchObject([{ errorCode: errorCode.NOT_COORDINATOR }])
   storage.settle()
@@ -117,7 +117,7 @@ it('delays an overdue timer after a reload, so that a full disk causes no busy l
   coordinator = start({ ...sumMachine, timersAfterLoad: () => [{ ...resetTimer, delayMs: 0 }] })
   storage.settle()
   expect(partition.log.logEndOffset).toBe(2)
-  partition.failed(0, errorCode.KAFKA_STORAGE_ERROR)
+  partition.onFailed(0, errorCode.KAFKA_STORAGE_ERROR)
   storage.settle()
   expect([coordinator.phase, partition.log.logEndOffset]).toEqual(['serving', 2])
   storage.clock.advance(limits.coordinatorTimerRetryMs)
