@@ -29,7 +29,7 @@ const world = {
   readFile: readHostFile,
 }
 
-const start: StartBroker = async (options) => {
+const startBroker: StartBroker = async (options) => {
   const { nodeProcesses } = await import('./runtime/node/processes.ts')
   const { LocalServices } = await import('./launch/local-services.ts')
   const services = new LocalServices(terminal, nodeProcesses, options.services)
@@ -64,13 +64,15 @@ const recoverQuorum: Recover = async (options) => {
   return await recover({ ...world, disk: createNodeDisk() }, options)
 }
 
-await runProgram(
+const security = { files: nodePrivateFiles, shellCommand, quote }
+
+await runProgram({
   terminal,
   world,
-  start,
-  recoverQuorum,
-  { files: nodePrivateFiles, shellCommand, quote },
+  startBroker,
   startService,
+  recover: recoverQuorum,
+  security,
   mirror,
   sql,
-)
+})

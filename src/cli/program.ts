@@ -69,16 +69,18 @@ function forwardConnectionFlags(program: Command, command: Command): void {
   }
 }
 
-export async function runProgram(
-  terminal: Terminal,
-  world: CliWorld,
-  startBroker: StartBroker,
-  recover: Recover,
-  securityHost: SecurityHost,
-  startService: StartService,
-  mirror: MirrorHost,
-  sql: SqlHost,
-): Promise<void> {
+/** What the commands need from the process, and from the modules that the CLI may not import. */
+export interface ProgramHost extends CliContext {
+  readonly startBroker: StartBroker
+  readonly startService: StartService
+  readonly recover: Recover
+  readonly security: SecurityHost
+  readonly mirror: MirrorHost
+  readonly sql: SqlHost
+}
+
+export async function runProgram(host: ProgramHost): Promise<void> {
+  const { terminal, world } = host
   const context: CliContext = { terminal, world }
   const program = new Command('sluice')
     .description('a Kafka-compatible broker')
@@ -87,15 +89,16 @@ export async function runProgram(
     .enablePositionalOptions()
     .hook('preAction', forwardConnectionFlags)
   withConnectionFlags(program, context)
-  addStartCommand(program, startBroker)
-  addServiceCommands(program, context, startService)
-  addSqlCommands(program, context, sql)
+
+  addStartCommand(program, host.startBroker)
+  addServiceCommands(program, context, host.startService)
+  addSqlCommands(program, context, host.sql)
   addTopicCommands(program, context)
   addProduceCommand(program, context)
   addConsumeCommand(program, context)
   addSchemaCommands(program, context)
   addConnectorCommands(program, context)
-  addMirrorCommands(program, context, mirror)
+  addMirrorCommands(program, context, host.mirror)
   addGroupCommands(program, context)
   addStreamsCommands(program, context)
   addTransactionCommands(program, context)
@@ -109,8 +112,8 @@ export async function runProgram(
   addExplainCommands(program, context)
   addNodeCommands(program, context)
   addUsageCommand(program, context)
-  addRecoverCommand(program, context, recover)
-  addSecurityCommands(program, context, securityHost)
+  addRecoverCommand(program, context, host.recover)
+  addSecurityCommands(program, context, host.security)
   addLogCommands(program, context)
   addWireCommands(program, context)
   addPerfCommands(program, context)
@@ -120,6 +123,7 @@ export async function runProgram(
     .description('print the version')
     .action(() => terminal.write(`sluice ${SOFTWARE_VERSION}\n`))
   reportUsageErrors(program, terminal)
+
   try {
     await program.parseAsync([...terminal.arguments], { from: 'user' })
   } catch (error) {

@@ -65,13 +65,13 @@ export async function sluiceIn(
     endOfTurn: (callback) => client.clock.endOfTurn(callback),
   }
   await world.settled(
-    runProgram(
+    runProgram({
       terminal,
-      { ...client, clock },
-      async () => {},
-      () => Promise.reject(new Error('no disk')),
-      { files: nodePrivateFiles, shellCommand, quote },
-    ),
+      world: { ...client, clock },
+      startBroker: async () => {},
+      recover: () => Promise.reject(new Error('no disk')),
+      security: { files: nodePrivateFiles, shellCommand, quote },
+    }),
   )
   const bytes = Buffer.concat(written)
   return { ...result, output: bytes.toString(), bytes }

@@ -74,7 +74,7 @@ async function sluice(words: string, overrides: Partial<Terminal> = {}) {
     readFile,
   }
   const unused = () => Promise.reject(new Error('not a client command'))
-  await runProgram(terminal, world, unused, unused)
+  await runProgram({ terminal, world, startBroker: unused, recover: unused })
   return result
 }
 

@@ -33,7 +33,7 @@ async function sluice(words: string, content: string | Buffer | object = '') {
     onSignal() {},
     stayAlive() {},
   }
-  await runProgram(terminal, { ...createNodeClientWorld(), http: nodeHttpClient })
+  await runProgram({ terminal, world: { ...createNodeClientWorld(), http: nodeHttpClient } })
   return result
 }
 

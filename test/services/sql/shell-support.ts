@@ -26,6 +26,6 @@ export async function sluiceSql(words: readonly string[], { input = '', environm
     shell: (options) => runShell(terminal, options),
     test: (options) => runTests(terminal, options),
   }
-  await runProgram(terminal, { readFile: readHostFile }, null, null, null, null, null, host)
+  await runProgram({ terminal, world: { readFile: readHostFile }, sql: host })
   return result
 }
