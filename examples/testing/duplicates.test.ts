@@ -31,13 +31,13 @@ it('charges every order once', async () => {
   // The broker appends the records but returns an error, so the client sends them again.
   const lost = cluster.fail('Produce', {
     code: 'REQUEST_TIMED_OUT',
-    carriedOut: true,
+    executed: true,
     times: 3,
     topic: 'orders',
   })
   for (const key of ['a', 'b', 'c', 'd'])
     await producer.send({ topic: 'orders', messages: [{ key, value: '10 €' }] })
-  expect(lost.struck).toBe(3)
+  expect(lost.count).toBe(3)
   const [partition] = await admin.fetchTopicOffsets('orders')
   expect(partition?.high).toBe('7')
 
@@ -69,14 +69,14 @@ it('writes no duplicates with an idempotent producer', async () => {
 
   const lost = cluster.fail('Produce', {
     code: 'REQUEST_TIMED_OUT',
-    carriedOut: true,
+    executed: true,
     times: 3,
     topic: 'orders',
   })
   for (const key of ['a', 'b', 'c', 'd'])
     await producer.send({ topic: 'orders', messages: [{ key, value: '10 €' }] })
 
-  expect(lost.struck).toBe(3)
+  expect(lost.count).toBe(3)
   const [partition] = await admin.fetchTopicOffsets('orders')
   expect(partition?.high).toBe('4')
   await Promise.all([producer.disconnect(), admin.disconnect()])

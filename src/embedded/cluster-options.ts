@@ -27,7 +27,14 @@ export interface InitialRecord {
 }
 
 /** The network delay between nodes: a preset, or a range in milliseconds. */
-export type Latency = keyof typeof latencies | Pick<LinkDelays, 'leastMs' | 'mostMs'>
+export type Latency = keyof typeof latencies | Pick<LinkDelays, 'minMs' | 'maxMs'> | FormerLatency
+
+interface FormerLatency {
+  /** @deprecated Use `minMs`. */
+  readonly leastMs: number
+  /** @deprecated Use `maxMs`. */
+  readonly mostMs: number
+}
 
 export interface TestClusterOptions {
   /** The number of brokers, all of which are voters. Default: 1. */
@@ -46,16 +53,17 @@ export interface TestClusterOptions {
 }
 
 /** Where nodes store data: in memory, or in a temporary directory that is removed when the cluster closes. */
-export type StorageKind = 'memory' | 'folder'
+/** `folder` is a deprecated name of `directory`. */
+export type StorageKind = 'memory' | 'directory' | 'folder'
 
 const latencies = {
-  none: { leastMs: 0, mostMs: 0 },
+  none: { minMs: 0, maxMs: 0 },
   /** One rack. */
-  lan: { leastMs: 0.1, mostMs: 0.5 },
+  lan: { minMs: 0.1, maxMs: 0.5 },
   /** Data centres of one region. */
-  region: { leastMs: 0.5, mostMs: 3 },
+  region: { minMs: 0.5, maxMs: 3 },
   /** Two continents. */
-  wan: { leastMs: 40, mostMs: 60 },
+  wan: { minMs: 40, maxMs: 60 },
 } as const
 
 const NODES_MAX = 9
@@ -74,9 +82,11 @@ export function replicaCount(options: TestClusterOptions): number {
 export function delaysOf({ latency = 'none' }: TestClusterOptions): LinkDelays {
   if (typeof latency === 'string' && !Object.hasOwn(latencies, latency))
     throw new RangeError(`latency: "${latency}" is not one of ${Object.keys(latencies).join(', ')}`)
-  const { leastMs, mostMs } = typeof latency === 'string' ? latencies[latency] : latency
-  if (!(leastMs >= 0 && mostMs >= leastMs)) throw new RangeError('latency: leastMs must not be above mostMs')
-  return { leastMs, mostMs, slowShare: 0 }
+
+  const range = typeof latency === 'string' ? latencies[latency] : latency
+  const { minMs, maxMs } = 'leastMs' in range ? { minMs: range.leastMs, maxMs: range.mostMs } : range
+  if (!(minMs >= 0 && maxMs >= minMs)) throw new RangeError('latency: minMs must not be above maxMs')
+  return { minMs, maxMs, slowShare: 0 }
 }
 
 export function brokerConfigs(options: TestClusterOptions): Record<string, string> {

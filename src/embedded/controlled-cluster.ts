@@ -86,7 +86,7 @@ export class ControlledCluster implements TestCluster {
 
   fail<A extends ApiName>(api: A, fault: FailFault<A>): Fault {
     const added = this.#world.rules.fail(api, fault)
-    const how = fault.carriedOut === true ? ' after it was carried out' : ''
+    const how = fault.executed === true ? ' after it was executed' : ''
     return this.#recordFault(added, `${api}${topicSuffix(fault)} fails with ${fault.code}${how}`)
   }
 
@@ -115,7 +115,7 @@ export class ControlledCluster implements TestCluster {
   }
 
   #recordFault(fault: Fault, text: string): Fault {
-    this.#world.history.record(() => `${text}: struck ${fault.struck} times`)
+    this.#world.history.record(() => `${text}: applied ${fault.count} times`)
     return fault
   }
 

@@ -27,6 +27,8 @@ export type FailFault<A extends ApiName = ApiName> = FaultLimit &
      * Executes the request but still responds with the error, which a client cannot distinguish from a real
      * failure.
      */
+    readonly executed?: boolean
+    /** @deprecated Use `executed`. */
     readonly carriedOut?: boolean
   }
 
@@ -39,6 +41,8 @@ export type DelayFault<A extends ApiName = ApiName> = FaultLimit &
 /** A handle to an injected fault. */
 export interface Fault {
   /** How many requests the fault has applied to. */
+  readonly count: number
+  /** @deprecated Use `count`. */
   readonly struck: number
   /** Removes the fault. */
   end(): void
@@ -47,7 +51,7 @@ export interface Fault {
 export interface InjectedError {
   readonly code: number
   readonly topic: string | null
-  readonly carriedOut: boolean
+  readonly executed: boolean
 }
 
 interface Rule {
@@ -55,7 +59,7 @@ interface Rule {
   readonly topic: string | null
   readonly effect: { readonly delayMs: number } | Omit<InjectedError, 'topic'>
   timesLeft: number
-  struck: number
+  count: number
 }
 
 /** The faults for one request. */
@@ -77,7 +81,7 @@ export class FaultRules {
       )
     return this.#add(api, fault, {
       code: errorCode[fault.code],
-      carriedOut: fault.carriedOut ?? false,
+      executed: fault.executed ?? fault.carriedOut ?? false,
     })
   }
 
@@ -102,7 +106,7 @@ export class FaultRules {
         if (error !== null) continue
         error = { ...rule.effect, topic: rule.topic }
       }
-      rule.struck++
+      rule.count++
       if (--rule.timesLeft === 0) this.#end(rule)
     }
     return { delayMs, error }
@@ -122,11 +126,14 @@ export class FaultRules {
       throw new RangeError(`times: ${times} is not a positive integer`)
     if (topic !== null && !Object.hasOwn(topicLists, api))
       throw new RangeError(`${api} requests have no topics; omit the topic option`)
-    const rule: Rule = { api, topic, effect, timesLeft: times, struck: 0 }
+    const rule: Rule = { api, topic, effect, timesLeft: times, count: 0 }
     this.#rules.push(rule)
     return {
+      get count() {
+        return rule.count
+      },
       get struck() {
-        return rule.struck
+        return rule.count
       },
       end: () => this.#end(rule),
     }

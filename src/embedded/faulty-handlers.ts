@@ -141,7 +141,7 @@ class FailedRequest {
       return
     }
     if (api === 'Fetch') this.#respondToFetch(this.#request as FetchRequest)
-    else if (this.#error.carriedOut) this.#execute(this.#request, this.#request)
+    else if (this.#error.executed) this.#execute(this.#request, this.#request)
     else if (hasTopics(api)) this.#respondPerTopic(api)
     else this.#call.reply(this.#errorResponse(this.#request))
   }

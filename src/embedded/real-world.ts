@@ -70,7 +70,7 @@ export class RealWorld implements ClusterWorld {
     this.links.delays = delaysOf(options)
     this.#network = new VirtualNetwork(this.links, random.stream('network'))
     const voters = Array.from({ length: nodeCount(options) }, (_, index) => index + 1)
-    this.#directory = storage === 'folder' ? temporaryDirectory('sluice-testing-') : null
+    this.#directory = storage === 'memory' ? null : temporaryDirectory('sluice-testing-')
     const environment = this.#environment(random)
     this.nodes = voters.map(
       (id) =>

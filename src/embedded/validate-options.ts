@@ -3,7 +3,7 @@
  *
  * They nest several levels deep, so these checks walk them and name the path, where `optionChecker` takes one level.
  */
-import { closestName, type ForeignNames, intendedOption } from '../common/options.ts'
+import { closestName, type ForeignNames, intendedOption, rule } from '../common/options.ts'
 import { aclOperation } from '../coordination/acls/acl.ts'
 import { brokerDefinitions } from '../coordination/configs/definition.ts'
 import type { InitialRecord, TestClusterOptions, TopicOptions } from './cluster-options.ts'
@@ -146,6 +146,14 @@ const acl: Check = (value, path) => {
     throw new TypeError(`${path} needs a topic, a group, a transactionalId or cluster: true`)
 }
 
+const latency: Check = (value, path) => {
+  const isFormer = Object.hasOwn(Object(value), 'leastMs')
+  const check = isFormer
+    ? shape({ leastMs: number, mostMs: number })
+    : shape({ minMs: number, maxMs: number })
+  check(value, path)
+}
+
 const cluster = shape<TestClusterOptions & SecurityOptions & { storage: unknown; registry: unknown }>({
   nodes: optional(number),
   topics: optional(arrayOf(stringOr(topic))),
@@ -155,9 +163,11 @@ const cluster = shape<TestClusterOptions & SecurityOptions & { storage: unknown;
   users: optional(recordOf(password)),
   acls: optional(arrayOf(acl)),
   seed: optional(number),
-  latency: optional(stringOr(shape({ leastMs: number, mostMs: number }))),
+  latency: optional(stringOr(latency)),
   registry: optional(boolean),
-  storage: optional(expecting('"memory" or "folder"', (value) => value === 'memory' || value === 'folder')),
+  storage: optional(
+    expecting('"memory" or "directory"', rule.oneOf('memory', 'directory', 'folder').accepts),
+  ),
 })
 
 /** Throws a TypeError that names the first invalid option. */

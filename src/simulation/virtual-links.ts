@@ -9,8 +9,8 @@ import type { Events } from './event-queue.ts'
 import type { SeededRandom } from './seeded-random.ts'
 
 export interface LinkDelays {
-  readonly leastMs: number
-  readonly mostMs: number
+  readonly minMs: number
+  readonly maxMs: number
   /** The fraction of packets that take ten times as long. */
   readonly slowShare: number
 }
@@ -19,7 +19,7 @@ const SLOW_TIMES = 10
 /** Roughly TCP's delay before the fourth or fifth retransmission. */
 const STALL_MS_MAX = 4_000
 
-export const HEALTHY_DELAYS: LinkDelays = { leastMs: 0.05, mostMs: 0.5, slowShare: 0 }
+export const HEALTHY_DELAYS: LinkDelays = { minMs: 0.05, maxMs: 0.5, slowShare: 0 }
 
 export class VirtualLinks {
   readonly #time: { readonly nowMs: number }
@@ -64,8 +64,8 @@ export class VirtualLinks {
   }
 
   delayMs(from: string, to: string): number {
-    const { leastMs, mostMs, slowShare } = this.delays
-    const delayMs = this.#random.between(leastMs, mostMs)
+    const { minMs, maxMs, slowShare } = this.delays
+    const delayMs = this.#random.between(minMs, maxMs)
     const stallShare = this.#stallShares.get(`${from}>${to}`) ?? 0
     if (stallShare > 0 && this.#random.chance(stallShare)) return this.#random.between(0, STALL_MS_MAX)
     return this.#random.chance(slowShare) ? delayMs * SLOW_TIMES : delayMs

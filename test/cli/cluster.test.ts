@@ -12,7 +12,7 @@ it.each([
   await using world = await startSimulation({ topics: ['orders'] })
   const fault = world.fail(api, { code: 'REQUEST_TIMED_OUT', times: 1 })
   const { errors, exitCode } = await sluiceIn(world, words)
-  expect([errors, exitCode, fault.struck]).toEqual(['', 0, 1])
+  expect([errors, exitCode, fault.count]).toEqual(['', 0, 1])
 })
 
 it('sluice cluster upgrade previews and then finalizes the newest levels', async () => {

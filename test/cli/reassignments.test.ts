@@ -47,7 +47,7 @@ it('retries removing the throttle after a timeout', async () => {
     .then(() => world.fail('IncrementalAlterConfigs', { code: 'REQUEST_TIMED_OUT', times: 1 }))
   const words = 'partition reassign orders --to 2,1 --exactly --execute --throttle 1M'
   expect(await sluiceIn(world, words)).toMatchObject({ errors: 'Reassigned 1 partition\n', exitCode: 0 })
-  expect((await rejected).struck).toBe(1)
+  expect((await rejected).count).toBe(1)
   const configs = await world.settled(readConfigs(other, 'topic', 'orders'))
   expect(configs.filter(({ name, source }) => name.includes('throttled') && source === 'topic')).toEqual([])
 })
@@ -59,7 +59,7 @@ it('keeps the throttle for a reassignment that started despite a timeout', async
     createTopic(other, { name: 'orders', partitions: 1, replicationFactor: 1, configs: {} }),
   )
   const target = 3 - (await world.settled(other.leader('orders', 0)))
-  world.fail('AlterPartitionReassignments', { code: 'REQUEST_TIMED_OUT', times: 1, carriedOut: true })
+  world.fail('AlterPartitionReassignments', { code: 'REQUEST_TIMED_OUT', times: 1, executed: true })
   world.delay('Fetch', { ms: 2_000, times: 1 })
   const words = `partition reassign orders --to ${target} --exactly --execute --throttle 1M`
   expect(await sluiceIn(world, words)).toMatchObject({
@@ -79,7 +79,7 @@ it('removes the throttle after ListPartitionReassignments times out repeatedly',
     errors: expect.stringContaining('INVALID_REPLICA_ASSIGNMENT'),
     exitCode: 1,
   })
-  expect(polls.struck).toBe(10)
+  expect(polls.count).toBe(10)
   expect(await throttledOf(world, 'orders')).toEqual([])
 })
 
@@ -93,6 +93,6 @@ it('removes a partially applied throttle', async () => {
     .then(() => world.fail('IncrementalAlterConfigs', { code: 'INVALID_CONFIG', times: 1 }))
   const words = 'partition reassign first second --to 2,1 --exactly --execute --throttle 1M'
   expect(await sluiceIn(world, words)).toMatchObject({ exitCode: 1 })
-  expect((await rejected).struck).toBe(1)
+  expect((await rejected).count).toBe(1)
   expect(await throttledOf(world, 'first')).toEqual([])
 })

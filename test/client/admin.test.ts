@@ -37,14 +37,14 @@ it('sends one request per broker, and retries only the failed items', async () =
   await using test = await start()
   const all = test.cluster.delay('ListOffsets', { ms: 1 })
   await test.cluster.settled(test.admin.listOffsets(['orders'], 'latest'))
-  expect(all.struck).toBe(3)
+  expect(all.count).toBe(3)
   all.end()
 
   const failing = test.cluster.fail('ListOffsets', { code: 'NOT_LEADER_OR_FOLLOWER', times: 1 })
   const later = test.cluster.delay('ListOffsets', { ms: 1 })
   const offsets = await test.cluster.settled(test.admin.listOffsets(['orders'], 'latest'))
   expect(offsets.map(({ partition }) => partition)).toEqual([0, 1, 2, 3, 4, 5])
-  expect([failing.struck, later.struck]).toEqual([1, 4])
+  expect([failing.count, later.count]).toEqual([1, 4])
 })
 
 it('follows leaders and coordinators when a broker dies', async () => {

@@ -134,10 +134,10 @@ describe('under the compiler', () => {
 
   it('is typed', () => {
     const told = compile(`import { startCluster, startSimulation, type TestCluster } from 'sluice/testing'
-await using cluster = await startCluster({ nodes: 3, latency: 'wan', storage: 'folder' })
+await using cluster = await startCluster({ nodes: 3, latency: 'wan', storage: 'directory' })
 const brokers: string[] = cluster.bootstrap
 const fault = cluster.fail('Produce', { code: 'NOT_LEADER_OR_FOLLOWER', times: 2, topic: 'orders' })
-const struck: number = fault.struck
+const struck: number = fault.count
 cluster.delay('Fetch', { ms: 500 })
 await cluster.advance('7d')
 await using simulated = await startSimulation({ seed: 1 })

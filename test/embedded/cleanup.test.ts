@@ -26,7 +26,7 @@ describe('a closed cluster', () => {
     const before = handles()
     const clusters = await Promise.all([
       startCluster({ nodes: 3, topics: ['a'] }),
-      startCluster({ nodes: 1, storage: 'folder', topics: ['b'], records: { b: ['x'] } }),
+      startCluster({ nodes: 1, storage: 'directory', topics: ['b'], records: { b: ['x'] } }),
     ])
     const ports = clusters
       .flatMap(({ bootstrap }) => bootstrap)
@@ -53,7 +53,7 @@ describe('a closed cluster', () => {
   it('leaves nothing behind when startup fails', async () => {
     const before = handles()
     const topics = [{ name: 'impossible', replicationFactor: 3 }]
-    await expect(startCluster({ nodes: 2, storage: 'folder', topics })).rejects.toThrow(
+    await expect(startCluster({ nodes: 2, storage: 'directory', topics })).rejects.toThrow(
       /replicas|replication/i,
     )
     expect(handles()).toEqual(before)

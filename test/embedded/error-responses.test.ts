@@ -64,13 +64,13 @@ describe('fault rules', () => {
   it('apply in order, `times` times, and only to their topic', () => {
     const rules = new FaultRules()
     const first = rules.fail('Produce', { code: 'NOT_LEADER_OR_FOLLOWER', times: 2, topic: 'orders' })
-    const second = rules.fail('Produce', { code: 'REQUEST_TIMED_OUT', carriedOut: true })
+    const second = rules.fail('Produce', { code: 'REQUEST_TIMED_OUT', executed: true })
     const strikes = ['other', 'orders', 'orders', 'orders'].map((asked) =>
       rules.match('Produce', (topic) => topic === asked),
     )
     expect(strikes.map(({ error }) => error?.code)).toEqual([7, 6, 6, 7])
     expect(strikes.map(({ error }) => error?.topic)).toEqual([null, 'orders', 'orders', null])
-    expect([first.struck, second.struck]).toEqual([2, 2])
+    expect([first.count, second.count]).toEqual([2, 2])
     second.end()
     expect(rules.match('Produce', always)).toEqual({ delayMs: 0, error: null })
     expect(rules.match('Fetch', always)).toEqual({ delayMs: 0, error: null })

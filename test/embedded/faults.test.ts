@@ -81,7 +81,7 @@ describe('fail', () => {
       }
       expect((await send(['prices'], version)).prices?.errorCode).toBe(0)
       expect((await send(['orders'], version)).orders?.errorCode).toBe(0)
-      expect(fault.struck).toBe(2)
+      expect(fault.count).toBe(2)
       expect(await endOf('orders')).toBe(ordersBefore + 1n)
       expect(await endOf('prices')).toBe(pricesBefore + 3n)
     },
@@ -108,7 +108,7 @@ describe('fail', () => {
 
   it('executes a request and still responds with the error', async () => {
     const before = await endOf('orders')
-    strikes(cluster.fail('Produce', { code: 'REQUEST_TIMED_OUT', carriedOut: true, times: 1 }))
+    strikes(cluster.fail('Produce', { code: 'REQUEST_TIMED_OUT', executed: true, times: 1 }))
     expect((await send(TOPICS)).orders?.errorCode).toBe(errorCode.REQUEST_TIMED_OUT)
     expect(await endOf('orders')).toBe(before + 1n)
   })
@@ -262,12 +262,12 @@ it.each([0, 1])('applies to a Metadata request of version %d for all topics', as
 })
 
 it('history reports how often each fault was injected', async () => {
-  strikes(cluster.fail('OffsetFetch', { code: 'NOT_COORDINATOR', carriedOut: true }))
+  strikes(cluster.fail('OffsetFetch', { code: 'NOT_COORDINATOR', executed: true }))
   const lines = cluster.history()
   expect(lines[0]).toMatch(/^ +\d+\.\d{3} s node 1 controls the cluster \(epoch 1\)$/)
   expect(lines[1]).toMatch(/ s one node serves$/)
-  expect(lines.join('\n')).toContain('Produce of orders fails with NOT_LEADER_OR_FOLLOWER: struck 2 times')
+  expect(lines.join('\n')).toContain('Produce of orders fails with NOT_LEADER_OR_FOLLOWER: applied 2 times')
   expect(lines.at(-1)).toMatch(
-    /OffsetFetch fails with NOT_COORDINATOR after it was carried out: struck 0 times$/,
+    /OffsetFetch fails with NOT_COORDINATOR after it was executed: applied 0 times$/,
   )
 })

@@ -126,7 +126,7 @@ describe('three nodes with TLS, users and ACLs', () => {
     await cluster.advance('1h')
     const fault = cluster.fail('Fetch', { code: 'NOT_LEADER_OR_FOLLOWER', times: 1 })
     expect(await readValues(kafkaOf(cluster.clientOptions('alice')), 'orders-archive', 1)).toEqual(['old'])
-    expect(fault.struck).toBe(1)
+    expect(fault.count).toBe(1)
     expect(() => cluster.clientOptions('eve')).toThrow('there is no user eve')
   })
 })

@@ -92,7 +92,7 @@ describe('startCluster', () => {
   it('keeps data in a directory across restarts', async () => {
     await using cluster = await startCluster({
       nodes: 3,
-      storage: 'folder',
+      storage: 'directory',
       topics: ['kept'],
       records: { kept: ['a', 'b', 'c'] },
     })
@@ -111,7 +111,7 @@ describe('startCluster', () => {
   it('adds latency between nodes', async () => {
     await using cluster = await startCluster({
       nodes: 3,
-      latency: { leastMs: 20, mostMs: 30 },
+      latency: { minMs: 20, maxMs: 30 },
       topics: ['far'],
       configs: { 'no.such.setting': 1 },
     })

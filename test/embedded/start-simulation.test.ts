@@ -20,7 +20,7 @@ async function story(
     offsets.push(sent?.offset ?? -1)
   }
   cluster.fail('Produce', { code: 'NOT_LEADER_OR_FOLLOWER', times: 2, topic: 'orders' })
-  cluster.fail('Produce', { code: 'REQUEST_TIMED_OUT', times: 1, carriedOut: true })
+  cluster.fail('Produce', { code: 'REQUEST_TIMED_OUT', times: 1, executed: true })
   cluster.delay('Produce', { ms: 500, times: 1 })
   await send()
   await cluster.kill(2)

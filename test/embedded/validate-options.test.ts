@@ -22,7 +22,7 @@ describe.each([
       { records: { a: [{ value: 1 }] } },
       "options.records['a'][0].value must be a string, a Buffer or null, not 1",
     ],
-    [{ storage: 'disk' }, 'options.storage must be "memory" or "folder", not "disk"'],
+    [{ storage: 'disk' }, 'options.storage must be "memory" or "directory", not "disk"'],
     [3, 'options must be an object, not 3'],
   ])('rejects %j', async (options, message) => {
     await expect(start(options as StartOptions)).rejects.toThrow(message)

@@ -21,7 +21,7 @@ it('never sends beyond the deduplication window of an unacknowledged batch', asy
   cluster.delay('Produce', { ms: 20 })
   let widest = 0
   for (let round = 0; round < ROUNDS; round++) {
-    cluster.fail('Produce', { code: 'REQUEST_TIMED_OUT', carriedOut: true, times: 1 })
+    cluster.fail('Produce', { code: 'REQUEST_TIMED_OUT', executed: true, times: 1 })
     for (let step = 0; step < STEPS; step++) {
       await cluster.advance(5)
       const first = history.sends.findIndex(({ outcome }) => outcome === 'pending')

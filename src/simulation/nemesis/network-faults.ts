@@ -59,7 +59,7 @@ export class NetworkFaults {
         return others.length > 0
       }
       case 'slow network':
-        links.delays = { leastMs: 1, mostMs: random.between(2, 60), slowShare: 0.02 }
+        links.delays = { minMs: 1, maxMs: random.between(2, 60), slowShare: 0.02 }
         return true
       case 'split bytes':
         network.splitShare = random.between(0.1, 1)

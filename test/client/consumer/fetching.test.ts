@@ -45,7 +45,7 @@ it('lists only changed partitions in a session, recovers from its eviction, and 
   expect(listed()[2]).toBe(5)
   const closing = world.delay('Fetch', { ms: 0 })
   await world.settled(reader.close())
-  expect(closing.struck).toBe(1)
+  expect(closing.count).toBe(1)
 })
 
 it('stops fetching behind a slow handler, and is not blocked by a paused partition', async () => {
@@ -227,7 +227,7 @@ it('retries a failing fetch with back-off, and throws after retryTimeoutMs', asy
     code: 'NOT_LEADER_OR_FOLLOWER',
     retriable: true,
   })
-  expect(fault.struck).toBeLessThan(20)
+  expect(fault.count).toBeLessThan(20)
   fault.end()
   expect(await drain(reader, 5_000)).toEqual(['there'])
 })

@@ -264,7 +264,7 @@ it.each([
     sessionTimeoutMs: 6_000,
   })
   await world.advance('10s')
-  expect(fault.struck).toBeLessThan(40)
+  expect(fault.count).toBeLessThan(40)
   fault.end()
   await world.advance('15s')
   expect([running.events, running.error]).toEqual([['assigned 0'], null])

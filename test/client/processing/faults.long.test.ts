@@ -18,7 +18,7 @@ describe.each(GROUP_KINDS)('process in a group that is $name', ({ consumer }) =>
   it.each(SEEDS)('loses nothing while each broker fails (seed %i)', async (seed) => {
     const { cluster, finished, join, until, committed } = await startGroup(consumer, 3, seed)
     const members = [join()]
-    cluster.fail('OffsetCommit', { code: 'REQUEST_TIMED_OUT', times: 3, carriedOut: true })
+    cluster.fail('OffsetCommit', { code: 'REQUEST_TIMED_OUT', times: 3, executed: true })
     for (const node of cluster.nodes) {
       await cluster.advance('4s')
       await cluster.kill(node)

@@ -6,7 +6,7 @@ import { copy, headersOf, OPTIONS, outputOf, range, startWith, untilCommitted } 
 it.each([
   ['Produce', { code: 'TRANSACTION_ABORTABLE', topic: 'output', times: 2 }],
   ['TxnOffsetCommit', { code: 'ILLEGAL_GENERATION', times: 2 }],
-  ['EndTxn', { code: 'REQUEST_TIMED_OUT', carriedOut: true, times: 30 }],
+  ['EndTxn', { code: 'REQUEST_TIMED_OUT', executed: true, times: 30 }],
   ['EndTxn', { code: 'COORDINATOR_NOT_AVAILABLE', times: 30 }],
 ])('writes each record once although %s fails with %j', async (api, fault) => {
   const test = await startWith({ records: 50 })
@@ -16,7 +16,7 @@ it.each([
   })
   await Promise.race([
     done,
-    test.until(() => injected.struck === fault.times).then(() => untilCommitted(test, 50)),
+    test.until(() => injected.count === fault.times).then(() => untilCommitted(test, 50)),
   ])
   expect(await outputOf(test)).toEqual(range(50))
   expect(await test.read('dead')).toEqual([])

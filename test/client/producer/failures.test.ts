@@ -23,13 +23,13 @@ it.each([
   ['REQUEST_TIMED_OUT', true],
   ['OUT_OF_ORDER_SEQUENCE_NUMBER', false],
   ['UNKNOWN_PRODUCER_ID', false],
-] as const)('neither reorders nor repeats records after %s', async (code, carriedOut) => {
+] as const)('neither reorders nor repeats records after %s', async (code, executed) => {
   await using world = await startSimulation({ topics: ['orders'] })
   const { producer, sendUpTo } = await pipelined(world)
-  const fault = world.fail('Produce', { code, carriedOut, times: 1 })
+  const fault = world.fail('Produce', { code, executed, times: 1 })
   const sent = await world.settled(Promise.all(sendUpTo(12)))
   expect(sent.map(({ offset }) => String(offset))).toEqual(numbers(12).slice(1))
-  expect([await storedValues(world), fault.struck, producer.bufferedBytes]).toEqual([numbers(12), 1, 0])
+  expect([await storedValues(world), fault.count, producer.bufferedBytes]).toEqual([numbers(12), 1, 0])
 })
 
 it('stores each record once and in order while leaders are killed', async () => {

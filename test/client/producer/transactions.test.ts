@@ -158,7 +158,7 @@ describe.each(['classic', 'epoch-bump'] as const)('with the %s protocol', (proto
     const second = await write(world, producer, 'b')
     await world.advance(3_000)
     await world.settled(second.abort())
-    expect(delay.struck).toBe(1)
+    expect(delay.count).toBe(1)
     expect(await visible(world)).toEqual(['a'])
   })
 
