@@ -15,7 +15,12 @@ export class Resources {
     return resource
   }
 
+  /** If closing has begun, nothing else would close the resource. So this does, and throws to end the caller's start. */
   defer(close: () => unknown): void {
+    if (this.#closing !== null) {
+      void closeQuietly({ close })
+      throw new Error('Stopped during startup')
+    }
     this.#closers.push(close)
   }
 

@@ -5,15 +5,18 @@
  * requests and writes the clean shutdown marker. All I/O goes through `world`.
  */
 
+import { reportedElsewhere } from '../../common/errors.ts'
+import { Resources } from '../../common/resources.ts'
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import { isEmptyDelta } from '../../coordination/metadata/image/delta.ts'
 import { emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { USAGE_TOPIC } from '../../coordination/metadata/topic-name.ts'
+import { loadLz4, loadSnappy } from '../../protocol/lazy-modules.ts'
 import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
 import { limits } from '../../runtime/limits.ts'
 import { MetricsRegistry } from '../../runtime/metrics.ts'
-import type { Listener } from '../../runtime/network.ts'
 import type { PeerTls } from '../../runtime/peers.ts'
+import { pause, repeat } from '../../runtime/waiting.ts'
 import type { World } from '../../runtime/world.ts'
 import type { Volumes } from '../../storage/volumes/volumes.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
@@ -81,15 +84,13 @@ export class Node {
   readonly #authorizer: Authorizer
   readonly #settings: Settings
   readonly #volumes: Volumes
+  readonly #resources = new Resources()
   #openingStorage: Promise<BrokerStorage> | null = null
   #openingQuorum: Promise<ClusterQuorum> | null = null
-  #security: NodeSecurity | null = null
-  #storage: BrokerStorage | null = null
   #quorum: ClusterQuorum | null = null
   #parts: BrokerParts | null = null
   #lifecycle: BrokerLifecycle | null = null
   #listeners: Listeners | null = null
-  #observability: Listener | null = null
   #onFailed: (error: Error) => void = () => {}
   #ready = false
   #stopped: Promise<void> | null = null
@@ -135,20 +136,20 @@ export class Node {
       audit: this.#audit,
       image: () => this.#quorum?.image ?? emptyImage,
     })
-    if (this.#stopped !== null) security.close()
-    this.#throwIfStopped()
-    this.#security = security
-    return security
+    return this.#resources.add(security)
   }
 
   async #openStorage(quorumTls: PeerTls | null): Promise<BrokerStorage> {
     const config = this.#config
-    if (config.observability !== null)
-      this.#observability = await serveObservability(
+    if (config.observability !== null) {
+      const server = await serveObservability(
         config.observability,
         { nodeId: config.nodeId, world: this.#world, metrics: this.#metrics, settings: this.#settings },
         () => (this.#ready ? (this.#parts?.services.health ?? null) : null),
       )
+      this.#resources.add(server)
+    }
+
     const { disk } = this.#world
     const stored = checkDirectories(disk, config)
     if (this.#rejoin !== null) checkRejoin(disk, stored, config.nodeId, this.#rejoin)
@@ -157,15 +158,18 @@ export class Node {
     this.#config = await resolveBootstrapServers(config, this.#world, quorumTls, needsVoters, () =>
       this.#throwIfStopped(),
     )
-    this.#storage = await openStorage(
+
+    const storage = await openStorage(
       this.#config,
       this.#settings,
       { ...this.#world, volumes: this.#volumes },
       stored,
       this.#rejoin,
     )
+    this.#resources.defer(() => storage.close(this.#lifecycle?.epoch ?? -1n))
     this.#volumes.start()
-    return this.#storage
+    this.#resources.defer(() => this.#volumes.stop())
+    return storage
   }
 
   async #openQuorum(storage: BrokerStorage, tls: PeerTls | null): Promise<ClusterQuorum> {
@@ -178,31 +182,39 @@ export class Node {
       this.#rejoin !== null,
       this.#clusterClock,
     )
+    this.#resources.defer(() => quorum.stop())
     this.#quorum = quorum
     if (quorum.failure !== null) throw quorum.failure
     quorum.onFailed((error) => this.#onFailed(error))
     return quorum
   }
 
-  /** Call after each await during startup. Nothing would close a resource that is opened after `stop`. */
+  /** Ends the start early. `#stop` waits for some phases before it closes anything, and the next must not begin. */
   #throwIfStopped(): void {
     if (this.#stopped !== null) throw new Error('The node was stopped during startup')
   }
 
   async #start(): Promise<void> {
+    // A codec that cannot be loaded must fail the start, not a request.
+    loadSnappy()
+    loadLz4()
     this.#clusterClock.start()
     const security = await this.#openSecurity()
+    this.#throwIfStopped()
     const quorumTls = security.tls.forQuorum({
       audit: this.#audit,
       mayActAsNode: (principal, address) => this.#authorizer.mayActAsNode(principal, address),
     })
+
     this.#openingStorage = this.#openStorage(quorumTls)
     const storage = await this.#openingStorage
     const config = this.#config
     this.#throwIfStopped()
+
     this.#openingQuorum = this.#openQuorum(storage, quorumTls)
     const quorum = await this.#openingQuorum
     this.#throwIfStopped()
+
     const raftMetrics = new RaftMetrics(this.#metrics, quorum, this.#world.clock)
     const { leaderKnown } = this.#options
     if (leaderKnown !== undefined) quorum.onLeaderKnown(leaderKnown)
@@ -222,8 +234,10 @@ export class Node {
       },
       () => this.#lifecycle?.epoch ?? -1n,
     )
-    this.#parts = parts
+    this.#parts = this.#resources.add(parts)
+    this.#resources.defer(() => this.#within(STOP_GRACE_MS, parts.services.usage.close()))
     parts.health.start(() => this.#servingBroker())
+
     // Catch up before opening partitions, so that topics deleted during the downtime are not reopened.
     await this.#catchUp(quorum)
     this.#throwIfStopped()
@@ -232,14 +246,16 @@ export class Node {
     const deleted = await findDeletedTopics(storage.manager, storage.metadata.log, quorum, this.#world.log)
     this.#throwIfStopped()
     storage.logs.deleteTopics(deleted)
-    await quorum.follow((image, delta) => this.#applyMetadata(parts, image, delta))
+    await quorum.follow((image, delta) => this.#applyMetadata(parts, security, image, delta))
     this.#throwIfStopped()
+
     const { partitions } = parts.services
     storage.logs.removeUnassigned(partitions)
     parts.services.logDirectoryMoves.resume()
     if (config.quorum.roles.includes('broker')) await this.#serve(parts, storage, quorum, security)
     storage.startMaintenance(replicaRoles(partitions, this.#world.clock))
     parts.services.health.watch()
+
     this.#ready = true
     this.#world.log.info('Broker started', {
       nodeId: config.nodeId,
@@ -252,15 +268,13 @@ export class Node {
 
   async #catchUp(quorum: ClusterQuorum): Promise<void> {
     const { clock, log } = this.#world
-    const warn = (): void => {
+    const timer = repeat(clock, QUORUM_WARNING_INTERVAL_MS, () => {
       const voters = quorum.status.voters.map(({ id }) => id).join(', ')
       if (quorum.status.leaderId < 0)
         log.warn(
           `Waiting for a controller quorum: a majority of the voters ${voters} must run with their data. If that majority is lost, run \`sluice recover\` on a surviving voter.`,
         )
-      timer = clock.schedule(QUORUM_WARNING_INTERVAL_MS, warn)
-    }
-    let timer = clock.schedule(QUORUM_WARNING_INTERVAL_MS, warn)
+    })
     await quorum.whenCaughtUp().finally(() => timer.cancel())
   }
 
@@ -273,23 +287,30 @@ export class Node {
     return this.#stopped
   }
 
-  async #applyMetadata(parts: BrokerParts, image: MetadataImage, delta: MetadataDelta): Promise<void> {
+  async #applyMetadata(
+    parts: BrokerParts,
+    security: NodeSecurity,
+    image: MetadataImage,
+    delta: MetadataDelta,
+  ): Promise<void> {
     if (isEmptyDelta(delta)) return
     this.#options.followed?.(image, delta)
     this.#settings.follow(image)
-    this.#security?.tls.follow(this.#settings.layers, !this.#ready)
+    security.tls.follow(this.#settings.layers, !this.#ready)
     if (delta.configsChanged.length > 0) {
       this.#lifecycle?.heartbeatNow()
       parts.services.usage.onConfigsChanged()
     }
+
     const { partitions } = parts.services
     // At startup the logs are already open, and no other node depends on this one yet.
     const slices = partitions.image === null ? [delta] : deltaSlices(delta, limits.newPartitionsAtOnce)
     for (const slice of slices) {
       partitions.applyDelta(image, slice)
       // Yield to other work.
-      if (slice.partitionsChanged.length < delta.partitionsChanged.length) await this.#pause(0)
+      if (slice.partitionsChanged.length < delta.partitionsChanged.length) await pause(this.#world.clock, 0)
     }
+
     // Before registration, the broker leads only in the epochs of its previous incarnation. Followers may
     // have records from those epochs that this broker lost. A coordinator's writes at the same offsets would
     // be indistinguishable from them.
@@ -306,15 +327,11 @@ export class Node {
     if (image.brokers.get(this.#config.nodeId)?.inControlledShutdown) this.#listeners?.resumeProduce()
   }
 
-  #pause(ms: number): Promise<void> {
-    return new Promise((resolve) => this.#world.clock.schedule(ms, resolve))
-  }
-
   /** Waits until `work` settles, for at most `ms`. */
   async #within(ms: number, work: Promise<unknown> | null): Promise<void> {
     const timeout = Promise.withResolvers<void>()
     const timer = this.#world.clock.schedule(ms, timeout.resolve)
-    await Promise.race([work, timeout.promise]).catch(() => {})
+    await reportedElsewhere(Promise.race([work, timeout.promise]))
     timer.cancel()
   }
 
@@ -344,9 +361,11 @@ export class Node {
       security.listeners,
       parts.health.guard,
     )
+    this.#resources.defer(() => listeners.close(STOP_GRACE_MS))
     this.#listeners = listeners
     const opened = await listeners.open(this.#config.listeners)
     this.#throwIfStopped()
+
     const lifecycle = new BrokerLifecycle({
       config: this.#config,
       quorum,
@@ -360,10 +379,12 @@ export class Node {
       report: () => parts.health.report,
       heartbeatIntervalMs: () => this.#settings.number('broker.heartbeat.interval.ms'),
     })
+    this.#resources.defer(() => lifecycle.end())
     this.#lifecycle = lifecycle
     quorum.onLeaderKnown(() => lifecycle.heartbeatNow())
     await lifecycle.join()
     this.#throwIfStopped()
+
     // A short wait here spares clients a COORDINATOR_LOAD_IN_PROGRESS retry.
     await Promise.all(
       [services.groups, services.transactions, services.shares].map((all) =>
@@ -398,9 +419,10 @@ export class Node {
     this.#ready = false
     this.#clusterClock.stop()
     // Let the logs finish loading, or their clean-shutdown state or recovery work would be lost.
-    await this.#openingStorage?.catch(() => {})
+    if (this.#openingStorage !== null) await reportedElsewhere(this.#openingStorage)
     // Opening the quorum blocks for as long as the disk is full, so bound the wait.
     await this.#within(STOP_GRACE_MS, this.#openingQuorum)
+
     if (this.#hasOtherLiveBroker() && this.#quorum?.failure === null) {
       await this.#flushUsage()
       // Records appended now could reach other followers before the successor, and those would have to
@@ -409,17 +431,10 @@ export class Node {
       await this.#lifecycle?.leave(CONTROLLED_SHUTDOWN_MS)
       this.#listeners?.resumeProduce()
       // Many clients that were just redirected request metadata from this broker.
-      await this.#pause(limits.shutdownLingerMs)
+      await pause(this.#world.clock, limits.shutdownLingerMs)
     }
-    this.#lifecycle?.end()
-    await this.#listeners?.close(STOP_GRACE_MS)
-    await this.#within(STOP_GRACE_MS, this.#parts?.services.usage.close() ?? null)
-    this.#parts?.close()
-    await this.#quorum?.stop()
-    this.#volumes.stop()
-    await this.#storage?.close(this.#lifecycle?.epoch ?? -1n)
-    this.#security?.close()
-    await this.#observability?.close()
+
+    await this.#resources.close()
     this.#world.log.info('Broker stopped', { nodeId: this.#config.nodeId })
   }
 
