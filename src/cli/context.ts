@@ -3,9 +3,11 @@
  *
  * A failure prints one line to standard error and sets exit code 1.
  */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { ClientError } from '../client/client-error.ts'
 import { type ClientWorld, Cluster } from '../client/cluster.ts'
+import { messageOf } from '../common/errors.ts'
 import { limits } from '../runtime/limits.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import type { EndpointAccess } from '../security/sasl/oauth-endpoint.ts'
@@ -175,15 +177,15 @@ export async function withCluster(
   }
 }
 
-export function messageOf(error: unknown): string {
+export function describeError(error: unknown): string {
   if (error instanceof ClientError && !error.message.includes(error.code))
     return `${error.message} (${error.code})`
-  return error instanceof Error ? error.message : String(error)
+  return messageOf(error)
 }
 
 /** Prints the error and sets the exit code. */
 export function fail(terminal: Terminal, error: unknown): void {
-  terminal.writeError(`sluice: ${messageOf(error).replace(/[^\n]+/g, escapeControls)}\n`)
+  terminal.writeError(`sluice: ${describeError(error).replace(/[^\n]+/g, escapeControls)}\n`)
   terminal.setExitCode(1)
 }
 
@@ -202,7 +204,7 @@ export async function* readSource(
   try {
     yield* path === '-' ? terminal.readInput(signal) : terminal.readFile(path, signal)
   } catch (error) {
-    const problem = FILE_PROBLEMS[(error as NodeJS.ErrnoException).code ?? ''] ?? messageOf(error)
+    const problem = FILE_PROBLEMS[(error as NodeJS.ErrnoException).code ?? ''] ?? describeError(error)
     throw new Error(`cannot read ${path === '-' ? 'standard input' : path}: ${problem}`, { cause: error })
   }
 }

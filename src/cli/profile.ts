@@ -1,5 +1,7 @@
 /** Finds and reads the client properties of a command: a `--command-config` file, or a named profile. */
+
 import type { ClusterOptions } from '../client/cluster.ts'
+import { messageOf } from '../common/errors.ts'
 import { decodeProperties, parseProperties } from '../common/properties.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { type ClientSettings, clientSettings } from '../security/client-properties.ts'
@@ -88,6 +90,6 @@ async function readSettings(
     if (properties.size === 0 && baseDirectory !== null) throw new Error('the profile is empty')
     return await clientSettings(properties, { ...world, readFile }, jaasFileIn(environment.KAFKA_OPTS))
   } catch (error) {
-    throw new Error(`${path}: ${(error as Error).message}`)
+    throw new Error(`${path}: ${messageOf(error)}`)
   }
 }

@@ -1,5 +1,6 @@
 /** The entry point for users: one object that holds the connections and creates everything else. */
 
+import { reportedElsewhere } from '../common/errors.ts'
 import { rule } from '../common/options.ts'
 import { abortable, type CallOptions, sharedAbortController } from './abort.ts'
 import { Admin } from './admin/admin.ts'
@@ -160,7 +161,7 @@ export class Client implements AsyncDisposable {
       close: () => {
         stop.abort()
         // The caller of `process`, `transform` or `work` receives the error.
-        return running.catch(() => {})
+        return reportedElsewhere(running)
       },
     }
     this.#processing.add(processing)

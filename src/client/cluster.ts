@@ -462,6 +462,7 @@ export class Cluster {
         hasFinalFailure ||= error instanceof ClientError && !error.retriable
         return null
       })
+      // The handler above has recorded each failure.
       const connected = await this.#raceWithTimeout([failed, Promise.any(dialled).catch(() => null)])
       if (connected !== null) return connected
       if (isLoginRefused(failure)) throw failure

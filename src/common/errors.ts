@@ -13,6 +13,11 @@ export function messageOf(error: unknown): string {
   }
 }
 
+/** For the log of an unexpected error. */
+export function stackOf(error: unknown): string {
+  return (error instanceof Error ? error.stack : undefined) ?? messageOf(error)
+}
+
 export function toError(error: unknown): Error {
   return error instanceof Error ? error : new Error(messageOf(error), { cause: error })
 }
@@ -31,4 +36,9 @@ const EXCERPT_LENGTH_MAX = 100
 /** User data for a message: quoted, escaped and short. */
 export function excerpt(text: string): string {
   return JSON.stringify(text.length > EXCERPT_LENGTH_MAX ? `${text.slice(0, EXCERPT_LENGTH_MAX)}…` : text)
+}
+
+/** Resolves when `work` settles, for work whose failure does no harm. If it is not evident, the caller says why. */
+export function bestEffort(work: Promise<unknown>): Promise<void> {
+  return reportedElsewhere(work)
 }

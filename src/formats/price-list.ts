@@ -3,8 +3,10 @@
  *
  * A misread price becomes a wrong invoice, so anything ambiguous is an error that names the line.
  */
+
 import { parse } from 'csv-parse/sync'
 import type { UsageRow } from '../client/admin/usage.ts'
+import { messageOf } from '../common/errors.ts'
 import { decodeProperties } from '../common/properties.ts'
 import { escapeControls } from './escape-controls.ts'
 
@@ -113,7 +115,7 @@ function atLine(number: number, read: () => void): void {
   try {
     read()
   } catch (error) {
-    throw new Error(`line ${number}: ${(error as Error).message}`)
+    throw new Error(`line ${number}: ${messageOf(error)}`)
   }
 }
 

@@ -9,6 +9,7 @@ import type { BrokerConfig } from '../broker/config/broker-config.ts'
 import { formatAddress } from '../broker/config/endpoints.ts'
 import { type LoadedConfig, loadConfig } from '../broker/config/load-config.ts'
 import { quorumExposureWarning } from '../broker/config/quorum-exposure.ts'
+import { messageOf } from '../common/errors.ts'
 import { limits } from '../runtime/limits.ts'
 import { LOG_LEVELS, type Log, type LogLevel } from '../runtime/log.ts'
 import { readHostFile, realHostPath } from '../runtime/node/host-files.ts'
@@ -122,7 +123,7 @@ export async function startBrokerProcess(
   } catch (error) {
     // A shutdown aborts the start, which is not a failure.
     if (stoppingSinceMs !== null) return
-    fail(terminal, [error instanceof Error ? error.message : String(error)])
+    fail(terminal, [messageOf(error)])
   }
   for (const { host, port } of broker.endpoints)
     await terminal.write(`listening on ${host === '' ? '0.0.0.0' : host}:${port}\n`)

@@ -6,6 +6,7 @@
  */
 
 import type { ServiceName, ServiceOptions } from '../cli/services/services.ts'
+import { messageOf } from '../common/errors.ts'
 import { LOG_LEVELS, type Log } from '../runtime/log.ts'
 import { createNodeClock } from '../runtime/node/clock.ts'
 import { createNodeLog } from '../runtime/node/log.ts'
@@ -65,7 +66,7 @@ export async function serve(
   try {
     service = await start(log)
   } catch (error) {
-    terminal.writeError(`sluice: ${(error as Error).message}\n`)
+    terminal.writeError(`sluice: ${messageOf(error)}\n`)
     terminal.exit(1)
   }
   service.failure.catch(fail)

@@ -13,6 +13,7 @@ import { Admin } from '../client/admin/admin.ts'
 import { ONCE } from '../client/admin/batch.ts'
 import { quorumOf } from '../client/admin/cluster.ts'
 import type { Cluster } from '../client/cluster.ts'
+import { stackOf } from '../common/errors.ts'
 import { sizeOf } from './cluster-size.ts'
 import * as final from './final-state.ts'
 import { History } from './history.ts'
@@ -193,7 +194,7 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
       )
     }
   } catch (error) {
-    violations.push(`run aborted: ${error instanceof Error ? (error.stack ?? error.message) : String(error)}`)
+    violations.push(`run aborted: ${stackOf(error)}`)
   }
   return {
     seed,

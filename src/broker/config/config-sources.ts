@@ -1,5 +1,6 @@
 /** Merges the user's configs. From lowest to highest precedence: properties file, environment, command line. */
 
+import { messageOf } from '../../common/errors.ts'
 import type { RealPath } from '../../common/paths.ts'
 import { decodeProperties, parseProperties } from '../../common/properties.ts'
 import {
@@ -69,7 +70,7 @@ function fileEntries(
       origin: `${path}:${line}`,
     }))
   } catch (error) {
-    problems.push(`cannot read ${path}: ${(error as Error).message}`)
+    problems.push(`cannot read ${path}: ${messageOf(error)}`)
     return []
   }
 }

@@ -1,4 +1,5 @@
 /** A listener's `ssl.*` configs. `listener.name.NAME.ssl.*` takes precedence over the config without a prefix. */
+import { messageOf } from '../../common/errors.ts'
 import type { ClientAuth } from '../../runtime/tls.ts'
 import type { SecurityProtocol } from '../../security/security-protocol.ts'
 import { parseTlsSettings, type TlsSettings } from '../../security/tls/tls-settings.ts'
@@ -45,7 +46,7 @@ export function tlsSettings(
     }
     return { ok: true, value }
   } catch (error) {
-    return { ok: false, message: `${(error as Error).message} (listener ${listenerName})` }
+    return { ok: false, message: `${messageOf(error)} (listener ${listenerName})` }
   }
 }
 

@@ -9,6 +9,7 @@
  * the command throws.
  */
 
+import { messageOf } from '../../common/errors.ts'
 import type { VoterFeatures } from '../../coordination/metadata/decide/update-features.ts'
 import { compile, encodeToBuffer } from '../../protocol/codec/compile.ts'
 import { errorCode } from '../../protocol/errors.ts'
@@ -187,7 +188,7 @@ export class Controller {
       return errorResponse(request, errorCode.UNSUPPORTED_VERSION, error.message)
     if (error instanceof NotController)
       return errorResponse(request, errorCode.REQUEST_TIMED_OUT, 'no controller responded in time')
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = messageOf(error)
     this.#log.error(`The controller failed to execute ${api.name}`, { command: api.name, reason })
     return errorResponse(
       request,

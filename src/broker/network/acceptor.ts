@@ -3,6 +3,7 @@
  *
  * A socket counts towards the limits from the moment that it is accepted.
  */
+import { messageOf } from '../../common/errors.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Log } from '../../runtime/log.ts'
@@ -135,8 +136,7 @@ export class Acceptor {
     if (!usesTls(protocol)) start({ connection: socket, principal: ANONYMOUS })
     else
       security.tls.accept(listenerName, socket, limits.authenticationMs).then(start, (error: unknown) => {
-        if (this.#accepted.has(accepted))
-          recordFailure('SSL', error instanceof Error ? error.message : String(error))
+        if (this.#accepted.has(accepted)) recordFailure('SSL', messageOf(error))
         this.#release(accepted)
       })
   }

@@ -6,6 +6,7 @@
  * rolled back, its command and all later ones fail. A response is released when everything before it is
  * committed and applied.
  */
+import { toError } from '../../common/errors.ts'
 import { apply } from '../../coordination/metadata/image/apply.ts'
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
@@ -151,7 +152,7 @@ export class Proposals {
       try {
         this.#decide(this.#image, waiting)
       } catch (error) {
-        waiting.reject(error instanceof Error ? error : new Error(String(error)))
+        waiting.reject(toError(error))
       }
     }
   }

@@ -4,6 +4,7 @@
  * Results return to the state machine as events, never in the middle of another event. A corrupt entry or an
  * impossible event makes this node leave the quorum. The driver interprets no entries except voter sets.
  */
+import { toError } from '../../common/errors.ts'
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import type { RaftEffect } from '../../coordination/raft/effect.ts'
 import type { RaftEvent } from '../../coordination/raft/event.ts'
@@ -126,7 +127,7 @@ export class RaftDriver {
 
   #fail(error: unknown): void {
     this.stop()
-    this.#parts.owner.onFailed(error instanceof Error ? error : new Error(String(error)))
+    this.#parts.owner.onFailed(toError(error))
   }
 
   #execute(effect: RaftEffect): void {

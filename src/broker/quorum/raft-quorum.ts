@@ -4,6 +4,7 @@
  * Connects the Raft driver, the metadata log, the image applier, the peer connections and the leader's side
  * (`Leadership`).
  */
+import { toError } from '../../common/errors.ts'
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { RaftMessage, ReplicaKey, Voter } from '../../coordination/raft/message.ts'
@@ -415,7 +416,7 @@ export class RaftQuorum implements ClusterQuorum {
             voters: voters ?? this.#voters.current,
           })
         },
-        (error: unknown) => this.#fail(error instanceof Error ? error : new Error(String(error))),
+        (error: unknown) => this.#fail(toError(error)),
       )
   }
 

@@ -6,7 +6,9 @@
  * carries the persisted offset that acknowledges it. A partition error stops only that partition. A
  * connection error is retried with exponential back-off.
  */
+
 import { backoffMs } from '../../common/backoff.ts'
+import { messageOf } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { type FetchResponse, fetch } from '../../protocol/messages/fetch.ts'
@@ -412,7 +414,7 @@ export class ReplicaFetcher {
     this.#timeoutDoublings++
     log.info(`Fetch from leader ${this.leader} failed; retrying in ${waitMs} ms`, {
       leader: this.leader,
-      error: error instanceof Error ? error.message : String(error),
+      error: messageOf(error),
       waitMs,
     })
     this.#retryAfter(waitMs)

@@ -5,6 +5,7 @@
  * ApiVersions gets a response at any version (KIP-511). An exception from a handler is a bug: it is logged and closes
  * only that connection.
  */
+import { stackOf } from '../../common/errors.ts'
 import type { DecodeBudget } from '../../protocol/codec/budget.ts'
 import { compile } from '../../protocol/codec/compile.ts'
 import { Reader } from '../../protocol/codec/reader.ts'
@@ -35,7 +36,7 @@ interface DispatcherServices {
 }
 
 function logInternalError({ world }: DispatcherServices, api: Api, error: unknown): void {
-  const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
+  const text = stackOf(error)
   world.log.error('Request failed with an internal error', { api: api.name, error: text })
 }
 

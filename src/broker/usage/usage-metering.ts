@@ -4,6 +4,7 @@
  * Only leaders count storage, so a partition counts once whatever its replication factor. Pages that cannot be
  * written stay pending, also in the spool file, and are sent again with the next flush.
  */
+import { messageOf } from '../../common/errors.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { HourMeter } from '../../coordination/usage/hour-meter.ts'
 import { HOUR_MS, type UsagePage } from '../../coordination/usage/page.ts'
@@ -181,7 +182,7 @@ export class UsageMetering {
     } catch (error) {
       if (this.#unwrittenCount === 0 && isRunning())
         world.log.warn('Cannot write to the usage topic; keeping the usage on disk until that works', {
-          reason: error instanceof Error ? error.message : String(error),
+          reason: messageOf(error),
         })
     }
     this.#unwrittenCount = unwritten.length

@@ -48,6 +48,7 @@ async function brokers(cluster: Cluster, { terminal }: CliContext) {
   warnIfStale(terminal, health)
   // Without the health report, only a running broker can tell whether it is cordoned.
   const cordons = await Promise.all(
+    // A broker that cannot be asked shows as unknown.
     registered.map(
       ({ brokerId, isFenced }) =>
         health?.nodes.find(({ nodeId }) => nodeId === brokerId)?.isCordoned ??

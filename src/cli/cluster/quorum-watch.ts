@@ -44,6 +44,7 @@ export async function withQuorum<T>(
   const watch = async (): Promise<T> => {
     while (isPending) {
       await cluster.pause(POLL_MS)
+      // The command's own request reports a broker that is unreachable.
       const health = isPending && clock.monotonicMs() >= deadlineMs ? await poll().catch(() => null) : null
       if (health?.quorumProblem)
         throw new Error(`${health.quorumProblem} For details, run: sluice cluster health`)

@@ -8,8 +8,8 @@ import type { DescribeLogDirsResponse } from '../../protocol/messages/describe-l
 import {
   type CliContext,
   type ClusterFlags,
+  describeError,
   fail,
-  messageOf,
   withCluster,
   withClusterFlags,
 } from '../context.ts'
@@ -49,7 +49,7 @@ async function rowsOf(
     })
   } catch (error) {
     if (!(error instanceof ClientError && error.retriable)) throw error
-    fail(terminal, `broker ${broker} does not respond: ${messageOf(error)}`)
+    fail(terminal, `broker ${broker} does not respond: ${describeError(error)}`)
     return absent('unreachable')
   }
 }

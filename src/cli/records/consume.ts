@@ -11,7 +11,7 @@ import type { Terminal } from '../../runtime/terminal.ts'
 import {
   type CliContext,
   collectText,
-  messageOf,
+  describeError,
   parseNumberList,
   parseWholeNumber,
   stopOnSignal,
@@ -63,7 +63,7 @@ async function asText(record: ConsumerRecord, codecs: RecordCodecs): Promise<Con
       value: value && (await codecs.value.toText(value, topic)),
     }
   } catch (error) {
-    throw new Error(`${topic}-${partition} at offset ${offset}: ${messageOf(error)}`)
+    throw new Error(`${topic}-${partition} at offset ${offset}: ${describeError(error)}`)
   }
 }
 

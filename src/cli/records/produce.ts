@@ -11,8 +11,8 @@ import type { RecordHeaders } from '../../client/types.ts'
 import {
   type CliContext,
   type ClusterFlags,
+  describeError,
   fail,
-  messageOf,
   parseWholeNumber,
   readSource,
   SIGNAL_EXIT_CODES,
@@ -69,8 +69,8 @@ function stopMessage(
   const failed = failures.map((failure) => failure.position)
   const isUncertain = failures.some(({ error }) => error instanceof DeliveryError && error.mayHaveBeenWritten)
   const outcome = `${isUncertain ? 'Not confirmed' : 'Not sent'}: ${unit} ${rangesText(failed)}`
-  const cause = `${unit} ${first.position}: ${messageOf(first.error)}`
-  if (sentCount === 0 && first.position === 1 && !isUncertain) return messageOf(first.error)
+  const cause = `${unit} ${first.position}: ${describeError(first.error)}`
+  if (sentCount === 0 && first.position === 1 && !isUncertain) return describeError(first.error)
   return `${cause}\n${sent}. ${outcome}. To resume at ${unit} ${position}, use --skip ${position - 1}.`
 }
 
@@ -96,7 +96,7 @@ async function sendInput(
       }
     } catch (error) {
       const isUnreadable = error instanceof Error && error.cause !== undefined && input.position <= 1
-      reason = `${isUnreadable ? '' : `${input.unit} ${input.position}: `}${messageOf(error)}`
+      reason = `${isUnreadable ? '' : `${input.unit} ${input.position}: `}${describeError(error)}`
     }
     await sender.drain()
   })

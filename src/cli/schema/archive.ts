@@ -3,7 +3,7 @@ import type { RegistryClient } from '../../serde/registry/client.ts'
 import { referencedSubject } from '../../serde/registry/references.ts'
 import type { RegistryConfig, RegistryMode, SubjectVersion } from '../../serde/registry/types.ts'
 import { SCHEMA_TYPES } from '../../serde/schema.ts'
-import { messageOf } from '../context.ts'
+import { describeError } from '../context.ts'
 
 const FORMAT = 'sluice-schemas/1'
 export const ALL_CONTEXTS = ':*:'
@@ -52,7 +52,7 @@ export function parseArchive(text: string, path: string): Archive {
   try {
     archive = JSON.parse(text)
   } catch (error) {
-    throw invalid(messageOf(error))
+    throw invalid(describeError(error))
   }
   if (archive?.format !== FORMAT || !Array.isArray(archive.schemas) || !Array.isArray(archive.configs))
     throw invalid(`expected "format": "${FORMAT}", "configs" and "schemas"`)
@@ -121,7 +121,7 @@ export async function importArchive(
         modesBefore.set(subject, mode)
       }
       await registry.register(subject, stored, { id, version }).catch((error) => {
-        throw new Error(`cannot import version ${version} of ${subject}: ${messageOf(error)}`)
+        throw new Error(`cannot import version ${version} of ${subject}: ${describeError(error)}`)
       })
       live.set(keyOf(stored), stored)
     }

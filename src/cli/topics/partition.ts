@@ -13,6 +13,7 @@ import {
 } from '../../client/admin/reassignment-plan.ts'
 import { describeTopics } from '../../client/admin/topics.ts'
 import type { Cluster } from '../../client/cluster.ts'
+import { messageOf } from '../../common/errors.ts'
 import { decodeProperties } from '../../common/properties.ts'
 import { errorName } from '../../protocol/errors.ts'
 import {
@@ -76,7 +77,7 @@ async function readPlan(cluster: Cluster, { terminal }: CliContext, path: string
     }
     wanted = parseReassignments(decodeProperties(Buffer.concat(chunks)).replace(/^\uFEFF/, ''))
   } catch (error) {
-    throw new Error(escapeControls(`cannot use ${path}: ${(error as Error).message}`))
+    throw new Error(escapeControls(`cannot use ${path}: ${messageOf(error)}`))
   }
   const topics = await describeTopics(cluster, [...new Set(wanted.map(({ topic }) => topic))])
   const current = new Map(placesOf(topics).map((place) => [`${place.partition} ${place.topic}`, place]))

@@ -1,6 +1,8 @@
 /** `sluice usage`: bytes in, bytes out and stored byte-hours per topic and principal, and their cost. */
+
 import { type Command, Option } from 'commander'
 import { describeUsage, type UsagePeriod, type UsageRow } from '../../client/admin/usage.ts'
+import { messageOf } from '../../common/errors.ts'
 import { csv } from '../../formats/csv.ts'
 import {
   type CliContext,
@@ -45,7 +47,7 @@ async function readPricing({ world, terminal }: CliContext, path: string): Promi
       return rows.map((row) => ({ ...row, cost: costOf(list, row) }))
     }
   } catch (error) {
-    throw new Error(`cannot read the price file ${path}: ${(error as Error).message}`)
+    throw new Error(`cannot read the price file ${path}: ${messageOf(error)}`)
   }
 }
 

@@ -1,4 +1,5 @@
 /** Finds the broker that serves each item of an admin operation. */
+import { reportedElsewhere } from '../../common/errors.ts'
 import { type ClientError, noLeaderError } from '../client-error.ts'
 import type { Cluster, CoordinatorType, TopicMetadata } from '../cluster.ts'
 import type { TopicPartition } from '../types.ts'
@@ -52,7 +53,7 @@ export const toLeader: Route<TopicPartition> = {
   locator(cluster, items) {
     const missing = [...new Set(items.map(({ topic }) => topic))].filter((name) => !cluster.cachedTopic(name))
     // One request for all topics. If it fails, the look-up of each topic reports why.
-    const prefetched = missing.length > 1 ? cluster.refresh(missing).catch(() => {}) : Promise.resolve()
+    const prefetched = missing.length > 1 ? reportedElsewhere(cluster.refresh(missing)) : Promise.resolve()
     const leadersOf = memoized(async (name) => {
       await prefetched
       return leadersByPartition(await cluster.topic(name))

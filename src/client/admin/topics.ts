@@ -4,6 +4,7 @@
  * Each call resolves when the cluster has applied the change, or throws a `ClientError` with the broker's
  * message.
  */
+import { bestEffort } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { createPartitions as createPartitionsApi } from '../../protocol/messages/create-partitions.ts'
 import { createTopics as createTopicsApi } from '../../protocol/messages/create-topics.ts'
@@ -245,5 +246,5 @@ export async function awaitPartitionCounts(
     if (stale !== undefined) throw brokerError(errorCode.LEADER_NOT_AVAILABLE, `topic ${stale.name}`)
   }
   // The change itself has succeeded, so a failure here is not the caller's.
-  if (counts.size > 0) await cluster.retrying(check, PROPAGATION_MS_MAX).catch(() => {})
+  if (counts.size > 0) await bestEffort(cluster.retrying(check, PROPAGATION_MS_MAX))
 }

@@ -1,4 +1,5 @@
 /** The fetch loop for one broker, with one request in flight on its own connection. It also looks up start offsets. */
+import { bestEffort } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
 import { listOffsets } from '../../protocol/messages/list-offsets.ts'
@@ -93,7 +94,8 @@ export class BrokerFetcher {
     const closing = lane
       .connection(this.#nodeId)
       .then((connection) => connection.request(fetch, { maxWaitMs: 0, minBytes: 0, ...session }))
-    await new Condition(cluster.world.clock).race(closing, CLOSE_SESSION_TIMEOUT_MS).catch(() => {})
+    // The broker evicts a session that stays open.
+    await bestEffort(new Condition(cluster.world.clock).race(closing, CLOSE_SESSION_TIMEOUT_MS))
     void lane.close()
   }
 

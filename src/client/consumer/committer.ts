@@ -1,4 +1,5 @@
 /** Commits a consumer's offsets, one request at a time so that an older offset never overwrites a newer one. */
+import { reportedElsewhere } from '../../common/errors.ts'
 import { ClientError } from '../client-error.ts'
 import { Condition, isRetriableError } from '../group/condition.ts'
 import { isMembershipError, type Membership } from '../group/membership.ts'
@@ -119,7 +120,7 @@ export class Committer {
     for (let failures = 1; ; failures++) {
       signal?.throwIfAborted()
       const request = this.#lastRequest.then(() => this.#send(offsets(), sequence))
-      this.#lastRequest = request.catch(() => {})
+      this.#lastRequest = reportedElsewhere(request)
       try {
         return await this.#changed.race(request, this.#closeTimeoutMs)
       } catch (error) {

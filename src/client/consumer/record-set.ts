@@ -2,6 +2,7 @@
  * The records of one partition in a Fetch response. They stay encoded until the application needs them, so that
  * compressed data does not multiply in the prefetch buffer. Control batches and aborted transactions are omitted.
  */
+import { messageOf } from '../../common/errors.ts'
 import {
   BATCH_HEADER_BYTES,
   baseOffset,
@@ -115,7 +116,7 @@ export class RecordSet {
         decodedBytes += isLegacy ? this.#decodeLegacy(records) : this.#decodeBatch(records)
       } catch (cause) {
         records.length = count
-        const problem = `corrupt record batch: ${(cause as Error).message}`
+        const problem = `corrupt record batch: ${messageOf(cause)}`
         error = new PartitionError('CORRUPT_MESSAGE', this.#source, this.#offset, problem)
         break
       }

@@ -3,6 +3,7 @@
  *
  * One loop rebalances. Another sends heartbeats, so that the session survives slow callbacks.
  */
+import { bestEffort, reportedElsewhere } from '../../common/errors.ts'
 import type { ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { GroupMetadata } from '../types.ts'
@@ -92,7 +93,8 @@ export class ClassicMembership {
     const { link } = this.#member
     // LeaveGroup would wait behind a parked JoinGroup.
     if (this.#joiningSinceMs !== null) link.reconnect()
-    await new Condition(this.#cluster.world.clock).race(this.#member.leave(), timeoutMs).catch(() => {})
+    // Otherwise the session timeout removes the member.
+    await bestEffort(new Condition(this.#cluster.world.clock).race(this.#member.leave(), timeoutMs))
     link.close()
   }
 
@@ -168,7 +170,7 @@ export class ClassicMembership {
     if (isFenced(error)) {
       this.#fencing = Promise.all([this.#fencing, this.#protocol.onFenced()]).then(() => {})
       // The rebalance loop reports a rejection when it gets there.
-      this.#fencing.catch(() => {})
+      void reportedElsewhere(this.#fencing)
       if (this.#joiningSinceMs === null) this.requestRejoin()
     } else if (isRebalancing(error)) {
       this.#protocol.onContact?.(null)

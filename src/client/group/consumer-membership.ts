@@ -3,6 +3,7 @@
  *
  * One loop sends heartbeats and receives the target assignment. Another reconciles the owned partitions with it.
  */
+import { bestEffort } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type ConsumerGroupHeartbeatRequestInput,
@@ -110,7 +111,8 @@ export class ConsumerMembership implements Membership {
     const memberEpoch = instanceId === null ? LEAVE_EPOCH : STATIC_LEAVE_EPOCH
     const body = { groupId, memberId: this.#memberId, memberEpoch, instanceId }
     const leaving = this.#link.request(consumerGroupHeartbeat, body, { timeoutMs })
-    await new Condition(this.#cluster.world.clock).race(leaving, timeoutMs).catch(() => {})
+    // Otherwise the session timeout removes the member.
+    await bestEffort(new Condition(this.#cluster.world.clock).race(leaving, timeoutMs))
     this.#link.close()
   }
 

@@ -1,4 +1,5 @@
 /** One connection to each address, opened on first use and reopened after it is lost. */
+import { reportedElsewhere } from '../../common/errors.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Network } from '../../runtime/network.ts'
 import { ClientError } from '../client-error.ts'
@@ -54,7 +55,7 @@ export class ConnectionPool {
   /** Drops every connection. The next ones resolve their host names again. */
   disconnect(reason: ClientError): void {
     for (const opening of this.#connections.values())
-      opening.then((connection) => connection.destroy(reason)).catch(() => {})
+      void reportedElsewhere(opening.then((connection) => connection.destroy(reason)))
     this.#connections.clear()
   }
 
@@ -65,6 +66,7 @@ export class ConnectionPool {
     this.#connections.clear()
     for (const connection of this.#handshaking) connection.close()
     for (const opening of connections) {
+      // The request that opened it receives the error.
       const connection = await opening.catch(() => null)
       connection?.close()
     }

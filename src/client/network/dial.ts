@@ -1,4 +1,5 @@
 /** Opens the socket of a broker connection, with TLS if configured. */
+import { messageOf } from '../../common/errors.ts'
 import type { Connection, Network } from '../../runtime/network.ts'
 import type { Tls, TlsClientOptions } from '../../runtime/tls.ts'
 import { ClientError } from '../client-error.ts'
@@ -44,7 +45,7 @@ function codeOf(error: unknown): string | undefined {
 
 function handshakeError(address: string, error: unknown, remedies: Remedies): ClientError {
   const options = { cause: error }
-  const failed = `the TLS handshake with ${address} failed (${error instanceof Error ? error.message : String(error)})`
+  const failed = `the TLS handshake with ${address} failed (${messageOf(error)})`
   const code = codeOf(error) ?? ''
   if (code === 'ERR_TLS_CERT_ALTNAME_INVALID')
     return new ClientError(

@@ -4,6 +4,7 @@
  * A broker closes a connection at the first request after its session has ended (KIP-368). So the first request in
  * the last part of a session logs in again, and requests wait for that in their order. An idle connection needs no timer.
  */
+import { messageOf } from '../../common/errors.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Random } from '../../runtime/random.ts'
 import { authenticate, type SaslRequest } from '../../security/sasl/authenticate.ts'
@@ -45,7 +46,7 @@ export class Session {
       this.#renewAtMs = sessionLifetimeMs > 0 ? startMs + share * sessionLifetimeMs : Number.POSITIVE_INFINITY
     } catch (error) {
       if (error instanceof ClientError) throw error
-      const message = `cannot log in to ${address}: ${error instanceof Error ? error.message : String(error)}`
+      const message = `cannot log in to ${address}: ${messageOf(error)}`
       // Any other error is the token provider's, whose endpoint may be back soon.
       throw error instanceof SaslError
         ? new ClientError(error.code, message, false, { cause: error })

@@ -1,4 +1,5 @@
 /** The error of a send that the producer accepted but could not complete. */
+import { messageOf } from '../../common/errors.ts'
 import { ClientError } from '../client-error.ts'
 import type { RecordMetadata } from './records.ts'
 
@@ -39,6 +40,6 @@ export function deliveryTimeout(
 /** Wraps anything else that was thrown, such as the error of a codec or of a custom partitioner. */
 export function toClientError(error: unknown, subject: string): ClientError {
   if (error instanceof ClientError) return error
-  const message = `${subject}: ${error instanceof Error ? error.message : String(error)}`
+  const message = `${subject}: ${messageOf(error)}`
   return new ClientError('INVALID_RECORD', message, false, { cause: error })
 }

@@ -4,7 +4,9 @@
  *     send ─► TopicAccumulator ─► PartitionQueue ─► Sender ─► BrokerChannel
  *             order, partition    batches, retries  timing    requests
  */
+
 import type { Writable } from 'node:stream'
+import { bestEffort } from '../../common/errors.ts'
 import { abortable, type CallOptions } from '../abort.ts'
 import { AbortableTransactionError, ClientError, ProducerFencedError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
@@ -164,7 +166,7 @@ export class Producer {
       return new Transaction(manager, await abortable(beginning, options?.signal), this.#send)
     } catch (error) {
       // After an abort by the signal, the caller has no way to end the transaction.
-      beginning.then((state) => manager.abort(state)).catch(() => {})
+      void bestEffort(beginning.then((state) => manager.abort(state)))
       throw error
     }
   }

@@ -1,4 +1,5 @@
 /** The records that callers send, and their validated and serialized form. */
+import { bestEffort, messageOf } from '../../common/errors.ts'
 import { limits } from '../../runtime/limits.ts'
 import { ClientError } from '../client-error.ts'
 import type { Serializer, Topic } from '../topic.ts'
@@ -140,7 +141,7 @@ function serializeField(
 ): unknown {
   if (value === null) return null
   const fail = (cause: unknown): never => {
-    const reason = cause instanceof Error ? cause.message : String(cause)
+    const reason = messageOf(cause)
     throw invalidRecord(topic, `has a ${field} that cannot be serialized: ${reason}`, { cause })
   }
   try {
@@ -157,7 +158,7 @@ function isThenable(value: unknown): value is PromiseLike<unknown> {
 
 /** Keeps a pending result from becoming an unhandled rejection once its send has failed for another reason. */
 function abandon(result: unknown): void {
-  if (result instanceof Promise) result.catch(() => {})
+  if (result instanceof Promise) void bestEffort(result)
 }
 
 /** Returns a promise only if a serializer does. Throws INVALID_RECORD. */

@@ -9,6 +9,7 @@
  * The classic protocol uses one epoch for many transactions, so a delayed request can act on the next one. The
  * producer therefore bumps its epoch after a transaction in which a response was lost or a send failed.
  */
+import { bestEffort, reportedElsewhere } from '../../common/errors.ts'
 import {
   AbortableTransactionError,
   ClientError,
@@ -134,7 +135,8 @@ export class TransactionManager implements EpochSource {
         : this.#stateError(`the transaction is ${transaction.phase}`))
     if (refusal === null) return this.#track(transaction, work())
     const refused = Promise.reject(refusal)
-    if (transaction.phase === 'open') refused.catch(() => {})
+    // The commit reports it, so the caller need not await each send.
+    if (transaction.phase === 'open') void reportedElsewhere(refused)
     return refused
   }
 
@@ -188,8 +190,8 @@ export class TransactionManager implements EpochSource {
 
   /** Aborts an open transaction, so that it does not hold up consumers until its timeout. Never rejects. */
   async close(): Promise<void> {
-    await this.#current?.ending?.catch(() => {})
-    if (this.#current?.phase === 'open') await this.abort(this.#current).catch(() => {})
+    if (this.#current?.ending) await reportedElsewhere(this.#current.ending)
+    if (this.#current?.phase === 'open') await bestEffort(this.abort(this.#current))
     this.#fatalError ??= new ClientError('CLOSED', 'the producer is closed', false)
   }
 

@@ -1,4 +1,5 @@
 /** Joins a share group, keeps a session with each leader of its assignment, and queues the acquired records. */
+import { bestEffort } from '../../common/errors.ts'
 import { alterConfigs } from '../admin/configs.ts'
 import type { Cluster } from '../cluster.ts'
 import { BackgroundErrors } from '../consumer/background-errors.ts'
@@ -128,9 +129,10 @@ export class ShareFetcher<Key, Value> implements SessionOwner {
     this.#topics.close()
     this.#ready = []
     for (const session of this.#sessions.values()) session.close()
-    await new Condition(this.cluster.world.clock)
-      .race(Promise.all(this.#running), CLOSE_TIMEOUT_MS, signal)
-      .catch(() => {})
+    // The locks of a session that stays open expire.
+    await bestEffort(
+      new Condition(this.cluster.world.clock).race(Promise.all(this.#running), CLOSE_TIMEOUT_MS, signal),
+    )
     for (const session of this.#sessions.values()) session.destroy()
     await this.#membership.leave(signal?.aborted ? EXPIRY_CHECK_INTERVAL_MS : CLOSE_TIMEOUT_MS)
   }

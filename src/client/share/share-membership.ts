@@ -2,6 +2,7 @@
  * Membership of a share group (KIP-932). Locks, not assignments, keep members apart, so a new assignment applies at
  * once, and the old one stays in use while the coordinator is unreachable.
  */
+import { bestEffort } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { shareGroupHeartbeat } from '../../protocol/messages/share-group-heartbeat.ts'
 import { randomUuid } from '../../runtime/random.ts'
@@ -77,7 +78,8 @@ export class ShareMembership {
     if (this.#hasSent) {
       const body = { groupId: this.#subscription.groupId, memberId: this.memberId, memberEpoch: LEAVE_EPOCH }
       const leaving = this.#link.request(shareGroupHeartbeat, body, { timeoutMs })
-      await new Condition(this.#cluster.world.clock).race(leaving, timeoutMs).catch(() => {})
+      // Otherwise the session timeout removes the member.
+      await bestEffort(new Condition(this.#cluster.world.clock).race(leaving, timeoutMs))
     }
     this.#link.close()
   }

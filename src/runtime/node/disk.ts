@@ -4,8 +4,10 @@
  * It never reports a short write as success and never retries a failed sync. It avoids whole-file helpers,
  * streams and promises, which hide short writes or allocate per call.
  */
+
 import fs from 'node:fs'
 import { dirname } from 'node:path'
+import { messageOf } from '../../common/errors.ts'
 import {
   type DirectoryEntry,
   type Disk,
@@ -50,7 +52,7 @@ function isKnownCode(code: string): code is DiskErrorCode {
 
 function diskError(error: unknown, path: string): DiskError {
   if (error instanceof DiskError) return error
-  const message = error instanceof Error ? error.message : String(error)
+  const message = messageOf(error)
   const code = systemErrorCode(error)
   return new DiskError(isKnownCode(code) ? code : 'EOTHER', path, message)
 }

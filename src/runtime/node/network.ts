@@ -201,8 +201,9 @@ async function listenOn(
   accept: (connection: Connection) => void,
 ): Promise<Listener> {
   const server = createServer({ pauseOnConnect: true, noDelay: true, allowHalfOpen: false }, (socket) => {
-    // A peer that has already disconnected has no address.
+    // `close` follows every error, and reports the end of the connection.
     socket.on('error', () => {})
+    // A peer that has already disconnected has no address.
     if (socket.remoteAddress === undefined) socket.destroy()
     else accept(new NodeConnection(socket))
   })
@@ -211,6 +212,7 @@ async function listenOn(
     server.once('error', fail)
     server.listen({ ...listeningInterface(host), port, backlog: LISTEN_BACKLOG }, () => {
       server.off('error', fail)
+      // A failed accept affects only that client, who sees it.
       server.on('error', () => {})
       resolve()
     })
@@ -264,6 +266,7 @@ function connect(host: string, port: number, timeoutMs: number): Promise<Connect
     socket.connect({ host, port }, () => {
       clearTimeout(expire)
       socket.off('error', fail)
+      // `close` follows every error.
       socket.on('error', () => {})
       resolve(new NodeConnection(socket))
     })

@@ -1,4 +1,5 @@
 /** Logs a connection in with SaslHandshake and SaslAuthenticate (KIP-152). Calling it again re-authenticates (KIP-368). */
+import { bestEffort } from '../../common/errors.ts'
 import { errorCode, errorName } from '../../protocol/errors.ts'
 import { saslAuthenticate } from '../../protocol/messages/sasl-authenticate.ts'
 import { saslHandshake } from '../../protocol/messages/sasl-handshake.ts'
@@ -90,6 +91,7 @@ async function authenticateBearer(exchange: Exchange, options: OAuthBearerOption
   const refused = new SaslError(
     `the broker refused the OAuth token: ${challenge}; its audit log has the reason`,
   )
-  await exchange(Buffer.from(SEPARATOR)).catch(() => {})
+  // The broker responds to this with a failure, which says less than the challenge.
+  await bestEffort(exchange(Buffer.from(SEPARATOR)))
   throw refused
 }

@@ -1,4 +1,5 @@
 /** Finds the JAAS login module of a mechanism, in a config or in a file. Errors name the config or the file. */
+import { messageOf } from '../../common/errors.ts'
 import { decodeProperties } from '../../common/properties.ts'
 import { type LoginModule, parseJaasConfig, parseJaasFile } from './jaas.ts'
 import type { SaslMechanism } from './sasl-options.ts'
@@ -73,6 +74,6 @@ function withOrigin<T>(origin: string, parse: () => T): T {
   try {
     return parse()
   } catch (error) {
-    throw new Error(`${origin}: ${(error as Error).message}`)
+    throw new Error(`${origin}: ${messageOf(error)}`)
   }
 }

@@ -1,5 +1,7 @@
 /** Loads a key store and a trust store. Errors name the config and the file, and never contain a secret. */
+
 import { createPrivateKey, type KeyObject, X509Certificate } from 'node:crypto'
+import { messageOf } from '../../common/errors.ts'
 import { distinguishedName } from './distinguished-name.ts'
 import { decodeStore, type StoreContent } from './store-formats.ts'
 import type { StoreSource, TlsSettings } from './tls-settings.ts'
@@ -80,7 +82,7 @@ async function withStore<T>(
       'text' in source
         ? `${config}: cannot use the PEM text`
         : `${config}.location: cannot use ${source.file}`
-    throw new Error(`${what}: ${error instanceof Error ? error.message : error}`)
+    throw new Error(`${what}: ${messageOf(error)}`)
   }
 }
 

@@ -1,5 +1,7 @@
 /** `ssl.principal.mapping.rules` (KIP-371): maps the distinguished name of a certificate to a user name. */
+
 import type { RE2JS } from 're2js'
+import { messageOf } from '../../common/errors.ts'
 
 /** Returns null if no rule matches. */
 export type PrincipalMapper = (distinguishedName: string) => string | null
@@ -35,7 +37,7 @@ async function compile(pattern: string): Promise<RE2JS> {
     return re2.RE2JS.compile(pattern)
   } catch (error) {
     throw new Error(
-      `${CONFIG}: "${pattern}" is not an RE2 pattern (${(error as Error).message}); lookaround and backreferences are not supported`,
+      `${CONFIG}: "${pattern}" is not an RE2 pattern (${messageOf(error)}); lookaround and backreferences are not supported`,
     )
   }
 }

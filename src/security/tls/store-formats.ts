@@ -2,6 +2,7 @@
  * Decodes PEM, JKS and PKCS12 stores. The content decides the format, because Java also opens a PKCS12 file as
  * type JKS and the reverse. The libraries for the binary formats are loaded on first use.
  */
+import { messageOf } from '../../common/errors.ts'
 import { pemBlocks, toPem } from './pem.ts'
 import { readPkcs12 } from './pkcs12.ts'
 
@@ -62,7 +63,7 @@ function orFail<T>(format: string, decode: () => T): T {
   try {
     return decode()
   } catch (error) {
-    const reason = error instanceof Error ? error.message : String(error)
+    const reason = messageOf(error)
     throw new Error(
       /password/i.test(reason)
         ? 'the password is wrong or missing, or the store is corrupt'

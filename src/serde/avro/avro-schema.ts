@@ -1,4 +1,5 @@
 /** `ParsedSchema` for Avro. */
+import { messageOf } from '../../common/errors.ts'
 import { rolesOf, schemaTypeChanged, withinBudget } from '../compatibility.ts'
 import type { Declarations } from '../declarations.ts'
 import { type Json, parseJson, parseSchemaJson } from '../json.ts'
@@ -47,7 +48,7 @@ function checkDefaults(types: readonly NamedType[]): void {
           attempt('use the default', () => reader.read(field.type, field.default as Json))
       } catch (error) {
         throw new InvalidSchemaError(
-          `Invalid Avro schema at ${type.fullName}.${field.name}: ${(error as Error).message}`,
+          `Invalid Avro schema at ${type.fullName}.${field.name}: ${messageOf(error)}`,
         )
       }
     }

@@ -1,4 +1,5 @@
 /** Reads and validates the keywords of one schema object, and translates those of older drafts. */
+import { messageOf } from '../../common/errors.ts'
 import { isJsonObject, type Json, JsonNumber, type JsonObject, printJson } from '../json.ts'
 import { PATTERN_LENGTH_MAX } from '../limits.ts'
 import { InvalidSchemaError } from '../schema.ts'
@@ -171,7 +172,7 @@ function checkedPattern(pattern: Json, node: SchemaNode): string {
   } catch (error) {
     throw invalid(
       node.location,
-      `a pattern is not a regular expression (${(error as Error).message.split(': ').at(-1)})`,
+      `a pattern is not a regular expression (${messageOf(error).split(': ').at(-1)})`,
     )
   }
   return pattern

@@ -1,6 +1,8 @@
 /** Validates values with ajv. It receives the resolved graph as one document, so it resolves no URI itself. */
+
 import { Ajv2020, type ErrorObject, type Options, type ValidateFunction } from 'ajv/dist/2020.js'
 import { fullFormats } from 'ajv-formats/dist/formats.js'
+import { messageOf } from '../../common/errors.ts'
 import { parseJson, printJson } from '../json.ts'
 import { VALIDATED_SUBSCHEMAS_MAX, VALUE_DEPTH_MAX, WORK_STEPS_MAX } from '../limits.ts'
 import { SerdeError } from '../schema.ts'
@@ -60,7 +62,7 @@ export function compileValidator(root: SchemaNode): (text: string) => void {
   } catch (error) {
     // Fail every call without compiling again.
     return () => {
-      throw new SerdeError(`the schema is too complex to validate with: ${(error as Error).message}`)
+      throw new SerdeError(`the schema is too complex to validate with: ${messageOf(error)}`)
     }
   }
   return (text) => {

@@ -1,7 +1,9 @@
 /** Interprets the options of a parsed file, and prints options, both through Protobuf's text format. */
+
 import type { DescMessage, Registry } from '@bufbuild/protobuf'
 import { mergeFromText, toText } from '@bufbuild/protobuf/txtpb'
 import * as pb from '@bufbuild/protobuf/wkt'
+import { messageOf } from '../../common/errors.ts'
 import { quote } from '../schema-text.ts'
 import { has, invalid, join } from './descriptors.ts'
 import { escapeBytes } from './lexer.ts'
@@ -48,10 +50,7 @@ export function interpretOptions(file: pb.FileDescriptorProto, extensions: Exten
       try {
         mergeFromText(schemaOf(options), options, entry, isCustom ? { registry: extensions.registry() } : {})
       } catch (error) {
-        throw invalid(
-          scope,
-          `cannot apply the option ${quote(entry)}: ${(error as Error).message.slice(0, 200)}`,
-        )
+        throw invalid(scope, `cannot apply the option ${quote(entry)}: ${messageOf(error).slice(0, 200)}`)
       }
     }
   }

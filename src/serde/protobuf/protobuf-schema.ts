@@ -1,4 +1,5 @@
 /** `ParsedSchema` for Protobuf, from a .proto file or from a FileDescriptorProto in base64. */
+
 import {
   type DescField,
   type DescFile,
@@ -8,6 +9,7 @@ import {
   toBinary,
 } from '@bufbuild/protobuf'
 import { type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
+import { messageOf } from '../../common/errors.ts'
 import { rolesOf, schemaTypeChanged, withinBudget } from '../compatibility.ts'
 import type { Declarations } from '../declarations.ts'
 import {
@@ -38,7 +40,7 @@ export const parseProtobufSchema: SchemaParser = (source, dependencies) => {
     return isSerialized(text) ? new ProtobufSchema(schema.canonical, dependencies) : schema
   } catch (error) {
     if (error instanceof InvalidSchemaError) throw error
-    throw new InvalidSchemaError(`Invalid Protobuf schema: ${(error as Error).message.slice(0, 300)}`)
+    throw new InvalidSchemaError(`Invalid Protobuf schema: ${messageOf(error).slice(0, 300)}`)
   }
 }
 

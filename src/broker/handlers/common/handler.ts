@@ -1,5 +1,6 @@
 /** Helpers that bind a function or a controller command to the API that it serves. */
 
+import { stackOf } from '../../../common/errors.ts'
 import type { Fields, StructInput, StructValue } from '../../../protocol/schema/field.ts'
 import type { Api, VersionRange } from '../../../protocol/schema/message.ts'
 import type { ControllerCommand } from '../../controller/command.ts'
@@ -84,7 +85,7 @@ export function continueAfter<Response, Result>(
   next: (result: Result) => void,
 ): void {
   work.then(next, (error: unknown) => {
-    const text = error instanceof Error ? (error.stack ?? error.message) : String(error)
+    const text = stackOf(error)
     call.broker.world.log.error('Request failed with an internal error', { error: text })
     call.disconnect('internal error')
   })

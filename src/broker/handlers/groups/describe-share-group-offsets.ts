@@ -68,6 +68,7 @@ async function endOffsets(
     )
     // As a replica, the broker needs only the CLUSTER_ACTION that it has anyway.
     const request = { replicaId: broker.config.nodeId, topics: requested }
+    // Without a response, the lag is reported as unknown.
     const response = await send(leader, listOffsets, request, limits.lagRequestTimeoutMs).catch(() => null)
     for (const { name, partitions } of response?.topics ?? [])
       for (const { partitionIndex: partition, errorCode, offset } of partitions)

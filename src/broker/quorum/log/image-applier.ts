@@ -5,6 +5,7 @@
  * Other nodes read the records from the log. A snapshot from the leader replaces the image, and the listeners
  * receive the difference.
  */
+import { toError } from '../../../common/errors.ts'
 import { apply } from '../../../coordination/metadata/image/apply.ts'
 import type { MetadataDelta } from '../../../coordination/metadata/image/delta.ts'
 import { emptyImage, type MetadataImage } from '../../../coordination/metadata/image/image.ts'
@@ -125,7 +126,7 @@ export class ImageApplier {
     this.#isRunning = true
     this.#work().catch((error: unknown) => {
       this.#isStopped = true
-      this.#owner.onFailed(error instanceof Error ? error : new Error(String(error)))
+      this.#owner.onFailed(toError(error))
     })
   }
 

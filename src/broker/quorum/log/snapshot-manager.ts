@@ -5,6 +5,7 @@
  * slightly lagging node can still fetch entries. Entries are deleted only if a durable snapshot covers them,
  * and a snapshot is kept while it is being sent.
  */
+import { messageOf } from '../../../common/errors.ts'
 import type { ClusterHistory } from '../../../coordination/cluster-history.ts'
 import { apply } from '../../../coordination/metadata/image/apply.ts'
 import { emptyImage, type MetadataImage } from '../../../coordination/metadata/image/image.ts'
@@ -104,7 +105,7 @@ export class SnapshotManager {
       await snapshots.write(endOffset, epoch, encodedRecords(image), this.#newestMs, leading)
     } catch (error) {
       // The log still has everything. The next attempt follows when it has grown again.
-      const reason = error instanceof Error ? error.message : String(error)
+      const reason = messageOf(error)
       this.#world.log.warn('Cannot write a metadata snapshot', { reason, bytes: bytesBefore })
       return null
     } finally {
@@ -131,7 +132,7 @@ export class SnapshotManager {
       this.#storage.snapshots.removeOlderThan(oldest)
     } catch (error) {
       this.#world.log.warn('Cannot delete old metadata snapshots', {
-        reason: error instanceof Error ? error.message : String(error),
+        reason: messageOf(error),
       })
     }
     return id
@@ -163,7 +164,7 @@ export class SnapshotManager {
         await this.#storage.snapshots.writeFetchedChunk(id, position, bytes)
       } catch (error) {
         this.#isChunkMissing = true
-        const reason = error instanceof Error ? error.message : String(error)
+        const reason = messageOf(error)
         this.#world.log.warn('Cannot write a chunk of the metadata snapshot from the leader', { reason })
       }
     })
@@ -180,7 +181,7 @@ export class SnapshotManager {
     try {
       snapshot = await this.#storage.snapshots.installFetched(id)
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error)
+      const reason = messageOf(error)
       this.#world.log.warn('Cannot install the metadata snapshot from the leader', { reason })
       return null
     }

@@ -4,6 +4,7 @@
  * A command that was in flight when its connection failed is not resent. Its outcome is unknown, so the
  * caller decides.
  */
+import { messageOf, stackOf } from '../../../common/errors.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { type PeerAddress, PeerCallError } from '../../../runtime/peers.ts'
@@ -189,9 +190,9 @@ export class ControllerCalls {
       if (error instanceof NotController) return this.#notController()
       this.#world.log.error(`Command from node ${sender.id} failed`, {
         from: sender.id,
-        error: error instanceof Error ? (error.stack ?? error.message) : String(error),
+        error: stackOf(error),
       })
-      return { type: 'failed', reason: error instanceof Error ? error.message : String(error) }
+      return { type: 'failed', reason: messageOf(error) }
     } finally {
       this.#serving--
     }

@@ -135,7 +135,7 @@ function decodeFrame(bytes: Buffer): PeerFrame | null {
     const claim = fields.has('claim') ? { claim: claimOf(fields.message('claim')) } : {}
     if (name === 'hello') return { type: 'hello', hello: helloOf(inner), ...claim }
     if (name === 'clock') return { type: 'clock', clock: clockOf(inner), ...claim }
-    const message = messageOf(name, inner)
+    const message = decodeRaftMessage(name, inner)
     return message === null ? null : { type: 'raft', message, ...claim }
   })
 }
@@ -209,7 +209,7 @@ function leaderAtOf(fields: PeerFields): { readonly leaderAt?: PeerAddress } {
   return { leaderAt: { host, port } }
 }
 
-function messageOf(name: string, fields: PeerFields): RaftMessage | null {
+function decodeRaftMessage(name: string, fields: PeerFields): RaftMessage | null {
   const epoch = fields.count('epoch')
   switch (name) {
     case 'voteRequest':

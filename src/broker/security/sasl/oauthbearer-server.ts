@@ -3,6 +3,7 @@
  *
  * An invalid token gets a challenge with the error. The login fails when the client acknowledges it.
  */
+import { messageOf } from '../../../common/errors.ts'
 import { parseBearerMessage } from '../../../security/sasl/oauthbearer-messages.ts'
 import type { TokenValidator, ValidToken } from '../../../security/sasl/token-validator.ts'
 import type { SaslServer, SaslStep } from '../listener-security.ts'
@@ -26,7 +27,7 @@ export class OAuthBearerServer implements SaslServer {
     try {
       token = await this.#validator.validate(message.token)
     } catch (error) {
-      const refusal = `invalid token: ${(error as Error).message}`
+      const refusal = `invalid token: ${messageOf(error)}`
       this.#refusal = failure(INVALID_TOKEN, refusal, null)
       return { kind: 'challenge', token: Buffer.from(INVALID_TOKEN), refusal }
     }

@@ -1,4 +1,5 @@
 /** TLS for all listeners of a node: handshakes, principals, and the rotation of certificates. */
+import { messageOf } from '../../../common/errors.ts'
 import type { BrokerConfigLayers, ConfigLookup } from '../../../coordination/configs/resolve.ts'
 import { parseAuthorizerConfig } from '../../../coordination/configs/security/authorizer-configs.ts'
 import { isReconfigurableTlsConfig } from '../../../coordination/configs/security/tls-configs.ts'
@@ -146,7 +147,7 @@ export class BrokerTls implements ListenerTls {
         if (!settings.ok) return settings.message
         await listener.validate(settings.value)
       } catch (error) {
-        return `Listener ${listener.name} refuses the TLS stores: ${(error as Error).message}`
+        return `Listener ${listener.name} refuses the TLS stores: ${messageOf(error)}`
       }
     }
     const prefixes = [...this.#listeners.keys()].map(listenerPrefix)

@@ -4,6 +4,7 @@
  * New connections use the new material, and open ones are not touched. Material that fails a check is refused
  * and logged once, and the current one stays.
  */
+import { messageOf } from '../../../common/errors.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { Disk } from '../../../runtime/disk.ts'
 import type { Log } from '../../../runtime/log.ts'
@@ -95,7 +96,7 @@ export class ListenerCertificates {
         checksPeers,
       })
     } catch (error) {
-      throw new Error(`Cannot set up TLS for listener ${name}: ${(error as Error).message}`)
+      throw new Error(`Cannot set up TLS for listener ${name}: ${messageOf(error)}`)
     }
   }
 
@@ -185,7 +186,7 @@ export class ListenerCertificates {
         })
       } catch (error) {
         if (error instanceof NotYetValidError) this.#retryAtMs = error.validFromMs
-        this.refuse((error as Error).message)
+        this.refuse(messageOf(error))
       }
     })
   }

@@ -1,4 +1,5 @@
 /** TLS on the quorum port. Clients may have certificates from the same authority, so a peer's principal is checked too. */
+import { messageOf } from '../../../common/errors.ts'
 import type { PeerTls } from '../../../runtime/peers.ts'
 import type { QuorumTlsMode } from '../../config/quorum-config.ts'
 import type { AuditLog } from '../audit-log.ts'
@@ -52,7 +53,7 @@ export function quorumTls(listener: ListenerCertificates, mode: QuorumTlsMode, g
           )
         )
       } catch (error) {
-        return refuse(address, null, (error as Error).message)
+        return refuse(address, null, messageOf(error))
       }
     },
     onHandshakeFailed: (address, reason) => void refuse(address, null, reason),

@@ -5,6 +5,7 @@
  * Each message starts with a correlation id field from `quorum.proto`, and responses may arrive in any order.
  * If the stream breaks, the calls in flight fail and are not retried here, because they may have arrived.
  */
+
 import {
   type Client,
   type ClientDuplexStream,
@@ -12,6 +13,7 @@ import {
   type ServerDuplexStream,
   status,
 } from '@grpc/grpc-js'
+import { messageOf } from '../../../common/errors.ts'
 import type { Clock, Timer } from '../../clock.ts'
 import { limits } from '../../limits.ts'
 import { PeerCallError, type PeerHandlers } from '../../peers.ts'
@@ -30,7 +32,7 @@ const EMPTY = Buffer.alloc(0)
 /** The serializer and deserializer for gRPC. Messages are encoded elsewhere. */
 export const identity = (bytes: Buffer): Buffer => bytes
 
-function messageOf(field: number, id: number, body: Buffer): Buffer {
+function encodeFrame(field: number, id: number, body: Buffer): Buffer {
   const header = Buffer.allocUnsafe(HEADER_BYTES)
   header.writeUInt8(field)
   header.writeUInt32LE(id, 1)
@@ -41,7 +43,7 @@ function messageOf(field: number, id: number, body: Buffer): Buffer {
 export function serveCalls(handle: PeerHandlers['onCall'], stream: ServerDuplexStream<Buffer, Buffer>): void {
   const reply = (field: number, id: number, body: Buffer): void => {
     // Stop reading requests from a peer that does not read its responses.
-    if (stream.writable && !stream.cancelled && !stream.write(messageOf(field, id, body))) stream.pause()
+    if (stream.writable && !stream.cancelled && !stream.write(encodeFrame(field, id, body))) stream.pause()
   }
   stream.on('drain', () => stream.resume())
   stream.on('end', () => stream.end())
@@ -121,7 +123,7 @@ export class PeerCalls {
         reject(this.#callError(`timed out after ${deadlineMs} ms`))
       })
       this.#inFlight.set(id, { resolve, reject, deadline })
-      stream.write(messageOf(CORRELATION_ID, id, request))
+      stream.write(encodeFrame(CORRELATION_ID, id, request))
     })
   }
 
@@ -134,7 +136,7 @@ export class PeerCalls {
       await connected(this.#client, limitMs)
       if (this.#isClosed) throw new Error('the connection was closed')
     } catch (error) {
-      const reason = error instanceof Error ? error.message : String(error)
+      const reason = messageOf(error)
       this.#close(reason)
       throw new PeerCallError(`${this.#name} cannot be reached: ${reason}`, false)
     }

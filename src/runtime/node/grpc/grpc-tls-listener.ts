@@ -2,9 +2,11 @@
  * The quorum port with TLS. It runs the handshake and checks the peer's identity before gRPC sees a connection,
  * because gRPC can neither refuse a trusted certificate nor serve TLS and plaintext on one port.
  */
+
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net'
+import { messageOf } from '../../../common/errors.ts'
 import { limits } from '../../limits.ts'
 import type { PeerServer, PeerTls } from '../../peers.ts'
 import { listeningInterface } from '../listening-interface.ts'
@@ -42,7 +44,7 @@ async function authenticate(socket: Socket, tls: PeerTls): Promise<Socket | null
     // HTTP/2 waits for this flag, which only `tls.Server` would clear.
     return Object.assign(secure, { secureConnecting: false })
   } catch (error) {
-    tls.onHandshakeFailed(address, (error as Error).message)
+    tls.onHandshakeFailed(address, messageOf(error))
     return null
   }
 }

@@ -39,6 +39,7 @@ function streamOf(connection: Connection): Duplex {
     },
   })
   stream.on('end', () => isClosed && stream.destroy())
+  // The TLS socket reports the same error.
   return stream.on('error', () => {})
 }
 
