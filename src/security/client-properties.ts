@@ -100,7 +100,8 @@ function saslOf(get: SettingLookup, world: LoginWorld, jaasFile: string | undefi
 function inlineLogin(get: SettingLookup, mechanism: SaslMechanism): Login | null {
   const jaas = get('sasl.jaas.config')
   if (jaas !== undefined) return loginFromConfig(jaas.name, jaas.value, mechanism)
-  const [username, password] = [get('sasl.username')?.value, get('sasl.password')?.value]
+  const username = get('sasl.username')?.value
+  const password = get('sasl.password')?.value
   if (username === undefined || password === undefined) return null
   return { origin: 'sasl.username', options: new Map(Object.entries({ username, password })) }
 }

@@ -52,7 +52,8 @@ export function parseVoters(text: string): Parsed<VoterEntry[]> {
   const voters: VoterEntry[] = []
   for (const part of configList(text)) {
     const match = VOTER.exec(part)
-    const [id, port] = [Number(match?.[1]), Number(match?.[4])]
+    const id = Number(match?.[1])
+    const port = Number(match?.[4])
     if (match === null || port > 65_535) return { ok: false, message: `"${part}" is not ID@HOST:PORT` }
     if (voters.some((voter) => voter.id === id)) return { ok: false, message: `node ${id} is listed twice` }
     voters.push({ id, host: match[2] ?? match[3] ?? '', port })

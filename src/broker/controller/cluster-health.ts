@@ -182,7 +182,8 @@ export class ClusterHealth {
 
   #quorumProblem(): string | null {
     const { status, leaderContactMs, peerVersions } = this.#quorum
-    const [total, down] = [status.voters.length, this.#downVoters()]
+    const total = status.voters.length
+    const down = this.#downVoters()
     const hasQuorum =
       status.role === 'leader'
         ? isMajority(total - down.length, total)

@@ -23,7 +23,8 @@ export class FollowerThrottle {
 
   /** The time until the next throttled partition may fetch again, or 0 if none has to wait. */
   get delayMs(): number {
-    const [configuredMs, movesMs] = [this.#configured.delayMs, this.#moves.delayMs]
+    const configuredMs = this.#configured.delayMs
+    const movesMs = this.#moves.delayMs
     return Math.min(configuredMs, movesMs) || Math.max(configuredMs, movesMs)
   }
 

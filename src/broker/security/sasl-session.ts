@@ -218,7 +218,8 @@ export class SaslSession {
   #audit(mechanism: string, user: string | null, reason: string): void {
     if (this.#isAudited) return
     this.#isAudited = true
-    const [listener, address] = [this.#listenerName, this.#address]
+    const listener = this.#listenerName
+    const address = this.#address
     this.#environment.audit.loginFailed({ listener, address, mechanism, user, reason })
   }
 }

@@ -92,7 +92,8 @@ async function withContents(log: PartitionLog, letters: readonly DeadLetter[]): 
   let endOffset = Math.max(slice.nextOffset, firstOffset + 1)
   let decodedBytes = 0
   for (let at = 0; at < batches.length; at += batchSizeBytes(batches, at)) {
-    const [first, last] = [baseOffset(batches, at), lastOffset(batches, at)]
+    const first = baseOffset(batches, at)
+    const last = lastOffset(batches, at)
     if (decodedBytes > shareLimits.deadLetterReadBytes) endOffset = Math.min(endOffset, first)
     if (first >= endOffset || !letters.some(({ offset }) => offset >= first && offset <= last)) continue
     const records = readBatchRecords(batches, at, limits.bufferedPayloadBytesMax)

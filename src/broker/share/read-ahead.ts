@@ -26,7 +26,8 @@ export interface ChunkBatch extends OfferedBatch {
 function isDeliverable(buffer: Buffer, at: number, aborted: AbortedTransaction[]): boolean {
   const isMarker = isControl(buffer, at)
   if (aborted.length > 0 && isTransactional(buffer, at)) {
-    const [producer, offset] = [producerId(buffer, at), lastOffset(buffer, at)]
+    const producer = producerId(buffer, at)
+    const offset = lastOffset(buffer, at)
     const index = aborted.findIndex((one) => one.producerId === producer && one.firstOffset <= offset)
     if (index >= 0 && isMarker) aborted.splice(index, 1)
     if (index >= 0) return false

@@ -147,7 +147,8 @@ export class ShareLeader implements PartitionWatcher<Partition> {
   ): Promise<ShareError | null> {
     const { world, metrics } = this.#services
     if (this.state === null) return this.#error ?? NOT_LEADER
-    const [configs, nowMs] = [this.#configs, world.calendar.monotonicMs()]
+    const configs = this.#configs
+    const nowMs = world.calendar.monotonicMs()
     const error = this.state.acknowledge(memberId, acknowledgements, configs, nowMs)
     if (error !== null) return error
     metrics.onAcknowledged(acknowledgements)

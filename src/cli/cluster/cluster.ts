@@ -42,7 +42,8 @@ async function info(cluster: Cluster, context: CliContext, flags: ClusterFlags) 
 }
 
 async function brokers(cluster: Cluster, { terminal }: CliContext) {
-  const [registered, topics] = [await describeBrokers(cluster), await describeTopics(cluster, null)]
+  const registered = await describeBrokers(cluster)
+  const topics = await describeTopics(cluster, null)
   const partitions = topics.flatMap((topic) => topic.partitions)
   const health = await healthIfServed(cluster)
   warnIfStale(terminal, health)
@@ -94,7 +95,8 @@ async function quorum(cluster: Cluster) {
 
 /** Scripts read the `what` values, so they must not change. */
 async function summary(cluster: Cluster) {
-  const [registered, topics] = [await describeBrokers(cluster), await describeTopics(cluster, null)]
+  const registered = await describeBrokers(cluster)
+  const topics = await describeTopics(cluster, null)
   const { quorum: described } = await quorumOf(cluster)
   const partitions = topics.flatMap((topic) => topic.partitions)
   const rows = [

@@ -67,7 +67,9 @@ function parseDuration(text: string): number {
 }
 
 function connectionOf({ terminal, world }: CliContext, flags: Flags, side: Side): Promise<Connection> {
-  const [bootstrap, commandConfig, profile] = [flags[side], flags[`${side}Config`], flags[`${side}Profile`]]
+  const bootstrap = flags[side]
+  const commandConfig = flags[`${side}Config`]
+  const profile = flags[`${side}Profile`]
   if ((bootstrap ?? commandConfig ?? profile) === undefined)
     throw new Error('name both clusters with --from and --to, or pass an mm2.properties file')
   // The variables do not say which cluster they are for, and its credentials must not reach the other one.
@@ -97,10 +99,8 @@ async function optionsOf(
       flags.acls === 'none' ? ['sync.topic.acls.enabled', 'false'] : ['sync.acls.scope', flags.acls],
     )
   if (file === undefined) {
-    const [source, target] = [
-      await connectionOf(context, flags, 'from'),
-      await connectionOf(context, flags, 'to'),
-    ]
+    const source = await connectionOf(context, flags, 'from')
+    const target = await connectionOf(context, flags, 'to')
     return { configFile: null, overrides, clusters: { source, target, prefix: flags.prefix } }
   }
   if (flags.fromConfig ?? flags.toConfig ?? flags.fromProfile ?? flags.toProfile ?? flags.prefix)

@@ -44,7 +44,8 @@ const DELIVERY_TIMEOUT_MS = 30_000
 /** Much larger than a batch, so that compression finds no repeated values. */
 const PAYLOAD_BYTES = 4 * 1_024 * 1_024
 /** The send loop lets the event loop run after this many records or bytes. */
-const [TURN_RECORDS, TURN_BYTES] = [1_000, 256 * 1_024]
+const TURN_RECORDS = 1_000
+const TURN_BYTES = 256 * 1_024
 
 function rateText({ records, bytes }: Totals, elapsedMs: number): string {
   const rates = `${perSecond(records, elapsedMs)} records/s, ${sizeText(perSecond(bytes, elapsedMs))}/s`
@@ -52,7 +53,8 @@ function rateText({ records, bytes }: Totals, elapsedMs: number): string {
 }
 
 function rateFields({ records, bytes }: Totals, elapsedMs: number): Row {
-  const [recordsPerSecond, bytesPerSecond] = [perSecond(records, elapsedMs), perSecond(bytes, elapsedMs)]
+  const recordsPerSecond = perSecond(records, elapsedMs)
+  const bytesPerSecond = perSecond(bytes, elapsedMs)
   return { records, bytes, durationMs: Math.round(elapsedMs), recordsPerSecond, bytesPerSecond }
 }
 

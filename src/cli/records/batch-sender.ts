@@ -60,7 +60,8 @@ export class BatchSender {
   }
 
   #flush(): void {
-    const [records, positions] = [this.#records, this.#positions]
+    const records = this.#records
+    const positions = this.#positions
     this.#linger?.cancel()
     this.#linger = null
     this.#records = []

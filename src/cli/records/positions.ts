@@ -54,7 +54,8 @@ export async function offsetsAt(
     (await listOffsets(cluster, partitions, at, { isolation })).map(({ timestampMs: _, ...found }) => found)
   if (position.kind === 'time') return lookUp(position.timeMs)
   if (position.kind !== 'offset' && position.distance === 0) return lookUp(position.kind)
-  const [starts, ends] = [await lookUp('earliest'), await lookUp('latest')]
+  const starts = await lookUp('earliest')
+  const ends = await lookUp('latest')
   return starts.map((start, index) => {
     const bounds = { earliest: start.offset, latest: ends[index]?.offset ?? start.offset }
     const offset = position.kind === 'offset' ? position.offset : bounds[position.kind] + position.distance

@@ -27,7 +27,8 @@ export interface InputFlags {
   readonly skip?: number
 }
 
-const [LINE_FEED, CARRIAGE_RETURN] = [Buffer.of(0x0a), Buffer.of(0x0d)]
+const LINE_FEED = Buffer.of(0x0a)
+const CARRIAGE_RETURN = Buffer.of(0x0d)
 const SUSPICIOUS: Readonly<Record<string, string>> = {
   '\r': "contains a carriage return; if that ends your lines, use --delimiter '\\r'",
   '\n': 'contains a line feed, though earlier lines ended with a carriage return',

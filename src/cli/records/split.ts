@@ -68,7 +68,10 @@ function afterSeparator(character: string, isInArray: boolean): boolean {
 /** Finds the objects of JSON lines or of an array, however they are indented. The caller parses each. */
 export async function* jsonObjectsOf(input: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
   const partial = new PartialPiece()
-  let [depth, isInString, isEscaped, isInArray] = [0, false, false, false]
+  let depth = 0
+  let isInString = false
+  let isEscaped = false
+  let isInArray = false
   for await (const chunk of input) {
     let start = 0
     for (let at = 0; at < chunk.length; at++) {

@@ -139,10 +139,8 @@ export async function importArchive(
 /** Two registries that were filled separately can give the same subject, version and id to different schemas. */
 async function checkSameSchemas(registry: RegistryClient, schemas: readonly SubjectVersion[]): Promise<void> {
   for (const stored of schemas) {
-    const [theirs, ours] = [
-      await registry.resolveId(stored.id, stored.subject),
-      await registry.parse(stored, stored.subject, { registered: true }),
-    ]
+    const theirs = await registry.resolveId(stored.id, stored.subject)
+    const ours = await registry.parse(stored, stored.subject, { registered: true })
     if (theirs.schemaType !== ours.schemaType || theirs.normalized() !== ours.normalized())
       throw new Error(
         `id ${stored.id} of ${stored.subject} is another schema in the registry than in the file; nothing was imported`,

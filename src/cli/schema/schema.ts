@@ -152,7 +152,8 @@ async function importAll(call: Call, path: string): Promise<void> {
   const { terminal, registry, flags } = call
   const archive = parseArchive(await readText(terminal, path, flags.inputEncoding, ARCHIVE_BYTES_MAX), path)
   const imported = await importArchive(registry, archive, stopOnSignal(call).signal)
-  const [present, configs] = [archive.schemas.length - imported, archive.configs.length]
+  const present = archive.schemas.length - imported
+  const configs = archive.configs.length
   const text = `Imported ${countOf(imported, 'version')} and ${countOf(configs, 'config')}${present > 0 ? `; ${countOf(present, 'version')} existed already` : ''}`
   await printResult(terminal, flags.output, text, { imported, present, configs })
 }

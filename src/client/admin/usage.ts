@@ -60,7 +60,8 @@ const compare = (a: string, b: string): number => Number(a > b) - Number(a < b)
 /** Makes every broker flush first, so that the report includes the traffic up to the call. */
 export async function describeUsage(cluster: Cluster, period: UsagePeriod): Promise<UsageReport> {
   checkOptions('the period', period, { from: date, to: date })
-  const [fromMs, toMs] = [period.from?.getTime(), period.to?.getTime()]
+  const fromMs = period.from?.getTime()
+  const toMs = period.to?.getTime()
   if (!(fromMs < toMs)) throw invalidOption('the period needs `from` and a later `to`')
   const brokerIds = (await cluster.refresh([])).brokers.map(({ nodeId }) => nodeId)
   const flushed = await Promise.all(brokerIds.map((nodeId) => flush(cluster, nodeId)))

@@ -198,7 +198,8 @@ export function keepsSpread({ facts }: ModelPartition, from: ModelBroker, to: Mo
 }
 
 function firstWhere({ partitions }: ModelBroker, holds: (partition: ModelPartition) => boolean): number {
-  let [low, high] = [0, partitions.length]
+  let low = 0
+  let high = partitions.length
   while (low < high) {
     const middle = (low + high) >> 1
     if (holds(partitions[middle] as ModelPartition)) high = middle

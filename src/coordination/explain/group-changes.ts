@@ -123,7 +123,8 @@ function membersOf(state: GroupsState, groupId: string): Members {
 function startsRebalance(before: GroupsState, after: GroupsState, groupId: string): boolean {
   const epoch = serverSideGroup(after, groupId)?.epoch
   if (epoch !== undefined) return epoch !== serverSideGroup(before, groupId)?.epoch
-  const [from, to] = [before.groups.get(groupId), after.groups.get(groupId)]
+  const from = before.groups.get(groupId)
+  const to = after.groups.get(groupId)
   if (to === undefined || from?.phase === 'PreparingRebalance') return false
   return to.phase === 'PreparingRebalance' || to.generation !== from?.generation
 }
@@ -186,12 +187,14 @@ export function groupChanges(
   const groupId =
     'request' in command ? command.request.groupId : 'groupId' in command ? command.groupId : null
   if (groupId === null) return []
-  const [from, to] = [membersOf(before, groupId), membersOf(after, groupId)]
+  const from = membersOf(before, groupId)
+  const to = membersOf(after, groupId)
   if (from.size === to.size && !startsRebalance(before, after, groupId))
     return completionOf(before, after, groupId)
   const changes = membershipChanges(from, to, command)
   if (changes.length === 0 && 'request' in command && 'memberId' in command.request) {
-    const [old, updated] = [from.get(command.request.memberId), to.get(command.request.memberId)]
+    const old = from.get(command.request.memberId)
+    const updated = to.get(command.request.memberId)
     if (old && updated) changes.push([updated, explainUpdate(old, updated, command)])
   }
   return changes.map(([member, [cause, text]]) => ({

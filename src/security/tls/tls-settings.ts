@@ -24,7 +24,8 @@ const STORE_TYPES: readonly string[] = ['JKS', 'PKCS12', 'PEM']
 /** Throws a message that names the config. */
 export function parseTlsSettings(lookUp: ConfigLookup): TlsSettings {
   const list = (name: string): string[] => (lookUp(name) ?? '').split(/[\s,]+/).filter((item) => item !== '')
-  const [key, chain] = ['ssl.keystore.key', 'ssl.keystore.certificate.chain']
+  const key = 'ssl.keystore.key'
+  const chain = 'ssl.keystore.certificate.chain'
   const keyStore = storeSource(lookUp, 'ssl.keystore', [key, chain])
   if (lookUp(chain) && !lookUp(key)) throw new Error(`${key}: required when ${chain} is set`)
   if (lookUp(key) && !lookUp(chain)) throw new Error(`${chain}: required when ${key} is set`)

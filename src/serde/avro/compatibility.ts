@@ -179,7 +179,8 @@ export class AvroChecker {
   }
 
   #compareLogicalTypes(reader: AvroType, writer: AvroType, path: string): void {
-    const [read, written] = [describeLogicalType(reader), describeLogicalType(writer)]
+    const read = describeLogicalType(reader)
+    const written = describeLogicalType(writer)
     if (read && written && read !== written)
       this.warnings.add(
         `${path} is ${read} in ${this.#roles.reader} and ${written} in ${this.#roles.writer}. Avro does not convert between them, so other clients will misread the values`,

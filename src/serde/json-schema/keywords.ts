@@ -66,7 +66,8 @@ function translateBounds(json: JsonObject): void {
     ['minimum', 'exclusiveMinimum'],
     ['maximum', 'exclusiveMaximum'],
   ] as const) {
-    const [limit, flag] = [json[bound], json[exclusive]]
+    const limit = json[bound]
+    const flag = json[exclusive]
     if (typeof flag !== 'boolean') continue
     delete json[exclusive]
     if (!flag || limit === undefined) continue

@@ -45,7 +45,9 @@ export class ProtobufChecker {
   }
 
   check(): Incompatibility[] {
-    const [{ file: reader }, { file: writer }, roles] = [this.#reader, this.#writer, this.#roles]
+    const { file: reader } = this.#reader
+    const { file: writer } = this.#writer
+    const roles = this.#roles
     if (reader.package !== writer.package)
       this.#report(
         'PACKAGE_CHANGED',
@@ -61,7 +63,8 @@ export class ProtobufChecker {
   #pairMessages(read: readonly DescriptorProto[], written: readonly DescriptorProto[], scope: string): void {
     const byName = new Map(read.map((message) => [message.name, message]))
     for (const message of written.filter((other) => !isMapEntry(other))) {
-      const [counterpart, path] = [byName.get(message.name), join(scope, message.name)]
+      const counterpart = byName.get(message.name)
+      const path = join(scope, message.name)
       if (counterpart) this.#pairs.set(message, [counterpart, path])
       else
         this.#report(
@@ -78,7 +81,8 @@ export class ProtobufChecker {
   #message(reader: DescriptorProto, writer: DescriptorProto, path: string): void {
     this.#budget.spend(1 + reader.field.length + writer.field.length)
     const roles = this.#roles
-    const [read, written] = [byNumber(reader), byNumber(writer)]
+    const read = byNumber(reader)
+    const written = byNumber(writer)
     for (const field of reader.field) {
       const before = written.get(field.number)
       if (before) this.#field(field, before, `${path}.${field.name}`)
@@ -104,10 +108,8 @@ export class ProtobufChecker {
 
   #field(reader: FieldDescriptorProto, writer: FieldDescriptorProto, path: string): void {
     const roles = this.#roles
-    const [read, written] = [
-      this.#reader.symbols.get(reader.typeName),
-      this.#writer.symbols.get(writer.typeName),
-    ]
+    const read = this.#reader.symbols.get(reader.typeName)
+    const written = this.#writer.symbols.get(writer.typeName)
     const typeChanged = (rule: string): void =>
       this.#report(
         rule,
@@ -143,7 +145,8 @@ export class ProtobufChecker {
 
   #oneofs(reader: DescriptorProto, writer: DescriptorProto, path: string): void {
     const roles = this.#roles
-    const [written, writtenOneofs] = [byNumber(writer), oneofsOf(writer)]
+    const written = byNumber(writer)
+    const writtenOneofs = oneofsOf(writer)
     for (const [name, fields] of oneofsOf(reader)) {
       const oneofPath = `${path}.${name}`
       const numbers = new Set(fields.map(({ number }) => number))

@@ -49,7 +49,8 @@ class Parser {
   }
 
   parse(): pb.FileDescriptorProto {
-    const [lexer, file] = [this.#lexer, this.#file]
+    const lexer = this.#lexer
+    const file = this.#file
     this.#syntax()
     while (lexer.kind !== 'end') {
       if (lexer.accept(';')) continue
@@ -86,7 +87,8 @@ class Parser {
   }
 
   #import(): void {
-    const [lexer, file] = [this.#lexer, this.#file]
+    const lexer = this.#lexer
+    const file = this.#file
     lexer.next()
     if (lexer.accept('public')) file.publicDependency.push(file.dependency.length)
     else if (lexer.accept('weak')) file.weakDependency.push(file.dependency.length)
@@ -170,7 +172,8 @@ class Parser {
   }
 
   #label(field: pb.FieldDescriptorProto): void {
-    const [lexer, { syntax }] = [this.#lexer, this.#file]
+    const lexer = this.#lexer
+    const { syntax } = this.#file
     const label = LABELS.get(lexer.text)
     field.label = label ?? Label.OPTIONAL
     if (has(field, 'oneofIndex')) {

@@ -50,7 +50,8 @@ export class ProtoPrinter {
       file.syntax === 'editions'
         ? `edition = "${pb.Edition[file.edition]?.replace('EDITION_', '')}";`
         : `syntax = ${stringLiteral(file.syntax || 'proto2')};`
-    const [publics, weaks] = [new Set(file.publicDependency), new Set(file.weakDependency)]
+    const publics = new Set(file.publicDependency)
+    const weaks = new Set(file.weakDependency)
     const imports = file.dependency.map(
       (name, index) =>
         `import ${publics.has(index) ? 'public ' : weaks.has(index) ? 'weak ' : ''}${stringLiteral(name)};`,

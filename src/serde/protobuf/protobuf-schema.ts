@@ -112,7 +112,8 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   #message(name: string | undefined): DescMessage {
-    const [file, types] = [this.#described(), this.#types()]
+    const file = this.#described()
+    const types = this.#types()
     const message =
       name === undefined
         ? file.messages[0]

@@ -52,7 +52,8 @@ export class Transport {
   ): Promise<T> {
     const parameters = Object.entries(query).filter(([, value]) => value !== undefined && value !== false)
     const search = parameters.map(([name, value]) => `${name}=${encodeURIComponent(String(value))}`).join('&')
-    const [count, first] = [this.#endpoints.length, this.#preferred]
+    const count = this.#endpoints.length
+    const first = this.#preferred
     for (let attempt = 1; ; attempt++) {
       const index = (first + attempt - 1) % count
       try {

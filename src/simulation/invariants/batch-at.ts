@@ -7,7 +7,8 @@ export function batchAt(
   offset: number,
   count = batches.length,
 ): ObservedBatch | undefined {
-  let [low, high] = [0, count]
+  let low = 0
+  let high = count
   while (low < high) {
     const middle = (low + high) >> 1
     if ((batches[middle]?.lastOffset ?? Number.POSITIVE_INFINITY) < offset) low = middle + 1

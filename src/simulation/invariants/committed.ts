@@ -43,7 +43,8 @@ function ascending(list: readonly Committed[]): Committed[] {
 
 /** The end offset known to be committed at `atMs`, or 0. */
 export function committedAt(known: readonly Committed[], atMs: number): number {
-  let [low, high] = [0, known.length]
+  let low = 0
+  let high = known.length
   while (low < high) {
     const middle = (low + high) >> 1
     if ((known[middle]?.atMs ?? Number.POSITIVE_INFINITY) <= atMs) low = middle + 1

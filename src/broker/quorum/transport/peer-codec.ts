@@ -204,7 +204,8 @@ function leaderOf(fields: PeerFields): number | null {
 function leaderAtOf(fields: PeerFields): { readonly leaderAt?: PeerAddress } {
   if (!fields.has('leaderAt')) return {}
   const address = fields.message('leaderAt')
-  const [host, port] = [address.text('host'), address.count('port')]
+  const host = address.text('host')
+  const port = address.count('port')
   if (host === '' || port > PORT_MAX) throw new Error('leaderAt is not a valid address')
   return { leaderAt: { host, port } }
 }
@@ -275,7 +276,8 @@ function appendRequestOf(epoch: number, fields: PeerFields): RaftMessage | null 
   const batches = fields.bytesList('batches')
   const spans = checkedSpans(batches)
   if (spans === null) return null
-  const [first, last] = [spans[0], spans.at(-1)]
+  const first = spans[0]
+  const last = spans.at(-1)
   if (first !== undefined && (first.baseOffset !== previous.endOffset || first.epoch < previous.epoch))
     return null
   if (last !== undefined && last.epoch > epoch) return null

@@ -107,7 +107,8 @@ export class PeerSession implements PeerReceiver {
     if (sender.id === this.#context.hello.sender.id) return 'it has the same node id as this node'
     if (this.expectedId !== null && sender.id !== this.expectedId)
       return `it is node ${sender.id}, expected node ${this.expectedId}`
-    const [own, theirs] = [versionsOf(this.#context.hello).protocol, versionsOf(hello).protocol]
+    const own = versionsOf(this.#context.hello).protocol
+    const theirs = versionsOf(hello).protocol
     if (highestCommonVersion(own, theirs) === null)
       return `it supports quorum protocol versions ${theirs.min} to ${theirs.max}, and this node ${own.min} to ${own.max}`
     return this.#hello === null ? null : 'it sent a second Hello'

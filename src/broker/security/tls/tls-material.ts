@@ -65,7 +65,8 @@ export async function checkTrustedBy(tls: Tls, own: TlsMaterial, peer: TlsMateri
 
 /** Kafka's rule: a rotation changes neither the node's principal nor the hosts that it can serve. */
 export function checkSameNames(current: TlsMaterial, next: TlsMaterial): void {
-  const [[before], [after]] = [current.identity.chain, next.identity.chain]
+  const [before] = current.identity.chain
+  const [after] = next.identity.chain
   if (!next.settings.allowsDnChanges && before.subject.toLowerCase() !== after.subject.toLowerCase())
     throw new Error(
       `the certificate is for ${after.subject} instead of ${before.subject}; restart the node, or set ssl.allow.dn.changes`,

@@ -41,7 +41,8 @@ export function* spreadTopics(model: ClusterModel): Generator<void, void> {
 
 /** Chooses partitions whose sizes also even out the bytes, so that they need not move again. */
 export function* evenReplicaCounts(model: ClusterModel): Generator<void, void> {
-  const [meanCount, meanBytes] = [model.mean(countOf), model.mean(bytesOf)]
+  const meanCount = model.mean(countOf)
+  const meanBytes = model.mean(bytesOf)
   yield* level(model, {
     loadOf: countOf,
     startAbove: TOLERANCE * meanCount,

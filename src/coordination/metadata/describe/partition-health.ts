@@ -55,7 +55,8 @@ export function partitionHealth(
   impairments: Impairments = impairmentsOf(image),
 ): PartitionHealth {
   const unhealthy: UnhealthyPartition[] = []
-  const [outOfSyncCounts, dependentCounts] = [new Map<number, number>(), new Map<number, number>()]
+  const outOfSyncCounts = new Map<number, number>()
+  const dependentCounts = new Map<number, number>()
   const count = (counts: Map<number, number>, ids: readonly number[]): void => {
     for (const id of ids) counts.set(id, (counts.get(id) ?? 0) + 1)
   }

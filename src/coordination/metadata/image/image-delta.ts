@@ -71,7 +71,8 @@ function isSame(a: unknown, b: unknown): boolean {
   if (Object.is(a, b)) return true
   if (typeof a !== 'object' || typeof b !== 'object' || a === null || b === null) return false
   if (isIterable(a) && isIterable(b)) {
-    const [left, right] = [[...a], [...b]]
+    const left = [...a]
+    const right = [...b]
     return left.length === right.length && left.every((value, index) => isSame(value, right[index]))
   }
   const left = Object.entries(a)

@@ -150,7 +150,8 @@ class JobQueue {
         for (const { headers } of records) {
           const header = (name: string): number =>
             Number(String(headers.find(({ key }) => key === `__dlq.errors.${name}`)?.value))
-          const [partition, offset] = [header('partition'), header('offset')]
+          const partition = header('partition')
+          const offset = header('offset')
           deadLetters.push({ partition, offset, deliveryCount: header('delivery.count') })
         }
     await consumer.close()
