@@ -2,7 +2,7 @@
 import { readdirSync, readFileSync } from 'node:fs'
 import { dirname, join, relative, resolve } from 'node:path'
 import { describe, expect, it } from 'vitest'
-import { longFunctions } from './tidy/functions.ts'
+import { countCodeLines, longFunctions } from './tidy/functions.ts'
 
 const ROOT = resolve(import.meta.dirname, '..')
 const FILE_LINES_MAX = 500
@@ -256,14 +256,14 @@ describe('tidy', () => {
     expect(crowded).toEqual([])
   })
 
-  it(`keeps files to ${FILE_LINES_MAX} lines`, () => {
+  it(`keeps files to ${FILE_LINES_MAX} lines of code`, () => {
     const long = [...sources, ...tests]
-      .map((source) => ({ name: source.name, lines: source.text.split('\n').length - 1 }))
+      .map((source) => ({ name: source.name, lines: countCodeLines(source.text) }))
       .filter((source) => source.lines > FILE_LINES_MAX)
     expect(long).toEqual([])
   })
 
-  it(`keeps functions to ${FUNCTION_LINES_MAX} lines`, () => {
+  it(`keeps functions to ${FUNCTION_LINES_MAX} lines of code`, () => {
     const long = sources.flatMap((source) =>
       longFunctions(source.text, FUNCTION_LINES_MAX).map((found) => `${source.name}: ${found}`),
     )

@@ -16,9 +16,15 @@ function bare(text: string): string {
     .replace(/\/(?![*/\s])(?:\\.|\[(?:\\.|[^\]\\\n])*\]|[^/\\\n])+\/[a-z]*/g, "''")
 }
 
+/** Blank lines and comments are free, so that no limit is met by removing them. */
+export function countCodeLines(text: string): number {
+  return text.split('\n').filter((line) => !/^\s*($|\/\/|\/\*|\*( |\/|$))/.test(line)).length
+}
+
 /** One line per function longer than `linesMax`: where it opens and how many lines it has. */
 export function longFunctions(text: string, linesMax: number): string[] {
   const lines = bare(text).split('\n')
+  const written = text.split('\n')
   const open: { line: number; isFunction: boolean }[] = []
   const found: string[] = []
   lines.forEach((line, index) => {
@@ -27,8 +33,8 @@ export function longFunctions(text: string, linesMax: number): string[] {
       if (character === '{') open.push({ line: index, isFunction: false })
       if (character !== '}') continue
       const block = open.pop()
-      if (block?.isFunction && index - block.line + 1 > linesMax)
-        found.push(`line ${block.line + 1}, ${index - block.line + 1} lines`)
+      const count = block?.isFunction ? countCodeLines(written.slice(block.line, index + 1).join('\n')) : 0
+      if (count > linesMax) found.push(`line ${block.line + 1}, ${count} lines`)
     }
     const last = open.at(-1)
     if (opensFunction && last?.line === index) last.isFunction = true
