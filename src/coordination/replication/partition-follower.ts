@@ -22,6 +22,7 @@
  * An offline log cannot be repaired. The follower reports it as missing for as long as the replica is
  * electable.
  */
+import { assert } from '../../common/assert.ts'
 import { backoffMs } from '../../common/backoff.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type {
@@ -394,6 +395,7 @@ export class PartitionFollower {
   }
 
   #truncateTo(offset: number): readonly FollowerEffect[] {
+    assert(this.#phase.name !== 'truncating', 'a follower runs one truncation at a time')
     const { highWatermark } = this.#log
     this.#phase = { name: 'truncating', thenAppend: false }
     const truncation: FollowerEffect = { type: 'truncate-to', offset }
@@ -404,6 +406,7 @@ export class PartitionFollower {
 
   /** The leader has deleted the dropped records too, or never had them, so no loss is reported. */
   #restartAt(offset: number, thenAppend: boolean): readonly FollowerEffect[] {
+    assert(this.#phase.name !== 'truncating', 'a follower runs one truncation at a time')
     this.#phase = { name: 'truncating', thenAppend }
     return [{ type: 'restart-at', offset, thenAppend }]
   }

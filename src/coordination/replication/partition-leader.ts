@@ -6,6 +6,7 @@
  * that epoch ends. The high watermark does not advance while the ISR is below its minimum (KIP-966). With one
  * replica it equals the persisted offset.
  */
+import { assert } from '../../common/assert.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   applyFetch,
@@ -395,6 +396,17 @@ export class PartitionLeader {
     reason: IsrChangeReason,
     lost: readonly number[] = [],
   ): readonly LeaderEffect[] {
+    assert(this.#proposed === null, 'a leader has one ISR proposal in flight')
+    assert(!this.#hasEnded, 'a deposed leader proposes no ISR')
+    assert(
+      isr.every((member) => this.#partition.isr.includes(member) || this.#followers.has(member)),
+      'only a replica joins the ISR',
+    )
+    assert(
+      isr.includes(this.#nodeId) || !this.#partition.isr.includes(this.#nodeId),
+      'a leader does not remove itself from the ISR',
+    )
+
     this.#proposed = new Set(isr)
     const { leaderEpoch, partitionEpoch } = this.#partition
     const members = isr.map((brokerId) => ({

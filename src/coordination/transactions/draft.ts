@@ -1,4 +1,5 @@
 /** A mutable draft of a decision about one transactional id. A draft lives within one call of `decide`. */
+import { assert } from '../../common/assert.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { TransactionRecord } from '../../protocol/stored/transaction-log.ts'
 import {
@@ -13,7 +14,7 @@ import {
 import { transactionLimits } from './limits.ts'
 import { toRecord } from './record.ts'
 import type { TransactionRequest } from './request.ts'
-import type { TransactionMetadata, TransactionsState } from './state.ts'
+import type { TransactionMetadata, TransactionStatus, TransactionsState } from './state.ts'
 
 export interface TransactionDraft {
   readonly transactionalId: string
@@ -41,12 +42,31 @@ export function toDecision(draft: TransactionDraft): TransactionsDecision {
   return { records, changes: [{ transactionalId, transaction, parked }], replies, timers, effects }
 }
 
+const IDLE: readonly TransactionStatus[] = ['Empty', 'CompleteCommit', 'CompleteAbort']
+
+/** The statuses from which each status may be entered. With KIP-890, a producer may abort before it has written. */
+const VALID_PREVIOUS: Readonly<Record<TransactionStatus, readonly TransactionStatus[]>> = {
+  Empty: IDLE,
+  Ongoing: ['Ongoing', ...IDLE],
+  PrepareCommit: ['Ongoing'],
+  PrepareAbort: ['Ongoing', ...IDLE],
+  CompleteCommit: ['PrepareCommit'],
+  CompleteAbort: ['PrepareAbort'],
+}
+
 /** Moves the id to `next` and adds the record. */
 export function transition(
   draft: TransactionDraft,
   next: Omit<TransactionMetadata, 'previousProducerId' | 'updatedMs'>,
 ): TransactionMetadata {
-  const previousProducerId = draft.transaction?.producerId ?? next.producerId
+  const previous = draft.transaction
+  assert(VALID_PREVIOUS[next.status].includes(previous?.status ?? 'Empty'), 'a transaction skips no status')
+  assert(
+    previous?.producerId !== next.producerId || previous.producerEpoch <= next.producerEpoch,
+    "a producer id's epoch never decreases",
+  )
+
+  const previousProducerId = previous?.producerId ?? next.producerId
   const transaction = { ...next, previousProducerId, updatedMs: draft.context.nowMs }
   draft.transaction = transaction
   draft.records.push(toRecord(draft.transactionalId, transaction))

@@ -5,6 +5,7 @@
  * An append whose write fails is rolled back without a trace.
  */
 
+import { assert } from '../../common/assert.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import { RecentValues } from '../../runtime/history/recent-values.ts'
@@ -202,7 +203,7 @@ export class Log implements PartitionLog {
   append(records: Buffer, options: AppendOptions): AppendOutcome {
     const before = this.state.logEndOffset
     try {
-      if (this.isTruncating) throw new Error(`append to ${this.state.dir} during a truncation`)
+      assert(!this.isTruncating, 'nothing is appended during a truncation')
       if (this.#isOffline || this.isClosing)
         return appendFailure(errorCode.KAFKA_STORAGE_ERROR, 'the log is closed')
       if (this.#corruption !== null)
@@ -218,6 +219,8 @@ export class Log implements PartitionLog {
     const { state } = this
     this.#persistedBeforeWrite = this.persistedOffset
     for (const append of appends) {
+      assert(state.writtenOffset <= append.endOffset, 'appends are written in the order of their offsets')
+      assert(append.endOffset <= state.logEndOffset, 'nothing is written beyond the log end offset')
       this.recoveryTracker.onWritten(append)
       state.writtenOffset = append.endOffset
     }
@@ -237,6 +240,8 @@ export class Log implements PartitionLog {
     const { state } = this
     const first = appends[0]
     if (first === undefined) return
+    assert(state.writtenOffset <= first.endOffsetBefore, 'a written record is never rolled back')
+
     for (const append of appends.toReversed()) {
       for (const change of append.producerChanges.toReversed()) state.producers.undo(change)
       append.segment.sizeBytes = append.position
@@ -260,6 +265,7 @@ export class Log implements PartitionLog {
   }
 
   #onDurable(offset: number): void {
+    assert(offset <= this.state.writtenOffset, 'a record is written before it is durable')
     this.recoveryTracker.onDurable()
     this.#listener.onDurable(offset)
     if (this.#durableWaiters.length === 0) return

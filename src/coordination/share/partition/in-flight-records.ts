@@ -1,4 +1,5 @@
 /** The delivery state of each offset between a share partition's start and end offsets, as contiguous ranges. */
+import { assert } from '../../../common/assert.ts'
 import { deliveryState, type StateBatch } from '../state-batches.ts'
 
 export interface Delivery {
@@ -77,8 +78,9 @@ export class InFlightRecords {
     return found
   }
 
-  /** Also moves the start offset past complete records. `firstOffset` must not be below it. */
+  /** Also moves the start offset past complete records. */
   set(firstOffset: number, lastOffset: number, delivery: Delivery): void {
+    assert(this.#startOffset <= firstOffset && firstOffset <= lastOffset, 'only records in flight change')
     const ranges = this.#ranges
     if (firstOffset > this.endOffset) this.set(this.endOffset, firstOffset - 1, NEVER_DELIVERED)
     // The ranges that hold the neighbouring offsets are replaced too: each is either shortened or absorbed.

@@ -9,6 +9,7 @@
  * client. Unlike in Kafka this includes acquisitions, so a deposed leader cannot deliver what its successor has
  * completed, and no two deliveries of a record have the same delivery count.
  */
+import { assert } from '../../../common/assert.ts'
 import type { ShareConfigs } from '../../groups/share/share-configs.ts'
 import { appendBatch, deliveryState, mergeBatches, type StateBatch } from '../state-batches.ts'
 import {
@@ -46,6 +47,13 @@ export interface SharePartitionUpdate {
 }
 
 const { available, acquired, acknowledged, archiving, archived } = deliveryState
+
+/** The diagram above, and `skip`. Complete records never change. */
+const VALID_NEXT: Readonly<Record<number, readonly number[]>> = {
+  [available]: [acquired, archived],
+  [acquired]: [available, acknowledged, archiving, archived],
+  [archiving]: [archived],
+}
 
 /** Reserved records are acquired too, but their member has not received them yet. */
 function isLockedBy(range: InFlightRange, memberId: string): boolean {
@@ -184,7 +192,14 @@ export class SharePartition {
 
   /** The dead letters of these records are written. */
   archive(ranges: readonly AcquiredRange[]): void {
-    for (const range of ranges) this.#moveTo(archived, range)
+    for (const range of ranges) {
+      const current = this.#records.between(range.firstOffset, range.lastOffset)
+      assert(
+        current.every((one) => one.deliveryState === archiving),
+        'only records that wait for a dead letter get one',
+      )
+      this.#moveTo(archived, range)
+    }
   }
 
   /** Returns the changes since the last call. */
@@ -245,8 +260,14 @@ export class SharePartition {
 
   /** Locks do not outlive the leader, so acquired records are stored as available. */
   #change(firstOffset: number, lastOffset: number, delivery: Delivery): void {
-    this.#records.set(firstOffset, lastOffset, delivery)
     const { deliveryState: state, deliveryCount } = delivery
+    for (const current of this.#records.between(firstOffset, lastOffset))
+      assert(
+        VALID_NEXT[current.deliveryState]?.includes(state) === true,
+        "a record's delivery state follows the diagram",
+      )
+
+    this.#records.set(firstOffset, lastOffset, delivery)
     appendBatch(this.#changes, {
       firstOffset,
       lastOffset,
