@@ -1,6 +1,10 @@
 /** Assembles a SQL server. */
+
 import { Client } from '../../client/client.ts'
+import { messageOf } from '../../common/errors.ts'
 import type { Resources } from '../../common/resources.ts'
+import type { Log } from '../../runtime/log.ts'
+import { repeat } from '../../runtime/waiting.ts'
 import { ensureCompactedTopic, whenReachable } from '../common/compacted-topic.ts'
 import { acceptJson } from '../common/http/json-body.ts'
 import { createHttpServer } from '../common/http/server.ts'
@@ -13,17 +17,18 @@ import {
   type ServiceDefinition,
 } from '../common/service.ts'
 import { ConnectClient } from './api/connectors.ts'
-import { mapError } from './api/errors.ts'
+import { createRoutes, mapError } from './api/errors.ts'
+import { addInfoRoutes } from './api/info-routes.ts'
 import { addInsertsRoute } from './api/inserts-route.ts'
 import { addQueryRoutes } from './api/query-routes.ts'
-import { addInfoRoutes, addStatementRoute } from './api/routes.ts'
+import { addStatementRoute } from './api/routes.ts'
 import { noSchemas, registrySchemas } from './formats/schema-store.ts'
 import { FunctionLibrary } from './functions/library.ts'
 import { loadFunctions } from './functions/user-defined.ts'
 import { SQL_LENGTH_MAX } from './limits.ts'
 import { Applications } from './server/applications.ts'
 import { CommandLog } from './server/command-log.ts'
-import { sqlConfigOf } from './server/config.ts'
+import { type SqlConfig, sqlConfigOf } from './server/config.ts'
 import { Engine } from './server/engine.ts'
 import { runQueriesFile } from './server/headless.ts'
 import { addMetrics } from './server/metrics.ts'
@@ -34,75 +39,109 @@ import { TransientQueries } from './server/transient-queries.ts'
 const START_TIMEOUT_MS = 60_000
 const SWEEP_INTERVAL_MS = 300_000
 
+const HTTP_OPTIONS = {
+  title: 'Sluice SQL',
+  defaultPort: 8088,
+  bodyBytesMax: 2 * SQL_LENGTH_MAX,
+  hasStreamedRequests: true,
+  servesHttp2: true,
+  internalPath: PEER_PATH,
+  mapError,
+}
+
+/** Reads the configs of the cluster, the registry and Connect, and loads the user's functions. It contacts no server. */
+async function loadDependencies(context: ServiceContext, config: SqlConfig) {
+  const { world } = context
+  // Without `security.protocol`, the plain `ssl.*` configs are only the listener's.
+  const clientPrefix = context.config.text('security.protocol') ? '' : 'ksql.streams.'
+  const connection = await kafkaConnection(context, clientPrefix, 'bootstrap.servers')
+  const registryConfig = context.config.alsoWithout('ksql.', /^schema\.registry\.(url|basic\.auth\.|ssl\.)/)
+  const registry = await registryClientOf(registryConfig, world)
+  const connect = new ConnectClient(config.connectUrl)
+  const userDefined = config.extensionDir === null ? [] : await loadFunctions(config.extensionDir)
+  return { connection, registry, connect, functions: new FunctionLibrary(userDefined, world) }
+}
+
+async function loadCommands(
+  client: Client,
+  config: SqlConfig,
+  { log, world }: ServiceContext,
+  resources: Resources,
+): Promise<CommandLog> {
+  const topic = { name: `${config.prefix}commands`, replicationFactor: config.replicationFactor }
+  await whenReachable(() => ensureCompactedTopic(client, topic, log), START_TIMEOUT_MS, world.clock, log)
+  const commands = resources.add(new CommandLog(client, world, topic.name))
+  await commands.load()
+  return commands
+}
+
+/** Keeps the running queries in line with the catalog, and removes what ended ones have left behind. */
+function runQueries(
+  { applications, commands, queries, world }: Engine,
+  log: Log,
+  resources: Resources,
+): void {
+  commands.onChange = () => queries.follow(commands.catalog)
+  commands.onChange()
+
+  const sweep = (): void =>
+    void applications
+      .sweep(commands.catalog)
+      .catch((error: unknown) =>
+        log.debug(`Did not look for the topics of ended queries: ${messageOf(error)}`),
+      )
+  const timer = repeat(world.clock, SWEEP_INTERVAL_MS, sweep)
+  resources.defer(() => timer.cancel())
+  sweep()
+}
+
 async function open(
   context: ServiceContext,
   resources: Resources,
 ): Promise<Pick<RunningService, 'url' | 'addresses' | 'failure'>> {
   const { log, world } = context
   const config = sqlConfigOf(context.config)
-  // Without `security.protocol`, the plain `ssl.*` configs are only the listener's.
-  const clientPrefix = context.config.text('security.protocol') ? '' : 'ksql.streams.'
-  const connection = await kafkaConnection(context, clientPrefix, 'bootstrap.servers')
-  const registry = await registryClientOf(
-    context.config.alsoWithout('ksql.', /^schema\.registry\.(url|basic\.auth\.|ssl\.)/),
-    world,
-  )
-  const connect = new ConnectClient(config.connectUrl)
-  const functions = new FunctionLibrary(
-    config.extensionDir === null ? [] : await loadFunctions(config.extensionDir),
-  )
-  const options = {
-    title: 'Sluice SQL',
-    defaultPort: 8088,
-    bodyBytesMax: 2 * SQL_LENGTH_MAX,
-    hasStreamedRequests: true,
-    servesHttp2: true,
-    internalPath: PEER_PATH,
-    mapError,
-  }
-  const http = await createHttpServer(context, options)
+  const { connection, registry, connect, functions } = await loadDependencies(context, config)
+  const http = await createHttpServer(context, HTTP_OPTIONS)
   http.checkConfigs()
   if (config.storage === 'memory')
     log.info('State is kept in memory, and is restored from the cluster at each start')
-  const client = resources.add(
-    new Client(resources.add(world.connect({ ...connection, clientId: 'sluice-sql' }))),
-  )
-  const topic = { name: `${config.prefix}commands`, replicationFactor: config.replicationFactor }
-  await whenReachable(() => ensureCompactedTopic(client, topic, log), START_TIMEOUT_MS, world.clock, log)
-  const commands = resources.add(new CommandLog(client, world.clock, topic.name))
-  await commands.load()
+
+  const cluster = resources.add(world.connect({ ...connection, clientId: 'sluice-sql' }))
+  const client = resources.add(new Client(cluster))
+  const commands = await loadCommands(client, config, context, resources)
+
   const { app } = http
   acceptJson(app, /^application\/(json|vnd\.ksql)/)
-  const peers = new Peers(app, http.listener, () => commands.secret)
+  const peers = new Peers(app, http.listener, world.http, () => commands.secret)
   const schemas = registry === null ? noSchemas : registrySchemas(registry)
-  const applications = new Applications(client, config, peers, log)
-  resources.add({ close: () => applications.cluster?.close() })
-  const queries = resources.add(new PersistentQueries(applications, { functions, schemas }, log))
+  const applications = new Applications(client, config, peers, context)
+  resources.defer(() => applications.cluster?.close())
+  const queries = resources.add(
+    new PersistentQueries({ applications, functions, schemas, clock: world.clock, log }),
+  )
   const engine = resources.add(
-    new Engine({ client, config, commands, functions, schemas, applications, queries }),
+    new Engine({ world, client, config, commands, functions, schemas, applications, queries }),
   )
   const services = { engine, connect, transient: new TransientQueries(engine, registry, log) }
+
+  const routes = createRoutes(app)
   addMetrics(http.metrics, queries, services.transient)
-  addInfoRoutes(app, services, () => peers.url)
+  addInfoRoutes(routes, engine, () => peers.url)
   if (config.queriesFile === null) {
-    addStatementRoute(app, services, log)
-    addQueryRoutes(app, services, log)
+    addStatementRoute(routes, services, log)
+    addQueryRoutes(routes, services, log)
     await addInsertsRoute(app, services, log)
   } else await runQueriesFile(config.queriesFile, engine)
+
   const bound = await resources.add(http).listen()
   // It closes before the listener, which would otherwise wait for push queries.
   resources.add(services.transient)
+
+  // A query advertises this server's URL, so none starts earlier.
   peers.url = bound.url
   applications.cluster = world.connect({ ...connection, clientId: bound.url })
-  commands.onChange = () => queries.follow(commands.catalog)
-  commands.onChange()
-  const sweep = (): void =>
-    void applications
-      .sweep(commands.catalog)
-      .catch((error: Error) => log.debug(`Did not look for the topics of ended queries: ${error.message}`))
-  const timer = setInterval(sweep, SWEEP_INTERVAL_MS)
-  resources.add({ close: () => clearInterval(timer) })
-  sweep()
+  runQueries(engine, log, resources)
   return { ...bound, failure: commands.failure }
 }
 

@@ -1,9 +1,11 @@
 /** `sluice sql` against a server that needs a login. The tests share its streams, and run in order. */
+
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { afterAll, expect, it, vi } from 'vitest'
 import { startCluster } from '../../../src/embedded/testing.ts'
+import { createNodeClock } from '../../../src/runtime/node/clock.ts'
 import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
 import { createAuthority, issueCertificate } from '../../../src/security/tls/certificates.ts'
 import { complete } from '../../../src/services/sql/client/completion.ts'
@@ -154,7 +156,7 @@ it('ends a push query on the server at SIGINT', async () => {
 it('redraws a live table over its last frame', async () => {
   const [frames, printed] = [[], []]
   const columns = ['K', 'N'].map((name) => ({ name, isNumeric: false }))
-  const screen = { rows: 24, write: (text) => frames.push(text) }
+  const screen = { clock: createNodeClock(), rows: 24, write: (text) => frames.push(text) }
   const printer = livePrinter(
     { columns, keyColumns: [0], isPush: true },
     async (lines) => printed.push(...lines),

@@ -4,7 +4,7 @@ import { nodeHttpClient } from '../../../runtime/node/http/client.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { SqlError } from '../errors.ts'
 import type { StatementOf } from '../syntax/ast.ts'
-import type { Entity } from './descriptions.ts'
+import type { Entity } from './entities.ts'
 
 interface Status {
   readonly type: string

@@ -1,6 +1,7 @@
 /** What a request's statements are executed with. */
+
+import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
-import { isObject } from '../../common/http/json-body.ts'
 import type { Engine } from '../server/engine.ts'
 import type { TransientQueries } from '../server/transient-queries.ts'
 import { Session } from '../session.ts'
@@ -18,29 +19,44 @@ export interface StatementContext extends Services {
   readonly signal: AbortSignal
 }
 
-function entriesOf(body: Readonly<Record<string, unknown>>, field: string): [string, string][] {
-  const given = body[field] ?? {}
-  if (!isObject(given)) throw new HttpError(40_000, `${field} must be an object.`)
-  return Object.entries(given).map(([name, value]) => {
-    if (typeof value === 'object')
-      throw new HttpError(40_000, `The values of ${field} must be strings, numbers or booleans.`)
-    return [name, String(value)]
-  })
-}
+const text = s.rewritten((value) => (typeof value === 'string' ? value : undefined), s.optional(s.string))
+const values = s.withDefault(s.record(s.scalar), {})
 
 /** `/ksql` and `/query` name the fields differently from `/query-stream`, and clients mix them up. */
+export const statementRequest = s.named(
+  'StatementRequest',
+  s.object({
+    ksql: s.described('The SQL.', text),
+    sql: s.described('Another name for ksql.', text),
+    streamsProperties: values,
+    properties: s.described('Another name for streamsProperties.', values),
+    sessionVariables: values,
+    commandSequenceNumber: s.described(
+      'The server first applies the commands up to this one.',
+      s.withDefault(
+        s.custom(s.integer.json, 'a number', (value) => Number(value)),
+        -1,
+      ),
+    ),
+  }),
+)
+
+export type StatementRequest = s.Infer<typeof statementRequest>
+
 export async function openSession(
-  body: unknown,
+  request: StatementRequest,
   { engine }: Services,
 ): Promise<{ sql: string; session: Session }> {
-  const sql = isObject(body) ? (body.ksql ?? body.sql) : undefined
-  if (!isObject(body) || typeof sql !== 'string')
+  const sql = request.ksql ?? request.sql
+  if (sql === undefined)
     throw new HttpError(40_000, 'The body must be a JSON object with the statement in "ksql" or "sql".')
+
   const session = new Session(engine.config.defaults)
-  for (const [name, value] of [...entriesOf(body, 'streamsProperties'), ...entriesOf(body, 'properties')])
+  for (const [name, value] of [request.streamsProperties, request.properties].flatMap(Object.entries))
     session.set({ scope: 'property', name, value })
-  for (const [name, value] of entriesOf(body, 'sessionVariables'))
+  for (const [name, value] of Object.entries(request.sessionVariables))
     session.set({ scope: 'variable', name, value })
-  if (Number(body.commandSequenceNumber ?? -1) >= engine.catalog.sequence) await engine.commands.catchUp()
+
+  if (request.commandSequenceNumber >= engine.catalog.sequence) await engine.commands.catchUp()
   return { sql, session }
 }

@@ -1,14 +1,22 @@
 /** Streams, tables and queries in the JSON of ksqlDB's API. */
+
 import { type Catalog, type PersistentQuery, queriesReading, queriesWriting } from '../catalog/catalog.ts'
 import type { Source, SourceColumn } from '../catalog/source.ts'
 import { inputsOf, type Step } from '../planner/plan.ts'
 import type { Engine } from '../server/engine.ts'
 import { printExpression } from '../syntax/expressions.ts'
 import { type Field, printField, type SqlType } from '../types/sql-types.ts'
+import type {
+  FieldInfo,
+  OffsetSummary,
+  QueryDescription,
+  RunningQuery,
+  SchemaInfo,
+  SourceDescription,
+  SourceInfo,
+} from './entities.ts'
 
-export type Entity = Readonly<Record<string, unknown>>
-
-export function schemaInfo(type: SqlType): Entity {
+export function schemaInfo(type: SqlType): SchemaInfo {
   const member = type.kind === 'ARRAY' ? type.item : type.kind === 'MAP' ? type.value : null
   return {
     type: type.kind,
@@ -19,16 +27,16 @@ export function schemaInfo(type: SqlType): Entity {
   }
 }
 
-export function fieldInfo({ name, type, role, headerKey }: Field & Partial<SourceColumn>): Entity {
+export function fieldInfo({ name, type, role, headerKey }: Field & Partial<SourceColumn>): FieldInfo {
   return {
     name,
     schema: schemaInfo(type),
-    type: role === 'key' ? 'KEY' : role === 'headers' ? 'HEADER' : undefined,
+    type: role && ({ key: 'KEY', headers: 'HEADER', value: undefined } as const)[role],
     headerKey,
   }
 }
 
-export function sourceInfo({ kind, name, topic, keyFormat, valueFormat, window }: Source): Entity {
+export function sourceInfo({ kind, name, topic, keyFormat, valueFormat, window }: Source): SourceInfo {
   return {
     type: kind,
     name,
@@ -43,7 +51,7 @@ export function sourceInfo({ kind, name, topic, keyFormat, valueFormat, window }
 export function runningQuery(
   { id, statement, plan, reads, writes }: PersistentQuery,
   { queries }: Engine,
-): Entity {
+): RunningQuery {
   const state = queries.runs.get(id)?.state ?? 'RUNNING'
   const sinks =
     plan.sink === null
@@ -60,7 +68,10 @@ export function runningQuery(
   }
 }
 
-async function offsetSummary(query: PersistentQuery, { client, applications }: Engine): Promise<Entity> {
+async function offsetSummary(
+  query: PersistentQuery,
+  { client, applications }: Engine,
+): Promise<OffsetSummary> {
   const groupId = applications.idOf(query)
   const byTopic = Map.groupBy(await client.admin.listGroupLag(groupId), ({ topic }) => topic)
   const topicSummaries = [...byTopic].map(([kafkaTopic, partitions]) => ({
@@ -79,7 +90,7 @@ export async function sourceDescription(
   isExtended: boolean,
   catalog: Catalog,
   engine: Engine,
-): Promise<Entity> {
+): Promise<SourceDescription> {
   const { name, kind, topic, window, columns, timestamp, statement } = source
   const readers = queriesReading(catalog, name)
   const writers = queriesWriting(catalog, name)
@@ -130,21 +141,25 @@ function detailOf(step: Step): string {
       return step.calls.map(printExpression).join(', ')
     case 'rekey':
       return step.keys.map(printExpression).join(', ') || 'NULL'
-    case 'aggregate':
-      return `${step.calls.map(printExpression).join(', ')} by ${step.groupBy.map(printExpression).join(', ')}${step.windows ? `, ${step.windows.kind} ${step.windows.sizeMs} ms with a grace of ${step.windows.graceMs} ms` : ''}`
+    case 'aggregate': {
+      const { calls, groupBy, windows } = step
+      const window = windows
+        ? `, ${windows.kind} ${windows.sizeMs} ms with a grace of ${windows.graceMs} ms`
+        : ''
+      return `${calls.map(printExpression).join(', ')} by ${groupBy.map(printExpression).join(', ')}${window}`
+    }
     default:
       return 'type' in step ? `${step.type}, ${step.name}` : step.name
   }
 }
 
 export function executionPlan(step: Step, indent = ''): string {
-  return `${indent} > [ ${step.kind.toUpperCase()} ] | ${detailOf(step)}\n${inputsOf(step)
-    .map((input) => executionPlan(input, `${indent}  `))
-    .join('')}`
+  const inputs = inputsOf(step).map((input) => executionPlan(input, `${indent}  `))
+  return `${indent} > [ ${step.kind.toUpperCase()} ] | ${detailOf(step)}\n${inputs.join('')}`
 }
 
 /** For each query, the servers that are members of its group. */
-export async function hostsOf(
+export async function fetchHosts(
   queries: readonly PersistentQuery[],
   { client, applications }: Engine,
 ): Promise<string[][]> {
@@ -162,10 +177,10 @@ export async function queryDescription(
   query: PersistentQuery,
   topology: string,
   engine: Engine,
-): Promise<Entity> {
+): Promise<QueryDescription> {
   const { id, statement, plan, reads, properties } = query
   const run = engine.queries.runs.get(id)
-  const [hosts = []] = run === undefined ? [] : await hostsOf([query], engine)
+  const [hosts = []] = run === undefined ? [] : await fetchHosts([query], engine)
   return {
     id,
     statementText: statement,

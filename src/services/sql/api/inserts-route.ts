@@ -1,8 +1,11 @@
 /** `POST /inserts-stream`: a line with the target, and then a row per line. Each row is acknowledged once it is stored. */
+
 import type { Readable } from 'node:stream'
 import type { FastifyInstance } from 'fastify'
 import type { Log } from '../../../runtime/log.ts'
 import { isJsonObject, type Json } from '../../../serde/json.ts'
+import { type Exchange, RESPONDED } from '../../common/http/api/routes.ts'
+import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { isObject, parseJsonBody } from '../../common/http/json-body.ts'
 import { requireSource } from '../catalog/catalog.ts'
@@ -13,11 +16,22 @@ import { type InsertedRow, insertableColumn, insertedRow } from '../planner/inse
 import { Cursor } from '../syntax/cursor.ts'
 import { jsonReader, readJson } from '../types/json-readers.ts'
 import type { Services } from './context.ts'
-import { errorBody } from './errors.ts'
+import { createRoutes, errorBody } from './errors.ts'
 import { DELIMITED } from './query-routes.ts'
 import { JsonStream, lifetimeOf } from './streaming.ts'
 
 const NEWLINE = 0x0a
+
+const acknowledgement = s.named(
+  'InsertAcknowledgement',
+  s.object({
+    status: s.choice(['ok', 'error']),
+    seq: s.natural,
+    '@type': s.optional(s.string),
+    error_code: s.optional(s.integer),
+    message: s.optional(s.string),
+  }),
+)
 
 /** The lines that each chunk completes. */
 async function* linesOf(body: Readable): AsyncGenerator<Buffer[]> {
@@ -55,7 +69,7 @@ async function openTarget(line: Buffer, { engine }: Services): Promise<(json: Js
   if (!isObject(options) || typeof options.target !== 'string')
     throw new HttpError(40_000, 'The first line must be a JSON object with a "target".')
   const source = requireSource(await engine.commands.catchUp(), new Cursor(options.target).peek().text)
-  const write = await engine.writerOf(source)
+  const write = await engine.openWriter(source)
   return (json) => write(rowOf(json, source))
 }
 
@@ -90,40 +104,59 @@ async function insertAll(
   return { acks: acks.map((ack) => JSON.stringify(ack)), isOk: acks.every((ack) => !('message' in ack)) }
 }
 
+async function insertStream(
+  { request, reply }: Exchange,
+  services: Services,
+  log: Log,
+): Promise<typeof RESPONDED> {
+  const isArray = request.headers.accept === 'application/json'
+  const encoding = { type: isArray ? 'application/json' : DELIMITED, isArray }
+  let insert: ((json: Json) => Promise<unknown>) | undefined
+  let stream: JsonStream | undefined
+  let seq = 0
+
+  try {
+    for await (const all of linesOf(request.raw)) {
+      const lines = all.filter((line) => line.toString().trim() !== '')
+      if (insert === undefined && lines.length === 0) continue
+      insert ??= await openTarget(lines.shift() as Buffer, services)
+      stream ??= new JsonStream(reply, encoding, services.engine.world.clock, lifetimeOf(reply).signal)
+
+      const { acks, isOk } = await insertAll(lines, insert, seq, log)
+      seq += acks.length
+      await stream.write(acks)
+      if (!isOk) break
+    }
+    if (stream === undefined) throw new HttpError(40_000, 'The body is empty.')
+    stream.end()
+  } catch (error) {
+    if (stream === undefined) throw error
+    if (!request.raw.destroyed || request.raw.complete)
+      stream.end([JSON.stringify({ status: 'error', seq, ...errorBody(error, log).body })])
+  } finally {
+    request.raw.resume()
+  }
+  return RESPONDED
+}
+
 export async function addInsertsRoute(parent: FastifyInstance, services: Services, log: Log): Promise<void> {
   await parent.register(async (app) => {
     app.removeAllContentTypeParsers()
     app.addContentTypeParser(/^application\/(json|vnd\.ksql)/, (_request, body, done) => done(null, body))
-    app.post('/inserts-stream', async (request, reply) => {
-      const isArray = request.headers.accept === 'application/json'
-      let insert: ((json: Json) => Promise<unknown>) | undefined
-      let stream: JsonStream | undefined
-      let seq = 0
-      try {
-        for await (const all of linesOf(request.raw)) {
-          const lines = all.filter((line) => line.toString().trim() !== '')
-          if (insert === undefined && lines.length === 0) continue
-          insert ??= await openTarget(lines.shift() as Buffer, services)
-          stream ??= new JsonStream(
-            reply,
-            isArray ? 'application/json' : DELIMITED,
-            isArray,
-            lifetimeOf(reply).signal,
-          )
-          const { acks, isOk } = await insertAll(lines, insert, seq, log)
-          seq += acks.length
-          await stream.write(acks)
-          if (!isOk) break
-        }
-        if (stream === undefined) throw new HttpError(40_000, 'The body is empty.')
-        stream.end()
-      } catch (error) {
-        if (stream === undefined) throw error
-        if (!request.raw.destroyed || request.raw.complete)
-          stream.end([JSON.stringify({ status: 'error', seq, ...errorBody(error, log).body })])
-      } finally {
-        request.raw.resume()
-      }
-    })
+    createRoutes(app).add(
+      'POST /inserts-stream',
+      {
+        id: 'insertRows',
+        summary: 'Insert rows, each of which is acknowledged when it is stored',
+        body: s.described(
+          'The first line. Each further line is a row, as an object.',
+          s.object({ target: s.string }),
+        ),
+        readsOwnBody: true,
+        response: s.described('In the delimited form, each item is a line.', s.array(acknowledgement)),
+        produces: ['application/json', DELIMITED],
+      },
+      (exchange) => insertStream(exchange, services, log),
+    )
   })
 }

@@ -1,4 +1,5 @@
 /** SHOW, DESCRIBE and EXPLAIN. */
+
 import { existingOnly } from '../../../client/admin/batch.ts'
 import { type PersistentQuery, requireSource } from '../catalog/catalog.ts'
 import { SqlError } from '../errors.ts'
@@ -12,14 +13,8 @@ import { planSelect, sourceNamesOf } from '../planner/select.ts'
 import { PROPERTIES } from '../session.ts'
 import type { Listing, SourceKind, Statement } from '../syntax/ast.ts'
 import type { StatementContext } from './context.ts'
-import {
-  type Entity,
-  queryDescription,
-  runningQuery,
-  schemaInfo,
-  sourceDescription,
-  sourceInfo,
-} from './descriptions.ts'
+import { queryDescription, runningQuery, schemaInfo, sourceDescription, sourceInfo } from './descriptions.ts'
+import type { Entity, QueryDescription, RunningQuery } from './entities.ts'
 
 /** What applies to a property that neither the session nor the server sets. */
 const PRESETS: Readonly<Record<string, string>> = {
@@ -28,10 +23,17 @@ const PRESETS: Readonly<Record<string, string>> = {
   'commit.interval.ms': '100',
   'ksql.persistence.default.format.key': 'KAFKA',
 }
-const HIDDEN_TOPICS = /^(_sluice-sql-|_confluent|__|_schemas$|connect-(configs|offsets|status(es)?)$)/
+const HIDDEN_PREFIXES = ['_sluice-sql-', '_confluent', '__']
+const HIDDEN_TOPICS = ['_schemas', 'connect-configs', 'connect-offsets', 'connect-status', 'connect-statuses']
+
+const isHidden = (topic: string): boolean =>
+  HIDDEN_TOPICS.includes(topic) || HIDDEN_PREFIXES.some((prefix) => topic.startsWith(prefix))
 
 /** Without the sink, whose serializers would register schemas. */
-async function describeQuery(query: PersistentQuery, { engine }: StatementContext): Promise<Entity> {
+async function describeQuery(
+  query: PersistentQuery,
+  { engine }: StatementContext,
+): Promise<QueryDescription> {
   const { functions, schemas } = engine
   const topology = await buildTopology(
     { ...query.plan, sink: null },
@@ -78,16 +80,18 @@ async function listQueries(isExtended: boolean, context: StatementContext): Prom
       '@type': 'query_descriptions',
       queryDescriptions: await Promise.all(queries.map((query) => describeQuery(query, context))),
     }
-  const pushed = [...transient.running].map(([id, { text, reads }]) => ({
-    id,
-    queryString: text,
-    sinks: [],
-    sinkKafkaTopics: [],
-    sources: reads,
-    statusCount: { RUNNING: 1 },
-    queryType: 'PUSH',
-    state: 'RUNNING',
-  }))
+  const pushed = [...transient.running].map(
+    ([id, { text, reads }]): RunningQuery => ({
+      id,
+      queryString: text,
+      sinks: [],
+      sinkKafkaTopics: [],
+      sources: reads,
+      statusCount: { RUNNING: 1 },
+      queryType: 'PUSH',
+      state: 'RUNNING',
+    }),
+  )
   return { '@type': 'queries', queries: [...queries.map((query) => runningQuery(query, engine)), ...pushed] }
 }
 
@@ -97,7 +101,7 @@ async function listTopics(
   { engine: { client } }: StatementContext,
 ): Promise<Entity> {
   const names = (await client.admin.listTopics({ includeInternal: true }))
-    .filter((name) => showsAll || !HIDDEN_TOPICS.test(name))
+    .filter((name) => showsAll || !isHidden(name))
     .sort()
   const details = names.length === 0 ? [] : await existingOnly(client.admin.describeTopics(names))
   const groupIds = isExtended ? (await client.admin.listGroups()).map(({ groupId }) => groupId) : []
@@ -158,12 +162,12 @@ export async function show(
   switch (listing) {
     case 'STREAMS':
     case 'TABLES': {
-      const [kind, name] = [listing === 'STREAMS' ? 'STREAM' : 'TABLE', listing.toLowerCase()] as const
+      const kind = listing === 'STREAMS' ? 'STREAM' : 'TABLE'
       if (isExtended) return await describeSources(kind, true, context)
-      return {
-        '@type': name,
-        [name]: [...catalog.sources.values()].filter((source) => source.kind === kind).map(sourceInfo),
-      }
+      const sources = [...catalog.sources.values()].filter((source) => source.kind === kind).map(sourceInfo)
+      return kind === 'STREAM'
+        ? { '@type': 'streams', streams: sources }
+        : { '@type': 'tables', tables: sources }
     }
     case 'QUERIES':
       return await listQueries(isExtended, context)

@@ -1,6 +1,10 @@
 /** `POST /query` and `POST /query-stream`, which send the same rows in different forms. */
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+
+import type { FastifyReply, FastifyRequest } from 'fastify'
+import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
+import { type Exchange, RESPONDED, type Routes } from '../../common/http/api/routes.ts'
+import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { isObject } from '../../common/http/json-body.ts'
 import { SqlError } from '../errors.ts'
@@ -8,12 +12,29 @@ import type { QueryResult, ResultRow } from '../server/results.ts'
 import { splitStatements } from '../syntax/lexer.ts'
 import { jsonWriter } from '../types/json-writers.ts'
 import { printField, printType } from '../types/sql-types.ts'
-import { openSession, type Services } from './context.ts'
-import { errorBody } from './errors.ts'
+import { openSession, type Services, type StatementRequest, statementRequest } from './context.ts'
+import { apiError, errorBody, statementError } from './errors.ts'
 import { JsonStream, lifetimeOf } from './streaming.ts'
 
 export const DELIMITED = 'application/vnd.ksqlapi.delimited.v1'
 const VERSION_1 = 'application/vnd.ksql.v1+json'
+
+const values = s.array(s.unknown)
+const version1Item = s.named(
+  'QueryItem',
+  s.object({
+    header: s.optional(
+      s.object({ queryId: s.string, schema: s.string, keyColumns: s.optional(s.array(s.natural)) }),
+    ),
+    row: s.optional(s.object({ columns: values, tombstone: s.optional(s.boolean) })),
+    finalMessage: s.optional(s.string),
+    errorMessage: s.optional(apiError),
+  }),
+)
+const version2Header = s.named(
+  'QueryHeader',
+  s.object({ queryId: s.nullable(s.string), columnNames: s.array(s.string), columnTypes: s.array(s.string) }),
+)
 
 interface Encoding {
   readonly type: string
@@ -75,12 +96,13 @@ function version2(result: QueryResult, isArray: boolean): Encoding {
 
 async function start(
   request: FastifyRequest,
+  body: StatementRequest,
   services: Services,
   stop: AbortController,
 ): Promise<QueryResult> {
   if (request.headers.accept?.includes('protobuf'))
     throw new HttpError(40_600, 'Results are sent only as JSON.')
-  const { sql, session } = await openSession(request.body, services)
+  const { sql, session } = await openSession(body, services)
   const [first, second] = splitStatements(sql)
   if (first === undefined || second !== undefined) throw new SqlError('Send exactly one statement')
   const { statement, text } = session.parse(first.text, services.engine.catalog)
@@ -94,12 +116,12 @@ async function respond(
   result: QueryResult,
   encoding: Encoding,
   stop: AbortController,
-  log: Log,
+  { clock, log }: { readonly clock: Clock; readonly log: Log },
 ): Promise<void> {
   const batches = result.batches[Symbol.asyncIterator]()
   // A pull query usually fails before its first rows, and can then still get an error status.
   let next = result.kind.endsWith('pull') ? await batches.next() : null
-  const stream = new JsonStream(reply, encoding.type, encoding.isArray, stop.signal)
+  const stream = new JsonStream(reply, encoding, clock, stop.signal)
   let count = 0
   let pending = encoding.header
   try {
@@ -125,39 +147,76 @@ async function respond(
   }
 }
 
-export function addQueryRoutes(app: FastifyInstance, services: Services, log: Log): void {
-  const route = (path: string, encodingOf: (result: QueryResult, accept: string) => Encoding): void => {
-    app.post(path, async (request, reply) => {
-      const stop = lifetimeOf(reply)
-      try {
-        const result = await start(request, services, stop)
-        await respond(reply, result, encodingOf(result, request.headers.accept ?? ''), stop, log)
-      } catch (error) {
-        const { status, body } = errorBody(error, log)
-        const statementText = isObject(request.body) ? (request.body.ksql ?? request.body.sql) : undefined
-        if (!reply.sent)
-          await reply
-            .code(status)
-            .send(
-              body.error_code === 40_001
-                ? { ...body, '@type': 'statement_error', statementText, entities: [] }
-                : body,
-            )
+export function addQueryRoutes(routes: Routes, services: Services, log: Log): void {
+  const { clock } = services.engine.world
+  const reporting = routes.around(async ({ request, reply }, next) => {
+    try {
+      return await next({})
+    } catch (error) {
+      const { status, body } = errorBody(error, log)
+      if (reply.sent) return RESPONDED
+      const statementText = isObject(request.body) ? (request.body.ksql ?? request.body.sql) : undefined
+      const details = body.error_code === 40_001 && {
+        '@type': 'statement_error',
+        statementText,
+        entities: [],
       }
-    })
-  }
-  route('/query', (result, accept) =>
-    version1(result, accept.includes(VERSION_1) ? VERSION_1 : 'application/json'),
-  )
-  route('/query-stream', (result, accept) =>
-    accept.includes(VERSION_1)
-      ? version1(result, VERSION_1)
-      : version2(result, !accept.includes(DELIMITED) && accept.includes('application/json')),
-  )
-  app.post('/close-query', async ({ body }, reply) => {
-    const id = isObject(body) ? body.queryId : undefined
-    if (typeof id !== 'string' || !services.transient.terminate(id))
-      throw new HttpError(40_000, 'No push query with this queryId runs on this server.')
-    return await reply.send()
+      void reply.code(status).send({ ...body, ...details })
+      return RESPONDED
+    }
   })
+  const running =
+    (encodingOf: (result: QueryResult, accept: string) => Encoding) =>
+    async ({
+      request,
+      reply,
+      body,
+    }: Exchange & { readonly body: StatementRequest }): Promise<typeof RESPONDED> => {
+      const stop = lifetimeOf(reply)
+      const result = await start(request, body, services, stop)
+      await respond(reply, result, encodingOf(result, request.headers.accept ?? ''), stop, { clock, log })
+      return RESPONDED
+    }
+
+  reporting.add(
+    'POST /query',
+    {
+      id: 'query',
+      summary: 'Run one SELECT or PRINT, and stream its result as an array',
+      body: statementRequest,
+      response: s.described('PRINT responds with lines of text instead.', s.array(version1Item)),
+      produces: ['application/json', VERSION_1, 'text/plain'],
+      error: statementError,
+    },
+    running((result, accept) =>
+      version1(result, accept.includes(VERSION_1) ? VERSION_1 : 'application/json'),
+    ),
+  )
+  reporting.add(
+    'POST /query-stream',
+    {
+      id: 'queryStream',
+      summary: 'Run one SELECT or PRINT, and stream a header and its rows',
+      body: statementRequest,
+      response: s.described(
+        'In the delimited form, each item is a line.',
+        s.array(s.union(version2Header, values, apiError, version1Item)),
+      ),
+      produces: ['application/json', DELIMITED, VERSION_1, 'text/plain'],
+      error: statementError,
+    },
+    running((result, accept) =>
+      accept.includes(VERSION_1)
+        ? version1(result, VERSION_1)
+        : version2(result, !accept.includes(DELIMITED) && accept.includes('application/json')),
+    ),
+  )
+  routes.add(
+    'POST /close-query',
+    { id: 'closeQuery', summary: 'End a push query', body: s.object({ queryId: s.string }), statuses: [200] },
+    ({ body }) => {
+      if (!services.transient.terminate(body.queryId))
+        throw new HttpError(40_000, 'No push query with this queryId runs on this server.')
+    },
+  )
 }

@@ -1,5 +1,5 @@
 /** Executes the statements of `POST /ksql`. */
-import { setTimeout as sleep } from 'node:timers/promises'
+import { pause } from '../../../runtime/waiting.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { requireSource } from '../catalog/catalog.ts'
 import { WithClause } from '../catalog/with-clause.ts'
@@ -8,7 +8,7 @@ import { type CommandStatement, isCommand } from '../planner/commands.ts'
 import { checkWritable, evaluateValues, insertedRow } from '../planner/insert-values.ts'
 import type { Statement, StatementOf } from '../syntax/ast.ts'
 import type { StatementContext } from './context.ts'
-import type { Entity } from './descriptions.ts'
+import type { Entity } from './entities.ts'
 import { describeFunction, describeSource, describeSources, explain, show } from './listings.ts'
 
 const ASSERT_TIMEOUT_MS = 1_000
@@ -34,49 +34,52 @@ async function command(
   }
 }
 
-/** `problemOf` returns null once the assertion holds. */
+/** `findProblem` returns null once the assertion holds. */
 async function eventually(
   timeoutMs: number | null,
-  problemOf: () => Promise<string | null>,
-  signal: AbortSignal,
+  findProblem: () => Promise<string | null>,
+  { engine, signal }: StatementContext,
 ): Promise<void> {
+  const { clock } = engine.world
   if ((timeoutMs ?? 0) > ASSERT_TIMEOUT_MS_MAX)
     throw new SqlError(`TIMEOUT is at most ${ASSERT_TIMEOUT_MS_MAX / 60_000} minutes`)
-  const deadlineMs = Date.now() + (timeoutMs ?? ASSERT_TIMEOUT_MS)
-  for (let problem = await problemOf(); problem !== null; problem = await problemOf()) {
-    if (Date.now() >= deadlineMs || signal.aborted) throw new HttpError(41_700, problem)
-    await sleep(ASSERT_POLL_MS)
+
+  const deadlineMs = clock.monotonicMs() + (timeoutMs ?? ASSERT_TIMEOUT_MS)
+  for (let problem = await findProblem(); problem !== null; problem = await findProblem()) {
+    if (clock.monotonicMs() >= deadlineMs || signal.aborted) throw new HttpError(41_700, problem)
+    await pause(clock, ASSERT_POLL_MS)
   }
 }
 
 async function assertTopic(
   { topic, exists, properties, timeoutMs }: StatementOf<'assert-topic'>,
-  { engine, signal }: StatementContext,
+  context: StatementContext,
 ): Promise<Entity> {
   const clause = new WithClause(properties, ['PARTITIONS', 'REPLICAS'])
-  const problemOf = async (): Promise<string | null> => {
-    const details = await engine.topics.describe(topic)
+  const findProblem = async (): Promise<string | null> => {
+    const details = await context.engine.topics.describe(topic)
     if ((details !== null) !== exists) return `Topic ${topic} ${exists ? 'does not exist' : 'exists'}`
     const mismatch = (['partitions', 'replicas'] as const).find(
       (name) => details !== null && (clause.integer(name.toUpperCase()) ?? details[name]) !== details[name],
     )
     return mismatch === undefined ? null : `Topic ${topic} has ${details?.[mismatch]} ${mismatch}`
   }
-  await eventually(timeoutMs, problemOf, signal)
+  await eventually(timeoutMs, findProblem, context)
   return { '@type': 'assert_topic', topicName: topic, exists }
 }
 
 async function assertSchema(
   { subject, id, exists, timeoutMs }: StatementOf<'assert-schema'>,
-  { engine: { schemas }, signal }: StatementContext,
+  context: StatementContext,
 ): Promise<Entity> {
-  const problemOf = async (): Promise<string | null> => {
+  const { schemas } = context.engine
+  const findProblem = async (): Promise<string | null> => {
     const isFound =
       (subject === null || (await schemas.latest(subject)) !== null) &&
       (id === null || (await schemas.byId(id, subject ?? undefined)) !== null)
     return isFound === exists ? null : `The schema ${exists ? 'does not exist' : 'exists'}`
   }
-  await eventually(timeoutMs, problemOf, signal)
+  await eventually(timeoutMs, findProblem, context)
   return { '@type': 'assert_schema', subject, id, exists }
 }
 
@@ -96,7 +99,8 @@ export async function executeStatement(
       const source = requireSource(engine.catalog, statement.name)
       checkWritable(source)
       const row = insertedRow(source, evaluateValues(statement, source, engine.functions))
-      await (await engine.writerOf(source))(row)
+      const write = await engine.openWriter(source)
+      await write(row)
       return null
     }
     case 'show':

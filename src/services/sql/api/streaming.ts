@@ -1,6 +1,10 @@
 /** Sends a response piece by piece, no faster than its client reads. */
+
 import { once } from 'node:events'
 import type { FastifyReply } from 'fastify'
+import { reportedElsewhere } from '../../../common/errors.ts'
+import type { Clock } from '../../../runtime/clock.ts'
+import { repeat } from '../../../runtime/waiting.ts'
 
 /** Keeps proxies from closing a quiet push query, and finds a client that has gone. */
 const KEEP_ALIVE_MS = 20_000
@@ -19,20 +23,28 @@ export class JsonStream {
   readonly #signal: AbortSignal
   #isEmpty = true
 
-  constructor(reply: FastifyReply, type: string, isArray: boolean, signal: AbortSignal) {
+  constructor(
+    reply: FastifyReply,
+    { type, isArray }: { readonly type: string; readonly isArray: boolean },
+    clock: Clock,
+    signal: AbortSignal,
+  ) {
     this.#response = reply.hijack().raw
     this.#isArray = isArray
     this.#signal = signal
     this.#response.writeHead(200, { ...(reply.getHeaders() as Record<string, string>), 'content-type': type })
+
     // Clients of the format with lines would take an empty one for a row.
-    const timer = isArray ? setInterval(() => this.#response.write('\n'), KEEP_ALIVE_MS) : undefined
-    this.#response.once('close', () => clearInterval(timer))
-    signal.addEventListener('abort', () => clearInterval(timer))
+    if (!isArray) return
+    const timer = repeat(clock, KEEP_ALIVE_MS, () => this.#response.write('\n'))
+    this.#response.once('close', () => timer.cancel())
+    signal.addEventListener('abort', () => timer.cancel())
   }
 
   async write(items: readonly string[]): Promise<void> {
-    if (items.length > 0 && !this.#response.write(this.#textOf(items)))
-      await once(this.#response, 'drain', { signal: this.#signal }).catch(() => {})
+    if (items.length === 0 || this.#response.write(this.#textOf(items))) return
+    // If the client leaves instead, the caller learns it from the signal.
+    await reportedElsewhere(once(this.#response, 'drain', { signal: this.#signal }))
   }
 
   end(items: readonly string[] = []): void {

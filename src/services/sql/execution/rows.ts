@@ -1,5 +1,7 @@
 /** The steps that need no state, as functions of a row. Topologies, push queries and pull queries all use them. */
+
 import type { RecordHeaders } from '../../../client/types.ts'
+import { messageOf } from '../../../common/errors.ts'
 import { UTC } from '../../../common/time-zone.ts'
 import type { Config } from '../catalog/declared-source.ts'
 import { columnsOf, type Source } from '../catalog/source.ts'
@@ -48,7 +50,7 @@ export function guarded(evaluate: Evaluator, expression: Expression, { report }:
     try {
       return evaluate(row)
     } catch (error) {
-      report(`Failed to evaluate ${text}: ${(error as Error).message}`)
+      report(`Failed to evaluate ${text}: ${messageOf(error)}`)
       return null
     }
   }
@@ -121,7 +123,7 @@ export function timestampReader(source: Source): ((record: InputRecord) => numbe
       if (ms < 0 || !Number.isSafeInteger(ms)) throw new EvaluationError(`it is ${value}`)
       return ms
     } catch (error) {
-      throw new TimestampError(`Column ${name} is not a valid timestamp: ${(error as Error).message}`)
+      throw new TimestampError(`Column ${name} is not a valid timestamp: ${messageOf(error)}`)
     }
   }
 }

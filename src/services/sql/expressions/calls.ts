@@ -1,4 +1,5 @@
 /** Chooses a function's overload, and converts the arguments. */
+import { messageOf } from '../../../common/errors.ts'
 import { EvaluationError, SqlError } from '../errors.ts'
 import type {
   Accumulator,
@@ -113,7 +114,7 @@ function resolve<Chosen extends Overload>(
   const result = overload.resultOf?.(types) ?? resolvePattern(signature.result, bindings)
   if ([...typesIn(result)].some(({ kind }) => kind === 'NULL'))
     throw new SqlError(`The type of ${printExpression(call)} is unknown. Cast the NULL to a type.`)
-  return { overload, parameters, operands, types, result }
+  return { overload, parameters, operands, types, result, world: scope.functions.world }
 }
 
 /** A table function evaluates to the array of its rows, or to null for none. */
@@ -133,8 +134,8 @@ export function compileCall(
       try {
         return !overload.takesNulls && values.includes(null) ? null : run(...(values as never[]))
       } catch (error) {
-        if (scope.report === undefined) throw new EvaluationError(`${call.name}: ${(error as Error).message}`)
-        scope.report(`Failed to evaluate ${printExpression(call)}: ${(error as Error).message}`)
+        if (scope.report === undefined) throw new EvaluationError(`${call.name}: ${messageOf(error)}`)
+        scope.report(`Failed to evaluate ${printExpression(call)}: ${messageOf(error)}`)
         return null
       }
     },

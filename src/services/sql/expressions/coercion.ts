@@ -31,6 +31,7 @@ function numberIn(text: string): Literal | null {
       ? { kind: 'literal', type: 'DECIMAL', text: String(Decimal.from(literal.text)) }
       : literal
   } catch {
+    // It is not a number, which the caller reports as a mismatch of types.
     return null
   }
 }

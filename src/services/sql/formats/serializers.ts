@@ -138,6 +138,7 @@ function registryReader(
       if (decoders.size >= WRITER_SCHEMAS_MAX) decoders.clear()
       decoder = open(id)
       decoders.set(id, decoder)
+      // The record fails with the error, and the next one asks the registry again.
       decoder.catch(() => decoders.delete(id))
     }
     return decoder instanceof Promise ? decoder.then((decode) => decode(payload)) : decoder(payload)

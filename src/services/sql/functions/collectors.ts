@@ -1,9 +1,16 @@
 /** The aggregates that keep values. */
+
 import { SqlError } from '../errors.ts'
 import { COLLECTED_ITEMS_DEFAULT } from '../limits.ts'
 import { arrayType, type SqlType, type SqlValue, type Struct, structType } from '../types/sql-types.ts'
 import { compareValues, distinct, equalValues, identityOf } from '../types/values.ts'
-import { type Accumulator, type AggregateFunction, type AggregateSite, aggregate } from './definition.ts'
+import {
+  type Accumulator,
+  type AggregateFunction,
+  type AggregateSite,
+  aggregate,
+  type FunctionWorld,
+} from './definition.ts'
 
 type List = SqlValue[]
 
@@ -71,14 +78,17 @@ function rankedType(types: readonly SqlType[]): SqlType {
 /** Each value has its position in the key's input, so that merged sessions keep the order of arrival. */
 type Numbered = [position: number, value: SqlValue][]
 
-/** It starts at the clock, so that values after a restart are later than the stored ones. */
-let nextPosition = Date.now() * 1_000
+let nextPosition = 0
 
 function byOffset(
+  { clock }: FunctionWorld,
   end: 'earliest' | 'latest',
   size: number | null,
   ignoresNulls: boolean,
 ): Accumulator<Numbered> {
+  // Values after a restart must be later than the stored ones.
+  nextPosition = Math.max(nextPosition, clock.wallMs() * 1_000)
+
   const count = size === null ? 1 : checkedSize('The number of values', size)
   const keep = (items: Numbered): Numbered =>
     end === 'earliest' ? items.slice(0, count) : items.slice(-count)
@@ -97,11 +107,12 @@ function offsetAggregate(end: 'earliest' | 'latest'): AggregateFunction {
     `The ${end} value, or the ${end} n, in the order of arrival. Nulls are ignored by default.`,
     {
       signature: '(value T, ignore_nulls CONSTANT BOOLEAN?) T',
-      create: ({ constants: [ignoresNulls] }) => byOffset(end, null, ignoresNulls !== false),
+      create: ({ world, constants: [ignoresNulls] }) => byOffset(world, end, null, ignoresNulls !== false),
     },
     {
       signature: '(value T, n CONSTANT INT, ignore_nulls CONSTANT BOOLEAN?) ARRAY<T>',
-      create: ({ constants: [size, ignoresNulls] }) => byOffset(end, size as number, ignoresNulls !== false),
+      create: ({ world, constants: [size, ignoresNulls] }) =>
+        byOffset(world, end, size as number, ignoresNulls !== false),
     },
   )
 }

@@ -1,8 +1,12 @@
 /** What a function consists of, and the shorthands that the built-in ones are written with. */
+import type { ServiceWorld } from '../../common/world.ts'
 import type { SqlType, SqlValue } from '../types/sql-types.ts'
 
-/** The types of one call, after implicit conversion. */
+export type FunctionWorld = Pick<ServiceWorld, 'clock' | 'random'>
+
 export interface CallSite {
+  readonly world: FunctionWorld
+  /** The types of one call, after implicit conversion. */
   readonly types: readonly SqlType[]
   readonly result: SqlType
 }

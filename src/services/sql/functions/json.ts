@@ -9,6 +9,7 @@ import { NULL, type SqlValue } from '../types/sql-types.ts'
 import { type ScalarFunction, scalar, simple, withNulls } from './definition.ts'
 import { rememberLast } from './patterns.ts'
 
+/** Undefined for text that is not JSON. */
 function tryJson(text: string | null): Json | undefined {
   try {
     return text === null ? undefined : readJson(text)

@@ -1,9 +1,12 @@
 /** The functions that a server knows. */
+
+import { createNodeClock } from '../../../runtime/node/clock.ts'
+import { nodeRandom } from '../../../runtime/node/random.ts'
 import { SqlError } from '../errors.ts'
 import { NUMERIC_AGGREGATES } from './aggregates.ts'
 import { COLLECTION_FUNCTIONS } from './collections.ts'
 import { COLLECTING_AGGREGATES } from './collectors.ts'
-import type { SqlFunction } from './definition.ts'
+import type { FunctionWorld, SqlFunction } from './definition.ts'
 import { JSON_FUNCTIONS } from './json.ts'
 import { MATH_FUNCTIONS } from './math.ts'
 import { PATTERN_FUNCTIONS } from './patterns.ts'
@@ -22,9 +25,14 @@ export const BUILT_IN_FUNCTIONS: Readonly<Record<string, readonly SqlFunction[]>
 }
 
 export class FunctionLibrary {
+  readonly world: FunctionWorld
   readonly #byName = new Map<string, SqlFunction>()
 
-  constructor(userDefined: readonly SqlFunction[] = []) {
+  constructor(
+    userDefined: readonly SqlFunction[] = [],
+    world: FunctionWorld = { clock: createNodeClock(), random: nodeRandom },
+  ) {
+    this.world = world
     for (const definition of [...Object.values(BUILT_IN_FUNCTIONS).flat(), ...userDefined]) {
       const known = this.#byName.get(definition.name)
       if (known !== undefined)

@@ -185,6 +185,12 @@ export const MATH_FUNCTIONS: readonly ScalarFunction[] = [
     'The base to the power of the exponent.',
     Math.pow,
   ),
-  simple('RANDOM', '() DOUBLE', 'A random number, at least 0 and below 1.', Math.random),
+  scalar('RANDOM', 'A random number, at least 0 and below 1.', {
+    signature: '() DOUBLE',
+    create:
+      ({ world: { random } }) =>
+      () =>
+        (random.below(2 ** 26) * 2 ** 27 + random.below(2 ** 27)) / 2 ** 53,
+  }),
   simple('SIGN', '(x DOUBLE) INT', '-1, 0 or 1.', (x: number) => Math.sign(x) | 0),
 ]

@@ -1,6 +1,6 @@
 /** Regular expressions and LIKE. They run on RE2, in time linear in the text, so that no row can stall the server. */
 import { RE2JS } from 're2js'
-import { excerpt } from '../../../common/errors.ts'
+import { excerpt, messageOf } from '../../../common/errors.ts'
 import { EvaluationError } from '../errors.ts'
 import { type Implementation, type ScalarFunction, scalar } from './definition.ts'
 
@@ -21,9 +21,7 @@ function compileRegex(pattern: string): RE2JS {
   try {
     return RE2JS.compile(pattern)
   } catch (error) {
-    throw new EvaluationError(
-      `The regular expression ${excerpt(pattern)} is invalid: ${(error as Error).message}`,
-    )
+    throw new EvaluationError(`The regular expression ${excerpt(pattern)} is invalid: ${messageOf(error)}`)
   }
 }
 

@@ -1,6 +1,8 @@
 /** Functions on text and bytes. As in Java, positions count UTF-16 code units. */
-import { createHash, randomUUID } from 'node:crypto'
+
+import { createHash } from 'node:crypto'
 import { excerpt } from '../../../common/errors.ts'
+import { randomUuidBytes } from '../../../runtime/random.ts'
 import { EvaluationError } from '../errors.ts'
 import { GENERATED_LENGTH_MAX } from '../limits.ts'
 import type { SqlValue } from '../types/sql-types.ts'
@@ -297,7 +299,13 @@ export const STRING_FUNCTIONS: readonly ScalarFunction[] = [
   scalar(
     'UUID',
     'A random UUID, or the text of one in 16 bytes.',
-    overload('() STRING', () => randomUUID()),
+    {
+      signature: '() STRING',
+      create:
+        ({ world }) =>
+        () =>
+          uuidOf(randomUuidBytes(world.random)),
+    },
     overload('(bytes BYTES) STRING', uuidOf),
   ),
 ]

@@ -3,7 +3,7 @@ import type { DatePattern } from '../../../common/date-pattern.ts'
 import { DAY_MS, floorModulo, instantOf, timeZone, UTC } from '../../../common/time-zone.ts'
 import { EvaluationError } from '../errors.ts'
 import type { SqlValue } from '../types/sql-types.ts'
-import { overload, type ScalarFunction, scalar, simple } from './definition.ts'
+import { type ScalarFunction, scalar, simple } from './definition.ts'
 import { rememberLast } from './patterns.ts'
 import { parseTimePattern } from './time-patterns.ts'
 
@@ -124,14 +124,18 @@ export const TIME_FUNCTIONS: readonly ScalarFunction[] = [
   ),
   simple('FROM_DAYS', '(days INT) DATE', 'The date of the days since 1970.', (days: number) => days),
   simple('FROM_UNIXTIME', '(ms BIGINT) TIMESTAMP', 'The timestamp of the milliseconds since 1970.', Number),
-  scalar(
-    'UNIX_DATE',
-    'The days since 1970 of the date, or of today.',
-    overload('(value DATE?) INT', (days = Math.floor(Date.now() / DAY_MS)) => days),
-  ),
-  scalar(
-    'UNIX_TIMESTAMP',
-    'The milliseconds since 1970 of the timestamp, or of now.',
-    overload('(value TIMESTAMP?) BIGINT', (ms = Date.now()) => BigInt(ms)),
-  ),
+  scalar('UNIX_DATE', 'The days since 1970 of the date, or of today.', {
+    signature: '(value DATE?) INT',
+    create:
+      ({ world }) =>
+      (days = Math.floor(world.clock.wallMs() / DAY_MS)) =>
+        days,
+  }),
+  scalar('UNIX_TIMESTAMP', 'The milliseconds since 1970 of the timestamp, or of now.', {
+    signature: '(value TIMESTAMP?) BIGINT',
+    create:
+      ({ world }) =>
+      (ms = world.clock.wallMs()) =>
+        BigInt(ms),
+  }),
 ]

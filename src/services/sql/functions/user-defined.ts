@@ -1,7 +1,9 @@
 /** Loads the functions of the modules in `ksql.extension.dir`. They run in the server's process, with its rights. */
+
 import { readdir } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { messageOf, reportedElsewhere } from '../../../common/errors.ts'
 import { Decimal } from '../../../serde/values.ts'
 import { EvaluationError } from '../errors.ts'
 import { fitDecimal } from '../types/decimals.ts'
@@ -35,7 +37,8 @@ function isOfKind(value: unknown, { kind }: SqlType): boolean {
 function checked(value: unknown, type: SqlType): SqlValue {
   if (value === null || value === undefined) return null
   if (value instanceof Promise) {
-    value.catch(() => {})
+    // The error below replaces its outcome.
+    void reportedElsewhere(value)
     throw new EvaluationError('It returned a promise, but must be synchronous')
   }
   if (type.kind === 'DECIMAL')
@@ -116,7 +119,7 @@ async function loadModule(path: string): Promise<SqlFunction[]> {
       (error as { code?: string }).code === 'ERR_UNKNOWN_FILE_EXTENSION'
         ? '. TypeScript needs Node 22.18 or later.'
         : ''
-    throw new Error(`Cannot load the functions of ${path}: ${(error as Error).message}${hint}`)
+    throw new Error(`Cannot load the functions of ${path}: ${messageOf(error)}${hint}`)
   }
 }
 

@@ -1,15 +1,18 @@
 /** Each query with state is an application of `sluice/streams`. This names them, starts them and removes what they leave behind. */
-import { randomBytes } from 'node:crypto'
+
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Client } from '../../../client/client.ts'
 import type { Cluster } from '../../../client/cluster.ts'
 import type { PartitionOffset } from '../../../client/types.ts'
+import { messageOf } from '../../../common/errors.ts'
 import type { Log } from '../../../runtime/log.ts'
 import type { StreamsOptions } from '../../../streams/runtime/options.ts'
 import { Streams } from '../../../streams/streams.ts'
 import { manifestTopicOf } from '../../../streams/topics/manifest.ts'
 import { executeReset, planReset } from '../../../streams/topics/reset.ts'
+import type { ServiceContext } from '../../common/service.ts'
+import type { ServiceWorld } from '../../common/world.ts'
 import type { Catalog, PersistentQuery } from '../catalog/catalog.ts'
 import type { Config } from '../catalog/declared-source.ts'
 import {
@@ -36,10 +39,12 @@ export class Applications {
   readonly #client: Client
   readonly #config: SqlConfig
   readonly #peers: Peers
+  readonly #world: ServiceWorld
   readonly #log: Log
   readonly #running = new Set<string>()
 
-  constructor(client: Client, config: SqlConfig, peers: Peers, log: Log) {
+  constructor(client: Client, config: SqlConfig, peers: Peers, { world, log }: ServiceContext) {
+    this.#world = world
     this.#client = client
     this.#config = config
     this.#peers = peers
@@ -51,7 +56,8 @@ export class Applications {
   }
 
   transientId(): string {
-    return `${this.#config.prefix}transient.${randomBytes(8).toString('hex')}.${Date.now()}`
+    const { clock, random } = this.#world
+    return `${this.#config.prefix}transient.${random.bytes(8).toString('hex')}.${clock.wallMs()}`
   }
 
   /** Fixes where `latest` is before the statement returns, so that no later record is missed. */
@@ -111,7 +117,7 @@ export class Applications {
     try {
       await executeReset(this.#client, applicationId, await planReset(this.#client, applicationId))
     } catch (error) {
-      this.#log.debug(`Did not remove the topics of ${applicationId}: ${(error as Error).message}`)
+      this.#log.debug(`Did not remove the topics of ${applicationId}: ${messageOf(error)}`)
     }
   }
 
@@ -124,6 +130,7 @@ export class Applications {
     )
     const found = new Set([
       ...topics.map((topic) => topic.slice(0, -suffix.length)),
+      // The directory does not exist until a query has state on disk.
       ...(await readdir(stateDir).catch(() => [])),
     ])
     const current = new Set([...catalog.queries.values()].map((query) => this.idOf(query)))
@@ -133,7 +140,7 @@ export class Applications {
       const hasEnded =
         kind === 'query'
           ? Number(number) < catalog.sequence && !current.has(id)
-          : Number(number) < Date.now() - TRANSIENT_START_MS
+          : Number(number) < this.#world.clock.wallMs() - TRANSIENT_START_MS
       if (id.startsWith(prefix) && hasEnded && !this.#running.has(id)) await this.remove(id)
     }
   }

@@ -5,12 +5,14 @@
  * every server ignores it, and its author plans it again.
  */
 
-import { randomBytes, randomUUID } from 'node:crypto'
 import type { Client } from '../../../client/client.ts'
 import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
 import type { Producer } from '../../../client/producer/producer.ts'
-import type { Clock } from '../../../runtime/clock.ts'
+import { messageOf } from '../../../common/errors.ts'
+import { randomUuid } from '../../../runtime/random.ts'
+import { timeoutSignal } from '../../../runtime/waiting.ts'
 import { TopicReader } from '../../common/topic-reader.ts'
+import type { ServiceWorld } from '../../common/world.ts'
 import { applyCommand, type Catalog, type Command, EMPTY_CATALOG } from '../catalog/catalog.ts'
 import { SqlError } from '../errors.ts'
 
@@ -28,16 +30,18 @@ export class CommandLog {
   /** Every statement that took effect. */
   readonly statements = new Set<string>()
   onChange = (): void => {}
+  readonly #world: ServiceWorld
   readonly #topic: string
   readonly #reader: TopicReader
   readonly #producer: Producer
   /** By key, whether the records that this server awaits took effect. */
   readonly #outcomes = new Map<string, boolean>()
 
-  constructor(client: Client, clock: Clock, topic: string) {
+  constructor(client: Client, world: ServiceWorld, topic: string) {
+    this.#world = world
     this.#topic = topic
     this.#producer = client.producer()
-    this.#reader = new TopicReader(client, clock, topic, (record) => this.#apply(record))
+    this.#reader = new TopicReader(client, world.clock, topic, (record) => this.#apply(record))
   }
 
   get failure(): Promise<never> {
@@ -46,18 +50,20 @@ export class CommandLog {
 
   async load(): Promise<void> {
     await this.catchUp()
-    if (this.secret === '') await this.#append(SECRET_KEY + randomUUID(), randomBytes(32).toString('hex'))
+    const { random } = this.#world
+    if (this.secret === '')
+      await this.#append(SECRET_KEY + randomUuid(random), random.bytes(32).toString('hex'))
   }
 
   async catchUp(): Promise<Catalog> {
-    await this.#reader.catchUp(AbortSignal.timeout(TIMEOUT_MS))
+    await this.#reader.catchUp(timeoutSignal(this.#world.clock, TIMEOUT_MS))
     return this.catalog
   }
 
   /** Returns whether it took effect. */
   async submit(command: Command): Promise<boolean> {
     // Keys are unique, so that compaction removes nothing.
-    const key = randomUUID()
+    const key = randomUuid(this.#world.random)
     const value = JSON.stringify(command)
     if (Buffer.byteLength(value) > COMMAND_BYTES_MAX)
       throw new SqlError(`The statement's plan is larger than ${COMMAND_BYTES_MAX} bytes`)
@@ -75,7 +81,7 @@ export class CommandLog {
   }
 
   async #append(key: string, value: string): Promise<void> {
-    const signal = AbortSignal.timeout(TIMEOUT_MS)
+    const signal = timeoutSignal(this.#world.clock, TIMEOUT_MS)
     const { offset } = await this.#producer.send(this.#topic, { key, value }, { signal })
     await this.#reader.reach(offset + 1, signal)
   }
@@ -95,7 +101,7 @@ export class CommandLog {
       this.statements.add(command.statement)
     } catch (error) {
       // Skipping it would let this server diverge from the others.
-      throw new Error(`Cannot apply offset ${offset} of topic ${this.#topic}: ${(error as Error).message}`)
+      throw new Error(`Cannot apply offset ${offset} of topic ${this.#topic}: ${messageOf(error)}`)
     }
     if (this.#outcomes.has(key)) this.#outcomes.set(key, true)
     this.onChange()

@@ -1,8 +1,11 @@
 /** What the API works on: the catalog, the running queries, and the statements that change them or write records. */
+
 import type { Client } from '../../../client/client.ts'
 import { ClientError } from '../../../client/client-error.ts'
 import type { Producer } from '../../../client/producer/producer.ts'
+import { reportedElsewhere } from '../../../common/errors.ts'
 import { HttpError } from '../../common/http/errors.ts'
+import type { ServiceWorld } from '../../common/world.ts'
 import { type Catalog, COMMAND_VERSION } from '../catalog/catalog.ts'
 import type { Config } from '../catalog/declared-source.ts'
 import { layoutOf, type Source } from '../catalog/source.ts'
@@ -21,6 +24,7 @@ import type { SqlConfig } from './config.ts'
 import type { PersistentQueries } from './persistent-queries.ts'
 
 export interface EngineParts {
+  readonly world: ServiceWorld
   readonly client: Client
   readonly config: SqlConfig
   readonly commands: CommandLog
@@ -39,6 +43,7 @@ function unlessUnknown(error: unknown): null {
 }
 
 export class Engine implements EngineParts {
+  readonly world: ServiceWorld
   readonly client: Client
   readonly config: SqlConfig
   readonly commands: CommandLog
@@ -60,6 +65,7 @@ export class Engine implements EngineParts {
   }
 
   constructor(parts: EngineParts) {
+    this.world = parts.world
     this.client = parts.client
     this.config = parts.config
     this.commands = parts.commands
@@ -87,12 +93,12 @@ export class Engine implements EngineParts {
     const result = this.#lastCommand
       .then(() => this.#execute(statement, text, config, isOnce))
       .finally(() => this.#waitingCount--)
-    this.#lastCommand = result.catch(() => {})
+    this.#lastCommand = reportedElsewhere(result)
     return result
   }
 
   /** Returns a function that writes one row, and resolves when it is stored. */
-  async writerOf(source: Source): Promise<(row: InsertedRow) => Promise<unknown>> {
+  async openWriter(source: Source): Promise<(row: InsertedRow) => Promise<unknown>> {
     checkWritable(source)
     const encode = await rowEncoder(source, this.schemas)
     return (row) => this.#producer.send(source.topic, encode(row))
@@ -117,16 +123,9 @@ export class Engine implements EngineParts {
       const { id, changes, deleted } = planned
       if (changes.length === 0) return { ...planned, sequence: -1 }
       await this.#prepare(planned, catalog)
-      if (
-        !(await this.commands.submit({
-          version: COMMAND_VERSION,
-          base: catalog.sequence,
-          id,
-          statement: text,
-          changes,
-        }))
-      )
-        continue
+      const command = { version: COMMAND_VERSION, base: catalog.sequence, id, statement: text, changes }
+      if (!(await this.commands.submit(command))) continue
+
       await this.queries.settled()
       if (deleted !== undefined) await this.#deleteData(deleted)
       return { ...planned, sequence: catalog.sequence }

@@ -1,9 +1,12 @@
 /** Carries the store queries of pull queries to the server that has the partition, over that server's own listener. */
+
 import { createHash, timingSafeEqual } from 'node:crypto'
-import type { FastifyInstance } from 'fastify'
-import { nodeHttpClient } from '../../../runtime/node/http/client.ts'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
+import { messageOf } from '../../../common/errors.ts'
+import type { HttpClient } from '../../../runtime/http-client.ts'
 import { StoreUnavailableError } from '../../../streams/errors.ts'
 import type { QueryTransport, RawQuery, RawRow } from '../../../streams/queries/raw-query.ts'
+import { UNDOCUMENTED } from '../../common/http/api/openapi.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { HttpListener } from '../../common/http/listener.ts'
 
@@ -18,24 +21,22 @@ const digestOf = (text: string): Buffer => createHash('sha256').update(text).dig
 export class Peers {
   /** Where the others reach this server. It is known once the server listens. */
   url = ''
+  readonly #http: HttpClient
   readonly #secret: () => string
   readonly #tls: HttpListener['tls']
   readonly #applications = new Map<string, Execute>()
 
-  constructor(app: FastifyInstance, { tls }: HttpListener, secret: () => string) {
+  constructor(app: FastifyInstance, { tls }: HttpListener, http: HttpClient, secret: () => string) {
+    this.#http = http
     this.#secret = secret
     this.#tls = tls
-    const onRequest = async ({
-      headers,
-    }: {
-      headers: { authorization?: string | undefined }
-    }): Promise<void> => {
+    const onRequest = async ({ headers }: FastifyRequest): Promise<void> => {
       if (!timingSafeEqual(digestOf(headers.authorization ?? ''), digestOf(this.#authorization)))
         throw new HttpError(40_100, 'This route is for the servers of this service.')
     }
     app.post<{ Body: { applicationId: string; query: string } }>(
       PEER_PATH,
-      { onRequest, schema: { hide: true } },
+      { onRequest, ...UNDOCUMENTED },
       async ({ body }) => {
         const execute = this.#applications.get(body.applicationId)
         if (execute === undefined) throw new StoreUnavailableError('The query does not run on this server')
@@ -58,7 +59,7 @@ export class Peers {
   }
 
   async #send(url: string, applicationId: string, query: RawQuery): Promise<RawRow[]> {
-    const { status, body } = await nodeHttpClient
+    const { status, body } = await this.#http
       .request({
         url: url + PEER_PATH,
         method: 'POST',
@@ -68,12 +69,12 @@ export class Peers {
         timeoutMs: TIMEOUT_MS,
         responseBytesMax: RESPONSE_BYTES_MAX,
       })
-      .catch((error: Error) => {
-        throw new StoreUnavailableError(`The server at ${url} does not respond: ${error.message}`)
+      .catch((error: unknown) => {
+        throw new StoreUnavailableError(`The server at ${url} does not respond: ${messageOf(error)}`)
       })
     if (status === 200) return JSON.parse(body) as RawRow[]
-    throw new (status === 503 ? StoreUnavailableError : Error)(
-      `The server at ${url} responded with status ${status}: ${body.slice(0, 300)}`,
-    )
+
+    const message = `The server at ${url} responded with status ${status}: ${body.slice(0, 300)}`
+    throw status === 503 ? new StoreUnavailableError(message) : new Error(message)
   }
 }

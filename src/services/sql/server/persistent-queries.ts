@@ -1,16 +1,23 @@
 /** Runs this server's share of every persistent query, and restarts one that fails. */
-import { setTimeout as sleep } from 'node:timers/promises'
+
+import { type Backoff, backoffMs } from '../../../common/backoff.ts'
+import { messageOf } from '../../../common/errors.ts'
+import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
+import { pause } from '../../../runtime/waiting.ts'
 import type { Streams } from '../../../streams/streams.ts'
 import type { Catalog, PersistentQuery } from '../catalog/catalog.ts'
 import type { TopologyEnvironment } from '../execution/topology.ts'
 import type { Applications } from './applications.ts'
 import { ProcessingLog } from './processing-log.ts'
 
-export type Shared = Pick<TopologyEnvironment, 'functions' | 'schemas'>
+export interface QueryServices extends Pick<TopologyEnvironment, 'functions' | 'schemas'> {
+  readonly applications: Applications
+  readonly clock: Clock
+  readonly log: Log
+}
 
-const RESTART_MS_MIN = 1_000
-const RESTART_MS_MAX = 60_000
+const RESTART_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 }
 const ERRORS_KEPT = 10
 
 export class QueryRun {
@@ -28,32 +35,25 @@ export class QueryRun {
   readonly #done: Promise<void>
 
   /** It starts after `previous`, which may hold the state directory. */
-  constructor(
-    query: PersistentQuery,
-    applications: Applications,
-    shared: Shared,
-    log: Log,
-    previous: Promise<void> | undefined,
-  ) {
+  constructor(query: PersistentQuery, services: QueryServices, previous: Promise<void> | undefined) {
+    const { functions, schemas, clock, log } = services
     this.query = query
-    this.processingLog = new ProcessingLog(query.id, log)
+    this.processingLog = new ProcessingLog(query.id, clock, log)
     this.environment = {
-      ...shared,
+      functions,
+      schemas,
       config: new Map(Object.entries(query.properties)),
       report: this.processingLog.report,
     }
     this.#done = Promise.resolve(previous).then(() =>
-      query.isPaused ? undefined : this.#supervise(applications, log),
+      query.isPaused ? undefined : this.#supervise(services),
     )
     this.created = Promise.race([this.#creation.promise, this.#done])
   }
 
   get state(): 'RUNNING' | 'PAUSED' | 'ERROR' {
-    return this.query.isPaused
-      ? 'PAUSED'
-      : this.#hasFailed && this.streams?.state !== 'running'
-        ? 'ERROR'
-        : 'RUNNING'
+    if (this.query.isPaused) return 'PAUSED'
+    return this.#hasFailed && this.streams?.state !== 'running' ? 'ERROR' : 'RUNNING'
   }
 
   stop(): Promise<void> {
@@ -61,25 +61,28 @@ export class QueryRun {
     return this.#done
   }
 
-  async #supervise(applications: Applications, log: Log): Promise<void> {
+  async #supervise({ applications, clock, log }: QueryServices): Promise<void> {
     const { query } = this
     const { signal } = this.#stop
     const id = applications.idOf(query)
-    for (let delayMs = RESTART_MS_MIN; !signal.aborted; delayMs = Math.min(2 * delayMs, RESTART_MS_MAX)) {
-      const startMs = Date.now()
+    for (let retries = 0; !signal.aborted; retries++) {
+      const startMs = clock.monotonicMs()
       try {
+        // `created` resolves only after the assignment, or after the error has been recorded.
         this.streams = await applications
           .create(id, query.plan, this.environment)
-          .finally(() => setImmediate(this.#creation.resolve))
+          .finally(() => clock.endOfTurn(this.#creation.resolve))
         await applications.run(id, this.streams, signal)
       } catch (error) {
-        if (Date.now() - startMs > RESTART_MS_MAX) delayMs = RESTART_MS_MIN
-        const errorMessage = (error as Error).message
+        const errorMessage = messageOf(error)
         this.#hasFailed = true
-        if (this.errors.push({ timestamp: Date.now(), errorMessage, type: 'UNKNOWN' }) > ERRORS_KEPT)
+        if (this.errors.push({ timestamp: clock.wallMs(), errorMessage, type: 'UNKNOWN' }) > ERRORS_KEPT)
           this.errors.shift()
+
+        if (clock.monotonicMs() - startMs > RESTART_BACKOFF.maxMs) retries = 0
+        const delayMs = backoffMs(RESTART_BACKOFF, retries)
         log.error(`Query ${query.id} failed, and restarts in ${delayMs} ms: ${errorMessage}`)
-        await sleep(delayMs, null, { signal }).catch(() => {})
+        await pause(clock, delayMs, signal)
       }
     }
   }
@@ -87,35 +90,32 @@ export class QueryRun {
 
 export class PersistentQueries {
   readonly runs = new Map<string, QueryRun>()
-  readonly #applications: Applications
-  readonly #shared: Shared
-  readonly #log: Log
+  readonly #services: QueryServices
   readonly #ending = new Set<Promise<void>>()
   #isClosed = false
 
-  constructor(applications: Applications, shared: Shared, log: Log) {
-    this.#applications = applications
-    this.#shared = shared
-    this.#log = log
+  constructor(services: QueryServices) {
+    this.#services = services
   }
 
   /** Starts, restarts and stops queries until they are those of the catalog. */
   follow({ queries }: Catalog): void {
+    const { applications, log } = this.#services
     if (this.#isClosed) return
+
     for (const [id, run] of this.runs) {
       if (queries.get(id)?.epoch === run.query.epoch) continue
       this.runs.delete(id)
       const ended = run
         .stop()
-        .then(() => this.#applications.remove(this.#applications.idOf(run.query)))
-        .catch((error: Error) => this.#log.warn(`Cannot remove the state of query ${id}: ${error.message}`))
+        .then(() => applications.remove(applications.idOf(run.query)))
+        .catch((error: unknown) => log.warn(`Cannot remove the state of query ${id}: ${messageOf(error)}`))
       this.#ending.add(ended)
       void ended.then(() => this.#ending.delete(ended))
     }
     for (const [id, query] of queries) {
       const old = this.runs.get(id)
-      if (old?.query !== query)
-        this.runs.set(id, new QueryRun(query, this.#applications, this.#shared, this.#log, old?.stop()))
+      if (old?.query !== query) this.runs.set(id, new QueryRun(query, this.#services, old?.stop()))
     }
   }
 

@@ -18,11 +18,8 @@ async function describe(bytes: Buffer | null, registry: RegistryClient | null): 
       : null
   if (decoded !== null) return decoded.codec.toJson(decoded.value)
   if (isUtf8(bytes) && !bytes.includes(0)) return bytes.toString()
-  return bytes.length === 4
-    ? String(bytes.readInt32BE())
-    : bytes.length === 8 && bytes[0] === 0
-      ? String(bytes.readBigInt64BE())
-      : `0x${bytes.toString('hex')}`
+  if (bytes.length === 4) return String(bytes.readInt32BE())
+  return bytes.length === 8 && bytes[0] === 0 ? String(bytes.readBigInt64BE()) : `0x${bytes.toString('hex')}`
 }
 
 export async function print(

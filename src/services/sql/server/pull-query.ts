@@ -1,6 +1,8 @@
 /** Runs a pull query on a table's store, wherever its partitions are, or on a stream's topic. */
-import { setImmediate as nextTurn } from 'node:timers/promises'
+
 import type { Client } from '../../../client/client.ts'
+import type { Clock } from '../../../runtime/clock.ts'
+import { pause } from '../../../runtime/waiting.ts'
 import { StoreUnavailableError } from '../../../streams/errors.ts'
 import { QUERY_ROWS_MAX } from '../../../streams/queries/raw-query.ts'
 import type { StoreQuery } from '../../../streams/queries/store-query.ts'
@@ -16,6 +18,7 @@ import { type StepOf, stepsOf } from '../planner/plan.ts'
 import type { PullPlan } from '../planner/pull.ts'
 import type { Row } from '../types/sql-types.ts'
 import { compareValues, equalValues } from '../types/values.ts'
+import type { Engine } from './engine.ts'
 import type { QueryRun } from './persistent-queries.ts'
 import type { Batches } from './results.ts'
 import { scanTopic, sourceRows } from './topic-scan.ts'
@@ -59,7 +62,7 @@ async function* windowPages(store: Store, plan: PullPlan): AsyncIterable<Page> {
   }
 }
 
-async function* keyPages(store: Store, plan: PullPlan): AsyncIterable<Page> {
+async function* keyPages(store: Store, plan: PullPlan, clock: Clock): AsyncIterable<Page> {
   const { keys, keyBounds } = plan
   for (const key of keys?.map(keyOfRow) ?? [])
     yield await lookUp(plan, async (partition) => {
@@ -67,7 +70,9 @@ async function* keyPages(store: Store, plan: PullPlan): AsyncIterable<Page> {
       return row === null ? [] : [{ key, ...row }]
     })
   if (keys !== null) return
-  for (let last: Key | undefined; ; await nextTurn()) {
+
+  // Other requests run between the pages.
+  for (let last: Key | undefined; ; await pause(clock, 0)) {
     const rows = await store.range({
       from: last ?? keyBounds.from ?? undefined,
       to: keyBounds.to ?? undefined,
@@ -95,7 +100,12 @@ function valueReader({ query: { plan }, environment: own }: QueryRun): StoredRea
   return ({ key, value }) => resultsOf(rowOf(value as States, key))
 }
 
-async function* tableRows(plan: PullPlan, run: QueryRun, signal: AbortSignal): AsyncIterable<Row[]> {
+async function* tableRows(
+  plan: PullPlan,
+  run: QueryRun,
+  clock: Clock,
+  signal: AbortSignal,
+): AsyncIterable<Row[]> {
   const { streams, query } = run
   if (streams === null)
     throw new StoreUnavailableError(
@@ -113,10 +123,11 @@ async function* tableRows(plan: PullPlan, run: QueryRun, signal: AbortSignal): A
     query.plan.sink === null
       ? valuesOf
       : (stored) => valuesOf(stored).map((value) => read({ ...stored, value, headers: [] }, null))
-  for await (const page of (plan.source.window === null ? keyPages : windowPages)(
-    streams.query(baseOf(query.plan.root).name),
-    plan,
-  )) {
+
+  const store = streams.query<Key>(baseOf(query.plan.root).name)
+  for await (const page of plan.source.window === null
+    ? keyPages(store, plan, clock)
+    : windowPages(store, plan)) {
     if (signal.aborted) return
     yield page.flatMap(rowsOf)
   }
@@ -137,14 +148,13 @@ async function* streamRows(
 async function sorted(pages: AsyncIterable<Row[]>, { columns, descending, limit }: PullPlan): Promise<Row[]> {
   const compare = (a: Row, b: Row): number =>
     descending.reduce((order, isDescending, index) => {
-      const [x = null, y = null] = [a[columns.length + index], b[columns.length + index]]
-      return (
-        order ||
-        (x === null || y === null
-          ? Number(x === null) - Number(y === null)
-          : compareValues(x, y) * (isDescending ? -1 : 1))
-      )
+      if (order !== 0) return order
+      const x = a[columns.length + index] ?? null
+      const y = b[columns.length + index] ?? null
+      if (x === null || y === null) return Number(x === null) - Number(y === null)
+      return compareValues(x, y) * (isDescending ? -1 : 1)
     }, 0)
+
   let best: Row[] = []
   for await (const rows of pages) {
     best = best.concat(rows)
@@ -163,14 +173,14 @@ async function* selected(
 }
 
 export async function* pull(
-  client: Client,
+  { client, world }: Pick<Engine, 'client' | 'world'>,
   plan: PullPlan,
   run: QueryRun | null,
   environment: TopologyEnvironment,
   signal: AbortSignal,
 ): Batches {
   const pages = selected(
-    run === null ? streamRows(client, plan, environment, signal) : tableRows(plan, run, signal),
+    run === null ? streamRows(client, plan, environment, signal) : tableRows(plan, run, world.clock, signal),
     plan,
     environment,
   )

@@ -47,13 +47,10 @@ export async function pushFromTopic(
   const resultsOf = rowsAfterBase(selection.step, environment)
   return (async function* () {
     for await (const rows of sourceRows(records, base, environment))
-      yield rows.flatMap(([key, row]) =>
-        base.isTable && key === null
-          ? []
-          : row === null
-            ? tombstoneOf(key, selection)
-            : resultsOf(row).map((values) => ({ values })),
-      )
+      yield rows.flatMap(([key, row]) => {
+        if (base.isTable && key === null) return []
+        return row === null ? tombstoneOf(key, selection) : resultsOf(row).map((values) => ({ values }))
+      })
   })()
 }
 
@@ -105,7 +102,9 @@ export async function pushFromApplication(
         await arrival.promise
         const batch = pending
         room.resolve()
-        ;[pending, arrival, room] = [[], Promise.withResolvers(), Promise.withResolvers()]
+        pending = []
+        arrival = Promise.withResolvers()
+        room = Promise.withResolvers()
         yield batch
       }
       if ('error' in outcome) throw (outcome as { error: unknown }).error

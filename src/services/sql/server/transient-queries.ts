@@ -1,5 +1,5 @@
 /** Starts push queries, pull queries and PRINT, and keeps track of those that run. */
-import { randomBytes } from 'node:crypto'
+import { reportedElsewhere } from '../../../common/errors.ts'
 import type { Log } from '../../../runtime/log.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import { StoreUnavailableError } from '../../../streams/errors.ts'
@@ -29,8 +29,6 @@ interface Running {
   readonly stop: AbortController
 }
 
-const newId = (prefix: string): string => `${prefix}_${randomBytes(8).readBigUInt64BE()}`
-
 export class TransientQueries {
   /** Without the lookups by key, which end at once. */
   readonly running = new Map<string, Running>()
@@ -42,7 +40,7 @@ export class TransientQueries {
   constructor(engine: Engine, registry: RegistryClient | null, log: Log) {
     this.#engine = engine
     this.#registry = registry
-    this.#processingLog = new ProcessingLog('of a client', log)
+    this.#processingLog = new ProcessingLog('of a client', engine.world.clock, log)
   }
 
   /** The caller aborts `stop` when its response has ended, however it ends. */
@@ -55,7 +53,7 @@ export class TransientQueries {
     const reads = statement.kind === 'print' ? [] : sourceNamesOf(statement.query)
     // Another server may just have created it.
     if (reads.some((name) => !this.#engine.catalog.sources.has(name))) await this.#engine.commands.catchUp()
-    const register = (prefix: string): string => this.#register(newId(prefix), { text, reads, stop })
+    const register = (prefix: string): string => this.#register(this.#newId(prefix), { text, reads, stop })
     const result =
       statement.kind === 'print'
         ? await this.#print(statement, register, stop.signal)
@@ -73,6 +71,10 @@ export class TransientQueries {
   async close(): Promise<void> {
     for (const { stop } of this.running.values()) stop.abort()
     await Promise.all(this.#cleanups)
+  }
+
+  #newId(prefix: string): string {
+    return `${prefix}_${this.#engine.world.random.bytes(8).readBigUInt64BE()}`
   }
 
   #register(id: string, running: Running): string {
@@ -129,13 +131,13 @@ export class TransientQueries {
       if (run === undefined)
         throw new StoreUnavailableError(`The query that holds table ${plan.source.name} has not started`)
       await run?.created
-      const id = plan.keys === null ? register('QUERY') : newId('QUERY')
+      const id = plan.keys === null ? register('QUERY') : this.#newId('QUERY')
       return {
         id,
         kind: run === null ? 'stream-pull' : 'table-pull',
         limit,
         columns: plan.columns,
-        batches: pull(client, plan, run, environment, signal),
+        batches: pull(this.#engine, plan, run, environment, signal),
       }
     }
     const selection = planSelect(
@@ -164,7 +166,7 @@ export class TransientQueries {
 
   /** What a failed cleanup leaves is swept later. */
   #track(cleanup: Promise<void>): void {
-    const settled: Promise<unknown> = cleanup.catch(() => {}).then(() => this.#cleanups.delete(settled))
+    const settled: Promise<unknown> = reportedElsewhere(cleanup).then(() => this.#cleanups.delete(settled))
     this.#cleanups.add(settled)
   }
 }

@@ -1,4 +1,5 @@
 /** The statements of earlier sessions, one per line in a file that only its owner can read. */
+
 import {
   appendFileSync,
   chmodSync,
@@ -9,6 +10,7 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { dirname } from 'node:path'
+import { messageOf } from '../../../common/errors.ts'
 import { tokenize } from '../syntax/lexer.ts'
 
 export const HISTORY_ENTRIES_MAX = 1_000
@@ -61,7 +63,7 @@ export class History {
     try {
       if (this.#path !== null) use(this.#path)
     } catch (error) {
-      this.#warn(`The history is not saved in ${this.#path}: ${(error as Error).message}`)
+      this.#warn(`The history is not saved in ${this.#path}: ${messageOf(error)}`)
       this.#path = null
     }
   }

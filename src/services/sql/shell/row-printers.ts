@@ -1,5 +1,8 @@
 /** The three ways to print a query's rows: as JSON lines, as a growing table, and as a table that updates in place. */
+
 import { escapeControls } from '../../../formats/escape-controls.ts'
+import type { Clock } from '../../../runtime/clock.ts'
+import { repeat } from '../../../runtime/waiting.ts'
 import { printJson } from '../../../serde/json.ts'
 import { textRow } from '../client/client-session.ts'
 import { cellText, LiveRows } from '../client/live-rows.ts'
@@ -15,6 +18,7 @@ export interface RowPrinter {
 }
 
 export interface Screen {
+  readonly clock: Clock
   readonly rows: number
   write(text: string): unknown
 }
@@ -81,16 +85,17 @@ export function livePrinter(header: ResultHeader, print: Print, screen: Screen):
     const lines = linesOf(Math.max(1, (screen.rows || 24) - 4))
     // Without wrapping each row takes one line, so the next frame knows how far to move up.
     screen.write(`${erase()}\x1b[?7l${lines.join('\n')}\n\x1b[?7h`)
-    ;[drawnLines, drawnChanges] = [lines.length, live.received]
+    drawnLines = lines.length
+    drawnChanges = live.received
   }
-  const timer = setInterval(draw, REDRAW_MS)
+  const timer = repeat(screen.clock, REDRAW_MS, draw)
   return {
     add(rows) {
       for (const row of rows) live.add(textRow(row))
       return Promise.resolve()
     },
     end() {
-      clearInterval(timer)
+      timer.cancel()
       screen.write(erase())
       return print(linesOf(LIVE_ROWS_MAX))
     },

@@ -1,8 +1,14 @@
 /** `sluice sql`: runs statements from a terminal, the command line, files or standard input. */
+
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
+import { messageOf, toError } from '../../../common/errors.ts'
 import { escapeControls } from '../../../formats/escape-controls.ts'
+import type { Clock } from '../../../runtime/clock.ts'
+import type { StreamingHttpClient } from '../../../runtime/http-client.ts'
+import { createNodeClock } from '../../../runtime/node/clock.ts'
+import { nodeHttpClient } from '../../../runtime/node/http/client.ts'
 import type { Terminal } from '../../../runtime/terminal.ts'
 import { ClientSession } from '../client/client-session.ts'
 import { readOverview } from '../client/overview.ts'
@@ -13,6 +19,7 @@ import { keywordOf, readSql, type ScriptStatement, statementsOf, typedStatements
 import { Executor } from './executor.ts'
 import { History } from './history.ts'
 import { Prompt } from './prompt.ts'
+import type { Screen } from './row-printers.ts'
 
 export interface ShellOptions {
   readonly server: ServerAddress
@@ -20,6 +27,15 @@ export interface ShellOptions {
   readonly inputs: readonly ({ readonly sql: string } | { readonly file: string })[]
   readonly variables: Readonly<Record<string, string>>
   readonly isJson: boolean
+}
+
+/** What the shell needs beyond a `Terminal`. */
+export interface ShellHost {
+  readonly clock: Clock
+  readonly http: StreamingHttpClient
+  readonly stdin: NodeJS.ReadableStream
+  readonly stdout: NodeJS.WritableStream & { readonly rows: number }
+  readonly stderr: NodeJS.WritableStream
 }
 
 const HELP = `A statement ends with a semicolon. Tab completes, Ctrl-C ends a query, and Ctrl-D or exit leaves.
@@ -76,14 +92,19 @@ function historyPathOf({
   return join(state || join(homedir(), '.local', 'state'), 'sluice', 'sql-history')
 }
 
-async function runInteractive(terminal: Terminal, executor: Executor, client: SqlClient): Promise<void> {
+async function runInteractive(
+  terminal: Terminal,
+  executor: Executor,
+  client: SqlClient,
+  host: ShellHost,
+): Promise<void> {
   const report = (message: string): void =>
     terminal.writeError(`${message.replace(/[^\n]+/g, escapeControls)}\n`)
   const vocabulary = await readOverview(client)
   const history = new History(historyPathOf(terminal.environment), report)
   report(`Connected to ${client.origin}. Type help for help.`)
-  const output = terminal.outputIsTerminal ? process.stdout : process.stderr
-  const prompt = new Prompt({ input: process.stdin, output }, history)
+  const output = terminal.outputIsTerminal ? host.stdout : host.stderr
+  const prompt = new Prompt({ input: host.stdin, output }, history)
   prompt.vocabulary = vocabulary
   for (let sql = await prompt.read(); sql !== null; sql = await prompt.read()) {
     if (/^\s*(exit|quit)\s*;?\s*$/i.test(sql)) break
@@ -98,7 +119,7 @@ async function runInteractive(terminal: Terminal, executor: Executor, client: Sq
       else await executor.run(statements, stop.signal)
     } catch (error) {
       const isQuery = keywords.every((keyword) => keyword === 'SELECT' || keyword === 'PRINT')
-      if (!stop.signal.aborted) report(`Error: ${(error as Error).message}`)
+      if (!stop.signal.aborted) report(`Error: ${messageOf(error)}`)
       else report(isQuery ? 'Query ended.' : 'Interrupted. A statement that was sent may still take effect.')
     }
     if (keywords.length === 0) continue
@@ -121,19 +142,43 @@ function withRemedy(error: Error): Error {
     : error
 }
 
-export async function runShell(terminal: Terminal, options: ShellOptions): Promise<void> {
+function nodeHost(): ShellHost {
+  return {
+    clock: createNodeClock(),
+    http: nodeHttpClient,
+    // Only on use, because the first access opens the stream.
+    get stdin() {
+      return process.stdin
+    },
+    stdout: process.stdout,
+    stderr: process.stderr,
+  }
+}
+
+function screenOf({ outputIsTerminal, environment }: Terminal, { clock, stdout }: ShellHost): Screen | null {
+  if (!outputIsTerminal || environment.TERM === 'dumb') return null
+  return {
+    clock,
+    get rows() {
+      return stdout.rows
+    },
+    write: (text) => stdout.write(text),
+  }
+}
+
+export async function runShell(terminal: Terminal, options: ShellOptions, host = nodeHost()): Promise<void> {
   const client = new SqlClient(options.server)
   const session = new ClientSession(client)
   for (const [name, value] of Object.entries(options.variables))
     session.variables.set(name.toUpperCase(), value)
-  const screen = terminal.outputIsTerminal && terminal.environment.TERM !== 'dumb' ? process.stdout : null
-  const executor = new Executor(terminal, session, options.isJson, screen)
+  const executor = new Executor(terminal, session, options.isJson, screenOf(terminal, host))
+
   try {
     if (options.inputs.length > 0) await runBatch(terminal, executor, options.inputs)
-    else if (terminal.inputIsTerminal) await runInteractive(terminal, executor, client)
+    else if (terminal.inputIsTerminal) await runInteractive(terminal, executor, client, host)
     else await runBatch(terminal, executor, [{ file: '-' }])
   } catch (error) {
-    throw withRemedy(error as Error)
+    throw withRemedy(toError(error))
   } finally {
     await executor.close()
   }

@@ -1,7 +1,9 @@
 /** The statements of a file with their lines, and RUN SCRIPT. */
+
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import { dirname, isAbsolute, join } from 'node:path'
+import { toError } from '../../../common/errors.ts'
 import { SqlError } from '../errors.ts'
 import { splitStatements, substituteVariables, tokenize } from './lexer.ts'
 import { decodeSqlFile } from './sql-file.ts'
@@ -52,7 +54,7 @@ export function statementsOf(sql: string, file: string | null): ScriptStatement[
       return { text, file, line, column: start - sql.lastIndexOf('\n', start) }
     })
   } catch (error) {
-    throw errorAt({ file, line: 1, column: 1 }, error as Error)
+    throw errorAt({ file, line: 1, column: 1 }, toError(error))
   }
 }
 
@@ -103,6 +105,6 @@ export async function runStatements(
         await runStatements(statementsOf(await readSql(path), path), variables, execute, depth + 1)
       }
     } catch (error) {
-      throw errorAt(statement, error as Error)
+      throw errorAt(statement, toError(error))
     }
 }

@@ -1,4 +1,5 @@
 /** `sluice sql test`: runs each test of some files in a sandbox of its own. */
+import { messageOf } from '../../../common/errors.ts'
 import { escapeControls } from '../../../formats/escape-controls.ts'
 import type { Terminal } from '../../../runtime/terminal.ts'
 import { RecordError } from '../../../streams/errors.ts'
@@ -76,7 +77,7 @@ async function libraryOf(directory: string | undefined): Promise<FunctionLibrary
   try {
     return new FunctionLibrary(directory === undefined ? [] : await loadFunctions(directory))
   } catch (error) {
-    throw new Error(`--extension-dir: ${(error as Error).message}`)
+    throw new Error(`--extension-dir: ${messageOf(error)}`)
   }
 }
 

@@ -1,4 +1,5 @@
 /** Divides a file into tests, by the directives of ksqlDB's SQL-based tests. */
+import { toError } from '../../../common/errors.ts'
 import { SqlError } from '../errors.ts'
 import { tokenize } from '../syntax/lexer.ts'
 import { errorAt, type ScriptStatement, statementsOf } from '../syntax/script.ts'
@@ -61,7 +62,7 @@ export function parseTestFile(sql: string, file: string): TestFile {
     try {
       applyDirective(directive, tests)
     } catch (error) {
-      throw errorAt({ file, line: directive.line, column: 1 }, error as Error)
+      throw errorAt({ file, line: directive.line, column: 1 }, toError(error))
     }
   if (tests.length === 0) throw new SqlError(`${file} has no test. Start each with a line "--@test: name".`)
   for (const statement of statements)

@@ -132,6 +132,7 @@ export function rowParser(
     try {
       return parsed(JSON.parse(text))
     } catch {
+      // If the record is invalid, this fails too, with the better message.
       return exact(readJson(text))
     }
   }

@@ -36,6 +36,7 @@ export function parseTimestamp(text: string): number {
       timeZone(offset ?? 'Z'),
     )
   } catch {
+    // The message names the whole text, and not the part that failed.
     throw new EvaluationError(`${excerpt(text)} is not a timestamp such as 2026-01-31T23:59:59.999`)
   }
 }
