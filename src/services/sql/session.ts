@@ -35,8 +35,18 @@ export const PROPERTIES: ReadonlyMap<string, RegExp> = new Map([
 ])
 
 /** Scripts for ksqlDB often set these. They tune what Sluice does differently, and change no result. */
-const WITHOUT_EFFECT =
-  /^(cache\.max\.bytes\.buffering|statestore\.cache\.max\.bytes|num\.stream\.threads|max\.task\.idle\.ms|topology\.optimization|ksql\.(suppress\.enabled|query\.push\.v2\..*|query\.pull\.(stream\.enabled|enable\.standby\.reads|interpreter\.enabled)))$/
+const WITHOUT_EFFECT = [
+  'cache.max.bytes.buffering',
+  'statestore.cache.max.bytes',
+  'num.stream.threads',
+  'max.task.idle.ms',
+  'topology.optimization',
+  'ksql.suppress.enabled',
+  'ksql.query.pull.stream.enabled',
+  'ksql.query.pull.enable.standby.reads',
+  'ksql.query.pull.interpreter.enabled',
+]
+const PREFIX_WITHOUT_EFFECT = 'ksql.query.push.v2.'
 
 export function propertyName(written: string): string {
   return written
@@ -48,8 +58,9 @@ export function propertyName(written: string): string {
 /** Returns null for a property that is accepted but has no effect. */
 export function checkedProperty(written: string, value: string): [string, string] | null {
   const name = propertyName(written)
+  if (WITHOUT_EFFECT.includes(name) || name.startsWith(PREFIX_WITHOUT_EFFECT)) return null
+
   const pattern = PROPERTIES.get(name)
-  if (pattern === undefined && WITHOUT_EFFECT.test(name)) return null
   if (pattern === undefined)
     throw new SqlError(`Unknown property ${excerpt(written)}. SHOW PROPERTIES lists them.`)
   const accepted = [value, value.toLowerCase()].find((text) => pattern.test(text))
@@ -81,11 +92,10 @@ export class Session {
   }
 
   set({ scope, name, value }: Omit<StatementOf<'set'>, 'kind'>): void {
-    if (value === null)
-      (scope === 'variable' ? this.variables : this.properties).delete(
-        scope === 'variable' ? name.toUpperCase() : propertyName(name),
-      )
-    else if (scope === 'variable') this.variables.set(name.toUpperCase(), value)
+    if (scope === 'variable') {
+      if (value === null) this.variables.delete(name.toUpperCase())
+      else this.variables.set(name.toUpperCase(), value)
+    } else if (value === null) this.properties.delete(propertyName(name))
     else {
       const entry = checkedProperty(name, value)
       if (entry !== null) this.properties.set(...entry)

@@ -82,6 +82,7 @@ async function offsetSummary(
       consumerOffset: offset,
     })),
   }))
+
   return { groupId, topicSummaries }
 }
 

@@ -80,6 +80,7 @@ async function listQueries(isExtended: boolean, context: StatementContext): Prom
       '@type': 'query_descriptions',
       queryDescriptions: await Promise.all(queries.map((query) => describeQuery(query, context))),
     }
+
   const pushed = [...transient.running].map(
     ([id, { text, reads }]): RunningQuery => ({
       id,
@@ -106,6 +107,7 @@ async function listTopics(
   const details = names.length === 0 ? [] : await existingOnly(client.admin.describeTopics(names))
   const groupIds = isExtended ? (await client.admin.listGroups()).map(({ groupId }) => groupId) : []
   const groups = groupIds.length === 0 ? [] : await existingOnly(client.admin.describeGroups(groupIds))
+
   const topics = details.map(({ name, partitions }) => {
     const readers = groups.map(
       ({ members }) =>
@@ -238,6 +240,7 @@ async function explained(
   if (target.kind === 'create-as-select' || target.kind === 'insert-into')
     return (await planCommand(target, input)).query
   if (target.kind !== 'query') return undefined
+
   const planning = await plannerInput(target.query, input)
   const { step: root } =
     target.query.emit === null ? planPull(target.query, planning) : planSelect(target.query, true, planning)

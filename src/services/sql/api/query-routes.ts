@@ -60,6 +60,7 @@ function version1(result: QueryResult, type: string): Encoding {
       ending: () => [],
       error: JSON.stringify,
     }
+
   const write = valuesWriter(result)
   const schema = result.columns.map((column) => printField(column) + (column.isKey ? ' KEY' : '')).join(', ')
   return {
@@ -102,6 +103,7 @@ async function start(
 ): Promise<QueryResult> {
   if (request.headers.accept?.includes('protobuf'))
     throw new HttpError(40_600, 'Results are sent only as JSON.')
+
   const { sql, session } = await openSession(body, services)
   const [first, second] = splitStatements(sql)
   if (first === undefined || second !== undefined) throw new SqlError('Send exactly one statement')
@@ -121,6 +123,7 @@ async function respond(
   const batches = result.batches[Symbol.asyncIterator]()
   // A pull query usually fails before its first rows, and can then still get an error status.
   let next = result.kind.endsWith('pull') ? await batches.next() : null
+
   const stream = new JsonStream(reply, encoding, clock, stop.signal)
   let count = 0
   let pending = encoding.header

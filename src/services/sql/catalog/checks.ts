@@ -33,6 +33,7 @@ export function checkSource(source: Source): Source {
   if (!/^[\w.-]{1,249}$/.test(topic)) throw new SqlError(`${excerpt(topic)} is not a valid topic name`)
   // A server's own topics hold its secret.
   if (topic.startsWith('_sluice-sql-')) throw new SqlError(`Topic ${topic} is reserved for the SQL servers`)
+
   checkDistinctNames(columns)
   const reserved = columns.find((column) => isSystemColumn(column.name))
   if (reserved !== undefined)
@@ -40,6 +41,7 @@ export function checkSource(source: Source): Source {
   const untyped = columns.find(({ type }) => [...typesIn(type)].some(({ kind }) => kind === 'NULL'))
   if (untyped !== undefined)
     throw new SqlError(`The type of column ${quoteName(untyped.name)} is unknown. Cast the NULL to a type.`)
+
   if (source.kind === 'TABLE' && columnsOf(source, 'key').length === 0)
     throw new SqlError('A table needs a PRIMARY KEY')
   checkKeyTypes(columnsOf(source, 'key'))
@@ -49,8 +51,10 @@ export function checkSource(source: Source): Source {
 }
 
 export function timestampOf(clause: WithClause, columns: readonly Field[]): Source['timestamp'] {
-  const [written, pattern = null] = [clause.text('TIMESTAMP'), clause.text('TIMESTAMP_FORMAT')]
+  const written = clause.text('TIMESTAMP')
+  const pattern = clause.text('TIMESTAMP_FORMAT') ?? null
   if (written === undefined) return null
+
   const name = new Cursor(written).peek().text
   const column = columns.find((candidate) => candidate.name === name)
   if (column === undefined) throw new SqlError(`The TIMESTAMP column ${quoteName(name)} does not exist`)
@@ -61,6 +65,7 @@ export function timestampOf(clause: WithClause, columns: readonly Field[]): Sour
     )
   if ((kind === 'STRING') !== (pattern !== null))
     throw new SqlError('TIMESTAMP_FORMAT must be set if the TIMESTAMP column is a STRING, and only then')
+
   try {
     if (pattern !== null) parseTimePattern(pattern)
   } catch (error) {

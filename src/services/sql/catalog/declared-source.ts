@@ -63,6 +63,7 @@ export async function declaredSource(
   const topic = clause.text('KAFKA_TOPIC')
   if (topic === undefined) throw new SqlError("The WITH clause needs KAFKA_TOPIC='…'")
   const declared = { columns: statement.columns.map((column) => declaredColumn(column, statement)) }
+
   const resolve = async (side: Side): Promise<{ format: Format; columns: SourceColumn[] }> => {
     const preset =
       config.get(`ksql.persistence.default.format.${side}`) ?? (side === 'key' ? 'KAFKA' : undefined)
@@ -79,6 +80,7 @@ export async function declaredSource(
             count,
             infers ? undefined : config.get('ksql.persistence.wrap.single.values'),
           )
+
     const format = { ...clause.format(side, name), isUnwrapped }
     if (!infers && format.schemaId !== undefined)
       throw new SqlError(`Declare ${side} columns or set ${side.toUpperCase()}_SCHEMA_ID, but not both`)
@@ -89,12 +91,14 @@ export async function declaredSource(
       )
     return { format, columns: fields.map((field) => ({ ...field, role: side })) }
   }
+
   const key = await resolve('key')
   const value = await resolve('value')
   if (key.columns.length + value.columns.length === 0)
     throw new SqlError(
       `Declare the columns: the format ${value.format.name} has no schema to infer them from`,
     )
+
   const others =
     columnsOf(declared, 'value').length > 0
       ? declared.columns.filter(({ role }) => role !== 'key')

@@ -53,6 +53,7 @@ export async function derivedSource(
     throw new SqlError(
       `The result of this query is a ${step.isTable ? 'table. Use CREATE TABLE' : 'stream. Use CREATE STREAM'}.`,
     )
+
   const clause = new WithClause(statement.properties, SINK_PROPERTIES)
   const topic = clause.text('KAFKA_TOPIC') ?? (config.get('ksql.output.topic.name.prefix') ?? '') + name
   const inheritedKey =
@@ -61,6 +62,7 @@ export async function derivedSource(
       : first.keyFormat.name
   const keyName = clause.formatName('key') ?? inheritedKey
   const valueName = clause.formatName('value') ?? first.valueFormat.name
+
   const key = clause.format('key', keyName, first.keyFormat)
   const keyFormat: Format = {
     ...key,
@@ -75,6 +77,7 @@ export async function derivedSource(
       config.get('ksql.persistence.wrap.single.values'),
     ),
   }
+
   const columns = [
     ...(await columnsFor('key', keyFormat, keys, topic, schemas)),
     ...(await columnsFor('value', valueFormat, step.columns, topic, schemas)),

@@ -95,11 +95,13 @@ export class WithClause {
         throw new SqlError(`${property} does not apply to the format ${name}`)
       return value
     }
+
     const schemaName =
       this.text(`${prefix}_SCHEMA_FULL_NAME`) ??
       (side === 'value' ? this.text('VALUE_AVRO_SCHEMA_FULL_NAME') : undefined)
     if (schemaName !== undefined && !/^[A-Za-z_]\w*(\.[A-Za-z_]\w*)*$/.test(schemaName))
       throw new SqlError(`${excerpt(schemaName)} is not the full name of a schema`)
+
     const nullable = `${prefix}_PROTOBUF_NULLABLE_REPRESENTATION`
     return {
       name,

@@ -52,8 +52,8 @@ export class ClientSession {
     const statement = parseStatement(substitutes ? substituteVariables(written, this.variables) : written)
     if (statement.kind !== 'set') return
     const { scope, name, value } = statement
-    const [entries, key] =
-      scope === 'variable' ? [this.variables, name.toUpperCase()] : [this.properties, propertyName(name)]
+    const entries = scope === 'variable' ? this.variables : this.properties
+    const key = scope === 'variable' ? name.toUpperCase() : propertyName(name)
     if (value === null) entries.delete(key)
     else entries.set(key, value)
   }

@@ -12,13 +12,40 @@ export interface Vocabulary {
 
 export const NO_VOCABULARY: Vocabulary = { sources: [], functions: [], queries: [] }
 
-const STATEMENTS =
-  'ALTER ASSERT CREATE DEFINE DESCRIBE DROP EXPLAIN INSERT LIST PAUSE PRINT RESUME RUN SELECT SET SHOW SPOOL TERMINATE UNDEFINE UNSET'.split(
-    ' ',
-  )
-const LISTINGS = 'ALL CONNECTORS FUNCTIONS PROPERTIES QUERIES STREAMS TABLES TOPICS TYPES VARIABLES'.split(
-  ' ',
-)
+const STATEMENTS = [
+  'ALTER',
+  'ASSERT',
+  'CREATE',
+  'DEFINE',
+  'DESCRIBE',
+  'DROP',
+  'EXPLAIN',
+  'INSERT',
+  'LIST',
+  'PAUSE',
+  'PRINT',
+  'RESUME',
+  'RUN',
+  'SELECT',
+  'SET',
+  'SHOW',
+  'SPOOL',
+  'TERMINATE',
+  'UNDEFINE',
+  'UNSET',
+]
+const LISTINGS = [
+  'ALL',
+  'CONNECTORS',
+  'FUNCTIONS',
+  'PROPERTIES',
+  'QUERIES',
+  'STREAMS',
+  'TABLES',
+  'TOPICS',
+  'TYPES',
+  'VARIABLES',
+]
 
 export const KEYWORDS: ReadonlySet<string> = new Set([
   ...RESERVED_WORDS,

@@ -25,6 +25,7 @@ export function aggregateFunctions(step: StepOf<'aggregate'>, environment: Envir
     )
     return { accumulator, inputs: inputs.map(({ evaluate }) => guarded(evaluate, call, environment)) }
   })
+
   const applying =
     (method: 'add' | 'remove') =>
     (_key: unknown, inputs: Inputs, states: States): States =>

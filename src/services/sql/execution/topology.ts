@@ -122,6 +122,7 @@ class Compiler {
             fields.length,
             null,
           )
+
     const sizeMs = window?.sizeMs ?? null
     // Windows of different sizes join by their start.
     const resize = (old: Key): Key =>
@@ -142,6 +143,7 @@ class Compiler {
         ? (first.join<Row, Row | null>(table, join) as RowStream)
         : first.leftJoin<Row, Row | null>(table, join)
     }
+
     const { beforeMs, afterMs } = within
     // Without GRACE PERIOD, ksqlDB keeps records for a day and emits an unmatched one at once.
     const options = {
@@ -151,6 +153,7 @@ class Compiler {
       graceMs: within.graceMs ?? Math.max(0, DAY_MS - beforeMs - afterMs),
       emitUnmatched: within.graceMs === null ? 'at-once' : 'on-close',
     } as const
+
     const second = this.stream(right)
     if (type === 'RIGHT')
       return second.leftJoin<Row | null, Row | null>(first, (b, a, key) => join(a, b, key), {
@@ -175,6 +178,7 @@ class Compiler {
         ? left.joinOnForeignKey(right, foreignKey, join, { name })
         : left.leftJoinOnForeignKey(right, foreignKey, join, { name })
     }
+
     const options = step === this.#queryable ? { name } : {}
     if (type === 'RIGHT') return right.leftJoin(left, (b, a, key) => join(a, b, key), options)
     if (type === 'INNER') return left.join(right, join, options)
@@ -225,6 +229,7 @@ async function writeTo(
       }
     },
   }))
+
   if (root.window === null) return stamped.to(topic)
   // All windows of a key go to one partition, as in Kafka Streams.
   const { key: inner } = await writableTopic({ ...sink, window: null }, environment.schemas, choice)

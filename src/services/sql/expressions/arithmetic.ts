@@ -88,6 +88,7 @@ export function compileArithmetic(operator: ArithmeticOperator, left: Compiled, 
     const operations = type.kind === 'INTEGER' ? INTEGERS : type.kind === 'BIGINT' ? BIGINTS : DOUBLES
     return binary(type, cast(left, type), cast(right, type), operations[operator])
   }
+
   const a = asDecimalType(left.type)
   const b = asDecimalType(right.type)
   const result = decimalResult(operator, a, b)

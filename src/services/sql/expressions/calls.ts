@@ -46,6 +46,7 @@ function compileLambda(
       type: resolvePattern(pattern.parts[index] as Pattern, bindings),
       evaluate: () => current[index] ?? null,
     })
+
   const body = compile(lambda.operands[0] as Lambda, { ...scope, variables })
   const known = resolvePattern(pattern.result, bindings)
   const fits = Number.isFinite(bind(pattern.result, body.type, bindings))
@@ -53,6 +54,7 @@ function compileLambda(
     throw new SqlError(
       `The lambda ${printExpression(lambda)} returns ${printType(body.type)}, but must return ${printType(known)}`,
     )
+
   const { type, evaluate } = cast(body, resolvePattern(pattern.result, bindings))
   const callable =
     (row: Row) =>
@@ -91,6 +93,7 @@ function resolve<Chosen extends Overload>(
       cost: cost ?? Number.POSITIVE_INFINITY,
     }
   })
+
   const [best] = candidates.filter(({ cost }) => Number.isFinite(cost)).sort((a, b) => a.cost - b.cost)
   if (best === undefined) {
     const types = argumentTypes
@@ -100,6 +103,7 @@ function resolve<Chosen extends Overload>(
       `Function ${call.name} does not accept (${types}). It takes ${overloads.map(({ signature }) => signature.slice(0, -parseSignature(signature).resultText.length).trim()).join(' or ')}.`,
     )
   }
+
   const { overload, signature, bindings, parameters } = best
   const patternAt = (index: number): Pattern => (parameters[index] as Parameter).pattern
   // Lambdas come first, because their results bind types too.
@@ -110,6 +114,7 @@ function resolve<Chosen extends Overload>(
     const type = patternAt(index).is === 'lambda' ? operand.type : resolvePattern(patternAt(index), bindings)
     return type.kind === 'NULL' ? operand : cast(operand, type)
   })
+
   const types = operands.map(({ type }) => type)
   const result = overload.resultOf?.(types) ?? resolvePattern(signature.result, bindings)
   if ([...typesIn(result)].some(({ kind }) => kind === 'NULL'))
@@ -163,6 +168,7 @@ export function compileAggregate(
       throw new SqlError(
         `Argument ${index + 1} of ${call.name} must be a constant, not ${printExpression(operand)}`,
       )
+
   const constants = resolved.operands
     .filter((_, index) => isConstant(index))
     .map(({ evaluate }) => evaluate([]))

@@ -52,6 +52,7 @@ function adaptLiterals(expression: Expression, target: SqlType): Expression {
     return within((index) => (index % 2 === 0 ? target.key : target.value))
   if (expression.kind === 'struct' && target.kind === 'STRUCT')
     return within((index) => target.fields.find(({ name }) => name === expression.names[index])?.type)
+
   if (expression.kind !== 'literal' || target.kind === 'NULL') return expression
   if (expression.type === 'NULL') return { kind: 'cast', type: target, operands: [expression] }
   if (target.kind === 'STRING') return { ...expression, type: 'STRING' }
@@ -76,6 +77,7 @@ export function commonType(a: SqlType, b: SqlType): SqlType | null {
     return key && value && mapType(key, value)
   }
   if (a.kind !== 'STRUCT' || b.kind !== 'STRUCT') return sameType(a, b) ? a : null
+
   const types = new Map<string, SqlType>()
   for (const { name, type } of [...a.fields, ...b.fields]) {
     const common = commonType(types.get(name) ?? NULL, type)
@@ -114,6 +116,7 @@ export function constantFor(expression: Expression, type: SqlType, scope: Scope,
     )
   }
   if (!isAssignable(given.type, type)) refuse()
+
   const value = given.evaluate([])
   if (
     value instanceof Decimal &&

@@ -130,6 +130,7 @@ function compileCase({ operands }: Of<'case'>, scope: Scope): Compiled {
   const branches = operands
     .filter((_, index) => !isCondition(index))
     .map((operand) => compile(operand, scope))
+
   const type = branches.reduce<SqlType | null>(
     (common, branch) => common && commonType(common, branch.type),
     NULL,
@@ -138,6 +139,7 @@ function compileCase({ operands }: Of<'case'>, scope: Scope): Compiled {
     throw new SqlError(
       `The results of a CASE need one type, but are ${branches.map((branch) => printType(branch.type)).join(', ')}. Add a CAST.`,
     )
+
   const results = branches.map((branch) => cast(branch, type))
   // Without a match the index is -1, which selects the default.
   return {

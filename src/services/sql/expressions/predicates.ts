@@ -54,11 +54,13 @@ export function comparedSides(
   ) as [Compiled, Compiled]
   if (operator !== 'IS DISTINCT FROM' && [left, right].some(({ type }) => type.kind === 'NULL'))
     throw new SqlError('A comparison with NULL is never true. Use IS NULL or IS NOT NULL.')
+
   const type = comparedAs(left.type, right.type)
   if (type === null || (/^[<>]=?$/.test(operator) && (isNested(type) || type.kind === 'BOOLEAN')))
     throw new SqlError(
       `Cannot compare ${printExpression(sides[0])} (${printType(left.type)}) and ${printExpression(sides[1])} (${printType(right.type)}) with ${operator}`,
     )
+
   // A literal is converted once, so that one that is not a date fails now.
   const convert = (side: Compiled, index: number): Compiled =>
     sides[index]?.kind === 'literal' ? constant(type, cast(side, type).evaluate([])) : cast(side, type)

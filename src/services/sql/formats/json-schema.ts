@@ -45,18 +45,14 @@ function leafType(schema: Schema, type: string | undefined): SqlType {
   const { title, 'connect.type': connectType = '', 'connect.parameters': parameters = {} } = schema
   if (title === `${LOGICAL}Decimal`)
     return decimalType(Number(parameters['connect.decimal.precision'] ?? 64), Number(parameters.scale ?? 0))
-  const byType =
-    type === 'integer'
-      ? /^int(8|16|32)$/.test(connectType)
-        ? INTEGER
-        : BIGINT
-      : type === 'number'
-        ? DOUBLE
-        : type === 'boolean'
-          ? BOOLEAN
-          : null
+  const titled = TITLES.get(title)
+  if (titled !== undefined) return titled
+
+  if (type === 'integer') return /^int(8|16|32)$/.test(connectType) ? INTEGER : BIGINT
+  if (type === 'number') return DOUBLE
+  if (type === 'boolean') return BOOLEAN
   // A STRING can hold any JSON, so it also stands for a union.
-  return TITLES.get(title) ?? byType ?? (connectType === 'bytes' ? BYTES : STRING)
+  return connectType === 'bytes' ? BYTES : STRING
 }
 
 /** Only for inference: JSON is read and written by the types of the columns. */
@@ -79,14 +75,17 @@ export function jsonSchemaShape(text: string, dependencies: readonly Dependency[
       throw new SqlError(`Cannot infer columns through the $ref ${excerpt(reference)}. Declare them.`)
     return [target, root]
   }
+
   const shapeOf = (schema: Schema, document: Schema, depth = 0): Shape => {
     if (depth > NESTING_MAX) throw new SqlError('The schema is recursive. Declare the columns that you need.')
     const inner = (part: Schema = {}): Shape => shapeOf(part, document, depth + 1)
     if (schema.$ref !== undefined) return shapeOf(...follow(schema.$ref, document), depth + 1)
+
     const branches = (schema.oneOf ?? schema.anyOf ?? schema.allOf ?? []).filter(
       (branch) => branch.type !== 'null',
     )
     if (branches.length === 1 && schema.properties === undefined) return inner(branches[0])
+
     const types = [schema.type ?? (schema.properties ? 'object' : [])]
       .flat()
       .filter((name) => name !== 'null')
@@ -104,6 +103,7 @@ export function jsonSchemaShape(text: string, dependencies: readonly Dependency[
       fields: () => properties.map(([name, property]) => ({ name, shape: inner(property) })),
     }
   }
+
   const root: Schema = JSON.parse(text)
   return shapeOf(root, root)
 }

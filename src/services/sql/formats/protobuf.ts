@@ -179,6 +179,7 @@ export function protobufSchemaText(
       )
       return name
     }
+
     const [scalar = '', wrapper] = SCALARS[type.kind] ?? []
     if (wrapper !== undefined && nullable !== 'WRAPPER') return scalar
     const [name, file] = MESSAGES[type.kind] ?? [
@@ -188,6 +189,7 @@ export function protobufSchemaText(
     imports.add(file)
     return name
   }
+
   const message = (name: string, members: readonly Field[]): string => {
     const nested: string[] = []
     const lines = members.map((field, index) => {
@@ -196,12 +198,8 @@ export function protobufSchemaText(
       const item = field.type.kind === 'ARRAY' ? field.type.item : field.type
       if (field.type.kind === 'ARRAY' && item.kind === 'MAP')
         throw new SqlError('Protobuf does not support an ARRAY of MAP')
-      const label =
-        field.type.kind === 'ARRAY' || item.kind === 'MAP'
-          ? 'repeated '
-          : nullable === 'OPTIONAL'
-            ? 'optional '
-            : ''
+      const singleLabel = nullable === 'OPTIONAL' ? 'optional ' : ''
+      const label = field.type.kind === 'ARRAY' || item.kind === 'MAP' ? 'repeated ' : singleLabel
       if (item.kind === 'DECIMAL') imports.add('confluent/meta.proto')
       const options =
         item.kind === 'DECIMAL'
@@ -211,6 +209,7 @@ export function protobufSchemaText(
     })
     return `message ${name} {\n${[...lines, ...nested].join('\n')}\n}`
   }
+
   const names = schemaName.split('.')
   const body = message(names.pop() as string, fields)
   return [

@@ -114,6 +114,7 @@ function registryReader(
   const { type, toRow } = wrappingOf(format, fields)
   type Decoder = (payload: Buffer) => Row | null
   const decoders = new Map<number | string, Decoder | Promise<Decoder>>()
+
   const open = async (id: number | string): Promise<Decoder> => {
     const schema = typeof id === 'number' ? await schemas.byId(id, subject) : null
     if (schema?.parsed.schemaType !== schemaTypeOf(format))
@@ -131,6 +132,7 @@ function registryReader(
     decoders.set(id, decode)
     return decode
   }
+
   return (bytes) => {
     const { id, payload } = readFrame(bytes)
     let decoder = decoders.get(id)

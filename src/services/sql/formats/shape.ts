@@ -125,6 +125,7 @@ function bareReader(shape: Shape, type: SqlType): (value: never) => SqlValue {
     const read = readerOf(shape.item, type.item)
     return (items: unknown[]) => items.map((item) => read(item))
   }
+
   if (shape.kind !== 'struct' || type.kind !== 'STRUCT') return mismatch(shape, type)
   const written = shape.fields()
   const readers = type.fields.map((field) => {

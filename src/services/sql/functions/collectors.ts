@@ -59,12 +59,12 @@ function topK({ constants: [k], types }: AggregateSite, areDistinct: boolean): A
       (areDistinct ? distinct(items) : items)
         .sort((a, b) => compareValues(rankOf(b), rankOf(a)))
         .slice(0, size),
-    (...values: List) =>
-      values[0] === null
-        ? []
-        : hasOthers
-          ? [Object.fromEntries(values.map((value, index) => [rankedFieldName(index), value]))]
-          : values,
+    (...values: List) => {
+      if (values[0] === null) return []
+      return hasOthers
+        ? [Object.fromEntries(values.map((value, index) => [rankedFieldName(index), value]))]
+        : values
+    },
   )
 }
 

@@ -125,6 +125,7 @@ function geoDistance(
   const isMiles = /^mi(les?)?$/i.test(unit)
   if (!isMiles && !/^(km|kilomet(er|re)s?)$/i.test(unit))
     throw new EvaluationError(`The unit is KM or MILES, not ${excerpt(unit)}`)
+
   const haversine = (degrees: number): number => Math.sin((degrees * RADIANS_PER_DEGREE) / 2) ** 2
   const cosines = Math.cos(latitude1 * RADIANS_PER_DEGREE) * Math.cos(latitude2 * RADIANS_PER_DEGREE)
   const angle =

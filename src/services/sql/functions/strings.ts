@@ -20,12 +20,11 @@ type Text = string | null
 
 const bytesAsText = (value: SqlValue): SqlValue =>
   value instanceof Buffer ? value.toString('latin1') : value
-const textAsBytes = (value: SqlValue): SqlValue =>
-  Array.isArray(value)
-    ? value.map(textAsBytes)
-    : typeof value === 'string'
-      ? Buffer.from(value, 'latin1')
-      : value
+
+function textAsBytes(value: SqlValue): SqlValue {
+  if (Array.isArray(value)) return value.map(textAsBytes)
+  return typeof value === 'string' ? Buffer.from(value, 'latin1') : value
+}
 
 /** Adds an overload for BYTES, which runs the same code with one character per byte. */
 function textOrBytes(
@@ -280,8 +279,10 @@ export const STRING_FUNCTIONS: readonly ScalarFunction[] = [
     'SPLIT',
     '(text STRING, delimiter STRING) ARRAY<STRING>',
     'Splits at each delimiter. An empty one splits into characters.',
-    (text: string, delimiter: string) =>
-      delimiter === '' && text !== '' ? [...text] : text === '' ? [''] : text.split(delimiter),
+    (text: string, delimiter: string) => {
+      if (text === '') return ['']
+      return delimiter === '' ? [...text] : text.split(delimiter)
+    },
   ),
   simple(
     'SPLIT_TO_MAP',

@@ -51,6 +51,7 @@ function checked(value: unknown, type: SqlType): SqlValue {
     return Object.fromEntries(
       type.fields.map((field) => [field.name, checked((value as Struct)[field.name], field.type)]),
     )
+
   if (!isOfKind(value, type))
     throw new EvaluationError(`It returned a ${typeof value} that is not ${printType(type)}`)
   return value as SqlValue
@@ -70,6 +71,7 @@ function definitionOf(exported: Exported, path: string): SqlFunction {
   const missing = METHODS[kind].find((method) => typeof exported[method] !== 'function')
   if (missing !== undefined) throw new Error(`${name} needs the function ${missing}`)
   parseSignature(signature)
+
   const described = { name: name.toUpperCase(), description, path }
   if (kind === 'aggregate')
     return {
@@ -85,6 +87,7 @@ function definitionOf(exported: Exported, path: string): SqlFunction {
         },
       ],
     }
+
   const create =
     ({ result }: { result: SqlType }) =>
     (...values: unknown[]): SqlValue =>

@@ -16,7 +16,7 @@ import { SqlError } from '../errors.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
 import type { FunctionLibrary } from '../functions/library.ts'
 import type { CreateAsSelect, CreateSource, Query, Statement, StatementOf } from '../syntax/ast.ts'
-import { printField, printType, quoteName } from '../types/sql-types.ts'
+import { type Field, printField, printType, quoteName } from '../types/sql-types.ts'
 import { checkWritable } from './insert-values.ts'
 import type { Plan } from './plan.ts'
 import { namedSource, type PlannerInput, Planning, readSource } from './relation.ts'
@@ -47,21 +47,21 @@ export interface PlannedCommand {
   readonly query?: PersistentQuery
 }
 
-export type CommandStatement = StatementOf<
-  | 'create-source'
-  | 'create-as-select'
-  | 'insert-into'
-  | 'alter-source'
-  | 'drop-source'
-  | 'create-type'
-  | 'drop-type'
-  | 'control-query'
->
+const COMMAND_KINDS = [
+  'create-source',
+  'create-as-select',
+  'insert-into',
+  'alter-source',
+  'drop-source',
+  'create-type',
+  'drop-type',
+  'control-query',
+] as const
+
+export type CommandStatement = StatementOf<(typeof COMMAND_KINDS)[number]>
 
 export function isCommand(statement: Statement): statement is CommandStatement {
-  return /^(create-(source|as-select|type)|insert-into|alter-source|drop-(source|type)|control-query)$/.test(
-    statement.kind,
-  )
+  return COMMAND_KINDS.some((kind) => kind === statement.kind)
 }
 
 const idOf = (kind: string, name: string, action: string): string =>
@@ -130,6 +130,7 @@ async function createSource(statement: CreateSource, input: CommandInput): Promi
   if (old?.isDerived)
     throw new SqlError(`Cannot replace ${describeKind(old)} without a query, because it was created with one`)
   if (old !== undefined) checkReplacement(old, source)
+
   const newTopic = await planTopic(
     source,
     new WithClause(statement.properties, SOURCE_PROPERTIES),
@@ -142,6 +143,7 @@ async function createSource(statement: CreateSource, input: CommandInput): Promi
     newTopic,
     created: source,
   }
+
   if (source.kind === 'STREAM' || !source.isReadOnly) return { ...planned, changes: [putSource(source)] }
   if (source.window !== null) throw new SqlError('CREATE SOURCE TABLE does not support windowed tables')
   const planning = new Planning({ catalog, functions, config, partitionCounts: new Map() })
@@ -161,10 +163,12 @@ async function createAsSelect(statement: CreateAsSelect, input: CommandInput): P
   const sink = await derivedSource(statement, input.text, selection, config, input.schemas)
   if (selection.sources.some(({ topic }) => topic === sink.topic))
     throw new SqlError(`The query would write to topic ${sink.topic}, which it reads`)
+
   const old = catalog.sources.get(sink.name)
   const replaced = queriesWriting(catalog, sink.name).find(({ id }) => /^C[ST]AS_/.test(id))
   if (old !== undefined) checkReplacement(old, sink)
   if (replaced !== undefined) checkUpgrade(replaced.plan.root, selection.step)
+
   const id = replaced?.id ?? queryId(sink.kind === 'TABLE' ? 'CTAS' : 'CSAS', sink.name, catalog)
   const query = queryOf(id, { root: selection.step, sink }, selection.sources, sink, input)
   const newTopic = await planTopic(
@@ -183,6 +187,11 @@ async function createAsSelect(statement: CreateAsSelect, input: CommandInput): P
   }
 }
 
+/** The names of keys need not match. */
+function printLayout(keys: readonly Field[], values: readonly Field[]): string {
+  return [...keys.map(({ type }) => `${printType(type)} KEY`), ...values.map(printField)].join(', ')
+}
+
 async function insertInto(
   statement: StatementOf<'insert-into'>,
   input: CommandInput,
@@ -192,6 +201,7 @@ async function insertInto(
   if (sink.kind === 'TABLE')
     throw new SqlError(`INSERT INTO with a query needs a stream, but ${sink.name} is a table`)
   if (sink.isReadOnly) checkWritable(sink)
+
   const { step, keys, sources } = planSelect(
     statement.query,
     false,
@@ -201,16 +211,14 @@ async function insertInto(
     throw new SqlError('The result of this query is a table, which cannot be inserted into a stream')
   if (sources.some(({ topic }) => topic === sink.topic))
     throw new SqlError(`The query would write to topic ${sink.topic}, which it reads`)
-  const [given, expected] = [
-    [keys, step.columns],
-    [columnsOf(sink, 'key'), columnsOf(sink, 'value')],
-  ].map(([key = [], value = []]) =>
-    [...key.map(({ type }) => `${printType(type)} KEY`), ...value.map(printField)].join(', '),
-  )
+
+  const given = printLayout(keys, step.columns)
+  const expected = printLayout(columnsOf(sink, 'key'), columnsOf(sink, 'value'))
   if (given !== expected || step.window?.sizeMs !== sink.window?.sizeMs)
     throw new SqlError(
       `The query returns (${given}), but ${sink.name} has (${expected})${given === expected ? ' in other windows' : ''}`,
     )
+
   const id =
     new WithClause(statement.properties, ['QUERY_ID']).text('QUERY_ID')?.toUpperCase() ??
     `INSERTQUERY_${catalog.sequence}`
@@ -267,6 +275,7 @@ function dropSource(statement: StatementOf<'drop-source'>, { catalog }: CommandI
   if (statement.ifExists && !catalog.sources.has(name))
     return { id, message: `Source ${quoteName(name)} does not exist.`, changes: [] }
   const source = requireKind(statement, catalog)
+
   const writers = queriesWriting(catalog, name)
   const users = [
     ...queriesReading(catalog, name),
@@ -276,6 +285,7 @@ function dropSource(statement: StatementOf<'drop-source'>, { catalog }: CommandI
     throw new SqlError(
       `Cannot drop ${describeKind(source)}: the queries ${users.map((query) => query.id).join(', ')} use it. Terminate them first.`,
     )
+
   const sharing = [...catalog.sources.values()].find(
     (other) => other !== source && other.topic === source.topic,
   )
@@ -283,6 +293,7 @@ function dropSource(statement: StatementOf<'drop-source'>, { catalog }: CommandI
     throw new SqlError(
       `Cannot delete topic ${source.topic}: ${sharing ? `${describeKind(sharing)} uses it too` : `${name} was created with CREATE SOURCE`}`,
     )
+
   const changes: Change[] = [{ of: 'sources', name, value: null }, ...writers.map(dropQuery)]
   return {
     id,
@@ -322,6 +333,7 @@ function controlQuery(
     throw new SqlError(`There is no query ${id}. SHOW QUERIES lists them.`)
   if (named !== undefined && holdsSourceTable(named))
     throw new SqlError(`Query ${id} holds table ${named.writes}, and ends when that is dropped`)
+
   const queries = (named === undefined ? [...catalog.queries.values()] : [named]).filter(
     (query) => !holdsSourceTable(query),
   )

@@ -56,6 +56,7 @@ export function planTableFunctions({ relation, selected }: Rewritten, planning: 
   if (calls.length === 0) return { relation, selected }
   if (input.isTable)
     throw new SqlError(`${calls[0]?.name} returns several rows, so it cannot be used on a table`)
+
   const added = calls.map((call) => {
     const { type } = compileCall(
       call,
@@ -106,6 +107,7 @@ export function planAggregate(
   )
   if (calls.length === 0) throw new SqlError('GROUP BY needs an aggregate function in SELECT or HAVING')
   if (window !== null && input.isTable) throw new SqlError('A table cannot be aggregated in windows')
+
   const keyTypes = keyTypesOf(groupBy, 'GROUP BY', input, planning)
   const results = calls.map((call) => {
     const { type, accumulator } = compileAggregate(
@@ -119,6 +121,7 @@ export function planAggregate(
       throw new SqlError(`${call.name} cannot aggregate a table, because it cannot take back an old value`)
     return type
   })
+
   const name = planning.stepName('aggregate')
   const computed = [...keyTypes, ...results].map((type, index) => ({
     source: null,
@@ -134,6 +137,7 @@ export function planAggregate(
         return column(part.name)
       throw new SqlError(`${printExpression(part)} must be in GROUP BY, or inside an aggregate function`)
     })
+
   const keepsKey =
     !input.isTable && input.window === null && relation.partitioning !== null && isKeyedBy(relation, groupBy)
   const emitsFinal = clauses.emit === 'FINAL'
@@ -146,6 +150,7 @@ export function planAggregate(
     ],
     window: window && { kind: window.kind, sizeMs: window.kind === 'SESSION' ? null : window.sizeMs },
   }
+
   const aggregated: Relation = {
     step: {
       ...output,

@@ -33,15 +33,15 @@ export function insertableColumn(source: Source, name: string): Field {
 }
 
 export function insertedRow(source: Source, values: ReadonlyMap<string, SqlValue>): InsertedRow {
-  const [key, value] = (['key', 'value'] as const).map((side) =>
-    columnsOf(source, side).map(({ name }) => values.get(name) ?? null),
-  ) as [Row, Row]
+  const rowOf = (side: 'key' | 'value'): Row =>
+    columnsOf(source, side).map(({ name }) => values.get(name) ?? null)
+  const key = rowOf('key')
   if (source.kind === 'TABLE' && key.includes(null))
     throw new SqlError(`A row of ${describeKind(source)} needs its primary key`)
   const timestamp = values.get('ROWTIME') ?? null
   if (timestamp !== null && !(Number(timestamp) >= 0 && Number.isSafeInteger(Number(timestamp))))
     throw new SqlError(`ROWTIME ${timestamp} is out of range`)
-  return { key, value, timestampMs: timestamp === null ? undefined : Number(timestamp) }
+  return { key, value: rowOf('value'), timestampMs: timestamp === null ? undefined : Number(timestamp) }
 }
 
 /** By column name. `columnOf` throws for a column that cannot be given. */

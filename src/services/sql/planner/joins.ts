@@ -83,6 +83,7 @@ function copartition(sides: Sides<Relation>, planning: Planning): Sides<Relation
     left.step.window?.sizeMs === right.step.window?.sizeMs
   )
     return sides
+
   // A table stays if it can, because repartitioning would copy its state.
   const preferred = right.step.isTable && !left.step.isTable ? [right, left] : sides
   const staying =
@@ -107,6 +108,7 @@ export function planJoin(sides: Sides<Relation>, join: Join, names: Names, plann
       `The join compares ${printExpression(keys[0])} (${printType(types[0])}) with ${printExpression(keys[1])} (${printType(types[1])}). Add a CAST.`,
     )
   checkSides(sides, keys, join)
+
   const common = {
     name: planning.stepName('join'),
     type: join.kind,
@@ -122,10 +124,12 @@ export function planJoin(sides: Sides<Relation>, join: Join, names: Names, plann
       step: { ...outputOf(left), ...common, kind: 'foreign-key-join', left, right, foreignKey: keys[0] },
     }
   }
+
   const [left, right] = copartition(
     [rekey(sides[0], [keys[0]], 'JOIN', planning), rekey(sides[1], [keys[1]], 'JOIN', planning)],
     planning,
   )
+
   // After an outer join either side may be null, so neither equals the key.
   const equalToKey = join.kind === 'OUTER' ? [] : [...(left.keys[0] ?? []), ...(right.keys[0] ?? [])]
   const output = {

@@ -79,6 +79,7 @@ function planRows(query: Query, alias: string | null, planning: Planning): Plann
   const where = query.where && names.resolve(query.where, 'WHERE')
   const selected = names.select(query.select, [], (expression) => planning.typeOf(expression, input))
   checkDistinctNames(selected)
+
   const sortKeyOf = ({ expression }: Ordering): Selected => {
     const isPosition = expression.kind === 'literal' && expression.type === 'INTEGER'
     const item = isPosition
@@ -91,11 +92,13 @@ function planRows(query: Query, alias: string | null, planning: Planning): Plann
       throw new SqlError(`${printExpression(expression)} has no order`)
     return key
   }
+
   const all = [...selected, ...query.orderBy.map(sortKeyOf)]
   const position = [...all.map(({ expression }) => expression), ...(where ? [where] : [])]
     .flatMap(columnsIn)
     .find(({ name }) => /^ROW(PARTITION|OFFSET)$/.test(name))
   if (position !== undefined) throw new SqlError(`A pull query cannot use ${position.name}`)
+
   const { step } = filter({ step: input, keys: [], partitioning: null }, where, planning)
   return {
     step: project(step, all, alias, planning),
@@ -127,6 +130,7 @@ export function planPull(query: Query, input: PlannerInput): PullPlan {
   const alias = innermost.step.columns[0]?.source ?? null
   const about = (name: string): Implications =>
     new Implications(column(name, alias), planning.scopeOf(innermost.step))
+
   const keyColumns = source.kind === 'TABLE' ? columnsOf(source, 'key') : []
   const keys =
     source.kind === 'TABLE'
@@ -135,10 +139,12 @@ export function planPull(query: Query, input: PlannerInput): PullPlan {
           keyColumns.map(({ name }) => about(name)),
         )
       : null
+
   const [single] = keyColumns.length === 1 && source.window === null ? keyColumns : []
   const bounds =
     single === undefined || isNested(single.type) ? UNBOUNDED : about(single.name).bounds(innermost.where)
   const keyBounds = single !== undefined && isOrdered(single.type, bounds) ? bounds : UNBOUNDED
+
   const isRange =
     (keyBounds.from ?? keyBounds.to) !== null &&
     input.config.get('ksql.query.pull.range.scan.enabled') !== 'false'
@@ -151,6 +157,7 @@ export function planPull(query: Query, input: PlannerInput): PullPlan {
     throw new SqlError(
       'The query needs a table scan, which ksql.query.pull.table.scan.enabled forbids. Give every key column with = or IN.',
     )
+
   const isKey = ({ expression }: Selected): boolean =>
     source.kind === 'TABLE' &&
     expression.kind === 'column' &&

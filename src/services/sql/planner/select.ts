@@ -96,6 +96,7 @@ function planRelation(
   if (planning.sources.length > JOINS_MAX) throw new SqlError(`A query has at most ${JOINS_MAX} joins`)
   if (!isTransient && source.kind === 'TABLE' && source.window !== null)
     throw new SqlError(`${source.name} is a windowed table, which only push and pull queries can read`)
+
   const named = namedSource(source, alias, isTransient || query.joins.length > 0)
   const isUsed = usageOf(query, named)
   const isKey = (name: string): boolean =>
@@ -124,11 +125,13 @@ function planFrom(
     (left, join, index) => planJoin([left, others[index] as Relation], join, names, planning),
     first as Relation,
   )
+
   const equal = joined.keys[0] ?? []
   const copy = equal.at(-1)
   if (copy?.kind !== 'column' || copy.source !== null) return { relation: joined, names, joinKey: null }
   const columns = equal.filter((key) => key.kind === 'column' && key.source !== null)
   if (columns.length > 0) return { relation: { ...joined, keys: [columns] }, names, joinKey: null }
+
   const reference = names.addSynthetic(names.generate('ROWKEY'))
   const step = {
     ...joined.step,
@@ -153,6 +156,7 @@ function planClauses(query: Query, isTransient: boolean, planning: Planning): Re
   const groupBy = query.groupBy.map((key) => names.resolve(key, 'GROUP BY'))
   const having = resolve(query.having, 'HAVING')
   const partitionBy = query.partitionBy.map((key) => names.resolve(key, 'PARTITION BY'))
+
   let relation = filter(from.relation, resolve(query.where, 'WHERE'), planning)
   const dropsKey =
     partitionBy.length === 1 && partitionBy[0]?.kind === 'literal' && partitionBy[0].type === 'NULL'
@@ -160,6 +164,7 @@ function planClauses(query: Query, isTransient: boolean, planning: Planning): Re
     if (relation.step.isTable) throw new SqlError('PARTITION BY applies only to streams')
     relation = rekey(relation, dropsKey ? [] : partitionBy, 'PARTITION BY', planning)
   }
+
   const hasStar = query.select.some(({ kind }) => kind === 'all')
   const newKeys =
     hasStar && !dropsKey
@@ -177,6 +182,7 @@ function planClauses(query: Query, isTransient: boolean, planning: Planning): Re
     [...(from.joinKey ? [from.joinKey] : []), ...newKeys],
     (expression) => typeBeforeGrouping(expression, relation.step, planning),
   )
+
   const flattened = planTableFunctions({ relation, selected }, planning)
   if (groupBy.length > 0) return planAggregate(flattened, { ...query, groupBy, having }, planning)
   const [ungrouped] = callsOf(
@@ -245,6 +251,7 @@ export function planSelect(query: Query, isTransient: boolean, input: PlannerInp
       keyPositions: selected.map(({ expression }) => keyPositionOf(expression, relation)),
       sources,
     }
+
   const keyItems = relation.keys.map((equal, index) => keyItemOf(equal, selected, query.groupBy[index]))
   const values = selected.filter((item) => !keyItems.includes(item))
   if (values.length === 0)

@@ -46,6 +46,7 @@ export async function planTopic(
     throw new SqlError(
       `The CLEANUP_POLICY of this ${source.kind.toLowerCase()} is ${policy}, and cannot be chosen`,
     )
+
   const existing = await topics.describe(name)
   if (existing !== null) {
     for (const property of ['partitions', 'replicas'] as const)
@@ -55,6 +56,7 @@ export async function planTopic(
         )
     return null
   }
+
   const model = query && (await topics.describe(query.source.topic))
   const partitions = wanted.partitions ?? model?.partitions
   if (partitions === undefined)

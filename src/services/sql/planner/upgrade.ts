@@ -49,10 +49,11 @@ function stateOf(step: Step): string[] {
   }
 }
 
+const statefulSteps = (root: Step): Step[] => stepsOf(root).filter((step) => stateOf(step).length > 0)
+
 export function checkUpgrade(old: Step, next: Step): void {
-  const [before, after] = [old, next].map((root) =>
-    stepsOf(root).filter((step) => stateOf(step).length > 0),
-  ) as [Step[], Step[]]
+  const before = statefulSteps(old)
+  const after = statefulSteps(next)
   const changed =
     after.find(
       (step, index) =>

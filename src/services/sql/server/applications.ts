@@ -87,6 +87,7 @@ export class Applications {
     const numberOf = (name: string): number | undefined => Number(environment.config.get(name)) || undefined
     const isExactlyOnce =
       consume === undefined && environment.config.get('processing.guarantee') !== 'at_least_once'
+
     const { brokers } = await this.#client.admin.describeCluster()
     const options: StreamsOptions = {
       applicationId,
@@ -133,6 +134,7 @@ export class Applications {
       // The directory does not exist until a query has state on disk.
       ...(await readdir(stateDir).catch(() => [])),
     ])
+
     const current = new Set([...catalog.queries.values()].map((query) => this.idOf(query)))
     for (const id of found) {
       const [, kind, number] = /^(query|transient)\.\w+\.(\d+)$/.exec(id.slice(prefix.length)) ?? []

@@ -67,6 +67,7 @@ export class CommandLog {
     const value = JSON.stringify(command)
     if (Buffer.byteLength(value) > COMMAND_BYTES_MAX)
       throw new SqlError(`The statement's plan is larger than ${COMMAND_BYTES_MAX} bytes`)
+
     this.#outcomes.set(key, false)
     try {
       await this.#append(key, value)
@@ -92,6 +93,7 @@ export class CommandLog {
       this.secret ||= String(value)
       return
     }
+
     try {
       const command = JSON.parse(String(value)) as Command
       const next = applyCommand(this.catalog, command)
@@ -103,6 +105,7 @@ export class CommandLog {
       // Skipping it would let this server diverge from the others.
       throw new Error(`Cannot apply offset ${offset} of topic ${this.#topic}: ${messageOf(error)}`)
     }
+
     if (this.#outcomes.has(key)) this.#outcomes.set(key, true)
     this.onChange()
   }

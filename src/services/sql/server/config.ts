@@ -30,6 +30,7 @@ export function sqlConfigOf(config: ServiceConfig): SqlConfig {
   // Two dashes end the id in topic names, so that no service takes another's topics for its own.
   if (!/^[\w.-]{1,60}$/.test(serviceId) || serviceId.includes('--') || serviceId.endsWith('-'))
     throw new Error('ksql.service.id: expected up to 60 letters, digits, dots, underscores and single dashes')
+
   const defaults = [...PROPERTIES.keys()].flatMap((name) => {
     const value = config.text(...(name.startsWith('ksql.') ? [name] : [`ksql.streams.${name}`, name]))
     return value === undefined ? [] : [checkedProperty(name, value) as [string, string]]
@@ -39,6 +40,7 @@ export function sqlConfigOf(config: ServiceConfig): SqlConfig {
     ['rocksdb', 'in_memory'],
     HAS_ROCKSDB ? 'rocksdb' : 'in_memory',
   )
+
   return {
     serviceId,
     prefix: `_sluice-sql-${serviceId}--`,

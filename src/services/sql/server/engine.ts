@@ -119,6 +119,7 @@ export class Engine implements EngineParts {
       const catalog = await this.commands.catchUp()
       if (isOnce && this.commands.statements.has(text))
         return { id: '', message: 'Executed before', changes: [], sequence: -1 }
+
       const planned = await planCommand(statement, { text, catalog, functions, config, schemas, topics })
       const { id, changes, deleted } = planned
       if (changes.length === 0) return { ...planned, sequence: -1 }
@@ -140,6 +141,7 @@ export class Engine implements EngineParts {
       throw new SqlError(
         `There are ${catalog.queries.size} persistent queries already, which is ksql.query.persistent.active.limit`,
       )
+
     await registerSchemas(planned, this.schemas)
     if (newTopic) {
       const { replicas, ...topic } = newTopic

@@ -25,6 +25,7 @@ export function addMetrics(
       },
     })
   }
+
   perQuery(Gauge, 'failed', '1 while the query waits for a restart after an error.', ({ state }) =>
     Number(state === 'ERROR'),
   )
@@ -55,6 +56,7 @@ export function addMetrics(
     'Records that could not be read, and expressions that failed.',
     ({ processingLog }) => processingLog.count,
   )
+
   const running: Gauge = new Gauge({
     name: 'sluice_sql_transient_queries',
     help: 'Running push queries and scans.',

@@ -115,6 +115,7 @@ async function* tableRows(
     throw new StoreUnavailableError(
       `Query ${query.id}, which holds table ${plan.source.name}, has failed: ${run.errors.at(-1)?.errorMessage}`,
     )
+
   if (!readers.has(run)) readers.set(run, valueReader(run))
   const valuesOf = readers.get(run) as StoredReader
   const read = rowReader(plan.source, baseOf(plan.step).columns)

@@ -73,6 +73,7 @@ export async function pushFromApplication(
     if (pending.length >= PENDING_ROWS_MAX) await room.promise
     return null
   }
+
   const streams = await applications.create(
     id,
     { root: selection.step, sink: null },
@@ -80,6 +81,7 @@ export async function pushFromApplication(
     (rows) => void rows.mapValuesAsync(deliver, { concurrency: 1 }),
   )
   await applications.commitStart(id, selection.step, environment.config)
+
   return (async function* () {
     let outcome: { readonly error?: unknown } | null = null
     const end = (result: { readonly error?: unknown }): void => {
@@ -92,11 +94,13 @@ export async function pushFromApplication(
     }
     signal.addEventListener('abort', halt)
     if (signal.aborted) halt()
+
     const running = applications.run(id, streams, stop.signal).then(
       () => end({}),
       (error: unknown) => end({ error }),
     )
     track(running.then(() => applications.remove(id)))
+
     try {
       while (outcome === null) {
         await arrival.promise

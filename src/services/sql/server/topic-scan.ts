@@ -27,6 +27,7 @@ export async function scanTopic(
     ? await client.admin.listOffsets([topic], 'latest', { isolation: 'read_committed' })
     : null
   const endOf = new Map(ends?.map(({ partition, offset }) => [partition, offset]))
+
   return (async function* () {
     const consumer = client.consumer({ offsetReset: 'earliest', fetchMaxWaitMs: POLL_MS })
     consumer.assign(starts.map(({ partition, offset }) => ({ topic, partition, offset })))
@@ -61,6 +62,7 @@ export async function* sourceRows(
   )
   const read = rowReader(source, columns)
   const actionFor = failurePolicy(environment)
+
   for await (const batch of records) {
     const rows: (readonly [Key, Row | null])[] = []
     for (const raw of batch) {

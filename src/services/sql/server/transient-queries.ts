@@ -140,6 +140,7 @@ export class TransientQueries {
         batches: pull(this.#engine, plan, run, environment, signal),
       }
     }
+
     const selection = planSelect(
       query,
       true,
@@ -151,6 +152,7 @@ export class TransientQueries {
         ? 'SCALABLE_PUSH_QUERY'
         : 'TRANSIENT',
     )
+
     const batches = await (isStateless(selection)
       ? pushFromTopic(client, selection, environment, signal)
       : pushFromApplication(applications, selection, environment, signal, (cleanup) => this.#track(cleanup)))

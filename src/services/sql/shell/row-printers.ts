@@ -71,6 +71,7 @@ export function livePrinter(header: ResultHeader, print: Print, screen: Screen):
   let drawnLines = 0
   let drawnChanges = -1
   const erase = (): string => (drawnLines === 0 ? '' : `\r\x1b[${drawnLines}A\x1b[J`)
+
   const linesOf = (rowsMax: number): string[] => {
     const { entries, isPartial, received } = live
     const shown = entries.slice(-rowsMax).map(([, row]) => cellsOf(row))
@@ -80,6 +81,7 @@ export function livePrinter(header: ResultHeader, print: Print, screen: Screen):
       `(${scope}${countOf(shown.length, 'row')}, after ${countOf(received, 'change')})`,
     ]
   }
+
   const draw = (): void => {
     if (drawnChanges === live.received) return
     const lines = linesOf(Math.max(1, (screen.rows || 24) - 4))
@@ -88,6 +90,7 @@ export function livePrinter(header: ResultHeader, print: Print, screen: Screen):
     drawnLines = lines.length
     drawnChanges = live.received
   }
+
   const timer = repeat(screen.clock, REDRAW_MS, draw)
   return {
     add(rows) {

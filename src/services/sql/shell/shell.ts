@@ -73,6 +73,7 @@ async function runBatch(
   inputs: ShellOptions['inputs'],
 ): Promise<void> {
   const statements = (await Promise.all(inputs.map((input) => statementsIn(input, terminal)))).flat()
+
   const stop = new AbortController()
   terminal.onSignal('SIGINT', () => stop.abort(130))
   terminal.onSignal('SIGTERM', () => stop.abort(143))
@@ -106,6 +107,7 @@ async function runInteractive(
   const output = terminal.outputIsTerminal ? host.stdout : host.stderr
   const prompt = new Prompt({ input: host.stdin, output }, history)
   prompt.vocabulary = vocabulary
+
   for (let sql = await prompt.read(); sql !== null; sql = await prompt.read()) {
     if (/^\s*(exit|quit)\s*;?\s*$/i.test(sql)) break
     const stop = new AbortController()
@@ -122,6 +124,7 @@ async function runInteractive(
       if (!stop.signal.aborted) report(`Error: ${messageOf(error)}`)
       else report(isQuery ? 'Query ended.' : 'Interrupted. A statement that was sent may still take effect.')
     }
+
     if (keywords.length === 0) continue
     // In the background. If it fails, completion keeps the names that it has.
     readOverview(client).then(

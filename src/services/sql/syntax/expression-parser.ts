@@ -139,6 +139,7 @@ function parsePrimary(cursor: Cursor): Expression {
     cursor.expect(')')
     return inner
   }
+
   if (cursor.accept('CASE')) return parseCase(cursor)
   if (cursor.accept('CAST (')) {
     const operand = expression()
@@ -154,6 +155,7 @@ function parsePrimary(cursor: Cursor): Expression {
     const fields = cursor.listUntil(')', () => assigned(cursor.name()))
     return { kind: 'struct', names: fields.map(([name]) => name), operands: fields.map(([, value]) => value) }
   }
+
   if (!cursor.seesName()) cursor.fail('an expression')
   const name = cursor.name()
   if (cursor.accept('(')) return parseCall(cursor, name.toUpperCase())

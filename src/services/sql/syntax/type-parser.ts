@@ -10,7 +10,7 @@ import {
   STRING,
   structType,
 } from '../types/sql-types.ts'
-import { Cursor } from './cursor.ts'
+import type { Cursor } from './cursor.ts'
 
 function parseParts(cursor: Cursor): SqlType {
   const inner = (): SqlType => cursor.nested(() => parseParts(cursor))
@@ -57,10 +57,4 @@ export function parseType(cursor: Cursor): SqlType {
   const type = parseParts(cursor)
   checkSize(cursor, type)
   return type
-}
-
-export function typeFromText(text: string): SqlType {
-  const cursor = new Cursor(text)
-  const type = parseType(cursor)
-  return cursor.peek().kind === 'end' ? type : cursor.fail('the end of the type')
 }

@@ -42,12 +42,14 @@ export class Assertions {
     const expected = evaluateValues({ ...row, columns }, source, this.#sandbox.functions, assertableColumn)
     const names = [...expected.keys()]
     const wanted = `expected: ${isTombstone ? 'a tombstone with ' : ''}${printValues(source, expected, names)}`
+
     const records = this.#sandbox.recordsOf(source.topic)
     const position = this.#positions.get(records) ?? 0
     const record = records[position]
     if (record === undefined)
       throw new AssertionFailure(`There is no row ${position + 1} in ${describeKind(source)}\n${wanted}`)
     this.#positions.set(records, position + 1)
+
     const actual = await this.#decode(source, record)
     const differing = names.filter(
       (name) => !equalValues(expected.get(name) ?? null, actual.get(name) ?? null),
@@ -55,6 +57,7 @@ export class Assertions {
     // A stream has no deletions, so there a null value is also a row of nulls.
     const isDeletion = record.value === null && (isTombstone || source.kind === 'TABLE')
     if (differing.length === 0 && isDeletion === isTombstone) return
+
     const problem =
       isDeletion === isTombstone
         ? `differs in ${differing.join(', ')}`
@@ -76,6 +79,7 @@ export class Assertions {
         )
     }
     compare('its kind', sourceKind, source.kind)
+
     const print = (fields: readonly Field[], isKey: (index: number) => boolean | undefined): string =>
       [
         ...fields.filter((_, index) => isKey(index)).map((field) => `${printField(field)} KEY`),
@@ -87,6 +91,7 @@ export class Assertions {
         print(columns, (index) => columns[index]?.constraint?.endsWith('KEY')),
         print(source.columns, (index) => source.columns[index]?.role === 'key'),
       )
+
     const actual = this.#propertiesOf(source)
     for (const [property, { text }] of properties) {
       if (!actual.has(property))

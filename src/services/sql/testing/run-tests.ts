@@ -39,9 +39,11 @@ class TestRun {
     // Only the last statement may fail, so that a typo before it does not pass for the expected error.
     const early = await this.#errorOf([...setup, ...statements.slice(0, -1)])
     if (early !== null) return early.message
+
     const error = await this.#errorOf([last])
     if (expectedError === undefined && expectedMessage === undefined) return error?.message ?? null
     if (error === null) return `${file}:${last.line}: Expected an error, but the statement succeeded`
+
     const { cause } = error
     if (!isUserError(cause) && !(cause instanceof RecordError)) return error.message
     if (expectedMessage !== undefined)
@@ -90,6 +92,7 @@ export async function runTests(terminal: Terminal, options: TestOptions): Promis
     const lines = [`${problem === null ? 'ok  ' : 'FAIL'} ${title}`, ...details]
     return terminal.write(`${lines.map(escapeControls).join('\n')}\n`)
   }
+
   for (const file of options.files)
     try {
       const { setup, tests } = parseTestFile(await readSql(file), file)
@@ -105,6 +108,7 @@ export async function runTests(terminal: Terminal, options: TestOptions): Promis
       if (!(error instanceof SqlError)) throw error
       await report(file, error.message)
     }
+
   await terminal.write(`\n${counts.passed} passed, ${counts.failed} failed\n`)
   if (counts.failed > 0) terminal.setExitCode(1)
 }

@@ -106,10 +106,12 @@ export class Sandbox {
       schemas,
       topics: { describe },
     })
+
     const { newTopic, deleted, id, changes } = planned
     if (newTopic)
       this.topics.set(newTopic.name, { partitions: newTopic.partitions, replicas: newTopic.replicas ?? 1 })
     await registerSchemas(planned, schemas)
+
     const command: Command = {
       version: COMMAND_VERSION,
       base: catalog.sequence,
@@ -119,6 +121,7 @@ export class Sandbox {
     }
     // Through JSON, like a server's commands.
     this.catalog = applyCommand(catalog, JSON.parse(JSON.stringify(command)))
+
     if (deleted !== undefined)
       for (const entries of [this.topics, this.#records]) entries.delete(deleted.topic)
     for (const queryId of this.#running.keys())

@@ -57,7 +57,7 @@ function applyDirective({ directive, value, line }: Directive, tests: SqlTest[])
 
 export function parseTestFile(sql: string, file: string): TestFile {
   const statements = statementsOf(sql, file)
-  const [setup, tests]: [ScriptStatement[], SqlTest[]] = [[], []]
+  const tests: SqlTest[] = []
   for (const directive of directivesOf(sql))
     try {
       applyDirective(directive, tests)
@@ -65,6 +65,8 @@ export function parseTestFile(sql: string, file: string): TestFile {
       throw errorAt({ file, line: directive.line, column: 1 }, toError(error))
     }
   if (tests.length === 0) throw new SqlError(`${file} has no test. Start each with a line "--@test: name".`)
+
+  const setup: ScriptStatement[] = []
   for (const statement of statements)
     (tests.findLast(({ line }) => line < statement.line)?.statements ?? setup).push(statement)
   return { setup, tests }

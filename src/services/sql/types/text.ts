@@ -4,7 +4,7 @@ import { excerpt } from '../../../common/errors.ts'
 import { javaDouble } from '../../../common/java-number.ts'
 import { DAY_MS, epochDayOf, instantOf, timeZone } from '../../../common/time-zone.ts'
 import { EvaluationError } from '../errors.ts'
-import type { SqlMap, SqlType, SqlValue, Struct } from './sql-types.ts'
+import type { SqlMap, SqlType, SqlValue, Struct, TypeOf } from './sql-types.ts'
 
 const DATE_TEXT = /^(\d{4})(?:-(\d\d)(?:-(\d\d))?)?$/
 const TIME_TEXT = /^(\d\d)(?::(\d\d)(?::(\d\d)(?:\.(\d{1,9}))?)?)?$/
@@ -29,12 +29,11 @@ export function parseTime(text: string): number {
 
 /** Trailing parts may be missing. Without an offset it is in UTC. */
 export function parseTimestamp(text: string): number {
-  const [, date = '', time, offset] = /^([\d-]+)(?:[T ]([\d:.]*)(Z|[+-][\d:]+)?)?$/.exec(text) ?? []
+  const [, date = '', time = '', offset = 'Z'] =
+    /^([\d-]+)(?:[T ]([\d:.]*)(Z|[+-][\d:]+)?)?$/.exec(text) ?? []
   try {
-    return instantOf(
-      parseDate(date) * DAY_MS + (/^24[:.0]*$/.test(time ?? '') ? DAY_MS : time ? parseTime(time) : 0),
-      timeZone(offset ?? 'Z'),
-    )
+    const timeMs = /^24[:.0]*$/.test(time) ? DAY_MS : parseTime(time || '00')
+    return instantOf(parseDate(date) * DAY_MS + timeMs, timeZone(offset))
   } catch {
     // The message names the whole text, and not the part that failed.
     throw new EvaluationError(`${excerpt(text)} is not a timestamp such as 2026-01-31T23:59:59.999`)
@@ -56,6 +55,20 @@ export function printTime(ms: number): string {
   return printTimestamp(ms).slice(-12, -4).replace(/:00$/, '')
 }
 
+function printMap(map: SqlMap, type: TypeOf<'MAP'>): string {
+  const entries = [...map].map(
+    ([key, value]) => `${printValue(key, type.key)}=${printValue(value, type.value)}`,
+  )
+  return `{${entries.join(', ')}}`
+}
+
+/** Null fields are left out, as in Kafka Connect. */
+function printStruct(struct: Struct, { fields }: TypeOf<'STRUCT'>): string {
+  const present = fields.filter(({ name }) => struct[name] !== null)
+  const entries = present.map(({ name, type }) => `${name}=${printValue(struct[name] ?? null, type)}`)
+  return `Struct{${entries.join(',')}}`
+}
+
 export function printValue(value: SqlValue, type: SqlType): string {
   if (value === null) return 'null'
   switch (type.kind) {
@@ -72,11 +85,9 @@ export function printValue(value: SqlValue, type: SqlType): string {
     case 'ARRAY':
       return `[${(value as SqlValue[]).map((item) => printValue(item, type.item)).join(', ')}]`
     case 'MAP':
-      return `{${[...(value as SqlMap)].map(([key, item]) => `${printValue(key, type.key)}=${printValue(item, type.value)}`).join(', ')}}`
-    case 'STRUCT': {
-      const present = type.fields.filter(({ name }) => (value as Struct)[name] !== null)
-      return `Struct{${present.map((field) => `${field.name}=${printValue((value as Struct)[field.name] ?? null, field.type)}`).join(',')}}`
-    }
+      return printMap(value as SqlMap, type)
+    case 'STRUCT':
+      return printStruct(value as Struct, type)
     default:
       return String(value)
   }
@@ -100,7 +111,8 @@ export function parseBoolean(text: string): boolean | null {
   const word = text.trim().toLowerCase()
   const isPrefix = (...words: string[]): boolean =>
     word !== '' && words.some((whole) => whole.startsWith(word))
-  return isPrefix('true', 'yes') ? true : isPrefix('false', 'no') ? false : null
+  if (isPrefix('true', 'yes')) return true
+  return isPrefix('false', 'no') ? false : null
 }
 
 export function parseBase64(text: string): Buffer {
