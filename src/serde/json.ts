@@ -2,21 +2,11 @@
 
 import { parse } from 'lossless-json'
 import { messageOf } from '../common/errors.ts'
+import { JsonNumber } from './json-number.ts'
 import { SCHEMA_DEPTH_MAX } from './limits.ts'
 import { InvalidSchemaError } from './schema.ts'
 
-/** A number as it was written. */
-export class JsonNumber {
-  readonly text: string
-
-  constructor(text: string) {
-    this.text = text
-  }
-
-  get isInteger(): boolean {
-    return /^-?\d+$/.test(this.text)
-  }
-}
+export { JsonNumber }
 
 export type Json = null | boolean | string | JsonNumber | Json[] | JsonObject
 export interface JsonObject {

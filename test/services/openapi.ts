@@ -48,9 +48,9 @@ function checkerOf(document) {
 
 /** Wraps a function from `httpClient`, so that it fails if a response differs from what its route declares. */
 export function conforming(call) {
-  let check
+  let check = null
   return async (request: string, ...rest) => {
-    if (check === undefined) {
+    if (check === null) {
       const { body: document } = await call('GET /openapi.json')
       const key = JSON.stringify([document.info.title, Object.keys(document.paths)])
       check = checkers.get(key) ?? checkerOf(document)

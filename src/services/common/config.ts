@@ -1,5 +1,6 @@
 /** The configs of a service, under the original's names: from a properties file, then the environment, then `--set`. */
 
+import { messageOf } from '../../common/errors.ts'
 import { decodeProperties, parseProperties } from '../../common/properties.ts'
 import { readHostFile } from '../../runtime/node/host-files.ts'
 
@@ -24,7 +25,7 @@ function fileEntries(path: string): [string, string][] {
   try {
     return parseProperties(decodeProperties(readConfigFile(path))).map(({ key, value }) => [key, value])
   } catch (error) {
-    throw new Error(`${path}: ${(error as Error).message}`)
+    throw new Error(`${path}: ${messageOf(error)}`)
   }
 }
 

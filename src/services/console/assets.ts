@@ -1,11 +1,13 @@
 /** Serves the built web application from memory, under a content security policy that allows only its own files. */
-import { randomBytes } from 'node:crypto'
+
 import { existsSync } from 'node:fs'
 import { readdir, readFile } from 'node:fs/promises'
 import { extname } from 'node:path'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
 import type { FastifyInstance } from 'fastify'
+import type { Random } from '../../runtime/random.ts'
+import { UNDOCUMENTED } from '../common/http/api/openapi.ts'
 import { HttpError } from '../common/http/errors.ts'
 
 /** Tests run this file from src/. The bundle runs it from dist/. */
@@ -34,12 +36,11 @@ async function readAsset(name: string) {
   return [name, { plain, compressed: await promisify(gzip)(plain) }] as const
 }
 
-export async function addAssetRoutes(app: FastifyInstance): Promise<void> {
+export async function addAssetRoutes(app: FastifyInstance, random: Random): Promise<void> {
   const index = new URL('index.html', DIRECTORY)
   if (!existsSync(index)) throw new Error("the console's web assets are missing. Run: npm run build")
   const page = await readFile(index, 'utf8')
   const assets = new Map(await Promise.all((await readdir(new URL('assets/', DIRECTORY))).map(readAsset)))
-  const hidden = { schema: { hide: true } }
 
   app.addHook('onRequest', (_request, reply, done) => {
     reply.headers({
@@ -50,7 +51,7 @@ export async function addAssetRoutes(app: FastifyInstance): Promise<void> {
     })
     done()
   })
-  app.get<{ Params: { name: string } }>('/assets/:name', hidden, async ({ params, headers }, reply) => {
+  app.get<{ Params: { name: string } }>('/assets/:name', UNDOCUMENTED, async ({ params, headers }, reply) => {
     const asset = assets.get(params.name)
     if (asset === undefined) throw new HttpError(404, 'No such file. Reload the page.')
     reply.type(TYPES[extname(params.name)] ?? 'application/octet-stream')
@@ -60,9 +61,9 @@ export async function addAssetRoutes(app: FastifyInstance): Promise<void> {
     return reply.header('content-encoding', 'gzip').send(asset.compressed)
   })
   // The browser routes every other path.
-  app.get('/*', hidden, async ({ url }, reply) => {
+  app.get('/*', UNDOCUMENTED, async ({ url }, reply) => {
     if (url.startsWith('/api/')) throw new HttpError(404, 'No such endpoint.')
-    const nonce = randomBytes(16).toString('base64')
+    const nonce = random.bytes(16).toString('base64')
     reply.header('content-security-policy', POLICY.replace(NONCE_PLACEHOLDER, nonce))
     return reply.type('text/html; charset=utf-8').send(page.replace(NONCE_PLACEHOLDER, nonce))
   })

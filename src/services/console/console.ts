@@ -1,6 +1,8 @@
 /** Assembles the web console. It keeps no state in Kafka, and starts also while the cluster is unreachable. */
+
 import { setFlagsFromString } from 'node:v8'
 import { Gauge } from 'prom-client'
+import { messageOf } from '../../common/errors.ts'
 import { type PriceList, parsePriceList } from '../../formats/price-list.ts'
 import { readConfigFile, type ServiceConfig } from '../common/config.ts'
 import { acceptJson } from '../common/http/json-body.ts'
@@ -40,7 +42,7 @@ function readPrices(config: ServiceConfig): PriceList | null {
   try {
     return path ? parsePriceList(readConfigFile(path)) : null
   } catch (error) {
-    throw new Error(`${PRICE_FILE}: ${path}: ${(error as Error).message}`)
+    throw new Error(`${PRICE_FILE}: ${path}: ${messageOf(error)}`)
   }
 }
 
@@ -50,13 +52,14 @@ function addGauge({ metrics }: HttpServer, name: string, help: string, read: () 
 
 export function startConsole(context: ServiceContext): Promise<RunningService> {
   return runService(async (resources) => {
-    const { config, log } = context
+    const { config, log, world } = context
     const access = await kafkaAccess(context)
-    const registry = await registryClientOf(config, context.world)
+    const registry = await registryClientOf(config, world)
     const connect = await connectClientOf(config)
     const sql = await serviceAddressOf(config, 'sql', 8088)
     const prices = readPrices(config)
     const isReadOnly = config.boolean('read.only', false)
+
     const server = resources.add(
       await createHttpServer(context, {
         title: 'Sluice Console',
@@ -67,11 +70,13 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
       }),
     )
     server.checkConfigs()
+
     // Closed before the server, which would otherwise wait for the live tails.
-    const sessions = resources.add(new SessionStore(access, log))
+    const sessions = resources.add(new SessionStore(access, world, log))
     const scans = { registry, slots: new ScanSlots(), log }
     acceptJson(server.app, /^application\/json\b/)
-    await addAssetRoutes(server.app)
+    await addAssetRoutes(server.app, world.random)
+
     const router = new Router(server.app, sessions, log, isReadOnly)
     addLoginRoutes(router, sessions, access)
     addClusterRoutes(router, [
@@ -88,6 +93,7 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
     if (registry !== null) addSchemaRoutes(router, registry)
     if (connect !== null) addConnectRoutes(router, connect)
     if (sql !== null) addSqlRoutes(router, sql, scans)
+
     addGauge(server, 'sluice_console_sessions', 'Sessions of logged-in users.', () => sessions.loginCount)
     addGauge(
       server,

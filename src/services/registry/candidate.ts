@@ -1,5 +1,4 @@
 /** A schema from a request: its stored form, and the version of a subject that it equals. */
-import { setImmediate as yieldToRequests } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { InvalidSchemaError, type ParsedSchema, type SchemaReference } from '../../serde/schema.ts'
 import type { RegistryView } from './registry-view.ts'
@@ -48,7 +47,7 @@ function matchesApartFromText({ content }: Candidate, stored: SchemaVersion): bo
 
 /** Returns the latest equal version. */
 export async function findVersion(
-  { state, parser }: RegistryView,
+  { state, parser, yieldToRequests }: RegistryView,
   candidate: Candidate,
   includesDeleted: boolean,
 ): Promise<SchemaVersion | undefined> {

@@ -1,5 +1,4 @@
 /** Applies a subject's compatibility level to a new schema. The rules of each format are in `serde`. */
-import { setImmediate as yieldToRequests } from 'node:timers/promises'
 import type { Incompatibility } from '../../serde/schema.ts'
 import type { Candidate } from './candidate.ts'
 import { registryLimits } from './limits.ts'
@@ -41,7 +40,7 @@ export async function compatibilityProblems(
   for (const stored of (versions ?? (isTransitive ? live : live.slice(-1))).toReversed()) {
     const problems = await problemsWith(view, candidate, stored)
     if (problems.length > 0) return problems.slice(0, registryLimits.incompatibilitiesListedMax)
-    await yieldToRequests()
+    await view.yieldToRequests()
   }
   return []
 }

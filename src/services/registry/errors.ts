@@ -1,4 +1,5 @@
 /** The registry's errors, with Confluent's codes. */
+import { toError } from '../../common/errors.ts'
 import { InvalidSchemaError } from '../../serde/schema.ts'
 import { TooManyWritesError, WriteError } from '../common/fenced-writer.ts'
 import { HttpError } from '../common/http/errors.ts'
@@ -43,6 +44,6 @@ export function mapRegistryError(error: unknown): HttpError | null {
   if (error instanceof TooManyWritesError)
     return registryError('tooManyWrites', `${error.message}. Try again later.`)
   if (!(error instanceof WriteError)) return null
-  const kind = (error.cause as Error).name === 'TimeoutError' ? 'timedOut' : 'storeFailed'
+  const kind = toError(error.cause).name === 'TimeoutError' ? 'timedOut' : 'storeFailed'
   return registryError(kind, `The write was not confirmed, and may be repeated: ${error.message}`)
 }

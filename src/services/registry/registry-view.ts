@@ -10,6 +10,8 @@ export interface RegistryView {
   readonly state: Omit<RegistryState, 'apply'>
   readonly settings: Settings
   readonly parser: RegistryParser
+  /** Lets other requests run between the steps of a long comparison. */
+  yieldToRequests(): Promise<void>
 }
 
 export type VersionSelector = number | 'latest'

@@ -3,7 +3,7 @@ import { Gauge } from 'prom-client'
 import { Client } from '../../client/client.ts'
 import { messageOf } from '../../common/errors.ts'
 import { Resources } from '../../common/resources.ts'
-import { timeoutSignal } from '../../runtime/waiting.ts'
+import { pause, timeoutSignal } from '../../runtime/waiting.ts'
 import { ensureCompactedTopic, whenReachable } from '../common/compacted-topic.ts'
 import type { ServiceConfig } from '../common/config.ts'
 import { FencedWriter } from '../common/fenced-writer.ts'
@@ -127,6 +127,7 @@ export function startRegistry(context: ServiceContext): Promise<RunningService> 
       state,
       settings: new Settings(state, options.defaultLevel),
       parser: new RegistryParser(state),
+      yieldToRequests: () => pause(clock, 0),
     }
     addRoutes(routeContext(server.app, view, store), options.isModeMutable)
     new Gauge({

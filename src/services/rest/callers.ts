@@ -9,9 +9,13 @@ import { decodeJwt } from 'jose'
 import { Client } from '../../client/client.ts'
 import type { Cluster } from '../../client/cluster.ts'
 import type { Producer, ProducerOptions } from '../../client/producer/producer.ts'
+import { closeQuietly } from '../../common/resources.ts'
+import type { Timer } from '../../runtime/clock.ts'
+import { repeat, timeoutSignal } from '../../runtime/waiting.ts'
 import type { PasswordOptions, SaslOptions } from '../../security/sasl/sasl-options.ts'
 import { type Credentials, credentialsOf } from '../common/http/authentication.ts'
-import { connectCluster, type KafkaConnection } from '../common/service.ts'
+import type { KafkaConnection } from '../common/service.ts'
+import type { ServiceWorld } from '../common/world.ts'
 import { mapRestError, restError } from './errors.ts'
 import { restLimits } from './limits.ts'
 
@@ -23,6 +27,8 @@ export interface KafkaAccess {
   readonly producer: ProducerOptions
 }
 
+const CLOSE_TIMEOUT_MS = 1_000
+
 export class Caller {
   readonly cluster: Cluster
   readonly client: Client
@@ -32,19 +38,23 @@ export class Caller {
   readonly connection: KafkaConnection
   /** Requests in progress. */
   leaseCount = 0
-  usedMs = Date.now()
+  /** When the last request ended. */
+  usedMs = 0
   login: { readonly startMs: number; readonly verified: Promise<unknown> } | null = null
+  readonly #world: ServiceWorld
 
-  constructor(connection: KafkaConnection, identity: string, producer: ProducerOptions) {
+  constructor(world: ServiceWorld, connection: KafkaConnection, identity: string, producer: ProducerOptions) {
+    this.#world = world
     this.connection = connection
     this.identity = identity
-    this.cluster = connectCluster({ ...connection, clientId: 'sluice-rest' })
+    this.cluster = world.connect({ ...connection, clientId: 'sluice-rest' })
     this.client = new Client(this.cluster)
     this.producer = this.client.producer(producer)
   }
 
   async close(): Promise<void> {
-    await this.client.close({ signal: AbortSignal.timeout(1_000) }).catch(() => {})
+    const signal = timeoutSignal(this.#world.clock, CLOSE_TIMEOUT_MS)
+    await closeQuietly({ close: () => this.client.close({ signal }) })
     await this.cluster.close()
   }
 }
@@ -67,8 +77,8 @@ function identityOf(credentials: Credentials, digest: string): string {
 }
 
 /** A new connection, because an open one would not notice a changed password. */
-async function verify(connection: KafkaConnection): Promise<void> {
-  const cluster = connectCluster({ ...connection, clientId: 'sluice-rest' })
+async function verify(world: ServiceWorld, connection: KafkaConnection): Promise<void> {
+  const cluster = world.connect({ ...connection, clientId: 'sluice-rest' })
   await cluster.refresh([]).finally(() => cluster.close())
 }
 
@@ -76,12 +86,13 @@ export class Callers {
   readonly #access: KafkaAccess
   /** By the digest of their credentials. */
   readonly #callers = new Map<string, Caller>()
-  readonly #timer = setInterval(
-    () => this.#closeIdle(restLimits.connectionIdleMs),
-    restLimits.connectionIdleMs / 10,
-  )
+  readonly #world: ServiceWorld
+  readonly #timer: Timer
 
-  constructor(access: KafkaAccess) {
+  constructor(access: KafkaAccess, world: ServiceWorld) {
+    const { connectionIdleMs } = restLimits
+    this.#world = world
+    this.#timer = repeat(world.clock, connectionIdleMs / 10, () => this.#closeIdle(connectionIdleMs))
     this.#access = access
   }
 
@@ -89,19 +100,23 @@ export class Callers {
   async acquire(authorization: string | undefined): Promise<Caller> {
     const { connection, callerMechanism } = this.#access
     if (callerMechanism === null) return this.#lease('', () => ({ connection, identity: '' }))
+
     const credentials = credentialsOf(authorization)
     if (
       credentials === null ||
       (credentials.scheme === 'basic' && !(credentials.username && credentials.password))
     )
       throw restError('unauthenticated', 'Send your Kafka credentials, with Basic or bearer authentication.')
+
     const digest = createHash('sha256').update(JSON.stringify(credentials)).digest('base64')
     const caller = this.#lease(digest, () => ({
       connection: { ...connection, sasl: saslOf(credentials, callerMechanism) },
       identity: identityOf(credentials, digest),
     }))
-    if (caller.login === null || Date.now() - caller.login.startMs > restLimits.loginRecheckMs)
-      caller.login = { startMs: Date.now(), verified: verify(caller.connection) }
+
+    const nowMs = this.#world.clock.monotonicMs()
+    if (caller.login === null || nowMs - caller.login.startMs > restLimits.loginRecheckMs)
+      caller.login = { startMs: nowMs, verified: verify(this.#world, caller.connection) }
     try {
       await caller.login.verified
       return caller
@@ -116,11 +131,11 @@ export class Callers {
 
   release(caller: Caller): void {
     caller.leaseCount--
-    caller.usedMs = Date.now()
+    caller.usedMs = this.#world.clock.monotonicMs()
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#timer)
+    this.#timer.cancel()
     await Promise.all([...this.#callers.values()].map((caller) => caller.close()))
   }
 
@@ -134,7 +149,7 @@ export class Callers {
           `${restLimits.connectionsMax} callers have requests in progress. Try again later.`,
         )
       const { connection, identity } = describe()
-      caller = new Caller(connection, identity, this.#access.producer)
+      caller = new Caller(this.#world, connection, identity, this.#access.producer)
       this.#callers.set(digest, caller)
     }
     caller.leaseCount++
@@ -143,7 +158,7 @@ export class Callers {
 
   #closeIdle(idleMs: number): void {
     for (const [digest, { leaseCount, usedMs }] of this.#callers)
-      if (leaseCount === 0 && Date.now() - usedMs >= idleMs) this.#close(digest)
+      if (leaseCount === 0 && this.#world.clock.monotonicMs() - usedMs >= idleMs) this.#close(digest)
   }
 
   #close(digest: string): void {

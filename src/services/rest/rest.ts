@@ -1,5 +1,7 @@
 /** Assembles the REST Proxy. */
+
 import { sharedAbortController } from '../../client/abort.ts'
+import type { ServiceConfig } from '../common/config.ts'
 import { acceptJson } from '../common/http/json-body.ts'
 import { createHttpServer } from '../common/http/server.ts'
 import { registryClientOf } from '../common/registry-client.ts'
@@ -11,14 +13,14 @@ import {
 } from '../common/service.ts'
 import { Callers } from './callers.ts'
 import { mapRestError } from './errors.ts'
-import { parseExactly } from './input.ts'
 import { kafkaAccessOf } from './kafka-access.ts'
 import { restLimits } from './limits.ts'
+import { parseExactly } from './records/formats.ts'
 import { addReadingRoutes } from './records/reading.ts'
 import { SchemaEncoders } from './records/schema-encoder.ts'
-import { router } from './router.ts'
+import { callerRoutes } from './router.ts'
 import { ConsumerInstances } from './v2/consumer-instances.ts'
-import { addConsumerRoutes } from './v2/consumers.ts'
+import { addConsumerRoutes, type ConsumerDefaults } from './v2/consumers.ts'
 import { addMetadataRoutes } from './v2/metadata.ts'
 import { addProduceRoutes } from './v2/produce.ts'
 import { addAclRoutes } from './v3/acls.ts'
@@ -26,7 +28,7 @@ import { addClusterRoutes } from './v3/cluster.ts'
 import { addConfigRoutes } from './v3/configs.ts'
 import { addGroupRoutes } from './v3/groups.ts'
 import { addStreamingProduce } from './v3/produce.ts'
-import { clusterIdLookup, clusterRouter } from './v3/resources.ts'
+import { clusterIdLookup, clusterRoutes } from './v3/resources.ts'
 import { addTopicRoutes } from './v3/topics.ts'
 
 const V2_TYPE = 'application/vnd.kafka.v2+json'
@@ -34,28 +36,33 @@ const V3_TYPE = 'application/json'
 const BODY_TYPES =
   /^application\/(json|vnd\.kafka(\.(binary|json|string|avro|jsonschema|protobuf))?\.v2\+json)\b/
 
+function consumerDefaultsOf(config: ServiceConfig): ConsumerDefaults {
+  return {
+    timeoutMs: config.integer('consumer.request.timeout.ms', 1_000, 0),
+    offsetReset: config.choice(['consumer.auto.offset.reset'], ['earliest', 'latest', 'none'], 'latest'),
+    isolation: config.choice(
+      ['consumer.isolation.level'],
+      ['read_committed', 'read_uncommitted'],
+      'read_committed',
+    ),
+  }
+}
+
 export function startRestProxy(context: ServiceContext): Promise<RunningService> {
   return runService(async (resources) => {
-    const { config, log } = context
+    const { config, log, world } = context
     const access = await kafkaAccessOf(context)
-    const registry = await registryClientOf(config, context.world)
+    const registry = await registryClientOf(config, world)
     const encoders = registry && new SchemaEncoders(registry)
-    const callers = resources.add(new Callers(access))
+    const callers = resources.add(new Callers(access, world))
     const instances = resources.add(
-      new ConsumerInstances({
+      new ConsumerInstances(world, {
         countMax: config.integer('consumer.instances.max', 500),
         idleTimeoutMs: config.integer('consumer.instance.timeout.ms', 300_000),
       }),
     )
-    const defaults = {
-      timeoutMs: config.integer('consumer.request.timeout.ms', 1_000, 0),
-      offsetReset: config.choice(['consumer.auto.offset.reset'], ['earliest', 'latest', 'none'], 'latest'),
-      isolation: config.choice(
-        ['consumer.isolation.level'],
-        ['read_committed', 'read_uncommitted'],
-        'read_committed',
-      ),
-    }
+    const defaults = consumerDefaultsOf(config)
+
     const server = resources.add(
       await createHttpServer(context, {
         title: 'Sluice REST Proxy',
@@ -71,27 +78,31 @@ export function startRestProxy(context: ServiceContext): Promise<RunningService>
     // Tails and long polls end before the server waits for its requests.
     const stopping = sharedAbortController()
     resources.add({ close: () => stopping.abort() })
+
     const parts = {
       callers,
       stopping: stopping.signal,
       advertisedUrl: config.list('advertised.listeners')[0]?.replace(/\/$/, ''),
     }
-    const clusterIdOf = clusterIdLookup()
+    const fetchClusterId = clusterIdLookup()
     await server.app.register(async (scope) => {
       acceptJson(scope, BODY_TYPES, parseExactly)
-      const [v2, v3] = [router(scope, parts, V2_TYPE), router(scope, parts, V3_TYPE)]
+      const v2 = callerRoutes(scope, parts, V2_TYPE)
       addMetadataRoutes(v2)
       addProduceRoutes(v2, encoders)
       addConsumerRoutes(v2, instances, defaults, registry)
-      addReadingRoutes(v2, registry)
-      const inCluster = clusterRouter(v3, clusterIdOf)
-      addClusterRoutes(v3, inCluster, clusterIdOf)
+      addReadingRoutes(v2, registry, world.clock)
+
+      const v3 = callerRoutes(scope, parts, V3_TYPE)
+      const inCluster = clusterRoutes(v3, fetchClusterId)
+      addClusterRoutes(v3, inCluster, fetchClusterId)
       for (const add of [addTopicRoutes, addConfigRoutes, addGroupRoutes, addAclRoutes]) add(inCluster)
     })
     await server.app.register(async (scope) => {
       scope.addContentTypeParser(V3_TYPE, (_request, stream, done) => done(null, stream))
-      addStreamingProduce(clusterRouter(router(scope, parts, V3_TYPE), clusterIdOf), encoders, log)
+      addStreamingProduce(clusterRoutes(callerRoutes(scope, parts, V3_TYPE), fetchClusterId), encoders, log)
     })
+
     server.checkConfigs()
     return { ...(await server.listen()), failure: new Promise<never>(() => {}) }
   })

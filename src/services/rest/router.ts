@@ -1,32 +1,20 @@
-/** Adds routes whose handlers receive the caller's Kafka client. */
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+/** The routes whose handlers receive the caller's Kafka client. */
+import type { FastifyInstance, FastifyReply } from 'fastify'
 import type { Admin } from '../../client/admin/admin.ts'
 import type { PartitionDetails, TopicDetails } from '../../client/admin/topics.ts'
+import { type Exchange, Routes } from '../common/http/api/routes.ts'
+import * as s from '../common/http/api/schema.ts'
 import type { Caller, Callers } from './callers.ts'
 import { restError } from './errors.ts'
-import { Fields } from './input.ts'
 
-export interface Call {
-  readonly request: FastifyRequest
-  readonly reply: FastifyReply
+export interface Call extends Exchange {
   readonly caller: Caller
   readonly admin: Admin
-  readonly path: Fields
-  readonly query: Fields
   /** The proxy's URL as the client sees it. */
   readonly baseUrl: string
-  body(): Fields
   /** Aborts when the client has gone, or the proxy stops. */
   signal(): AbortSignal
 }
-
-export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
-/** A handler that returns nothing responds with 204. `summary` is for the OpenAPI description. */
-export type AddRoute = (
-  route: `${Method} /${string}`,
-  summary: string,
-  handler: (call: Call) => unknown,
-) => void
 
 export interface RouterParts {
   readonly callers: Callers
@@ -35,55 +23,59 @@ export interface RouterParts {
   readonly advertisedUrl: string | undefined
 }
 
+/** For the spec of a route with `:partition` in its path. */
+export const ofPartition = { params: { partition: s.natural } }
+
 function signalOf({ raw }: FastifyReply, stopping: AbortSignal): AbortSignal {
   const controller = new AbortController()
   const abort = (): void => {
     stopping.removeEventListener('abort', abort)
     controller.abort(restError('kafkaUnavailable', 'The request was ended.'))
   }
+
   stopping.addEventListener('abort', abort)
   raw.once('close', abort)
   if (raw.destroyed || stopping.aborted) abort()
   return controller.signal
 }
 
-export function router(
+export function callerRoutes(
   app: FastifyInstance,
   { callers, stopping, advertisedUrl }: RouterParts,
   mediaType: string,
-): AddRoute {
-  return (route, summary, handle) => {
-    const [method = '', url = ''] = route.split(' ')
-    const handler = async (request: FastifyRequest, reply: FastifyReply): Promise<unknown> => {
-      reply.type(request.headers.accept === 'application/json' ? 'application/json' : mediaType)
-      const caller = await callers.acquire(request.headers.authorization).catch((error: unknown) => {
-        reply.header('www-authenticate', 'Basic realm="sluice"')
-        throw error
-      })
-      try {
-        const result = await handle({
-          request,
-          reply,
-          caller,
-          admin: caller.client.admin,
-          path: Fields.ofPath(request),
-          query: Fields.ofQuery(request),
-          baseUrl: advertisedUrl ?? `${request.protocol}://${request.host}`,
-          body: () => new Fields(request.body),
-          signal: () => signalOf(reply, stopping),
-        })
-        return result ?? (reply.sent ? reply : reply.code(204).send())
-      } finally {
-        callers.release(caller)
-      }
+): Routes<Call> {
+  const mediaTypes = [...new Set(['application/json', mediaType])]
+  const routes = new Routes(app, {
+    consumes: mediaTypes,
+    produces: mediaTypes,
+    refuse: ({ message }) => restError('unprocessable', message),
+    fastify: { exposeHeadRoute: false },
+  })
+
+  return routes.around<Call>(async ({ request, reply }, next) => {
+    reply.type(request.headers.accept === 'application/json' ? 'application/json' : mediaType)
+    const caller = await callers.acquire(request.headers.authorization).catch((error: unknown) => {
+      reply.header('www-authenticate', 'Basic realm="sluice"')
+      throw error
+    })
+
+    const baseUrl = advertisedUrl ?? `${request.protocol}://${request.host}`
+    const signal = (): AbortSignal => signalOf(reply, stopping)
+    try {
+      return await next({ request, reply, caller, admin: caller.client.admin, baseUrl, signal })
+    } finally {
+      callers.release(caller)
     }
-    app.route({ method, url, schema: { summary }, handler, exposeHeadRoute: false })
-  }
+  })
+}
+
+type TopicCall<Params = unknown> = Pick<Call, 'admin'> & {
+  readonly params: { readonly topic: string } & Params
 }
 
 /** The topic that the path names. */
-export async function topicOf({ admin, path }: Call): Promise<TopicDetails> {
-  return (await admin.describeTopics([path.requiredText('topic')]))[0] as TopicDetails
+export async function fetchTopic({ admin, params }: TopicCall): Promise<TopicDetails> {
+  return (await admin.describeTopics([params.topic]))[0] as TopicDetails
 }
 
 export function partitionIn({ name, partitions }: TopicDetails, index: number): PartitionDetails {
@@ -93,7 +85,9 @@ export function partitionIn({ name, partitions }: TopicDetails, index: number): 
   return found
 }
 
-export async function partitionOf(call: Call): Promise<PartitionDetails & { readonly topic: string }> {
-  const topic = await topicOf(call)
-  return { ...partitionIn(topic, call.path.requiredInteger('partition')), topic: topic.name }
+export async function fetchPartition(
+  call: TopicCall<{ readonly partition: number }>,
+): Promise<PartitionDetails & { readonly topic: string }> {
+  const topic = await fetchTopic(call)
+  return { ...partitionIn(topic, call.params.partition), topic: topic.name }
 }

@@ -1,5 +1,6 @@
 /** Basic and bearer authentication, as `authentication.method` selects them. */
 
+import { messageOf } from '../../../common/errors.ts'
 import { readHostFile } from '../../../runtime/node/host-files.ts'
 import { OAuthEndpoint } from '../../../security/sasl/oauth-endpoint.ts'
 import { signedTokenValidator, type TokenValidator } from '../../../security/sasl/token-validator.ts'
@@ -41,7 +42,7 @@ function openPasswordFile(config: ServiceConfig): PasswordFile {
   try {
     return new PasswordFile(readConfigFile(path))
   } catch (error) {
-    throw new Error(`${PASSWORD_FILE}: ${path}: ${(error as Error).message}`)
+    throw new Error(`${PASSWORD_FILE}: ${path}: ${messageOf(error)}`)
   }
 }
 

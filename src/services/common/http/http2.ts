@@ -21,7 +21,9 @@ export function serveHttp2(app: FastifyInstance, isTls: boolean): Http2Connectio
     { settings: { maxConcurrentStreams: STREAMS_PER_CONNECTION_MAX } },
     (request, response) => app.routing(request as never, response as never),
   )
-  const [sessions, undecided] = [new Set<ServerHttp2Session>(), new Set<Socket>()]
+
+  const sessions = new Set<ServerHttp2Session>()
+  const undecided = new Set<Socket>()
   http2.on(
     'session',
     (session) => session.once('close', () => sessions.delete(session)) && sessions.add(session),

@@ -1,6 +1,7 @@
 /** Parses JSON request bodies. */
 
 import type { FastifyInstance } from 'fastify'
+import { messageOf } from '../../../common/errors.ts'
 import { checkDepth } from '../../../serde/json.ts'
 import { HttpError } from './errors.ts'
 
@@ -23,9 +24,7 @@ export function parseJsonBody(bytes: Buffer, parse: (text: string) => unknown = 
     checkNesting(text)
     return text.trim() === '' ? undefined : parse(text)
   } catch (error) {
-    throw error instanceof HttpError
-      ? error
-      : new HttpError(400, `The body is not JSON: ${(error as Error).message}`)
+    throw error instanceof HttpError ? error : new HttpError(400, `The body is not JSON: ${messageOf(error)}`)
   }
 }
 

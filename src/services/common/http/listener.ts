@@ -27,10 +27,8 @@ export function addressOf(host: string, port: number): string {
 
 async function tlsOf(config: ServiceConfig, prefix: string): Promise<HttpListener['tls']> {
   const settings = parseTlsSettings((name) => config.text(prefix + name))
-  const [identity, trust] = [
-    await loadIdentity(settings, readHostFile),
-    await loadTrust(settings, readHostFile),
-  ]
+  const identity = await loadIdentity(settings, readHostFile)
+  const trust = await loadTrust(settings, readHostFile)
   if (identity === null)
     throw new Error(`${prefix}ssl.keystore.location: an https listener needs a certificate`)
   const modes = ['none', 'requested', 'required'] as const

@@ -1,5 +1,7 @@
 /** Jetty's password file, which Confluent's services use: `name: password[,role…]`, where the password may be `MD5:hex`. */
+
 import { createHash, timingSafeEqual } from 'node:crypto'
+import { messageOf } from '../../../common/errors.ts'
 import { decodeProperties, parseProperties } from '../../../common/properties.ts'
 
 interface Account {
@@ -31,7 +33,7 @@ export class PasswordFile {
         if (this.#accounts.has(key)) throw new Error('the user is listed twice')
         this.#accounts.set(key, accountOf(value))
       } catch (error) {
-        throw new Error(`line ${line}: ${(error as Error).message}`)
+        throw new Error(`line ${line}: ${messageOf(error)}`)
       }
     }
     if (this.#accounts.size === 0) throw new Error('it lists no user')

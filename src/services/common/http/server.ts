@@ -1,8 +1,10 @@
 /** The HTTP server of every service: TLS, authentication, limits, the browser guard and the operators' routes. */
+
 import type { Server } from 'node:http'
 import { hostname } from 'node:os'
 import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify } from 'fastify'
 import type { Registry } from 'prom-client'
+import { toError } from '../../../common/errors.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { repeat } from '../../../runtime/waiting.ts'
 import type { ServiceContext } from '../service.ts'
@@ -106,7 +108,7 @@ function handleErrors(app: FastifyInstance, log: Log, { mapError }: HttpServerOp
     if (known === null)
       log.error('Failed to handle a request', {
         route: request.routeOptions.url,
-        error: (error as Error).stack,
+        error: toError(error).stack,
       })
     sendError(reply, known ?? new HttpError(500, "Internal Server Error. The service's log has the details."))
   })

@@ -1,46 +1,43 @@
 /** What the console shows of Connect. */
+import * as s from '../../common/http/api/schema.ts'
+import { stringOrNull, text } from './fields.ts'
 
-export type ConnectorConfig = Readonly<Record<string, string>>
+export const connectorConfig = s.record(text)
+export type ConnectorConfig = s.Infer<typeof connectorConfig>
 
-export interface UnitState {
-  readonly state: string
-  readonly worker: string
-  readonly trace: string | null
-}
+const unitState = { state: s.string, worker: s.string, trace: stringOrNull }
+export type UnitState = s.InferFields<typeof unitState>
 
-export interface ConnectorSummary extends UnitState {
-  readonly name: string
-  readonly type: string
-  readonly plugin: string
-  readonly tasks: readonly (UnitState & { readonly id: number })[]
-}
+export const connectorSummary = s.object({
+  name: s.string,
+  type: s.string,
+  plugin: s.string,
+  ...unitState,
+  tasks: s.array(s.object({ id: s.integer, ...unitState })),
+})
+export type ConnectorSummary = s.Infer<typeof connectorSummary>
 
-export interface ConnectorView extends ConnectorSummary {
-  /** With its secrets hidden. */
-  readonly config: ConnectorConfig
-}
+export const connectorView = s.object({
+  ...connectorSummary.fields,
+  config: s.described('With its secrets hidden.', connectorConfig),
+})
+export type ConnectorView = s.Infer<typeof connectorView>
 
 /** Both are JSON, as text, because a double would round their integers. */
-export interface ConnectorOffset {
-  readonly partition: string
-  readonly offset: string
-}
+export const connectorOffset = s.object({ partition: s.string, offset: s.string })
+export type ConnectorOffset = s.Infer<typeof connectorOffset>
 
-export interface PluginSummary {
-  readonly name: string
-  readonly type: string
-  readonly version: string | null
-}
+export const pluginSummary = s.object({ name: s.string, type: s.string, version: stringOrNull })
+export type PluginSummary = s.Infer<typeof pluginSummary>
 
-export interface PluginKey {
-  readonly name: string
-  readonly type: string
-  readonly isRequired: boolean
-  readonly default: string | null
-  readonly documentation: string
-}
+export const pluginKey = s.object({
+  name: s.string,
+  type: s.string,
+  isRequired: s.boolean,
+  default: stringOrNull,
+  documentation: s.string,
+})
+export type PluginKey = s.Infer<typeof pluginKey>
 
-export interface ConfigProblem {
-  readonly key: string
-  readonly message: string
-}
+export const configProblem = s.object({ key: s.string, message: s.string })
+export type ConfigProblem = s.Infer<typeof configProblem>

@@ -1,127 +1,233 @@
 /** The console's API: the input and the output of each endpoint under `/api`. Names are parameters, never part of a path. */
+import * as s from '../../common/http/api/schema.ts'
+import { consoleLimits } from '../limits.ts'
+import * as connect from './connect.ts'
+import { COMPATIBILITY_LEVELS } from './constants.ts'
+import { connectorName, name, partition, strings, subject, text } from './fields.ts'
+import * as records from './records.ts'
+import * as sql from './sql.ts'
+import * as views from './views.ts'
 
-import type { Section } from '../../sql/client/responses.ts'
-import type * as connect from './connect.ts'
-import type { RecordInput, RecordPosition, RecordView } from './records.ts'
-import type { SqlOverview } from './sql.ts'
-import type * as views from './views.ts'
+const OFFSETS_MAX = 100_000
+const IMPORT_LINES_MAX = 10_000
+const ACLS_MAX = 100
+const LINES = ['application/x-ndjson']
 
-type None = Record<string, never>
-type Topic = { topic: string }
-type Group = { group: string }
-type Subject = { subject: string }
-type Named = { name: string }
-type ConnectorInput = Named & { config: connect.ConnectorConfig }
-type ConfigOwner = { type: 'topic' | 'broker'; name: string }
-type Credential = { user: string; mechanism: string }
+const nothing = s.custom({ type: 'null' }, 'null', () => null)
 
-export interface ResetInput extends Group {
-  /** Default: every topic with committed offsets. */
-  topic?: string | undefined
-  partition?: number | undefined
-  to: 'earliest' | 'latest' | 'time' | 'offset' | 'shift'
-  at?: number | undefined
+/** A GET, with its input in the query string. */
+function query<Input extends s.Fields, Output>(summary: string, input: Input, output: s.Schema<Output>) {
+  return { method: 'GET', isChange: false, summary, input, output } as const
 }
 
-export interface UsageInput {
-  /** The first and the last day, in UTC. */
-  from: string
-  to: string
-  by: 'topic' | 'principal' | 'both'
+/** A POST, with its input as JSON. Read-only mode refuses it. */
+function command<Input extends s.Fields, Output = null>(
+  summary: string,
+  input: Input,
+  output?: s.Schema<Output>,
+) {
+  return {
+    method: 'POST',
+    isChange: true,
+    summary,
+    input,
+    output: output ?? (nothing as s.Schema<Output>),
+  } as const
 }
 
-/** GET, with the input in the query string. */
-export interface Queries {
-  features: [None, views.Feature[]]
-  cluster: [None, views.ClusterView]
-  'cluster/quorum': [None, views.QuorumView]
-  'cluster/charts': [None, Record<'throughput' | 'lag' | 'disk', views.Chart>]
-  'cluster/placement': [{ search?: string }, views.PlacementView]
-  balancer: [None, views.BalancerView]
-  configs: [ConfigOwner, views.ConfigView[]]
-  topics: [None, views.TopicSummary[]]
-  topic: [Topic, views.TopicView]
-  'topic/chart': [Topic, views.Chart]
-  'topic/explanation': [Topic, views.ExplanationView]
-  record: [Topic & RecordPosition, RecordView]
-  groups: [None, views.GroupSummary[]]
-  group: [Group, views.GroupView]
-  'group/chart': [Group, views.Chart]
-  'group/explanation': [Group, views.ExplanationView]
-  'group/reset-plan': [ResetInput, views.PlannedOffset[]]
-  subjects: [None, string[]]
-  subject: [Subject, views.SubjectView]
-  'subject/version': [Subject & { version: number }, views.SchemaVersion]
-  connectors: [None, connect.ConnectorSummary[]]
-  connector: [Named, connect.ConnectorView]
-  'connector/offsets': [Named, connect.ConnectorOffset[]]
-  plugins: [None, connect.PluginSummary[]]
-  plugin: [Named, connect.PluginKey[]]
-  users: [None, (Credential & { iterations: number })[]]
-  acls: [None, views.Acl[]]
-  quotas: [None, views.Quota[]]
-  transactions: [None, views.TransactionView[]]
-  usage: [UsageInput, views.UsageView]
-  sql: [None, SqlOverview]
-  'sql/query': [{ id: string }, Section[]]
+/** A POST that read-only mode allows. */
+function post<Input extends s.Fields, Output>(summary: string, input: Input, output: s.Schema<Output>) {
+  return { method: 'POST', isChange: false, summary, input, output } as const
 }
 
-/** POST, with the input as JSON. Read-only mode refuses all but the compatibility check. */
-export interface Commands {
-  'balancer/run': [None, null]
-  'balancer/stop': [None, null]
-  /** A null value restores the default. */
-  'configs/alter': [ConfigOwner & { config: string; value: string | null }, null]
-  'topic/create': [
-    Topic & {
-      partitions?: number | undefined
-      replicationFactor?: number | undefined
-      configs: Record<string, string>
+const topic = { topic: name }
+const group = { group: name }
+const named = { name: connectorName }
+const connectorInput = { ...named, config: connect.connectorConfig }
+const configOwner = { type: s.choice(['topic', 'broker']), name }
+const credential = { user: name, mechanism: s.choice<string>(['scram-sha-256', 'scram-sha-512']) }
+const count = s.object({ count: s.integer })
+
+const resetInput = {
+  ...group,
+  topic: s.described('The default is every topic with committed offsets.', s.optional(name)),
+  partition: s.optional(partition),
+  to: s.choice(['earliest', 'latest', 'time', 'offset', 'shift']),
+  at: s.optional(s.integer),
+}
+export type ResetInput = s.InferFields<typeof resetInput>
+
+const day = s.custom({ type: 'string', format: 'date' }, 'a day such as 2026-03-15', (value) =>
+  new Date(`${value}T00:00:00Z`).toJSON()?.slice(0, 10) === value ? String(value) : undefined,
+)
+/** `from` and `to` are the first and the last day, in UTC. */
+const usageInput = { from: day, to: day, by: s.choice(['topic', 'principal', 'both']) }
+export type UsageInput = s.InferFields<typeof usageInput>
+
+const loginInput = {
+  mechanism: s.choice(views.MECHANISMS),
+  username: s.withDefault(s.string, ''),
+  password: s.described('The token for oauthbearer.', name),
+}
+export type LoginInput = s.InferFields<typeof loginInput>
+
+export const ENDPOINTS = {
+  session: query('Describe the session', {}, views.sessionView),
+  login: post('Log in with Kafka credentials', loginInput, views.sessionView),
+  logout: post('End the session', {}, views.sessionView),
+
+  features: query('List the optional features', {}, s.array(views.feature)),
+  cluster: query('Describe the health and the brokers', {}, views.clusterView),
+  'cluster/quorum': query('Describe the metadata quorum', {}, views.quorumView),
+  'cluster/charts': query(
+    'Get the recent throughput, lag and disk use',
+    {},
+    s.object({ throughput: views.chart, lag: views.chart, disk: views.chart }),
+  ),
+  'cluster/placement': query(
+    'Show the replicas by broker',
+    { search: s.optional(text) },
+    views.placementView,
+  ),
+  balancer: query("Describe the balancer's plan", {}, views.balancerView),
+  'balancer/run': command('Make the balancer run', {}),
+  'balancer/stop': command('Make the balancer stop', {}),
+  configs: query('List the configs of a topic or broker', configOwner, s.array(views.configView)),
+  'configs/alter': command('Set a config, or reset it with null', {
+    ...configOwner,
+    config: name,
+    value: s.nullable(text),
+  }),
+
+  topics: query('List the topics', {}, s.array(views.topicSummary)),
+  topic: query('Describe a topic', topic, views.topicView),
+  'topic/chart': query("Get a topic's recent throughput", topic, views.chart),
+  'topic/explanation': query("Explain a topic's replication and retention", topic, views.explanationView),
+  'topic/create': command('Create a topic', {
+    ...topic,
+    partitions: s.optional(s.between(1, 2 ** 31 - 1)),
+    replicationFactor: s.optional(s.between(1, 2 ** 15 - 1)),
+    configs: s.record(text),
+  }),
+  'topic/add-partitions': command("Raise a topic's number of partitions", {
+    ...topic,
+    count: s.between(1, 2 ** 31 - 1),
+  }),
+  'topic/delete': command('Delete a topic', topic),
+
+  record: query('Get a whole record', { ...topic, ...records.recordPosition.fields }, records.recordView),
+  'records/scan': {
+    ...post('Stream a page or a live tail of records, as JSON lines', records.scanInput, records.scanEvent),
+    produces: LINES,
+  },
+  'records/export': {
+    ...query(
+      'Download all matching records',
+      { ...records.selectionInput, format: s.choice(['jsonl', 'csv']) },
+      s.string,
+    ),
+    produces: [...LINES, 'text/csv'],
+  },
+  'records/produce': command('Produce a record', records.recordInput, records.recordPosition),
+  'records/import': command(
+    'Produce records from JSON lines',
+    {
+      ...topic,
+      lines: s.array(s.rewritten(String, s.string), IMPORT_LINES_MAX),
+      firstLine: s.natural,
+      keepPartition: s.flag,
     },
-    null,
-  ]
-  'topic/add-partitions': [Topic & { count: number }, null]
-  'topic/delete': [Topic, null]
-  'records/produce': [RecordInput, RecordPosition]
-  'records/import': [
-    Topic & { lines: readonly string[]; firstLine: number; keepPartition: boolean },
-    { count: number },
-  ]
-  'records/send-back': [
-    Topic & { sourceTopic: string; records: readonly RecordPosition[] },
-    { count: number },
-  ]
-  'group/reset': [Group & { offsets: readonly views.PartitionOffset[] }, null]
-  'group/delete': [Group, null]
-  'subject/check': [Subject & views.SchemaText, { isCompatible: boolean; messages: readonly string[] }]
-  'subject/register': [Subject & views.SchemaText, { id: number }]
-  'subject/set-compatibility': [Subject & { compatibility: string }, null]
-  'subject/delete': [Subject, null]
-  'connector/validate': [ConnectorInput, connect.ConfigProblem[]]
-  'connector/create': [ConnectorInput, null]
-  'connector/update': [ConnectorInput, null]
-  'connector/pause': [Named, null]
-  'connector/resume': [Named, null]
-  'connector/stop': [Named, null]
-  'connector/restart': [Named & { onlyFailed: boolean }, null]
-  'connector/restart-task': [Named & { task: number }, null]
-  'connector/reset-offsets': [Named, null]
-  'connector/delete': [Named, null]
-  'user/set': [Credential & { password: string }, null]
-  'user/delete': [Credential, null]
-  'acls/create': [{ acls: readonly views.Acl[] }, null]
-  'acl/delete': [views.Acl, null]
-  'quota/alter': [views.Quota, null]
-  'transaction/abort': [{ transactionalId: string }, null]
+    count,
+  ),
+  'records/send-back': command(
+    'Send dead letters back to their source',
+    { ...topic, sourceTopic: name, records: s.array(records.recordPosition, consoleLimits.pageRecordsMax) },
+    count,
+  ),
+
+  groups: query('List the groups', {}, s.array(views.groupSummary)),
+  group: query('Describe a group', group, views.groupView),
+  'group/chart': query("Get a group's recent lag", group, views.chart),
+  'group/explanation': query("Explain a group's rebalances and lag", group, views.explanationView),
+  'group/reset-plan': query('Preview an offset reset', resetInput, s.array(views.plannedOffset)),
+  'group/reset': command("Commit a group's offsets", {
+    ...group,
+    offsets: s.array(views.partitionOffset, OFFSETS_MAX),
+  }),
+  'group/delete': command('Delete a group', group),
+
+  subjects: query('List the subjects', {}, strings),
+  subject: query("List a subject's versions", { subject }, views.subjectView),
+  'subject/version': query(
+    'Get a version of a subject',
+    { subject, version: s.between(1) },
+    views.schemaVersion,
+  ),
+  'subject/check': post(
+    "Check a schema's compatibility",
+    { subject, ...views.schemaText },
+    s.object({ isCompatible: s.boolean, messages: strings }),
+  ),
+  'subject/register': command(
+    'Register a schema',
+    { subject, ...views.schemaText },
+    s.object({ id: s.integer }),
+  ),
+  'subject/set-compatibility': command("Set a subject's compatibility level", {
+    subject,
+    compatibility: s.choice<string>(COMPATIBILITY_LEVELS),
+  }),
+  'subject/delete': command('Soft-delete a subject', { subject }),
+
+  connectors: query('List the connectors', {}, s.array(connect.connectorSummary)),
+  connector: query('Describe a connector', named, connect.connectorView),
+  'connector/offsets': query("List a connector's offsets", named, s.array(connect.connectorOffset)),
+  plugins: query("List Connect's plugins", {}, s.array(connect.pluginSummary)),
+  plugin: query("Describe a plugin's configs", named, s.array(connect.pluginKey)),
+  // It connects to the servers that the config names, so it is guarded like a change.
+  'connector/validate': command('Validate a config', connectorInput, s.array(connect.configProblem)),
+  'connector/create': command('Create a connector', connectorInput),
+  'connector/update': command("Replace a connector's config", connectorInput),
+  'connector/pause': command('Pause a connector', named),
+  'connector/resume': command('Resume a connector', named),
+  'connector/stop': command('Stop a connector', named),
+  'connector/restart': command('Restart a connector and its tasks', { ...named, onlyFailed: s.flag }),
+  'connector/restart-task': command('Restart a task', { ...named, task: s.natural }),
+  'connector/reset-offsets': command("Reset a stopped connector's offsets", named),
+  'connector/delete': command('Delete a connector', named),
+
+  users: query('List the SCRAM credentials', {}, s.array(s.object({ ...credential, iterations: s.integer }))),
+  'user/set': command('Create a user or change a password', { ...credential, password: name }),
+  'user/delete': command('Delete a credential', credential),
+  acls: query('List the ACLs', {}, s.array(views.acl)),
+  'acls/create': command('Create ACLs', { acls: s.array(views.acl, ACLS_MAX) }),
+  'acl/delete': command('Delete an ACL', views.acl.fields),
+  quotas: query('List the client quotas', {}, s.array(views.quota)),
+  'quota/alter': command('Set or remove quotas', views.quota.fields),
+  transactions: query('List the open transactions', {}, s.array(views.transactionView)),
+  'transaction/abort': command('Abort a transaction and fence its producer', { transactionalId: name }),
+  usage: query('Report usage and cost', usageInput, views.usageView),
+  'usage/export': {
+    ...query('Download usage and cost as CSV', usageInput, s.string),
+    produces: ['text/csv'],
+  },
+
+  sql: query('List the streams, tables, queries and functions', {}, sql.sqlOverview),
+  'sql/query': query('Describe a persistent query', { id: name }, s.array(sql.section)),
+  // Whether read-only mode refuses it depends on the statements.
+  'sql/run': {
+    ...post('Run SQL, and stream its results', sql.sqlRunInput, sql.sqlRunEvent),
+    produces: LINES,
+  },
 }
 
-export interface LoginInput {
-  readonly mechanism: views.Mechanism
-  readonly username: string
-  /** The token for `oauthbearer`. */
-  readonly password: string
-}
+type Table = typeof ENDPOINTS
+export type Endpoint = keyof Table
+export type InputOf<Name extends Endpoint> = s.InferFields<Table[Name]['input']>
+export type OutputOf<Name extends Endpoint> = s.Infer<Table[Name]['output']>
 
-export const CSRF_HEADER = 'x-csrf-token'
-/** The `error_code` after which the browser fetches its session again, because the console may have restarted. */
-export const STALE_CSRF_TOKEN = 40_310
+type Signatures<Method> = {
+  [Name in Endpoint as Table[Name]['method'] extends Method ? Name : never]: [InputOf<Name>, OutputOf<Name>]
+}
+export type Queries = Signatures<'GET'>
+export type Commands = Signatures<'POST'>

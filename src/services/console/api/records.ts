@@ -1,90 +1,105 @@
 /** Records in the console's API. Contents travel as text, so that the browser rounds no number. */
+import * as s from '../../common/http/api/schema.ts'
+import { consoleLimits } from '../limits.ts'
+import { integers, name, nameOfAtMost, partition, stringOrNull, text } from './fields.ts'
 
-export type PayloadFormat = 'text' | 'json' | 'binary' | 'avro' | 'protobuf' | 'json-schema'
+const HEADERS_MAX = 1_000
+const PARTITIONS_MAX = 100_000
 
 /** A key, a value or a header's value. */
-export interface Payload {
-  readonly format: PayloadFormat
-  /** Hexadecimal for `binary`, and JSON for the registry's formats. */
-  readonly text: string
-  readonly schemaId?: number
-  /** The full name of a Protobuf message. */
-  readonly message?: string
-  /** Why bytes that seem to name a schema are shown as binary. */
-  readonly problem?: string
-}
+const payload = s.named(
+  'Payload',
+  s.object({
+    format: s.choice(['text', 'json', 'binary', 'avro', 'protobuf', 'json-schema']),
+    /** Hexadecimal for `binary`, and JSON for the registry's formats. */
+    text: s.string,
+    schemaId: s.optional(s.integer),
+    /** The full name of a Protobuf message. */
+    message: s.optional(s.string),
+    /** Why bytes that seem to name a schema are shown as binary. */
+    problem: s.optional(s.string),
+  }),
+)
+export type Payload = s.Infer<typeof payload>
+export type PayloadFormat = Payload['format']
 
 /** `schema` encodes JSON text with `schemaId`, or else with the latest version of `subject`. */
-export interface PayloadInput {
-  readonly encoding: 'text' | 'json' | 'binary' | 'schema'
-  readonly text: string
-  readonly schemaId?: number | undefined
-  readonly subject?: string | undefined
-  readonly message?: string | undefined
-}
+const payloadInput = s.named(
+  'PayloadInput',
+  s.object({
+    encoding: s.choice(['text', 'json', 'binary', 'schema']),
+    text,
+    schemaId: s.optional(s.natural),
+    subject: s.optional(s.string),
+    message: s.optional(name),
+  }),
+)
+export type PayloadInput = s.Infer<typeof payloadInput>
 
-export interface RecordPosition {
-  readonly partition: number
-  readonly offset: number
-}
+export const recordPosition = s.named('RecordPosition', s.object({ partition, offset: s.natural }))
+export type RecordPosition = s.Infer<typeof recordPosition>
 
 /** A row of a list, with only the start of the key and the value. */
-export interface RecordPreview extends RecordPosition {
-  readonly timestampMs: number
-  readonly key: Payload | null
-  readonly value: Payload | null
-  readonly sizeBytes: number
+const recordPreview = s.object({
+  ...recordPosition.fields,
+  timestampMs: s.integer,
+  key: s.nullable(payload),
+  value: s.nullable(payload),
+  sizeBytes: s.integer,
   /** Set if the record is a dead letter. */
-  readonly sourceTopic: string | null
+  sourceTopic: stringOrNull,
+})
+export type RecordPreview = s.Infer<typeof recordPreview>
+
+export const recordView = s.object({
+  ...recordPreview.fields,
+  headers: s.array(s.object({ key: s.string, value: s.nullable(payload) })),
+})
+export type RecordView = s.Infer<typeof recordView>
+
+export const recordInput = {
+  topic: name,
+  partition: s.optional(partition),
+  key: s.nullable(payloadInput),
+  value: s.nullable(payloadInput),
+  headers: s.array(s.object({ key: text, value: s.nullable(payloadInput) }), HEADERS_MAX),
+}
+export type RecordInput = s.InferFields<typeof recordInput>
+
+export const selectionInput = {
+  topic: name,
+  from: s.choice(['newest', 'oldest', 'offset', 'time', 'live']),
+  at: s.described('The offset, or the time in milliseconds.', s.optional(s.integer)),
+  partition: s.optional(s.natural),
+  filter: s.described('In CEL.', s.optional(nameOfAtMost(consoleLimits.filterLengthMax))),
+  uncommitted: s.described('Includes the records of open and aborted transactions.', s.optional(s.flag)),
 }
 
-export interface RecordView extends RecordPreview {
-  readonly headers: readonly { readonly key: string; readonly value: Payload | null }[]
+export const scanInput = {
+  ...selectionInput,
+  limit: s.optional(s.between(1, consoleLimits.pageRecordsMax)),
+  cursor: s.described('That of the previous page.', s.optional(s.array(recordPosition, PARTITIONS_MAX))),
 }
+export type ScanInput = s.InferFields<typeof scanInput>
 
-export interface RecordInput {
-  readonly topic: string
-  readonly partition?: number | undefined
-  readonly key: PayloadInput | null
-  readonly value: PayloadInput | null
-  readonly headers: readonly { readonly key: string; readonly value: PayloadInput | null }[]
-}
-
-export interface ScanInput {
-  readonly topic: string
-  readonly from: 'newest' | 'oldest' | 'offset' | 'time' | 'live'
-  /** The offset or the time in milliseconds. */
-  readonly at?: number | undefined
-  readonly partition?: number | undefined
-  /** In CEL. */
-  readonly filter?: string | undefined
-  /** Includes the records of open and aborted transactions. */
-  readonly uncommitted?: boolean | undefined
-  readonly limit?: number | undefined
-  /** The `cursor` of the previous page. */
-  readonly cursor?: readonly RecordPosition[] | undefined
-}
-
-export interface ScanProgress {
-  readonly scannedCount: number
+const scanProgress = s.object({
+  scannedCount: s.integer,
   /** The offsets that a scan has passed, of `offsetCount`. Both are 0 in a live tail. */
-  readonly passedCount: number
-  readonly offsetCount: number
+  passedCount: s.integer,
+  offsetCount: s.integer,
   /** The records that a live tail has left out, to keep up. */
-  readonly skippedCount: number
+  skippedCount: s.integer,
   /** The records on which the filter failed, for example for a missing field. They do not match. */
-  readonly failedCount: number
-  readonly firstFailure: string | null
-  readonly offlinePartitions: readonly number[]
-}
+  failedCount: s.integer,
+  firstFailure: stringOrNull,
+  offlinePartitions: integers,
+})
+export type ScanProgress = s.Infer<typeof scanProgress>
 
-/** One line of a scan's response. */
-export type ScanEvent =
-  | {
-      /** `page` replaces the earlier records of this scan. `live` adds newer ones. */
-      readonly type: 'page' | 'live'
-      readonly records: readonly RecordPreview[]
-      readonly progress: ScanProgress
-    }
-  | { readonly type: 'end'; readonly cursor: readonly RecordPosition[] | null }
-  | { readonly type: 'error'; readonly message: string }
+/** One line of a scan's response. `page` replaces the earlier records of this scan, and `live` adds newer ones. */
+export const scanEvent = s.union(
+  s.object({ type: s.choice(['page', 'live']), records: s.array(recordPreview), progress: scanProgress }),
+  s.object({ type: s.choice(['end']), cursor: s.nullable(s.array(recordPosition)) }),
+  s.object({ type: s.choice(['error']), message: s.string }),
+)
+export type ScanEvent = s.Infer<typeof scanEvent>

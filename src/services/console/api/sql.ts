@@ -1,20 +1,55 @@
 /** What the console shows of a SQL server. */
-import type { ResultHeader, Section, TextRow } from '../../sql/client/responses.ts'
+import * as s from '../../common/http/api/schema.ts'
+import { integers, stringOrNull, strings, text } from './fields.ts'
 
-export type { Overview as SqlOverview } from '../../sql/client/responses.ts'
+const title = s.optional(s.string)
+export const section = s.named(
+  'Section',
+  s.union(s.object({ title, lines: strings }), s.object({ title, columns: strings, rows: s.array(strings) })),
+)
 
-/** The body of `POST /api/sql/run`. */
-export interface SqlRunInput {
-  readonly sql: string
-  readonly from: 'earliest' | 'latest'
-  readonly isConfirmed: boolean
-}
+export const sqlOverview = s.object({
+  sources: s.array(
+    s.object({
+      name: s.string,
+      type: s.choice(['STREAM', 'TABLE']),
+      topic: s.string,
+      keyFormat: s.string,
+      valueFormat: s.string,
+      isWindowed: s.optional(s.boolean),
+      columns: s.array(s.object({ name: s.string, type: s.string })),
+    }),
+  ),
+  queries: s.array(
+    s.object({
+      id: s.string,
+      queryType: s.string,
+      state: s.string,
+      queryString: s.string,
+      sources: s.optional(strings),
+      sinks: strings,
+    }),
+  ),
+  functions: strings,
+})
+export type SqlOverview = s.Infer<typeof sqlOverview>
 
-/** A line of its response. Nothing has run if the only one is `confirm`. */
-export type SqlRunEvent =
-  | { readonly confirm: readonly string[] }
-  | { readonly sections: readonly Section[] }
-  | { readonly header: ResultHeader }
-  | { readonly rows: readonly TextRow[] }
-  | { readonly error: string }
-  | { readonly executed: number }
+export const sqlRunInput = { sql: text, from: s.choice(['earliest', 'latest']), isConfirmed: s.flag }
+export type SqlRunInput = s.InferFields<typeof sqlRunInput>
+
+/** A line of the response. Nothing has run if the only one is `confirm`. */
+export const sqlRunEvent = s.union(
+  s.object({ confirm: strings }),
+  s.object({ sections: s.array(section) }),
+  s.object({
+    header: s.object({
+      columns: s.array(s.object({ name: s.string, isNumeric: s.boolean })),
+      keyColumns: s.nullable(integers),
+      isPush: s.boolean,
+    }),
+  }),
+  s.object({ rows: s.array(s.object({ cells: s.array(stringOrNull), isTombstone: s.boolean })) }),
+  s.object({ error: s.string }),
+  s.object({ executed: s.integer }),
+)
+export type SqlRunEvent = s.Infer<typeof sqlRunEvent>

@@ -1,277 +1,288 @@
-/** What the console's API returns. The server and the browser both compile this file, so it imports nothing. */
+/** What the console's API returns of a cluster. */
+import * as s from '../../common/http/api/schema.ts'
+import { integerOrNull, integers, name, stringOrNull, strings, subject, text } from './fields.ts'
 
-export type Mechanism = 'plain' | 'scram-sha-256' | 'scram-sha-512' | 'oauthbearer'
+export const MECHANISMS = ['scram-sha-512', 'scram-sha-256', 'plain', 'oauthbearer'] as const
+export type Mechanism = (typeof MECHANISMS)[number]
 
-export interface SessionView {
-  /** `open` if the cluster needs no login. */
-  readonly state: 'open' | 'logged-in' | 'logged-out'
-  readonly user: string | null
-  readonly csrfToken: string
-  readonly isReadOnly: boolean
-  readonly defaultMechanism: Mechanism
-}
+export const sessionView = s.named(
+  'Session',
+  s.object({
+    /** `open` if the cluster needs no login. */
+    state: s.choice(['open', 'logged-in', 'logged-out']),
+    user: stringOrNull,
+    csrfToken: s.string,
+    isReadOnly: s.boolean,
+    defaultMechanism: s.choice(MECHANISMS),
+  }),
+)
+export type SessionView = s.Infer<typeof sessionView>
 
 /** What the cluster and the console's configs offer, whatever the user's rights. */
-export type Feature = 'health' | 'balancer' | 'explain' | 'usage' | 'registry' | 'connect' | 'sql'
+export const feature = s.choice(['health', 'balancer', 'explain', 'usage', 'registry', 'connect', 'sql'])
+export type Feature = s.Infer<typeof feature>
 
-export interface TopicPartition {
-  readonly topic: string
-  readonly partition: number
-}
+const topicPartition = s.named('TopicPartition', s.object({ topic: name, partition: s.natural }))
+export type TopicPartition = s.Infer<typeof topicPartition>
 
-export interface PartitionOffset extends TopicPartition {
-  readonly offset: number
-}
+export const partitionOffset = s.object({ ...topicPartition.fields, offset: s.natural })
+export type PartitionOffset = s.Infer<typeof partitionOffset>
 
-export interface BrokerView {
-  readonly id: number
-  /** Null for a broker that is only known as a replica. */
-  readonly address: string | null
-  readonly rack: string | null
-  readonly isUp: boolean
-  readonly replicaCount: number
-  readonly leaderCount: number
-  /** Null, like the volume's sizes, if the broker is down or the user may not describe the cluster. */
-  readonly sizeBytes: number | null
-  readonly totalBytes: number | null
-  readonly usableBytes: number | null
-}
+const brokerView = s.named(
+  'Broker',
+  s.object({
+    id: s.integer,
+    /** Null for a broker that is only known as a replica. */
+    address: stringOrNull,
+    rack: stringOrNull,
+    isUp: s.boolean,
+    replicaCount: s.integer,
+    leaderCount: s.integer,
+    /** Null, like the volume's sizes, if the broker is down or the user may not describe the cluster. */
+    sizeBytes: integerOrNull,
+    totalBytes: integerOrNull,
+    usableBytes: integerOrNull,
+  }),
+)
+export type BrokerView = s.Infer<typeof brokerView>
 
-export interface QuorumView {
-  readonly leaderEpoch: number
-  readonly highWatermark: number
-  readonly members: readonly {
-    readonly id: number
-    readonly role: 'leader' | 'follower' | 'observer'
-    readonly logEndOffset: number | null
-    readonly lastFetchTimeMs: number | null
-  }[]
-}
+export const quorumView = s.object({
+  leaderEpoch: s.integer,
+  highWatermark: s.integer,
+  members: s.array(
+    s.object({
+      id: s.integer,
+      role: s.choice(['leader', 'follower', 'observer']),
+      logEndOffset: integerOrNull,
+      lastFetchTimeMs: integerOrNull,
+    }),
+  ),
+})
+export type QuorumView = s.Infer<typeof quorumView>
 
-export interface ClusterView {
-  readonly clusterId: string | null
+export const clusterView = s.object({
+  clusterId: stringOrNull,
   /** Empty if the cluster is healthy. */
-  readonly problems: readonly string[]
+  problems: strings,
   /** The verdict covers only the topics that the user may describe. */
-  readonly isPartial: boolean
-  readonly brokers: readonly BrokerView[]
-  readonly topicCount: number
-  readonly partitionCount: number
-}
+  isPartial: s.boolean,
+  brokers: s.array(brokerView),
+  topicCount: s.integer,
+  partitionCount: s.integer,
+})
+export type ClusterView = s.Infer<typeof clusterView>
 
 /** Columns of equal length. A null is a gap. */
-export interface Chart {
-  readonly timesMs: readonly number[]
-  readonly series: readonly { readonly label: string; readonly values: readonly (number | null)[] }[]
-}
+export const chart = s.named(
+  'Chart',
+  s.object({
+    timesMs: integers,
+    series: s.array(s.object({ label: s.string, values: s.array(s.nullable(s.number)) })),
+  }),
+)
+export type Chart = s.Infer<typeof chart>
 
-export interface PartitionLayout {
-  readonly partition: number
-  readonly leader: number | null
-  readonly replicas: readonly number[]
-  readonly isr: readonly number[]
-}
+const partitionView = s.named(
+  'Partition',
+  s.object({
+    partition: s.integer,
+    leader: integerOrNull,
+    replicas: integers,
+    isr: integers,
+    startOffset: integerOrNull,
+    endOffset: integerOrNull,
+    /** Of the largest replica. */
+    sizeBytes: integerOrNull,
+  }),
+)
+export type PartitionView = s.Infer<typeof partitionView>
+export type PartitionLayout = Pick<PartitionView, 'partition' | 'leader' | 'replicas' | 'isr'>
 
-export interface PartitionView extends PartitionLayout {
-  readonly startOffset: number | null
-  readonly endOffset: number | null
-  /** Of the largest replica. */
-  readonly sizeBytes: number | null
-}
-
-export interface TopicSummary {
-  readonly name: string
-  readonly isInternal: boolean
-  readonly partitionCount: number
-  readonly replicationFactor: number
-  readonly offlineCount: number
-  readonly underReplicatedCount: number
+export const topicSummary = s.object({
+  name: s.string,
+  isInternal: s.boolean,
+  partitionCount: s.integer,
+  replicationFactor: s.integer,
+  offlineCount: s.integer,
+  underReplicatedCount: s.integer,
   /** The distance between the first and last offsets, which includes compacted records and transaction markers. */
-  readonly recordCount: number | null
-  readonly sizeBytes: number | null
+  recordCount: integerOrNull,
+  sizeBytes: integerOrNull,
+})
+export type TopicSummary = s.Infer<typeof topicSummary>
+
+export const topicView = s.object({ ...topicSummary.fields, partitions: s.array(partitionView) })
+export type TopicView = s.Infer<typeof topicView>
+
+export const placementView = s.object({
+  brokers: s.array(brokerView),
+  topics: s.array(
+    s.object({ name: s.string, partitionCount: s.integer, partitions: s.array(partitionView) }),
+  ),
+  topicCount: s.integer,
+})
+export type PlacementView = s.Infer<typeof placementView>
+
+const brokerShare = s.object({ replicas: s.integer, leaders: s.integer, bytes: s.integer })
+export type BrokerShare = s.Infer<typeof brokerShare>
+
+export const balancerView = s.object({
+  isEnabled: s.boolean,
+  isRequested: s.boolean,
+  obstacles: strings,
+  runningCount: s.integer,
+  plannedCount: s.integer,
+  remainingBytes: s.integer,
+  moves: s.array(
+    s.object({
+      ...topicPartition.fields,
+      before: integers,
+      after: integers,
+      reason: s.string,
+      sizeBytes: s.integer,
+      isRunning: s.boolean,
+    }),
+  ),
+  brokers: s.array(s.object({ id: s.integer, before: brokerShare, after: brokerShare })),
+})
+export type BalancerView = s.Infer<typeof balancerView>
+
+export const configView = s.object({
+  name: s.string,
+  value: stringOrNull,
+  source: s.string,
+  readOnly: s.boolean,
+  sensitive: s.boolean,
+})
+export type ConfigView = s.Infer<typeof configView>
+
+const finding = s.object({
+  cause: s.string,
+  topic: stringOrNull,
+  partition: integerOrNull,
+  message: s.string,
+  remedy: stringOrNull,
+})
+export type Finding = s.Infer<typeof finding>
+
+export const explanationView = s.named(
+  'Explanation',
+  s.object({
+    findings: s.array(finding),
+    history: s.array(s.object({ ...finding.fields, timeMs: s.integer })),
+    missingBrokers: integers,
+  }),
+)
+export type ExplanationView = s.Infer<typeof explanationView>
+
+export const groupSummary = s.object({
+  groupId: s.string,
+  state: s.string,
+  protocolType: s.string,
+  type: s.string,
+  memberCount: integerOrNull,
+  topics: strings,
+  lag: integerOrNull,
+})
+export type GroupSummary = s.Infer<typeof groupSummary>
+
+const streamsTask = s.object({ subtopologyId: s.string, partition: s.integer })
+export type StreamsTask = s.Infer<typeof streamsTask>
+
+const member = s.object({
+  memberId: s.string,
+  instanceId: stringOrNull,
+  clientId: s.string,
+  host: s.string,
+  assignment: s.array(topicPartition),
+  /** Only in a streams group. */
+  activeTasks: s.optional(s.array(streamsTask)),
+  standbyTasks: s.optional(s.array(streamsTask)),
+})
+const position = s.object({
+  ...topicPartition.fields,
+  /** The committed offset, or the start offset of a share group. */
+  offset: integerOrNull,
+  endOffset: integerOrNull,
+  lag: integerOrNull,
+  clientId: stringOrNull,
+})
+export const groupView = s.object({
+  groupId: s.string,
+  state: s.string,
+  type: s.string,
+  assignor: s.string,
+  coordinator: s.integer,
+  members: s.array(member),
+  offsets: s.array(position),
+})
+export type GroupView = s.Infer<typeof groupView>
+
+export const plannedOffset = s.object({
+  ...partitionOffset.fields,
+  currentOffset: integerOrNull,
+  endOffset: s.integer,
+})
+export type PlannedOffset = s.Infer<typeof plannedOffset>
+
+const REFERENCES_MAX = 1_000
+
+export const schemaText = {
+  schemaType: s.choice(['AVRO', 'JSON', 'PROTOBUF']),
+  schema: text,
+  references: s.array(s.object({ name, subject, version: s.between(1) }), REFERENCES_MAX),
 }
+export type SchemaText = s.InferFields<typeof schemaText>
+export type SchemaType = SchemaText['schemaType']
 
-export interface TopicView extends TopicSummary {
-  readonly partitions: readonly PartitionView[]
-}
+export const schemaVersion = s.object({ ...schemaText, id: s.integer, version: s.integer })
+export type SchemaVersion = s.Infer<typeof schemaVersion>
 
-export interface PlacementView {
-  readonly brokers: readonly BrokerView[]
-  readonly topics: readonly {
-    readonly name: string
-    readonly partitionCount: number
-    readonly partitions: readonly PartitionLayout[]
-  }[]
-  readonly topicCount: number
-}
+export const subjectView = s.object({ versions: integers, compatibility: s.string })
+export type SubjectView = s.Infer<typeof subjectView>
 
-export interface BrokerShare {
-  readonly replicas: number
-  readonly leaders: number
-  readonly bytes: number
-}
+/** Every field is required, so that a deletion matches one ACL. */
+export const acl = s.named(
+  'Acl',
+  s.object({
+    principal: name,
+    permission: name,
+    operation: name,
+    resourceType: name,
+    patternType: name,
+    resourceName: name,
+    host: name,
+  }),
+)
+export type Acl = s.Infer<typeof acl>
 
-export interface BalancerView {
-  readonly isEnabled: boolean
-  readonly isRequested: boolean
-  readonly obstacles: readonly string[]
-  readonly runningCount: number
-  readonly plannedCount: number
-  readonly remainingBytes: number
-  readonly moves: readonly (TopicPartition & {
-    readonly before: readonly number[]
-    readonly after: readonly number[]
-    readonly reason: string
-    readonly sizeBytes: number
-    readonly isRunning: boolean
-  })[]
-  readonly brokers: readonly {
-    readonly id: number
-    readonly before: BrokerShare
-    readonly after: BrokerShare
-  }[]
-}
+/** Null is the default entity of its type, and removes a quota among the values. */
+export const quota = s.object({ entity: s.record(stringOrNull), values: s.record(s.nullable(s.number)) })
+export type Quota = s.Infer<typeof quota>
 
-export interface ConfigView {
-  readonly name: string
-  readonly value: string | null
-  readonly source: string
-  readonly readOnly: boolean
-  readonly sensitive: boolean
-}
+export const transactionView = s.object({
+  transactionalId: s.string,
+  state: s.string,
+  producerId: s.string,
+  startTimeMs: integerOrNull,
+  timeoutMs: s.integer,
+  partitions: s.array(topicPartition),
+})
+export type TransactionView = s.Infer<typeof transactionView>
 
-export interface Finding {
-  readonly cause: string
-  readonly topic: string | null
-  readonly partition: number | null
-  readonly message: string
-  readonly remedy: string | null
-}
-
-export interface ExplanationView {
-  readonly findings: readonly Finding[]
-  readonly history: readonly (Finding & { readonly timeMs: number })[]
-  readonly missingBrokers: readonly number[]
-}
-
-export interface GroupSummary {
-  readonly groupId: string
-  readonly state: string
-  readonly protocolType: string
-  readonly type: string
-  readonly memberCount: number | null
-  readonly topics: readonly string[]
-  readonly lag: number | null
-}
-
-export interface StreamsTask {
-  readonly subtopologyId: string
-  readonly partition: number
-}
-
-export interface GroupView {
-  readonly groupId: string
-  readonly state: string
-  readonly type: string
-  readonly assignor: string
-  readonly coordinator: number
-  readonly members: readonly {
-    readonly memberId: string
-    readonly instanceId: string | null
-    readonly clientId: string
-    readonly host: string
-    readonly assignment: readonly TopicPartition[]
-    /** Only in a streams group. */
-    readonly activeTasks?: readonly StreamsTask[]
-    readonly standbyTasks?: readonly StreamsTask[]
-  }[]
-  readonly offsets: readonly (TopicPartition & {
-    /** The committed offset, or the start offset of a share group. */
-    readonly offset: number | null
-    readonly endOffset: number | null
-    readonly lag: number | null
-    readonly clientId: string | null
-  })[]
-}
-
-export interface PlannedOffset extends PartitionOffset {
-  readonly currentOffset: number | null
-  readonly endOffset: number
-}
-
-export type SchemaType = 'AVRO' | 'JSON' | 'PROTOBUF'
-
-export const COMPATIBILITY_LEVELS = [
-  'BACKWARD',
-  'BACKWARD_TRANSITIVE',
-  'FORWARD',
-  'FORWARD_TRANSITIVE',
-  'FULL',
-  'FULL_TRANSITIVE',
-  'NONE',
-] as const
-
-export interface SchemaText {
-  readonly schemaType: SchemaType
-  readonly schema: string
-  readonly references: readonly {
-    readonly name: string
-    readonly subject: string
-    readonly version: number
-  }[]
-}
-
-export interface SchemaVersion extends SchemaText {
-  readonly id: number
-  readonly version: number
-}
-
-export interface SubjectView {
-  readonly versions: readonly number[]
-  readonly compatibility: string
-}
-
-export interface Acl {
-  readonly principal: string
-  readonly permission: string
-  readonly operation: string
-  readonly resourceType: string
-  readonly patternType: string
-  readonly resourceName: string
-  readonly host: string
-}
-
-export interface Quota {
-  /** Null is the default entity of its type. */
-  readonly entity: {
-    readonly user?: string | null
-    readonly clientId?: string | null
-    readonly ip?: string | null
-  }
-  /** Null removes a quota. */
-  readonly values: Readonly<Record<string, number | null>>
-}
-
-export interface TransactionView {
-  readonly transactionalId: string
-  readonly state: string
-  readonly producerId: string
-  readonly startTimeMs: number | null
-  readonly timeoutMs: number
-  readonly partitions: readonly TopicPartition[]
-}
-
-export interface UsageView {
-  readonly isEnabled: boolean
-  readonly hasPrices: boolean
-  readonly incompleteBrokerIds: readonly number[]
-  readonly rows: readonly {
-    readonly topic: string | null
-    readonly principal: string | null
-    readonly bytesIn: number
-    readonly bytesOut: number
-    readonly storedByteHours: number
-    /** Null without a price for the topic. */
-    readonly cost: number | null
-  }[]
-}
+const usageRow = s.object({
+  topic: stringOrNull,
+  principal: stringOrNull,
+  bytesIn: s.integer,
+  bytesOut: s.integer,
+  storedByteHours: s.integer,
+  /** Null without a price for the topic. */
+  cost: s.nullable(s.number),
+})
+export const usageView = s.object({
+  isEnabled: s.boolean,
+  hasPrices: s.boolean,
+  incompleteBrokerIds: integers,
+  rows: s.array(usageRow),
+})
+export type UsageView = s.Infer<typeof usageView>

@@ -1,8 +1,11 @@
 /** Samples the cluster through one session's connection, so that the charts show only what that user's ACLs allow. */
-import { setTimeout as sleep } from 'node:timers/promises'
+
 import { ClientError } from '../../../client/client-error.ts'
 import type { Cluster } from '../../../client/cluster.ts'
+import { toError } from '../../../common/errors.ts'
+import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
+import { pause } from '../../../runtime/waiting.ts'
 import { orNull } from '../errors.ts'
 import { consoleLimits } from '../limits.ts'
 import { Cached } from './cached.ts'
@@ -20,12 +23,14 @@ export class Monitor {
   readonly topics: Cached<TopicsSnapshot>
   readonly groups: Cached<GroupSnapshot[]>
   readonly history = new History()
+  readonly #clock: Clock
   readonly #log: Log
   readonly #stop = new AbortController()
 
-  constructor(cluster: Cluster, log: Log) {
-    this.topics = new Cached(() => loadTopics(cluster, null))
-    this.groups = new Cached(() => loadGroups(cluster))
+  constructor(cluster: Cluster, clock: Clock, log: Log) {
+    this.topics = new Cached(clock, () => loadTopics(cluster, null))
+    this.groups = new Cached(clock, () => loadGroups(cluster))
+    this.#clock = clock
     this.#log = log
   }
 
@@ -50,22 +55,22 @@ export class Monitor {
         FIRST_INTERVALS_MS[count] ?? consoleLimits.sampleIntervalMs,
         Math.min(INTERVAL_MS_MAX, loadMs * INTERVAL_PER_LOAD_TIME),
       )
-      await sleep(intervalMs, undefined, { signal }).catch(() => {})
+      await pause(this.#clock, intervalMs, signal)
     }
   }
 
   /** Resolves to the time that the topics took. Time spent waiting for a dead broker is no sign of a large cluster. */
   async #sample(): Promise<number> {
-    const startMs = performance.now()
+    const startMs = this.#clock.monotonicMs()
     try {
       const topics = await this.topics.get()
-      const loadMs = performance.now() - startMs
+      const loadMs = this.#clock.monotonicMs() - startMs
       this.history.add(topics, await this.groups.get().catch(orNull))
       return topics.topics.some(({ recordCount }) => recordCount === null) ? 0 : loadMs
     } catch (error) {
       if (!(error instanceof ClientError))
-        this.#log.error('Failed to sample the cluster', { error: (error as Error).stack })
-      this.history.addGap(Date.now())
+        this.#log.error('Failed to sample the cluster', { error: toError(error).stack })
+      this.history.addGap(this.#clock.wallMs())
       return 0
     }
   }

@@ -107,7 +107,7 @@ export async function loadTopics(cluster: Cluster, names: readonly string[] | nu
       .map(({ partitionIndex }) => ({ topic: name ?? '', partition: partitionIndex })),
   )
   const brokerIds = response.brokers.map(({ nodeId }) => nodeId)
-  const timeMs = Date.now()
+  const timeMs = cluster.world.clock.wallMs()
   const [ends, starts, directories] = await Promise.all([
     availableOffsets(admin, led, 'latest'),
     availableOffsets(admin, led, 'earliest'),

@@ -1,11 +1,14 @@
 /** Follows the end of a topic. It reports at most `limit` records per interval, and counts the others as skipped. */
-import { setTimeout as sleep } from 'node:timers/promises'
+
 import type { Consumer } from '../../../client/consumer/consumer.ts'
+import type { Clock } from '../../../runtime/clock.ts'
+import { pause } from '../../../runtime/waiting.ts'
 import type { RecordPreview } from '../api/records.ts'
 import type { Payloads } from './payloads.ts'
 import type { Selection } from './selection.ts'
 
 export interface LiveTailOptions {
+  readonly clock: Clock
   readonly consumer: Consumer
   readonly selection: Selection
   readonly payloads: Payloads
@@ -32,6 +35,7 @@ function jumpAhead(consumer: Consumer, limit: number): number {
 
 /** Runs until `signal` aborts. */
 export async function tail({
+  clock,
   consumer,
   selection,
   payloads,
@@ -42,21 +46,23 @@ export async function tail({
 }: LiveTailOptions): Promise<never> {
   const { counts } = selection
   for (;;) {
-    const dueMs = performance.now() + INTERVAL_MS
+    const dueMs = clock.monotonicMs() + INTERVAL_MS
     let newest: RecordPreview[] = []
     let matchCount = 0
-    while (performance.now() < dueMs && !(mayJump && matchCount >= limit))
+    while (clock.monotonicMs() < dueMs && !(mayJump && matchCount >= limit))
       for (const { records } of await consumer.poll({
-        timeoutMs: Math.max(1, dueMs - performance.now()),
+        timeoutMs: Math.max(1, dueMs - clock.monotonicMs()),
         signal,
       })) {
         const matches = await selection.select(records)
         matchCount += matches.length
         newest = [...newest, ...(await payloads.previews(matches.slice(-limit)))].slice(-limit)
       }
+
     counts.skippedCount += matchCount - newest.length
     await report(newest.reverse().sort((a, b) => b.timestampMs - a.timestampMs))
-    await sleep(Math.max(0, dueMs - performance.now()), undefined, { signal })
+    await pause(clock, dueMs - clock.monotonicMs(), signal)
+    signal.throwIfAborted()
     if (mayJump && matchCount >= limit) counts.skippedCount += jumpAhead(consumer, limit)
   }
 }

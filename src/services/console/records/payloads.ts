@@ -1,6 +1,9 @@
 /** Converts keys and values between bytes and the text that a page shows: plain text, JSON, hexadecimal or a schema's JSON. */
+
 import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
+import { messageOf } from '../../../common/errors.ts'
 import { decodeBinary, utf8Of } from '../../../formats/bytes.ts'
+import type { Clock } from '../../../runtime/clock.ts'
 import { isFramed, readFrame, writeFrame } from '../../../serde/framing.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import { RegistryError } from '../../../serde/registry/errors.ts'
@@ -40,7 +43,7 @@ function jsonProblem(text: string): string | null {
     JSON.parse(text)
     return null
   } catch (error) {
-    return (error as Error).message
+    return messageOf(error)
   }
 }
 
@@ -55,6 +58,7 @@ function shortened(payload: Payload | null): Payload | null {
 
 /** One serves a request or a scan. */
 export class Payloads {
+  readonly #clock: Clock
   readonly #registry: RegistryClient | null
   readonly #schemas = new Map<number | string, ParsedSchema>()
   readonly #failures = new Map<number | string, string>()
@@ -62,7 +66,8 @@ export class Payloads {
   /** Failed look-ups would each take their full timeout. */
   #isRegistryDown = false
 
-  constructor(registry: RegistryClient | null) {
+  constructor(registry: RegistryClient | null, clock: Clock) {
+    this.#clock = clock
     this.#registry = registry
   }
 
@@ -93,7 +98,7 @@ export class Payloads {
     } catch (error) {
       throw new HttpError(
         mapConsoleError(error)?.status ?? 400,
-        `Cannot encode ${field}: ${(error as Error).message}`,
+        `Cannot encode ${field}: ${messageOf(error)}`,
       )
     }
   }
@@ -137,7 +142,7 @@ export class Payloads {
         }
       }
     } catch (error) {
-      problem = `It does not match schema ${id}: ${(error as Error).message}`
+      problem = `It does not match schema ${id}: ${messageOf(error)}`
     }
     return { ...plainPayload(bytes), ...(problem && { problem }) }
   }
@@ -145,7 +150,7 @@ export class Payloads {
   async #loadSchemas(fields: readonly (Buffer | null)[]): Promise<void> {
     const registry = this.#registry
     if (registry === null) return
-    if (performance.now() > this.#failuresExpireMs) {
+    if (this.#clock.monotonicMs() > this.#failuresExpireMs) {
       this.#failures.clear()
       this.#isRegistryDown = false
     }
@@ -168,9 +173,9 @@ export class Payloads {
           await (typeof id === 'number' ? registry.resolveId(id) : registry.resolveGuid(id)),
         )
       } catch (error) {
-        this.#failures.set(id, `Cannot load schema ${id}: ${(error as Error).message}`)
+        this.#failures.set(id, `Cannot load schema ${id}: ${messageOf(error)}`)
         this.#isRegistryDown = error instanceof RegistryError && error.retriable
-        this.#failuresExpireMs = performance.now() + FAILED_LOOKUP_KEPT_MS
+        this.#failuresExpireMs = this.#clock.monotonicMs() + FAILED_LOOKUP_KEPT_MS
       }
     }
   }

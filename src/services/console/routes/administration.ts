@@ -1,67 +1,50 @@
 /** Users, ACLs, quotas and transactions. */
-import {
-  type Acl,
-  OPERATIONS,
-  PATTERN_TYPES,
-  PERMISSIONS,
-  RESOURCE_TYPES,
-} from '../../../client/admin/acl-names.ts'
+import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from '../../../client/admin/acl-names.ts'
 import type { QuotaAlteration } from '../../../client/admin/quotas.ts'
+import * as s from '../../common/http/api/schema.ts'
+import { acl, type Quota } from '../api/views.ts'
 import { succeeded } from '../monitoring/partial.ts'
-import type { Input } from './input.ts'
 import type { Router } from './router.ts'
 
-const ACLS_MAX = 100
 const OPEN_STATES = ['Ongoing', 'PrepareCommit', 'PrepareAbort', 'PrepareEpochFence']
 
-const keysOf = <Key extends string>(object: Readonly<Record<Key, unknown>>): Key[] =>
-  Object.keys(object) as Key[]
+const keyOf = <Key extends string>(table: Readonly<Record<Key, unknown>>): s.Schema<Key> =>
+  s.choice(Object.keys(table) as Key[])
 
-/** Every field is required, so that a deletion matches one ACL. */
-function aclOf(input: Input): Acl {
-  return {
-    principal: input.name('principal'),
-    permission: input.choice('permission', keysOf(PERMISSIONS)),
-    operation: input.choice('operation', keysOf(OPERATIONS)),
-    resourceType: input.choice('resourceType', keysOf(RESOURCE_TYPES)),
-    patternType: input.choice('patternType', keysOf(PATTERN_TYPES)),
-    resourceName: input.name('resourceName'),
-    host: input.name('host'),
-  }
-}
+const knownAcl = s.object({
+  ...acl.fields,
+  permission: keyOf(PERMISSIONS),
+  operation: keyOf(OPERATIONS),
+  resourceType: keyOf(RESOURCE_TYPES),
+  patternType: keyOf(PATTERN_TYPES),
+})
 
-function credentialOf(input: Input) {
-  return {
-    user: input.name('user'),
-    mechanism: input.choice('mechanism', ['scram-sha-256', 'scram-sha-512']),
-  }
-}
+/** The pages hold it as a string, and the endpoint's schema checks it. */
+type Scram = 'scram-sha-256' | 'scram-sha-512'
 
 export function addAdministrationRoutes(router: Router): void {
-  router.query('users', 'List the SCRAM credentials', ({ admin }) => admin.describeCredentials())
-  router.command('user/set', 'Create a user or change a password', ({ admin, input }) =>
-    admin.setCredentials([{ ...credentialOf(input), password: input.name('password') }]),
+  router.add('users', ({ admin }) => admin.describeCredentials())
+  router.add('user/set', ({ admin, input }) =>
+    admin.setCredentials([{ ...input, mechanism: input.mechanism as Scram }]),
   )
-  router.command('user/delete', 'Delete a credential', ({ admin, input }) =>
-    admin.deleteCredentials([credentialOf(input)]),
+  router.add('user/delete', ({ admin, input }) =>
+    admin.deleteCredentials([{ ...input, mechanism: input.mechanism as Scram }]),
   )
 
-  router.query('acls', 'List the ACLs', ({ admin }) => admin.describeAcls())
-  router.command('acls/create', 'Create ACLs', ({ admin, input }) =>
-    admin.createAcls(input.objects('acls', ACLS_MAX).map(aclOf)),
+  router.add('acls', ({ admin }) => admin.describeAcls())
+  router.add('acls/create', ({ admin, input }) =>
+    admin.createAcls(s.array(knownAcl).read(input.acls, 'acls')),
   )
-  router.command('acl/delete', 'Delete an ACL', async ({ admin, input }) => {
-    await admin.deleteAcls([aclOf(input)])
-  })
+  router.add(
+    'acl/delete',
+    async ({ admin, input }) => void (await admin.deleteAcls([knownAcl.read(input, '')])),
+  )
 
-  router.query('quotas', 'List the client quotas', ({ admin }) => admin.describeQuotas())
-  router.command('quota/alter', 'Set or remove quotas', ({ admin, input }) => {
-    // The admin client validates both.
-    const alteration = { entity: input.object('entity').fields, values: input.object('values').fields }
-    return admin.alterQuotas([alteration as QuotaAlteration])
-  })
+  router.add('quotas', async ({ admin }) => (await admin.describeQuotas()) as Quota[])
+  // The admin client validates the names.
+  router.add('quota/alter', ({ admin, input }) => admin.alterQuotas([input as QuotaAlteration]))
 
-  router.query('transactions', 'List the open transactions', async ({ admin }) => {
+  router.add('transactions', async ({ admin }) => {
     const listed = await admin.listTransactions({ states: OPEN_STATES })
     const described = await succeeded(
       admin.describeTransactions(listed.map(({ transactionalId }) => transactionalId)),
@@ -70,7 +53,5 @@ export function addAdministrationRoutes(router: Router): void {
       .filter(({ state }) => OPEN_STATES.includes(state))
       .map((transaction) => ({ ...transaction, producerId: String(transaction.producerId) }))
   })
-  router.command('transaction/abort', 'Abort a transaction and fence its producer', ({ admin, input }) =>
-    admin.fenceProducers([input.name('transactionalId')]),
-  )
+  router.add('transaction/abort', ({ admin, input }) => admin.fenceProducers([input.transactionalId]))
 }

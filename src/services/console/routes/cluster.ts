@@ -1,4 +1,5 @@
 /** The cluster as a whole: health, brokers, the quorum, charts, replica placement, the balancer and configs. */
+
 import { callBalancer } from '../../../client/admin/balancer.ts'
 import type { QuorumReplica } from '../../../client/admin/cluster-details.ts'
 import { clusterHealth, healthProblems } from '../../../client/admin/health.ts'
@@ -7,11 +8,11 @@ import { type BalanceResponse, balance } from '../../../protocol/extensions/bala
 import { describeHealth } from '../../../protocol/extensions/describe-health.ts'
 import { explain } from '../../../protocol/extensions/explain.ts'
 import { usage } from '../../../protocol/extensions/usage.ts'
+import { timeoutSignal } from '../../../runtime/waiting.ts'
 import type { BalancerView, ClusterView, Feature, PlacementView, TopicView } from '../api/views.ts'
 import { orNull } from '../errors.ts'
 import { sum } from '../monitoring/partial.ts'
 import type { TopicsSnapshot } from '../monitoring/topics.ts'
-import type { Input } from './input.ts'
 import type { Call, Router } from './router.ts'
 
 const EXTENSIONS = { health: describeHealth, balancer: balance, explain, usage } as const
@@ -100,18 +101,11 @@ function balancerView(response: BalanceResponse): BalancerView {
   }
 }
 
-function configOwner(input: Input) {
-  return { type: input.choice('type', ['topic', 'broker']), name: input.name('name') }
-}
-
 export function addClusterRoutes(router: Router, services: readonly Feature[]): void {
-  router.query('features', 'List the optional features', async ({ session }) => [
-    ...(await extensionsOf(session.cluster)),
-    ...services,
-  ])
-  router.query('cluster', 'Describe the health and the brokers', clusterView)
-  router.query('cluster/quorum', 'Describe the metadata quorum', async ({ admin }) => {
-    const quorum = await admin.describeQuorum({ signal: AbortSignal.timeout(QUORUM_TIMEOUT_MS) })
+  router.add('features', async ({ session }) => [...(await extensionsOf(session.cluster)), ...services])
+  router.add('cluster', clusterView)
+  router.add('cluster/quorum', async ({ admin, session }) => {
+    const quorum = await admin.describeQuorum({ signal: timeoutSignal(session.clock, QUORUM_TIMEOUT_MS) })
     const roleOf = (replica: QuorumReplica) =>
       replica.id === quorum.leaderId ? 'leader' : quorum.voters.includes(replica) ? 'follower' : 'observer'
     const members = [...quorum.voters, ...quorum.observers].map((replica) => {
@@ -120,29 +114,26 @@ export function addClusterRoutes(router: Router, services: readonly Feature[]): 
     })
     return { leaderEpoch: quorum.leaderEpoch, highWatermark: quorum.highWatermark, members }
   })
-  router.query('cluster/charts', 'Get the recent throughput, lag and disk use', async ({ session }) => {
+  router.add('cluster/charts', async ({ session }) => {
     const { history } = session.monitor
     return { throughput: history.throughput(), lag: history.lag(), disk: history.disk() }
   })
-  router.query('cluster/placement', 'Show the replicas by broker', async ({ session, input }) =>
-    placementView(await session.monitor.topics.get(), input.has('search') ? input.text('search') : ''),
+  router.add('cluster/placement', async ({ session, input }) =>
+    placementView(await session.monitor.topics.get(), input.search ?? ''),
   )
 
-  router.query('balancer', "Describe the balancer's plan", async ({ session }) =>
-    balancerView(await callBalancer(session.cluster, 'describe')),
-  )
+  router.add('balancer', async ({ session }) => balancerView(await callBalancer(session.cluster, 'describe')))
   for (const action of ['run', 'stop'] as const)
-    router.command(`balancer/${action}`, `Make the balancer ${action}`, async ({ session }) => {
+    router.add(`balancer/${action}`, async ({ session }) => {
       await callBalancer(session.cluster, action)
     })
 
-  router.query('configs', 'List the configs of a topic or broker', async ({ admin, input }) => {
-    const [described] = await admin.describeConfigs([configOwner(input)])
+  router.add('configs', async ({ admin, input }) => {
+    const [described] = await admin.describeConfigs([input])
     return Object.entries(described?.configs ?? {}).map(([name, config]) => ({ name, ...config }))
   })
-  router.command('configs/alter', 'Set or reset a config', ({ admin, input }) => {
-    const config = input.name('config')
-    const change = input.has('value') ? { set: { [config]: input.text('value') } } : { delete: [config] }
-    return admin.alterConfigs([{ ...configOwner(input), ...change }])
+  router.add('configs/alter', ({ admin, input: { type, name, config, value } }) => {
+    const change = value === null ? { delete: [config] } : { set: { [config]: value } }
+    return admin.alterConfigs([{ type, name, ...change }])
   })
 }

@@ -7,126 +7,60 @@
  */
 import { HttpError } from '../../common/http/errors.ts'
 import { printExactJson } from '../../connect/converters/exact-json.ts'
-import type { ConnectorConfig } from '../api/connect.ts'
 import type { CallConnect } from '../connect/connect-client.ts'
 import { Connectors, connectorPath } from '../connect/connectors.ts'
-import type { Input } from './input.ts'
+import type { Session } from '../sessions/session.ts'
 import { allows, clusterRights } from './rights.ts'
-import type { Call, Router } from './router.ts'
+import type { Router } from './router.ts'
 
-const NAME_BYTES_MAX = 1_024
-
-function guarded<Output>(
-  isChange: boolean,
-  handler: (input: Input) => Promise<Output>,
-): (call: Call) => Promise<Output> {
-  return async ({ session, input }) => {
-    const rights = await clusterRights(session.cluster)
-    if (allows(rights, 'ALTER') || (!isChange && allows(rights, 'DESCRIBE_CONFIGS')))
-      return await handler(input)
+async function mayRead({ cluster }: Session): Promise<void> {
+  const rights = await clusterRights(cluster)
+  if (!allows(rights, 'ALTER') && !allows(rights, 'DESCRIBE_CONFIGS'))
     throw new HttpError(
       403,
-      isChange
-        ? 'To change connectors, you need ALTER on the cluster.'
-        : 'To see Connect, you need DESCRIBE and DESCRIBE_CONFIGS, or ALTER, on the cluster.',
+      'To see Connect, you need DESCRIBE and DESCRIBE_CONFIGS, or ALTER, on the cluster.',
     )
-  }
 }
 
-const reading = <Output>(handler: (input: Input) => Promise<Output>) => guarded(false, handler)
-const changing = <Output>(handler: (input: Input) => Promise<Output>) => guarded(true, handler)
-
-/** A URL would resolve a name of dots as another path. */
-function nameOf(input: Input): string {
-  const name = input.name('name', NAME_BYTES_MAX)
-  if (/^\s*\.{0,2}\s*$/.test(name)) throw new HttpError(400, `name: "${name}" is not allowed.`)
-  return name
-}
-
-function configOf(input: Input): ConnectorConfig {
-  const config = input.object('config')
-  return Object.fromEntries(Object.keys(config.fields).map((key) => [key, config.text(key)]))
-}
-
-function addQueries(router: Router, call: CallConnect, connectors: Connectors): void {
-  router.query(
-    'connectors',
-    'List the connectors',
-    reading(() => connectors.list()),
-  )
-  router.query(
-    'connector',
-    'Describe a connector',
-    reading((input) => connectors.describe(nameOf(input))),
-  )
-  router.query(
-    'connector/offsets',
-    "List a connector's offsets",
-    reading(async (input) => {
-      const { offsets } = await call<{ offsets: { partition: object; offset: object }[] }>(
-        'GET',
-        connectorPath(nameOf(input), '/offsets'),
-      )
-      return offsets.map(({ partition, offset }) => ({
-        partition: printExactJson(partition),
-        offset: printExactJson(offset),
-      }))
-    }),
-  )
-  router.query(
-    'plugins',
-    "List Connect's plugins",
-    reading(async () => {
-      const plugins = await call<{ class: string; type: string; version?: string }[]>(
-        'GET',
-        '/connector-plugins?connectorsOnly=false',
-      )
-      return plugins.map(({ class: name, type, version = null }) => ({ name, type, version }))
-    }),
-  )
-  router.query(
-    'plugin',
-    "Describe a plugin's configs",
-    reading((input) => connectors.keysOf(nameOf(input))),
-  )
+async function mayChange({ cluster }: Session): Promise<void> {
+  if (!allows(await clusterRights(cluster), 'ALTER'))
+    throw new HttpError(403, 'To change connectors, you need ALTER on the cluster.')
 }
 
 export function addConnectRoutes(router: Router, call: CallConnect): void {
   const connectors = new Connectors(call)
-  addQueries(router, call, connectors)
-  // A validation connects to the servers that the config names, so it is guarded like a change.
-  router.command(
-    'connector/validate',
-    'Validate a config',
-    changing((input) => connectors.validate(nameOf(input), configOf(input))),
+  const read: Router['add'] = (name, handler) => router.add(name, handler, mayRead)
+  const change: Router['add'] = (name, handler) => router.add(name, handler, mayChange)
+  const send = async (method: Parameters<CallConnect>[0], name: string, part?: string): Promise<void> =>
+    void (await call(method, connectorPath(name, part)))
+
+  read('connectors', () => connectors.list())
+  read('connector', ({ input }) => connectors.describe(input.name))
+  read('connector/offsets', async ({ input }) => {
+    type Offsets = { offsets: { partition: object; offset: object }[] }
+    const { offsets } = await call<Offsets>('GET', connectorPath(input.name, '/offsets'))
+    return offsets.map(({ partition, offset }) => ({
+      partition: printExactJson(partition),
+      offset: printExactJson(offset),
+    }))
+  })
+  read('plugins', async () => {
+    type Plugin = { class: string; type: string; version?: string }
+    const plugins = await call<Plugin[]>('GET', '/connector-plugins?connectorsOnly=false')
+    return plugins.map(({ class: name, type, version = null }) => ({ name, type, version }))
+  })
+  read('plugin', ({ input }) => connectors.keysOf(input.name))
+
+  change('connector/validate', ({ input }) => connectors.validate(input.name, input.config))
+  change('connector/create', ({ input }) => connectors.create(input.name, input.config))
+  change('connector/update', ({ input }) => connectors.update(input.name, input.config))
+  change('connector/pause', ({ input }) => send('PUT', input.name, '/pause'))
+  change('connector/resume', ({ input }) => send('PUT', input.name, '/resume'))
+  change('connector/stop', ({ input }) => send('PUT', input.name, '/stop'))
+  change('connector/restart', ({ input }) =>
+    send('POST', input.name, `/restart?includeTasks=true&onlyFailed=${input.onlyFailed}`),
   )
-  router.command(
-    'connector/create',
-    'Create a connector',
-    changing((input) => connectors.create(nameOf(input), configOf(input))),
-  )
-  router.command(
-    'connector/update',
-    "Replace a connector's config",
-    changing((input) => connectors.update(nameOf(input), configOf(input))),
-  )
-  for (const [action, summary, method, partOf] of [
-    ['pause', 'Pause a connector', 'PUT', () => '/pause'],
-    ['resume', 'Resume a connector', 'PUT', () => '/resume'],
-    ['stop', 'Stop a connector', 'PUT', () => '/stop'],
-    [
-      'restart',
-      'Restart a connector and its tasks',
-      'POST',
-      (input: Input) => `/restart?includeTasks=true&onlyFailed=${input.flag('onlyFailed')}`,
-    ],
-    ['restart-task', 'Restart a task', 'POST', (input: Input) => `/tasks/${input.integer('task')}/restart`],
-    ['reset-offsets', "Reset a stopped connector's offsets", 'DELETE', () => '/offsets'],
-    ['delete', 'Delete a connector', 'DELETE', () => ''],
-  ] as const)
-    router.command(
-      `connector/${action}`,
-      summary,
-      changing(async (input) => void (await call(method, connectorPath(nameOf(input), partOf(input))))),
-    )
+  change('connector/restart-task', ({ input }) => send('POST', input.name, `/tasks/${input.task}/restart`))
+  change('connector/reset-offsets', ({ input }) => send('DELETE', input.name, '/offsets'))
+  change('connector/delete', ({ input }) => send('DELETE', input.name))
 }

@@ -1,4 +1,5 @@
 /** Groups and their offsets. */
+
 import { byTopicAndPartition } from '../../../client/admin/batch.ts'
 import { explainGroup } from '../../../client/admin/explain/group.ts'
 import {
@@ -9,24 +10,26 @@ import {
 } from '../../../client/admin/group-types/positions.ts'
 import { type GroupDetails, groupTypeOf } from '../../../client/admin/groups.ts'
 import { partitionName } from '../../../client/group/partitions.ts'
+import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
+import type { ResetInput } from '../api/endpoints.ts'
 import type { GroupView, PlannedOffset } from '../api/views.ts'
 import { availableOffsets } from '../monitoring/partial.ts'
 import type { Call, Router } from './router.ts'
 
-const OFFSETS_MAX = 100_000
+type GroupCall = Call<{ readonly group: string }>
 
 const byName = (offsets: readonly GroupPosition[]) =>
   new Map(offsets.map((one) => [partitionName(one), one.offset]))
 
 /** A reset creates a missing group as a classic one. */
-async function groupOf({ session, input }: Call): Promise<{ groupId: string; type: string }> {
-  const groupId = input.name('group')
+async function findGroup({ session, input }: GroupCall): Promise<{ groupId: string; type: string }> {
+  const groupId = input.group
   return { groupId, type: (await groupTypeOf(session.cluster, groupId)) ?? 'classic' }
 }
 
-async function groupView({ admin, session, input }: Call): Promise<GroupView> {
-  const groupId = input.name('group')
+async function groupView({ admin, session, input }: GroupCall): Promise<GroupView> {
+  const groupId = input.group
   const [group] = await admin.describeGroups([groupId])
   const { state, type, assignor, coordinator, members } = group as GroupDetails
   const committed = await listPositions(session.cluster, { groupId, type })
@@ -41,7 +44,8 @@ async function groupView({ admin, session, input }: Call): Promise<GroupView> {
   const ends = await availableOffsets(admin, partitions, 'latest')
   const offsets = partitions.sort(byTopicAndPartition).map(({ topic, partition }) => {
     const name = partitionName({ topic, partition })
-    const [offset = null, endOffset = null] = [positions.get(name)?.offset, ends.get(name)]
+    const offset = positions.get(name)?.offset ?? null
+    const endOffset = ends.get(name) ?? null
     const lag = lagOf(positions.get(name), ends.get(name))
     return { topic, partition, offset, endOffset, lag, clientId: owners.get(name) ?? null }
   })
@@ -49,19 +53,16 @@ async function groupView({ admin, session, input }: Call): Promise<GroupView> {
 }
 
 /** The reset commits exactly these offsets, so that it does what its preview has shown. */
-async function planReset(call: Call): Promise<PlannedOffset[]> {
+async function planReset(call: Call<ResetInput>): Promise<PlannedOffset[]> {
   const { admin, session, input } = call
-  const to = input.choice('to', ['earliest', 'latest', 'time', 'offset', 'shift'])
+  const { to, topic, partition } = input
   const at =
-    to === 'earliest' || to === 'latest'
-      ? 0
-      : input.integer('at', to === 'shift' ? Number.MIN_SAFE_INTEGER : 0)
-  const committed = await listPositions(session.cluster, await groupOf(call))
-  const topic = input.has('topic') ? input.name('topic') : null
+    to === 'earliest' || to === 'latest' ? 0 : (to === 'shift' ? s.integer : s.natural).read(input.at, 'at')
+
+  const committed = await listPositions(session.cluster, await findGroup(call))
+  const named = partition === undefined || topic === undefined ? topic : { topic, partition }
   const selected =
-    topic === null
-      ? committed.map((one) => ({ topic: one.topic, partition: one.partition }))
-      : [input.has('partition') ? { topic, partition: input.integer('partition', 0, 2 ** 31 - 1) } : topic]
+    named === undefined ? committed.map((one) => ({ topic: one.topic, partition: one.partition })) : [named]
   const [ends, starts, atTime] = await Promise.all([
     admin.listOffsets(selected, 'latest'),
     admin.listOffsets(selected, 'earliest').then(byName),
@@ -86,27 +87,16 @@ async function planReset(call: Call): Promise<PlannedOffset[]> {
 }
 
 export function addGroupRoutes(router: Router): void {
-  router.query('groups', 'List the groups', async ({ session }) =>
+  router.add('groups', async ({ session }) =>
     (await session.monitor.groups.get()).map(({ committed: _, ...summary }) => summary),
   )
-  router.query('group', 'Describe a group', groupView)
-  router.query('group/chart', "Get a group's recent lag", async ({ session, input }) =>
-    session.monitor.history.lag(input.name('group')),
-  )
-  router.query('group/explanation', "Explain a group's rebalances and lag", ({ session, input }) =>
-    explainGroup(session.cluster, input.name('group')),
-  )
-  router.query('group/reset-plan', 'Preview an offset reset', planReset)
+  router.add('group', groupView)
+  router.add('group/chart', async ({ session, input }) => session.monitor.history.lag(input.group))
+  router.add('group/explanation', ({ session, input }) => explainGroup(session.cluster, input.group))
+  router.add('group/reset-plan', planReset)
 
-  router.command('group/reset', "Commit a group's offsets", async (call) => {
-    const offsets = call.input.objects('offsets', OFFSETS_MAX).map((one) => ({
-      topic: one.name('topic'),
-      partition: one.integer('partition'),
-      offset: one.integer('offset'),
-    }))
-    return alterPositions(call.session.cluster, await groupOf(call), offsets)
-  })
-  router.command('group/delete', 'Delete a group', ({ admin, input }) =>
-    admin.deleteGroups([input.name('group')]),
+  router.add('group/reset', async (call) =>
+    alterPositions(call.session.cluster, await findGroup(call), call.input.offsets),
   )
+  router.add('group/delete', ({ admin, input }) => admin.deleteGroups([input.group]))
 }

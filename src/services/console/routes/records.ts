@@ -1,28 +1,26 @@
 /** Single records, and the commands that write records: produce, import, and sending dead letters back. */
+
 import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
 import type { ProducerRecord, RecordMetadata } from '../../../client/producer/records.ts'
+import { messageOf } from '../../../common/errors.ts'
+import { closeQuietly } from '../../../common/resources.ts'
 import { parseRecord } from '../../../formats/record-json.ts'
+import { timeoutSignal } from '../../../runtime/waiting.ts'
+import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { checkNesting } from '../../common/http/json-body.ts'
-import type { RecordPosition } from '../api/records.ts'
+import type { InputOf } from '../api/endpoints.ts'
+import { subject } from '../api/fields.ts'
+import type { PayloadInput, RecordInput, RecordPosition } from '../api/records.ts'
 import { consoleLimits } from '../limits.ts'
 import { originalOf, sourceTopicOf } from '../records/dead-letters.ts'
 import { Payloads } from '../records/payloads.ts'
 import { RangeReader } from '../records/range-reader.ts'
-import type { Input } from './input.ts'
 import type { Call, Router } from './router.ts'
 import type { ScanServices } from './scans.ts'
-import { subjectOf } from './schemas.ts'
 
-const HEADERS_MAX = 1_000
-const IMPORT_LINES_MAX = 10_000
 const TIMEOUT_MS = 15_000
 const RAW = { toBytes: (text: Buffer) => text, toText: (bytes: Buffer) => bytes }
-
-const positionOf = (input: Input): RecordPosition => ({
-  partition: input.integer('partition', 0, 2 ** 31 - 1),
-  offset: input.integer('offset'),
-})
 
 /** In offset order within each partition. Rejects if one no longer exists. */
 async function readRecords(
@@ -40,12 +38,13 @@ async function readRecords(
     const offsets = wanted.get(partition)?.map(({ offset }) => offset) ?? []
     return { partition, start: Math.min(...offsets), end: Math.min(end, Math.max(...offsets) + 1) }
   })
+
   const missing = new Set(positions.map(({ partition, offset }) => `${partition} ${offset}`))
   const found: ConsumerRecord[] = []
   let sizeBytes = 0
   const reader = new RangeReader(session.client, topic, true)
   try {
-    for await (const records of reader.read(ranges, AbortSignal.timeout(TIMEOUT_MS)))
+    for await (const records of reader.read(ranges, timeoutSignal(session.clock, TIMEOUT_MS)))
       for (const record of records.filter(({ partition, offset }) =>
         missing.delete(`${partition} ${offset}`),
       )) {
@@ -60,6 +59,7 @@ async function readRecords(
   } finally {
     await reader.close()
   }
+
   const [partition, offset] = [...missing][0]?.split(' ') ?? []
   if (offset !== undefined)
     throw new HttpError(404, `${topic}-${partition} has no record at offset ${offset}.`)
@@ -74,7 +74,7 @@ function detached(record: ConsumerRecord): ConsumerRecord {
 }
 
 /** It also keeps a producer from creating the topic. */
-async function partitionCountOf({ admin }: Call, topic: string): Promise<number> {
+async function fetchPartitionCount({ admin }: Call, topic: string): Promise<number> {
   return (await admin.describeTopics([topic]))[0]?.partitions.length ?? 0
 }
 
@@ -87,57 +87,39 @@ async function send(
   try {
     return await producer.send(topic, records)
   } finally {
-    await producer.close().catch(() => {})
+    await closeQuietly(producer)
   }
 }
 
-async function bytesOf(
-  payloads: Payloads,
-  owner: Input,
-  field: string,
-  label: string,
-): Promise<Buffer | null> {
-  if (!owner.has(field)) return null
-  const input = owner.object(field)
-  const encoding = input.choice('encoding', ['text', 'json', 'binary', 'schema'])
-  return await payloads.encode(label, {
-    encoding,
-    text: input.text('text'),
-    schemaId: input.has('schemaId') ? input.integer('schemaId') : undefined,
-    subject: encoding === 'schema' && !input.has('schemaId') ? subjectOf(input) : undefined,
-    message: input.has('message') ? input.name('message') : undefined,
-  })
+async function encode(payloads: Payloads, input: PayloadInput | null, label: string): Promise<Buffer | null> {
+  if (input?.encoding === 'schema' && input.schemaId === undefined) subject.read(input.subject, 'subject')
+  return input && (await payloads.encode(label, input))
 }
 
-async function produce(call: Call, payloads: Payloads): Promise<RecordPosition> {
+async function produce(call: Call<RecordInput>, payloads: Payloads): Promise<RecordPosition> {
   const { input } = call
-  const topic = input.name('topic')
-  const partitionCount = await partitionCountOf(call, topic)
-  const headers = input.objects('headers', HEADERS_MAX).map(async (header) => ({
-    key: header.text('key'),
-    value: await bytesOf(payloads, header, 'value', 'a header'),
+  const partitionCount = await fetchPartitionCount(call, input.topic)
+  const headers = input.headers.map(async ({ key, value }) => ({
+    key,
+    value: await encode(payloads, value, 'a header'),
   }))
   const record = {
     headers: await Promise.all(headers),
-    key: await bytesOf(payloads, input, 'key', 'the key'),
-    value: await bytesOf(payloads, input, 'value', 'the value'),
-    partition: input.has('partition') ? input.integer('partition', 0, partitionCount - 1) : undefined,
+    key: await encode(payloads, input.key, 'the key'),
+    value: await encode(payloads, input.value, 'the value'),
+    partition: s.optional(s.between(0, partitionCount - 1)).read(input.partition, 'partition'),
   }
-  const [{ partition, offset }] = (await send(call, topic, [record])) as [RecordMetadata]
+
+  const [{ partition, offset }] = (await send(call, input.topic, [record])) as [RecordMetadata]
   return { partition, offset }
 }
 
 /** Checks every line before it sends one. */
-async function importLines(call: Call): Promise<{ count: number }> {
-  const { input } = call
-  const [topic, firstLine, keepPartition] = [
-    input.name('topic'),
-    input.integer('firstLine'),
-    input.flag('keepPartition'),
-  ]
-  const partitionCount = await partitionCountOf(call, topic)
+async function importLines(call: Call<InputOf<'records/import'>>): Promise<{ count: number }> {
+  const { topic, lines, firstLine, keepPartition } = call.input
+  const partitionCount = await fetchPartitionCount(call, topic)
   const records: ProducerRecord[] = []
-  for (const [index, line] of input.list('lines', IMPORT_LINES_MAX).map(String).entries()) {
+  for (const [index, line] of lines.entries()) {
     if (line.trim() === '') continue
     try {
       checkNesting(line)
@@ -146,19 +128,22 @@ async function importLines(call: Call): Promise<{ count: number }> {
         throw new Error(`${topic} has no partition ${partition}`)
       records.push(keepPartition ? { ...record, partition } : record)
     } catch (error) {
-      throw new HttpError(400, `Line ${firstLine + index}: ${(error as Error).message}`)
+      throw new HttpError(400, `Line ${firstLine + index}: ${messageOf(error)}`)
     }
   }
   return { count: records.length === 0 ? 0 : (await send(call, topic, records)).length }
 }
 
-async function sendBack(call: Call, { slots }: ScanServices): Promise<{ count: number }> {
+async function sendBack(
+  call: Call<InputOf<'records/send-back'>>,
+  { slots }: ScanServices,
+): Promise<{ count: number }> {
   const { input, session } = call
-  const [topic, sourceTopic] = [input.name('topic'), input.name('sourceTopic')]
-  const positions = input.objects('records', consoleLimits.pageRecordsMax).map(positionOf)
-  const partitionCount = await partitionCountOf(call, sourceTopic)
+  const { topic, sourceTopic, records: positions } = input
+  const partitionCount = await fetchPartitionCount(call, sourceTopic)
   const slot = slots.take(session, false)
   const records = await readRecords(call, topic, positions).finally(() => slot.close())
+
   // Any producer can write these headers, so they must name the topic that the user has confirmed.
   const stray = records.find((record) => sourceTopicOf(record) !== sourceTopic)
   if (stray !== undefined)
@@ -172,15 +157,13 @@ async function sendBack(call: Call, { slots }: ScanServices): Promise<{ count: n
 
 export function addRecordRoutes(router: Router, services: ScanServices): void {
   const { registry, slots } = services
-  router.query('record', 'Get a whole record', async (call) => {
-    const [topic, position] = [call.input.name('topic'), positionOf(call.input)]
+  router.add('record', async (call) => {
+    const { topic, ...position } = call.input
     const slot = slots.take(call.session, false)
     const [record] = await readRecords(call, topic, [position]).finally(() => slot.close())
-    return new Payloads(registry).view(record as ConsumerRecord)
+    return new Payloads(registry, call.session.clock).view(record as ConsumerRecord)
   })
-  router.command('records/produce', 'Produce a record', (call) => produce(call, new Payloads(registry)))
-  router.command('records/import', 'Produce records from JSON lines', importLines)
-  router.command('records/send-back', 'Send dead letters back to their source', (call) =>
-    sendBack(call, services),
-  )
+  router.add('records/produce', (call) => produce(call, new Payloads(registry, call.session.clock)))
+  router.add('records/import', importLines)
+  router.add('records/send-back', (call) => sendBack(call, services))
 }

@@ -1,105 +1,126 @@
 /** Adds endpoints under `/api`. All pass the same checks: the site, the CSRF token, the session and read-only mode. */
 import { timingSafeEqual } from 'node:crypto'
-import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
+import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { Admin } from '../../../client/admin/admin.ts'
 import { isLoginRefused } from '../../../client/client-error.ts'
 import type { Log } from '../../../runtime/log.ts'
+import { type Exchange, type RESPONDED, Routes, type Verbatim } from '../../common/http/api/routes.ts'
+import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
-import { type Commands, CSRF_HEADER, type Queries, STALE_CSRF_TOKEN } from '../api/endpoints.ts'
+import { CSRF_HEADER, STALE_CSRF_TOKEN } from '../api/constants.ts'
+import { ENDPOINTS, type Endpoint, type InputOf, type OutputOf } from '../api/endpoints.ts'
 import { sessionIdOf } from '../sessions/cookie.ts'
 import type { Session } from '../sessions/session.ts'
-import type { SessionStore, Visitor } from '../sessions/session-store.ts'
-import { Input } from './input.ts'
+import type { SessionStore } from '../sessions/session-store.ts'
 
-export interface Call {
+export interface Call<Input = unknown> extends Exchange {
   readonly input: Input
   readonly session: Session
   readonly admin: Admin
-  readonly reply: FastifyReply
 }
 
-type Handler<Output> = (call: Call) => Promise<Output extends null ? unknown : Output>
-type Method = 'GET' | 'POST'
+type Context = Pick<Call, 'session' | 'admin'>
+type Handler<Name extends Endpoint, Of> = (
+  call: Of,
+) => Promise<(OutputOf<Name> extends null ? unknown : OutputOf<Name>) | Verbatim | typeof RESPONDED>
 
 /** The fields that name a command's object in the log. No other field is logged. */
 const OBJECT_FIELDS = ['topic', 'group', 'subject', 'name', 'config', 'user', 'principal', 'transactionalId']
 
 function isEqual(secret: string, given: unknown): boolean {
-  const [expected, actual] = [Buffer.from(secret), Buffer.from(String(given))]
+  const expected = Buffer.from(secret)
+  const actual = Buffer.from(String(given))
   return expected.length === actual.length && timingSafeEqual(expected, actual)
+}
+
+function declare<Added>(
+  routes: Routes<Added>,
+  name: Endpoint,
+  handler: (call: never) => Promise<unknown>,
+): void {
+  const { method, summary, input, output, ...rest } = ENDPOINTS[name]
+  const words = method === 'GET' ? `get/${name}` : name
+  const id = words.replace(/[/-](.)/g, (_match, letter: string) => letter.toUpperCase())
+  const spec = { ...rest, id, summary, response: output as s.Schema }
+  const respond = async (call: object, given: unknown) =>
+    (await handler({ ...call, input: given } as never)) ?? null
+
+  if (method === 'GET')
+    routes.add(`GET /api/${name}`, { ...spec, query: input }, (call) => respond(call, call.query))
+  else {
+    const request = { headers: { [CSRF_HEADER]: s.string }, body: s.omissible(s.object(input)) }
+    routes.add(`POST /api/${name}`, { ...spec, ...request }, (call) => respond(call, call.body))
+  }
 }
 
 export class Router {
   readonly isReadOnly: boolean
-  readonly #app: FastifyInstance
+  readonly #open: Routes
+  readonly #loggedIn: Routes<Context>
   readonly #sessions: SessionStore
   readonly #log: Log
 
   constructor(app: FastifyInstance, sessions: SessionStore, log: Log, isReadOnly: boolean) {
-    this.#app = app
     this.#sessions = sessions
     this.#log = log
     this.isReadOnly = isReadOnly
-  }
-
-  query<Name extends keyof Queries>(name: Name, summary: string, handler: Handler<Queries[Name][1]>): void {
-    this.read('GET', name, summary, handler)
-  }
-
-  command<Name extends keyof Commands>(
-    name: Name,
-    summary: string,
-    handler: Handler<Commands[Name][1]>,
-  ): void {
-    this.read('POST', name, summary, async (call) => {
-      if (this.isReadOnly) throw new HttpError(403, 'The console is in read-only mode.')
-      const { session, input } = call
-      const result = await handler(call).finally(() => session.monitor.invalidate())
-      const named = OBJECT_FIELDS.filter((field) => typeof input.fields[field] === 'string')
-      const object = JSON.stringify(Object.fromEntries(named.map((field) => [field, input.fields[field]])))
-      this.#log.info(`Executed ${name}`, { user: session.user, object })
-      return result ?? null
+    this.#open = new Routes(app, {
+      refuse: ({ path, expected }) =>
+        new HttpError(400, path ? `${path}: expected ${expected}.` : `Expected ${expected}.`),
+      // The sender is checked before the body is read.
+      fastify: { exposeHeadRoute: false, onRequest: async (request) => this.#checkSender(request) },
     })
-  }
 
-  /** An endpoint that changes nothing. */
-  read(method: Method, name: string, summary: string, handler: (call: Call) => Promise<unknown>): void {
-    this.withoutLogin(method, name, summary, async ({ session }, input, reply) => {
+    this.#loggedIn = this.#open.around<Context>(async ({ request }, next) => {
+      const { session } = sessions.visitorOf(sessionIdOf(request))
       if (session === null) throw new HttpError(401, 'Log in first.')
       try {
-        return await handler({ input, session, admin: session.client.admin, reply })
+        return await next({ session, admin: session.client.admin })
       } catch (error) {
         // The password has changed, or the token has expired.
-        if (isLoginRefused(error)) await this.#sessions.logOut(sessionIdOf(reply.request))
+        if (isLoginRefused(error)) await sessions.logOut(sessionIdOf(request))
         throw error
       }
     })
   }
 
-  withoutLogin(
-    method: Method,
-    name: string,
-    summary: string,
-    handler: (visitor: Visitor, input: Input, reply: FastifyReply) => Promise<unknown>,
+  /** `authorize` runs before the input is validated. */
+  add<Name extends Endpoint>(
+    name: Name,
+    handler: Handler<Name, Call<InputOf<Name>>>,
+    authorize?: (session: Session) => Promise<unknown>,
   ): void {
-    this.#app.route({
-      method,
-      url: `/api/${name}`,
-      schema: { summary },
-      exposeHeadRoute: false,
-      // Before the body is read.
-      onRequest: async (request) => this.#checkSender(request),
-      handler: (request, reply) => {
-        const input = new Input(method === 'GET' ? request.query : (request.body ?? {}))
-        return handler(this.#sessions.visitorOf(sessionIdOf(request)), input, reply)
-      },
+    const { isChange } = ENDPOINTS[name]
+    const routes = this.#loggedIn.around(async ({ session, request }, next) => {
+      if (isChange && this.isReadOnly) throw new HttpError(403, 'The console is in read-only mode.')
+      await authorize?.(session)
+      if (!isChange) return await next({})
+
+      const result = await next({}).finally(() => session.monitor.invalidate())
+      const named = Object.entries(request.body ?? {}).filter(
+        ([field, value]) => OBJECT_FIELDS.includes(field) && typeof value === 'string',
+      )
+      this.#log.info(`Executed ${name}`, {
+        user: session.user,
+        object: JSON.stringify(Object.fromEntries(named)),
+      })
+      return result
     })
+    declare(routes, name, handler)
+  }
+
+  withoutLogin<Name extends Endpoint>(
+    name: Name,
+    handler: Handler<Name, Exchange & { input: InputOf<Name> }>,
+  ): void {
+    declare(this.#open, name, handler)
   }
 
   #checkSender(request: FastifyRequest): void {
     // A GET from another site has no Origin header. That site could not read the response, but could start exports.
     if (['cross-site', 'same-site'].includes(String(request.headers['sec-fetch-site'])))
       throw new HttpError(403, "Only the console's own pages may call its API.")
+
     const { csrfToken } = this.#sessions.visitorOf(sessionIdOf(request))
     if (request.method !== 'GET' && !isEqual(csrfToken, request.headers[CSRF_HEADER]))
       throw new HttpError(

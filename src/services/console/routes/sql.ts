@@ -4,7 +4,11 @@
  * The SQL server acts with its own rights, so any statement could read or write a topic that the user may not. Running one
  * therefore needs ALTER on the cluster, with which a user could grant themselves any ACL anyway.
  */
+
+import { messageOf } from '../../../common/errors.ts'
 import type { Log } from '../../../runtime/log.ts'
+import { timeoutSignal } from '../../../runtime/waiting.ts'
+import { RESPONDED } from '../../common/http/api/routes.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import {
   ClientSession,
@@ -17,8 +21,9 @@ import type { QueryDescription } from '../../sql/client/responses.ts'
 import { querySections, sectionsOf } from '../../sql/client/sections.ts'
 import { type ServerAddress, ServerError, SqlClient } from '../../sql/client/sql-client.ts'
 import { errorAt, keywordOf, type ScriptStatement, typedStatements } from '../../sql/syntax/script.ts'
-import type { SqlRunEvent } from '../api/sql.ts'
+import type { SqlRunEvent, SqlRunInput } from '../api/sql.ts'
 import type { ScanSlots } from '../records/scan-slots.ts'
+import type { Session } from '../sessions/session.ts'
 import { allows, clusterRights } from './rights.ts'
 import type { Call, Router } from './router.ts'
 import { StreamedResponse } from './streamed-response.ts'
@@ -46,15 +51,17 @@ async function requireViewer({ session }: Call): Promise<boolean> {
   throw new HttpError(403, 'To see SQL, you need DESCRIBE and DESCRIBE_CONFIGS, or ALTER, on the cluster.')
 }
 
-async function allowedStatements({ session, input }: Call, isReadOnly: boolean): Promise<ScriptStatement[]> {
+async function requireAlter(session: Session): Promise<void> {
   if (!allows(await clusterRights(session.cluster), 'ALTER'))
     throw new HttpError(403, 'To run SQL, you need ALTER on the cluster.')
-  const sql = input.text('sql')
+}
+
+function allowedStatements(sql: string, isReadOnly: boolean): ScriptStatement[] {
   let statements: ScriptStatement[]
   try {
     statements = typedStatements(sql)
   } catch (error) {
-    throw new HttpError(400, (error as Error).message)
+    throw new HttpError(400, messageOf(error))
   }
   if (statements.length > STATEMENTS_MAX)
     throw new HttpError(400, `Run at most ${STATEMENTS_MAX} statements at once.`)
@@ -69,18 +76,19 @@ function eventOf(event: StatementEvent): SqlRunEvent {
 }
 
 async function run(
-  call: Call,
+  call: Call<SqlRunInput>,
   statements: readonly ScriptStatement[],
   client: SqlClient,
   { slots, log }: Shared,
 ): Promise<void> {
   const { input, session, reply } = call
   const sql = new ClientSession(client)
-  sql.properties.set('auto.offset.reset', input.choice('from', ['earliest', 'latest']))
-  const response = new StreamedResponse(reply, { 'content-type': 'application/x-ndjson' }, session.ended)
+  sql.properties.set('auto.offset.reset', input.from)
+  const response = new StreamedResponse(reply, { 'content-type': 'application/x-ndjson' }, session)
   const lineOf = (event: SqlRunEvent): string => `${JSON.stringify(event)}\n`
   const confirm = statements.map(({ text }) => text).filter((text) => DESTRUCTIVE.includes(keywordOf(text)))
-  if (confirm.length > 0 && !input.flag('isConfirmed')) return response.end(lineOf({ confirm }))
+  if (confirm.length > 0 && !input.isConfirmed) return response.end(lineOf({ confirm }))
+
   const slot = slots.take(session, false)
   try {
     for (const statement of statements)
@@ -104,15 +112,15 @@ async function run(
 
 export function addSqlRoutes(router: Router, address: ServerAddress, shared: Shared): void {
   const client = new SqlClient(address)
-  router.query('sql', 'List the streams, tables, queries and functions', async (call) => {
+  router.add('sql', async (call) => {
     await requireViewer(call)
     return await readOverview(client).catch(rethrow)
   })
-  router.query('sql/query', 'Describe a persistent query', async (call) => {
+  router.add('sql/query', async (call) => {
     const maySeeRecords = await requireViewer(call)
-    const ksql = `EXPLAIN \`${call.input.name('id').replaceAll('`', '``')}\`;`
+    const ksql = `EXPLAIN \`${call.input.id.replaceAll('`', '``')}\`;`
     const [entity]: unknown[] = await client
-      .statement({ ksql }, AbortSignal.timeout(TIMEOUT_MS))
+      .statement({ ksql }, timeoutSignal(call.session.clock, TIMEOUT_MS))
       .catch(rethrow)
     const query = (entity as { queryDescription: QueryDescription }).queryDescription
     if (maySeeRecords) return querySections(query)
@@ -121,8 +129,12 @@ export function addSqlRoutes(router: Router, address: ServerAddress, shared: Sha
     }
     return [...querySections({ ...query, queryErrors: [], processingLog: [] }), note]
   })
-  // Read-only mode depends on the statements, so this is not a `command`.
-  router.read('POST', 'sql/run', 'Run SQL, and stream its results', async (call) =>
-    run(call, await allowedStatements(call, router.isReadOnly), client, shared),
+  router.add(
+    'sql/run',
+    async (call) => {
+      await run(call, allowedStatements(call.input.sql, router.isReadOnly), client, shared)
+      return RESPONDED
+    },
+    requireAlter,
   )
 }

@@ -1,16 +1,21 @@
 /** A response that is written piece by piece, no faster than the browser reads it. */
+
 import { once } from 'node:events'
 import type { OutgoingHttpHeaders } from 'node:http'
 import type { FastifyReply } from 'fastify'
+import type { Clock } from '../../../runtime/clock.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { consoleLimits } from '../limits.ts'
+import type { Session } from '../sessions/session.ts'
 
 export class StreamedResponse {
   readonly #reply: FastifyReply
   readonly #headers: OutgoingHttpHeaders
+  readonly #clock: Clock
   readonly #abort = new AbortController()
 
-  constructor(reply: FastifyReply, headers: OutgoingHttpHeaders, sessionEnded: AbortSignal) {
+  constructor(reply: FastifyReply, headers: OutgoingHttpHeaders, { ended: sessionEnded, clock }: Session) {
+    this.#clock = clock
     this.#reply = reply
     this.#headers = headers
     const onSessionEnded = (): void => this.#abort.abort(sessionEnded.reason)
@@ -37,8 +42,8 @@ export class StreamedResponse {
     this.signal.throwIfAborted()
     const { raw } = this.#start()
     if (raw.write(text)) return
-    const stalled = setTimeout(() => raw.destroy(), consoleLimits.stalledResponseMs)
-    await once(raw, 'drain', { signal: this.signal }).finally(() => clearTimeout(stalled))
+    const stalled = this.#clock.schedule(consoleLimits.stalledResponseMs, () => raw.destroy())
+    await once(raw, 'drain', { signal: this.signal }).finally(() => stalled.cancel())
   }
 
   end(text = ''): void {

@@ -1,29 +1,25 @@
 /** Usage and its cost. */
+
 import type { UsageRow } from '../../../client/admin/usage.ts'
 import { csv } from '../../../formats/csv.ts'
 import { costOf, lineFor, type PriceList } from '../../../formats/price-list.ts'
+import { Verbatim } from '../../common/http/api/routes.ts'
 import { HttpError } from '../../common/http/errors.ts'
+import type { UsageInput } from '../api/endpoints.ts'
 import type { UsageView } from '../api/views.ts'
 import { sum, sumOrNull } from '../monitoring/partial.ts'
-import type { Input } from './input.ts'
 import type { Call, Router } from './router.ts'
 
 const DAY_MS = 86_400_000
 const COLUMNS = ['topic', 'principal', 'bytesIn', 'bytesOut', 'storedByteHours', 'cost'] as const
 
-function dayOf(input: Input, field: string): Date {
-  const text = input.text(field)
-  const day = new Date(`${text}T00:00:00Z`)
-  if (day.toJSON()?.slice(0, 10) !== text)
-    throw new HttpError(400, `${field}: expected a day such as 2026-03-15.`)
-  return day
-}
-
-async function usageView({ admin, input }: Call, prices: PriceList | null): Promise<UsageView> {
-  const by = input.choice('by', ['topic', 'principal', 'both'])
-  const [from, lastDay] = [dayOf(input, 'from'), dayOf(input, 'to')]
+async function usageView({ admin, input }: Call<UsageInput>, prices: PriceList | null): Promise<UsageView> {
+  const { by } = input
+  const from = new Date(input.from)
+  const lastDay = new Date(input.to)
   if (lastDay < from) throw new HttpError(400, 'The last day is before the first.')
   const report = await admin.describeUsage({ from, to: new Date(lastDay.getTime() + DAY_MS) })
+
   const namesOf = ({ topic, principal }: UsageRow) => ({
     topic: by === 'principal' ? null : topic,
     principal: by === 'topic' ? null : principal,
@@ -41,12 +37,12 @@ async function usageView({ admin, input }: Call, prices: PriceList | null): Prom
 }
 
 export function addUsageRoutes(router: Router, prices: PriceList | null): void {
-  router.query('usage', 'Report usage and cost', (call) => usageView(call, prices))
-  router.read('GET', 'usage/export', 'Download usage and cost as CSV', async (call) => {
+  router.add('usage', (call) => usageView(call, prices))
+  router.add('usage/export', async (call) => {
     const { rows } = await usageView(call, prices)
     call.reply
       .type('text/csv; charset=utf-8')
       .header('content-disposition', 'attachment; filename="usage.csv"')
-    return csv(rows, COLUMNS)
+    return new Verbatim(csv(rows, COLUMNS))
   })
 }

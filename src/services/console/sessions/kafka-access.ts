@@ -1,13 +1,9 @@
 /** How the console reaches Kafka, and whether its visitors log in. */
-import { createNodeClientWorld } from '../../../client/node-world.ts'
 import { readHostFile } from '../../../runtime/node/host-files.ts'
-import { nodeHttpClient } from '../../../runtime/node/http/client.ts'
 import { clientSettings } from '../../../security/client-properties.ts'
 import { securityProtocols, usesSasl, usesTls } from '../../../security/security-protocol.ts'
 import type { KafkaConnection, ServiceContext } from '../../common/service.ts'
-import type { Mechanism } from '../api/views.ts'
-
-export const MECHANISMS = ['scram-sha-512', 'scram-sha-256', 'plain', 'oauthbearer'] as const
+import { MECHANISMS, type Mechanism } from '../api/views.ts'
 
 export interface KafkaAccess {
   /** It has no SASL credentials, so that no code path can lend them to a visitor. */
@@ -16,7 +12,7 @@ export interface KafkaAccess {
   readonly defaultMechanism: Mechanism
 }
 
-export async function kafkaAccess({ config, connection }: ServiceContext): Promise<KafkaAccess> {
+export async function kafkaAccess({ config, connection, world }: ServiceContext): Promise<KafkaAccess> {
   const configured = config.list('kafka.bootstrap.servers').map((address) => address.replace(/^\w+:\/\//, ''))
   const bootstrap = configured.length > 0 ? configured : connection.bootstrap
   if (config.section('kafka.sasl.', /^(?!mechanism$)/).size > 0)
@@ -35,9 +31,10 @@ export async function kafkaAccess({ config, connection }: ServiceContext): Promi
   const protocol = config.choice(['kafka.security.protocol'], securityProtocols, 'PLAINTEXT')
   if (!usesTls(protocol)) return accessOf(undefined, usesSasl(protocol))
   const properties = config.section('kafka.', /^ssl\./).set('security.protocol', 'SSL')
-  const world = { ...createNodeClientWorld(), http: nodeHttpClient, readFile: readHostFile }
-  const { ssl } = await clientSettings(properties, world).catch((error: Error) => {
-    throw new Error(`kafka.*: ${error.message}`)
-  })
+  const { ssl } = await clientSettings(properties, { ...world, readFile: readHostFile }).catch(
+    (error: Error) => {
+      throw new Error(`kafka.*: ${error.message}`)
+    },
+  )
   return accessOf(ssl, usesSasl(protocol))
 }

@@ -12,17 +12,18 @@ export class LoginLimiter {
    * Counts an attempt as failed before it starts, so that parallel attempts cannot pass the limit. Returns the function
    * that takes it back.
    */
-  admit(address: string, user: string): () => void {
-    const nowMs = Date.now()
+  admit(address: string, user: string, nowMs: number): () => void {
     for (const [key, { endMs }] of this.#windows) {
       if (endMs > nowMs) break
       this.#windows.delete(key)
     }
+
     const keys = [`address ${address}`, ...(user === '' ? [] : [`user ${user}`])]
     const isExhausted = (key: string): boolean =>
       (this.#windows.get(key)?.count ?? 0) >= consoleLimits.failedLoginsMax
     if (keys.some(isExhausted) || this.#windows.size >= KEYS_MAX)
       throw new HttpError(429, 'Too many failed logins. Try again in a minute.')
+
     const windows = keys.map((key) => {
       const window = this.#windows.get(key) ?? { endMs: nowMs + consoleLimits.failedLoginsWindowMs, count: 0 }
       this.#windows.set(key, window)

@@ -1,9 +1,12 @@
 /** The sessions of the logged-in users, or the one session that all visitors share if the cluster needs no login. */
-import { randomBytes } from 'node:crypto'
+
 import { isLoginRefused } from '../../../client/client-error.ts'
+import type { Timer } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
+import { repeat } from '../../../runtime/waiting.ts'
 import type { SaslOptions } from '../../../security/sasl/sasl-options.ts'
 import { HttpError } from '../../common/http/errors.ts'
+import type { ServiceWorld } from '../../common/world.ts'
 import type { LoginInput } from '../api/endpoints.ts'
 import { consoleLimits } from '../limits.ts'
 import type { KafkaAccess } from './kafka-access.ts'
@@ -23,8 +26,6 @@ interface Login extends Visitor {
 }
 
 const SWEEP_INTERVAL_MS = 10_000
-
-const newSecret = (): string => randomBytes(32).toString('base64url')
 
 function saslOf({ mechanism, username, password }: LoginInput): SaslOptions {
   return mechanism === 'oauthbearer'
@@ -46,19 +47,22 @@ function subjectOf(token: string): string {
 
 export class SessionStore {
   readonly #access: KafkaAccess
+  readonly #world: ServiceWorld
   readonly #log: Log
   readonly #anonymous: Visitor
   /** By the cookie's value. */
   readonly #logins = new Map<string, Login>()
   readonly #limiter = new LoginLimiter()
-  readonly #sweeper = setInterval(() => this.#endExpired(), SWEEP_INTERVAL_MS).unref()
+  readonly #sweeper: Timer
 
-  constructor(access: KafkaAccess, log: Log) {
+  constructor(access: KafkaAccess, world: ServiceWorld, log: Log) {
+    this.#world = world
+    this.#sweeper = repeat(world.clock, SWEEP_INTERVAL_MS, () => this.#endExpired())
     this.#access = access
     this.#log = log
-    const session = access.needsLogin ? null : new Session(access.connection, null, log)
+    const session = access.needsLogin ? null : new Session(world, access.connection, null, log)
     session?.monitor.start()
-    this.#anonymous = { session, csrfToken: newSecret() }
+    this.#anonymous = { session, csrfToken: this.#newSecret() }
   }
 
   get loginCount(): number {
@@ -70,16 +74,22 @@ export class SessionStore {
     this.#endExpired()
     const login = this.#logins.get(id ?? '')
     if (login === undefined) return this.#anonymous
-    login.usedMs = Date.now()
+    login.usedMs = this.#world.clock.wallMs()
     return login
   }
 
   /** Resolves to the id of the new session, once a broker has accepted the credentials. */
   async logIn(input: LoginInput, address: string): Promise<string> {
     if (!this.#access.needsLogin) throw new HttpError(400, 'This cluster needs no login.')
-    const forgive = this.#limiter.admit(address, input.username)
+    const forgive = this.#limiter.admit(address, input.username, this.#world.clock.wallMs())
+
     const user = input.mechanism === 'oauthbearer' ? subjectOf(input.password) : input.username
-    const session = new Session({ ...this.#access.connection, sasl: saslOf(input) }, user, this.#log)
+    const session = new Session(
+      this.#world,
+      { ...this.#access.connection, sasl: saslOf(input) },
+      user,
+      this.#log,
+    )
     try {
       await session.cluster.refresh([])
       forgive()
@@ -90,8 +100,10 @@ export class SessionStore {
       this.#log.warn('The cluster refused a login', { address })
       throw new HttpError(401, 'The cluster refused these credentials. Check them, and the mechanism.')
     }
-    const id = newSecret()
-    this.#logins.set(id, { session, csrfToken: newSecret(), startMs: Date.now(), usedMs: Date.now() })
+
+    const id = this.#newSecret()
+    const startMs = this.#world.clock.wallMs()
+    this.#logins.set(id, { session, csrfToken: this.#newSecret(), startMs, usedMs: startMs })
     session.monitor.start()
     this.#log.info('A user logged in', { user, address })
     return id
@@ -104,11 +116,15 @@ export class SessionStore {
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#sweeper)
+    this.#sweeper.cancel()
     await Promise.all([
       this.#anonymous.session?.close(),
       ...[...this.#logins.keys()].map((id) => this.logOut(id)),
     ])
+  }
+
+  #newSecret(): string {
+    return this.#world.random.bytes(32).toString('base64url')
   }
 
   #makeRoomFor(user: string): void {
@@ -123,7 +139,7 @@ export class SessionStore {
   }
 
   #endExpired(): void {
-    const nowMs = Date.now()
+    const nowMs = this.#world.clock.wallMs()
     for (const [id, { startMs, usedMs }] of this.#logins)
       if (nowMs - usedMs > consoleLimits.sessionIdleMs || nowMs - startMs > consoleLimits.sessionLifetimeMs)
         void this.logOut(id)

@@ -1,11 +1,15 @@
 /** A Kafka connection with one user's rights, and everything that was read through it. Sessions share no data. */
+
 import { sharedAbortController } from '../../../client/abort.ts'
 import { Client } from '../../../client/client.ts'
 import type { Cluster } from '../../../client/cluster.ts'
 import type { Remedies } from '../../../client/network/remedies.ts'
+import { closeQuietly } from '../../../common/resources.ts'
+import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { HttpError } from '../../common/http/errors.ts'
-import { connectCluster, type KafkaConnection } from '../../common/service.ts'
+import type { KafkaConnection } from '../../common/service.ts'
+import type { ServiceWorld } from '../../common/world.ts'
 import { Monitor } from '../monitoring/monitor.ts'
 
 /** A page waits for these, so they are shorter than the client's defaults. */
@@ -22,16 +26,18 @@ const REMEDIES: Remedies = {
 export class Session {
   /** Null if the cluster needs no login. */
   readonly user: string | null
+  readonly clock: Clock
   readonly cluster: Cluster
   readonly client: Client
   readonly monitor: Monitor
   readonly #end = sharedAbortController()
 
-  constructor(connection: KafkaConnection, user: string | null, log: Log) {
+  constructor(world: ServiceWorld, connection: KafkaConnection, user: string | null, log: Log) {
     this.user = user
-    this.cluster = connectCluster({ ...connection, ...TIMING, clientId: 'sluice-console' }, REMEDIES)
+    this.clock = world.clock
+    this.cluster = world.connect({ ...connection, ...TIMING, clientId: 'sluice-console' }, REMEDIES)
     this.client = new Client(this.cluster)
-    this.monitor = new Monitor(this.cluster, log)
+    this.monitor = new Monitor(this.cluster, world.clock, log)
   }
 
   get ended(): AbortSignal {
@@ -41,7 +47,7 @@ export class Session {
   async close(): Promise<void> {
     this.#end.abort(new HttpError(401, 'The session has ended.'))
     this.monitor.close()
-    await this.client.close({ signal: AbortSignal.abort() }).catch(() => {})
+    await closeQuietly({ close: () => this.client.close({ signal: AbortSignal.abort() }) })
     await this.cluster.close()
   }
 }

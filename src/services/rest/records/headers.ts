@@ -1,14 +1,19 @@
-/** The headers of a record to produce: `[{ name, value }]`, with values in base64. */
-import type { RecordHeaders } from '../../../client/types.ts'
-import type { Fields } from '../input.ts'
+/** The headers of a record: `[{ name, value }]`, with values in base64. */
+import * as s from '../../common/http/api/schema.ts'
 import { encodePlain } from './formats.ts'
 
-export function headersOf(record: Fields): RecordHeaders {
-  return record.objects('headers').map((header) => ({
-    key: header.text('name') ?? header.missing('name'),
-    value:
-      header.raw('value') === null
-        ? null
-        : encodePlain('binary', header.raw('value'), header.pathOf('value')),
-  }))
-}
+const base64 = s.custom({ type: 'string', contentEncoding: 'base64' }, 'a string in base64', (value, path) =>
+  encodePlain('binary', value, path),
+)
+const header = s.named('Header', s.object({ name: s.string, value: s.nullable(base64) }))
+
+/** Reads them as the producer takes them. */
+export const headers = s.withDefault(
+  s.custom(s.array(header).json, 'a list', (value, path) =>
+    s
+      .array(header)
+      .read(value, path)
+      .map(({ name, value }) => ({ key: name, value })),
+  ),
+  [],
+)

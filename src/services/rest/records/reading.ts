@@ -4,18 +4,22 @@ import type { OutgoingHttpHeaders } from 'node:http'
 import type { Consumer } from '../../../client/consumer/consumer.ts'
 import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
 import type { PartitionOffset, TopicPartition } from '../../../client/types.ts'
+import { closeQuietly } from '../../../common/resources.ts'
+import type { Clock } from '../../../runtime/clock.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import { RegistryError } from '../../../serde/registry/errors.ts'
+import { RESPONDED, type Routes, Verbatim } from '../../common/http/api/routes.ts'
+import * as s from '../../common/http/api/schema.ts'
 import { mapRestError, restError } from '../errors.ts'
 import { restLimits } from '../limits.ts'
-import { type AddRoute, type Call, partitionIn, partitionOf, topicOf } from '../router.ts'
+import { type Call, fetchPartition, fetchTopic, ofPartition, partitionIn } from '../router.ts'
 import {
+  consumedRecord,
   FORMATS,
   formatOfMediaType,
   type RecordFormat,
+  recordFormatOf,
   recordText,
-  requireRegistry,
-  SCHEMA_TYPE_OF,
 } from './formats.ts'
 
 const PAGE_LENGTH_DEFAULT = 100
@@ -30,11 +34,30 @@ const READER_OPTIONS = {
   fetchMaxWaitMs: POLL_MS,
 } as const
 
-function formatOf({ query, request }: Call, registry: RegistryClient | null): RecordFormat {
-  const value = query.choice('format', FORMATS) ?? formatOfMediaType(request.headers.accept) ?? 'binary'
-  const key = query.choice('key_format', FORMATS) ?? value
-  if (SCHEMA_TYPE_OF[key] ?? SCHEMA_TYPE_OF[value]) requireRegistry(registry)
-  return { key, value, registry }
+const start = {
+  format: s.optional(s.choice(FORMATS)),
+  key_format: s.optional(s.choice(FORMATS)),
+  offset: s.described(
+    'A negative number counts from the end.',
+    s.optional(s.union(s.choice(['earliest', 'latest']), s.integer)),
+  ),
+  timestamp: s.described('In milliseconds. It replaces offset.', s.optional(s.natural)),
+}
+const pageQuery = {
+  ...start,
+  count: s.withDefault(s.between(1, restLimits.recordsPerResponseMax), PAGE_LENGTH_DEFAULT),
+}
+const tailQuery = { ...start, partition: s.optional(s.natural) }
+
+type ReadCall<Query = typeof start, Params = unknown> = Call & {
+  readonly params: { readonly topic: string } & Params
+  readonly query: s.InferFields<Query>
+}
+
+interface Reader {
+  readonly consumer: Consumer
+  readonly format: RecordFormat
+  readonly clock: Clock
 }
 
 /** A record that does not fit the format is returned in base64, with the reason. */
@@ -49,20 +72,16 @@ function lenientText(format: RecordFormat, record: ConsumerRecord): Promise<stri
   })
 }
 
-/** `offset` is `earliest`, `latest`, an offset, or a negative count from the end. `timestamp` replaces it. */
-async function rangesOf(
-  { admin, query }: Call,
+async function fetchRanges(
+  { admin, query }: ReadCall,
   partitions: readonly TopicPartition[],
-  preset: string,
+  preset: 'earliest' | 'latest',
 ): Promise<(PartitionOffset & { end: number })[]> {
-  const [isolation, timestampMs] = ['read_committed', query.integer('timestamp')] as const
-  const wanted = query.text('offset') ?? preset
+  const isolation = 'read_committed'
+  const { timestamp: timestampMs, offset: wanted = preset } = query
   const offset =
-    wanted === 'earliest'
-      ? 0
-      : wanted === 'latest'
-        ? Number.POSITIVE_INFINITY
-        : (query.integer('offset', Number.MIN_SAFE_INTEGER) ?? 0)
+    typeof wanted === 'number' ? wanted : { earliest: 0, latest: Number.POSITIVE_INFINITY }[wanted]
+
   const [firsts, ends] = await Promise.all([
     admin.listOffsets(partitions, timestampMs ?? 'earliest', { isolation }),
     admin.listOffsets(partitions, 'latest', { isolation }),
@@ -74,19 +93,22 @@ async function rangesOf(
   })
 }
 
-async function readPage(call: Call, consumer: Consumer, format: RecordFormat): Promise<string> {
-  const { topic, partition } = await partitionOf(call)
-  const count = call.query.integer('count', 1, restLimits.recordsPerResponseMax) ?? PAGE_LENGTH_DEFAULT
-  const [{ offset, end }] = (await rangesOf(call, [{ topic, partition }], 'earliest')) as [
-    PartitionOffset & { end: number },
-  ]
-  const [signal, deadlineMs] = [call.signal(), Date.now() + PAGE_TIMEOUT_MS]
+async function readPage(
+  call: ReadCall<typeof pageQuery, { readonly partition: number }>,
+  { consumer, format, clock }: Reader,
+): Promise<Verbatim> {
+  const { topic, partition } = await fetchPartition(call)
+  const [range] = await fetchRanges(call, [{ topic, partition }], 'earliest')
+  const { offset, end } = range as PartitionOffset & { end: number }
+  const signal = call.signal()
+  const deadlineMs = clock.monotonicMs() + PAGE_TIMEOUT_MS
+
   const texts: string[] = []
   let length = 0
   consumer.assign([{ topic, partition, offset }])
-  const isFull = (): boolean => texts.length >= count || length >= restLimits.responseBytesMax
+  const isFull = (): boolean => texts.length >= call.query.count || length >= restLimits.responseBytesMax
   while (!isFull() && (consumer.position({ topic, partition }) ?? offset) < end) {
-    if (Date.now() > deadlineMs)
+    if (clock.monotonicMs() > deadlineMs)
       throw restError('kafkaUnavailable', `Reading ${topic}-${partition} timed out.`)
     for (const record of (await consumer.poll({ timeoutMs: POLL_MS, signal }))[0]?.records ?? []) {
       if (isFull()) break
@@ -94,7 +116,7 @@ async function readPage(call: Call, consumer: Consumer, format: RecordFormat): P
       length += texts.at(-1)?.length ?? 0
     }
   }
-  return `[${texts.join()}]`
+  return new Verbatim(`[${texts.join()}]`)
 }
 
 /** An event's id holds the next offset of every partition, so that a browser resumes where it left off. */
@@ -103,19 +125,23 @@ function resumedOffsets(lastEventId: unknown): Map<number, number> {
   return new Map(pairs.map(([, partition, offset]) => [Number(partition), Number(offset)]))
 }
 
-async function tail(call: Call, consumer: Consumer, format: RecordFormat): Promise<void> {
+async function tail(
+  call: ReadCall<typeof tailQuery>,
+  { consumer, format }: Reader,
+): Promise<typeof RESPONDED> {
   const { request, reply, query } = call
-  const topic = await topicOf(call)
-  const only = query.integer('partition')
+  const topic = await fetchTopic(call)
+  const only = query.partition
   const partitions = (only === undefined ? topic.partitions : [partitionIn(topic, only)]).map(
     ({ partition }) => ({ topic: topic.name, partition }),
   )
   const resumed = resumedOffsets(request.headers['last-event-id'])
-  const starts = (await rangesOf(call, partitions, 'latest')).map(({ end: _, ...start }) => ({
+  const starts = (await fetchRanges(call, partitions, 'latest')).map(({ end: _, ...start }) => ({
     ...start,
     offset: resumed.get(start.partition) ?? start.offset,
   }))
   const next = new Map(starts.map(({ partition, offset }) => [partition, offset]))
+
   const signal = call.signal()
   consumer.assign(starts)
   // The first fetch comes before the status, so that a missing right is an error response.
@@ -127,6 +153,7 @@ async function tail(call: Call, consumer: Consumer, format: RecordFormat): Promi
     'x-accel-buffering': 'no',
   }
   const response = reply.hijack().raw.writeHead(200, headers)
+
   try {
     for (;;) {
       const events: string[] = []
@@ -143,30 +170,51 @@ async function tail(call: Call, consumer: Consumer, format: RecordFormat): Promi
     response.end(
       signal.aborted ? '' : `event: error\ndata: ${JSON.stringify({ error_code: errorCode, message })}\n\n`,
     )
+    return RESPONDED
   }
 }
 
-export function addReadingRoutes(route: AddRoute, registry: RegistryClient | null): void {
+export function addReadingRoutes(routes: Routes<Call>, registry: RegistryClient | null, clock: Clock): void {
   let readerCount = 0
-  const withReader =
-    (read: (call: Call, consumer: Consumer, format: RecordFormat) => Promise<unknown>) =>
-    async (call: Call): Promise<unknown> => {
-      const format = formatOf(call, registry)
-      if (readerCount >= restLimits.readersMax)
-        throw restError('tooMany', `${restLimits.readersMax} reads and tails are in progress.`)
-      readerCount++
-      const consumer = call.caller.client.consumer(READER_OPTIONS)
-      try {
-        return await read(call, consumer, format)
-      } finally {
-        readerCount--
-        consumer.close().catch(() => {})
-      }
+  const withReader = async <Result>(
+    { query, request, caller }: ReadCall,
+    read: (reader: Reader) => Promise<Result>,
+  ): Promise<Result> => {
+    const value = query.format ?? formatOfMediaType(request.headers.accept) ?? 'binary'
+    const format = recordFormatOf(query.key_format, value, registry, 'unprocessable')
+    if (readerCount >= restLimits.readersMax)
+      throw restError('tooMany', `${restLimits.readersMax} reads and tails are in progress.`)
+
+    readerCount++
+    const consumer = caller.client.consumer(READER_OPTIONS)
+    try {
+      return await read({ consumer, format, clock })
+    } finally {
+      readerCount--
+      void closeQuietly(consumer)
     }
-  route(
+  }
+
+  routes.add(
     'GET /topics/:topic/partitions/:partition/records',
-    'Read records without a consumer instance',
-    withReader(readPage),
+    {
+      id: 'readRecords',
+      summary: 'Read records without a consumer instance',
+      ...ofPartition,
+      query: pageQuery,
+      response: s.array(consumedRecord),
+    },
+    (call) => withReader(call, (reader) => readPage(call, reader)),
   )
-  route('GET /topics/:topic/events', 'Follow a topic as server-sent events', withReader(tail))
+  routes.add(
+    'GET /topics/:topic/events',
+    {
+      id: 'tailTopic',
+      summary: 'Follow a topic as server-sent events',
+      query: tailQuery,
+      produces: ['text/event-stream'],
+      response: consumedRecord,
+    },
+    (call) => withReader(call, (reader) => tail(call, reader)),
+  )
 }

@@ -1,10 +1,12 @@
 /** Encodes JSON with a schema. A new schema is registered only after its records have been encoded, so a bad request stores nothing. */
+
 import { writeFrame } from '../../../serde/framing.ts'
 import { type Json, printJson } from '../../../serde/json.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import type { NewSchema } from '../../../serde/registry/types.ts'
 import { type ParsedSchema, type SchemaType, SerdeError } from '../../../serde/schema.ts'
 import { restError } from '../errors.ts'
+import { NO_REGISTRY } from './formats.ts'
 
 export interface SchemaChoice {
   /** Required with `text`. */
@@ -97,10 +99,6 @@ export function framed(id: number | null, payload: Buffer | null): Buffer | null
 }
 
 export function requireEncoders(encoders: SchemaEncoders | null): SchemaEncoders {
-  if (encoders === null)
-    throw restError(
-      'unprocessable',
-      'Schema formats need a registry. Start the proxy with schema.registry.url.',
-    )
+  if (encoders === null) throw restError('unprocessable', NO_REGISTRY)
   return encoders
 }

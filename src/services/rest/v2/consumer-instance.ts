@@ -6,7 +6,10 @@ import type { ConsumerOptions } from '../../../client/consumer/consumer-options.
 import type { ConsumerBatch } from '../../../client/consumer/consumer-record.ts'
 import { without } from '../../../client/group/partitions.ts'
 import type { TopicPartition } from '../../../client/types.ts'
-import { connectCluster } from '../../common/service.ts'
+import { reportedElsewhere } from '../../../common/errors.ts'
+import { closeQuietly } from '../../../common/resources.ts'
+import type { Clock } from '../../../runtime/clock.ts'
+import type { ServiceWorld } from '../../common/world.ts'
 import type { Caller } from '../callers.ts'
 import { mapRestError, restError } from '../errors.ts'
 import { restLimits } from '../limits.ts'
@@ -25,7 +28,8 @@ export class ConsumerInstance {
   readonly options: InstanceOptions
   readonly owner: string
   /** Null while a request is in progress. */
-  idleSinceMs: number | null = Date.now()
+  #idleSinceMs: number | null
+  readonly #clock: Clock
   readonly #cluster: Cluster
   readonly #client: Client
   #caller: Caller
@@ -35,7 +39,7 @@ export class ConsumerInstance {
   #queue: Promise<unknown> = Promise.resolve()
 
   /** It has its own connections, which log in with the owner's latest token. */
-  constructor(caller: Caller, options: InstanceOptions) {
+  constructor(world: ServiceWorld, caller: Caller, options: InstanceOptions) {
     const { sasl } = caller.connection
     const latestToken = async () => {
       const latest = this.#caller.connection.sasl
@@ -44,11 +48,18 @@ export class ConsumerInstance {
       return await latest.oauthBearerProvider()
     }
     const login = sasl?.mechanism === 'oauthbearer' ? { ...sasl, oauthBearerProvider: latestToken } : sasl
+
+    this.#clock = world.clock
+    this.#idleSinceMs = world.clock.monotonicMs()
     this.options = options
     this.owner = caller.identity
     this.#caller = caller
-    this.#cluster = connectCluster({ ...caller.connection, sasl: login, clientId: 'sluice-rest' })
+    this.#cluster = world.connect({ ...caller.connection, sasl: login, clientId: 'sluice-rest' })
     this.#client = new Client(this.#cluster)
+  }
+
+  get idleMs(): number {
+    return this.#idleSinceMs === null ? 0 : this.#clock.monotonicMs() - this.#idleSinceMs
   }
 
   get subscription(): string[] {
@@ -69,14 +80,14 @@ export class ConsumerInstance {
   run<T>(caller: Caller, work: () => Promise<T> | T): Promise<T> {
     const done = this.#queue.then(async () => {
       this.#caller = caller
-      this.idleSinceMs = null
+      this.#idleSinceMs = null
       try {
         return await work()
       } finally {
-        this.idleSinceMs = Date.now()
+        this.#idleSinceMs = this.#clock.monotonicMs()
       }
     })
-    this.#queue = done.catch(() => {})
+    this.#queue = reportedElsewhere(done)
     return done
   }
 
@@ -114,6 +125,7 @@ export class ConsumerInstance {
     if (this.#topics === null && this.assignment.length === 0)
       throw restError('illegalState', 'The consumer has neither a subscription nor an assignment.')
     const batches = await this.#nextBatches(timeoutMs, signal)
+
     const texts: string[] = []
     let bytes = 0
     try {
@@ -140,7 +152,7 @@ export class ConsumerInstance {
   }
 
   async close(): Promise<void> {
-    await this.#closeConsumer().catch(() => {})
+    await closeQuietly({ close: () => this.#closeConsumer() })
     await this.#cluster.close()
   }
 
@@ -148,14 +160,15 @@ export class ConsumerInstance {
   async #closeConsumer(): Promise<void> {
     const consumer = this.#consumer
     this.#consumer = null
-    if (this.options.consumer.autoCommit) await consumer?.commit().catch(() => {})
+    // After a failed commit, the group's next consumer repeats those records.
+    if (this.options.consumer.autoCommit) await closeQuietly({ close: () => consumer?.commit() })
     await consumer?.close()
   }
 
   /** The timeout of a subscription's first poll starts when the group has assigned its partitions. */
   async #nextBatches(timeoutMs: number, signal: AbortSignal): Promise<ConsumerBatch[]> {
-    const deadlineMs = Date.now() + restLimits.firstAssignmentMs
-    while (this.#topics !== null && !this.#hasJoined && Date.now() < deadlineMs) {
+    const deadlineMs = this.#clock.monotonicMs() + restLimits.firstAssignmentMs
+    while (this.#topics !== null && !this.#hasJoined && this.#clock.monotonicMs() < deadlineMs) {
       const batches = await this.consumer.poll({ timeoutMs: ASSIGNMENT_POLL_MS, signal })
       if (batches.length > 0) return batches
     }

@@ -1,4 +1,9 @@
 /** The consumer instances of this proxy. They exist only in its memory. */
+
+import type { Timer } from '../../../runtime/clock.ts'
+import { randomUuid } from '../../../runtime/random.ts'
+import { repeat } from '../../../runtime/waiting.ts'
+import type { ServiceWorld } from '../../common/world.ts'
 import type { Caller } from '../callers.ts'
 import { restError } from '../errors.ts'
 import { ConsumerInstance, type InstanceOptions } from './consumer-instance.ts'
@@ -13,11 +18,19 @@ const SWEEP_INTERVAL_MS_MAX = 10_000
 export class ConsumerInstances {
   readonly #instances = new Map<string, ConsumerInstance>()
   readonly #limits: InstanceLimits
-  readonly #timer: NodeJS.Timeout
+  readonly #world: ServiceWorld
+  readonly #timer: Timer
 
-  constructor(limits: InstanceLimits) {
+  constructor(world: ServiceWorld, limits: InstanceLimits) {
+    this.#world = world
     this.#limits = limits
-    this.#timer = setInterval(() => this.#closeIdle(), Math.min(SWEEP_INTERVAL_MS_MAX, limits.idleTimeoutMs))
+    this.#timer = repeat(world.clock, Math.min(SWEEP_INTERVAL_MS_MAX, limits.idleTimeoutMs), () =>
+      this.#closeIdle(),
+    )
+  }
+
+  newName(): string {
+    return `rest-consumer-${randomUuid(this.#world.random)}`
   }
 
   create(caller: Caller, group: string, name: string, options: InstanceOptions): void {
@@ -32,7 +45,7 @@ export class ConsumerInstances {
         'tooMany',
         `The proxy has ${this.#limits.countMax} consumer instances. Delete some, or raise consumer.instances.max.`,
       )
-    this.#instances.set(key, new ConsumerInstance(caller, options))
+    this.#instances.set(key, new ConsumerInstance(this.#world, caller, options))
   }
 
   get(caller: Caller, group: string, name: string): ConsumerInstance {
@@ -51,14 +64,13 @@ export class ConsumerInstances {
   }
 
   async close(): Promise<void> {
-    clearInterval(this.#timer)
+    this.#timer.cancel()
     await Promise.all([...this.#instances.values()].map((instance) => instance.close()))
   }
 
   #closeIdle(): void {
     for (const [key, instance] of this.#instances) {
-      if (Date.now() - (instance.idleSinceMs ?? Number.POSITIVE_INFINITY) < this.#limits.idleTimeoutMs)
-        continue
+      if (instance.idleMs < this.#limits.idleTimeoutMs) continue
       this.#instances.delete(key)
       void instance.close()
     }

@@ -1,15 +1,20 @@
 /** v2: the routes of consumer instances. */
-import { randomUUID } from 'node:crypto'
 import { RE2JS } from 're2js'
-import type { TopicPartition } from '../../../client/types.ts'
+import { messageOf } from '../../../common/errors.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
-import { HttpError } from '../../common/http/errors.ts'
+import { type Routes, Verbatim } from '../../common/http/api/routes.ts'
+import * as s from '../../common/http/api/schema.ts'
 import { parseJsonBody } from '../../common/http/json-body.ts'
 import { restError } from '../errors.ts'
-import { Fields } from '../input.ts'
 import { restLimits } from '../limits.ts'
-import { FORMATS, formatOfMediaType, requireRegistry, SCHEMA_TYPE_OF } from '../records/formats.ts'
-import type { AddRoute, Call, Method } from '../router.ts'
+import {
+  consumedRecord,
+  FORMAT_TYPES,
+  FORMATS,
+  formatOfMediaType,
+  recordFormatOf,
+} from '../records/formats.ts'
+import type { Call } from '../router.ts'
 import type { ConsumerInstance, InstanceOptions } from './consumer-instance.ts'
 import type { ConsumerInstances } from './consumer-instances.ts'
 
@@ -45,60 +50,79 @@ class TopicPattern extends RegExp {
   }
 }
 
+const instanceConfigs = s.object({
+  name: s.optional(s.string),
+  id: s.described('An older name of name.', s.optional(s.string)),
+  format: s.withDefault(s.choice(FORMATS), 'binary'),
+  'key.format': s.optional(s.choice(FORMATS)),
+  'auto.offset.reset': s.optional(s.choice(Object.keys(OFFSET_RESETS) as (keyof typeof OFFSET_RESETS)[])),
+  'auto.commit.enable': s.withDefault(s.boolean, true),
+  'isolation.level': s.optional(s.choice(['read_committed', 'read_uncommitted'])),
+  'fetch.min.bytes': s.withDefault(s.between(-1, 1024 * 1024), 1),
+  'consumer.request.timeout.ms': s.optional(s.between(0, restLimits.pollTimeoutMsMax)),
+})
+const newInstance = s.refusedWith(
+  (problem) => (problem.path ? restError('invalidConsumerConfig', problem.message) : problem),
+  s.omissible(instanceConfigs),
+)
+
+const subscription = s.object({
+  topics: s.withDefault(s.array(s.string), []),
+  topic_pattern: s.optional(s.string),
+})
+const partition = s.named('TopicPartition', s.object({ topic: s.nonEmpty, partition: s.natural }))
+const offset = s.named(
+  'PartitionOffset',
+  s.object({ ...partition.fields, offset: s.natural, metadata: s.withDefault(s.string, '') }),
+)
+const partitions = s.object({ partitions: s.withDefault(s.array(partition), []) })
+const offsets = s.object({ offsets: s.withDefault(s.array(offset), []) })
+const somePartitions = s.omissible(s.object({ partitions: s.optional(s.array(partition)) }))
+
+const PREFIX = '/consumers/:group/instances/:instance'
+
+type InstanceRoutes = Routes<Call & { readonly instance: ConsumerInstance }, typeof PREFIX>
+
 function optionsOf(
-  body: Fields,
+  body: s.Infer<typeof instanceConfigs>,
   groupId: string,
   defaults: ConsumerDefaults,
   registry: RegistryClient | null,
 ): InstanceOptions {
-  const value = body.choice('format', FORMATS) ?? 'binary'
-  const key = body.choice('key.format', FORMATS) ?? value
-  if (SCHEMA_TYPE_OF[key] ?? SCHEMA_TYPE_OF[value]) requireRegistry(registry)
-  const reset = body.choice('auto.offset.reset', Object.keys(OFFSET_RESETS) as (keyof typeof OFFSET_RESETS)[])
+  const reset = body['auto.offset.reset']
   return {
-    format: { key, value, registry },
-    timeoutMs:
-      body.integer('consumer.request.timeout.ms', 0, restLimits.pollTimeoutMsMax) ?? defaults.timeoutMs,
+    format: recordFormatOf(body['key.format'], body.format, registry, 'invalidConsumerConfig'),
+    timeoutMs: body['consumer.request.timeout.ms'] ?? defaults.timeoutMs,
     consumer: {
       groupId,
       offsetReset: reset === undefined ? defaults.offsetReset : OFFSET_RESETS[reset],
-      autoCommit: body.choice('auto.commit.enable', ['true', 'false']) !== 'false',
-      isolation:
-        body.choice('isolation.level', ['read_committed', 'read_uncommitted'] as const) ?? defaults.isolation,
-      fetchMinBytes: Math.max(1, body.integer('fetch.min.bytes', -1, 1024 * 1024) ?? 1),
+      autoCommit: body['auto.commit.enable'],
+      isolation: body['isolation.level'] ?? defaults.isolation,
+      fetchMinBytes: Math.max(1, body['fetch.min.bytes']),
       maxPollRecords: restLimits.recordsPerResponseMax,
       prefetchBytes: 1024 * 1024,
     },
   }
 }
 
-function subscriptionOf(body: Fields): readonly string[] | RegExp {
-  const [topics, pattern] = [body.list('topics'), body.text('topic_pattern')]
+function subscriptionOf({
+  topics,
+  topic_pattern: pattern,
+}: s.Infer<typeof subscription>): readonly string[] | RegExp {
   if (pattern !== undefined && topics.length > 0)
     throw restError('illegalState', 'Subscription to topics, partitions and pattern are mutually exclusive.')
-  if (pattern === undefined && (topics.length === 0 || topics.some((topic) => typeof topic !== 'string')))
+  if (pattern === undefined && topics.length === 0)
     throw restError('unprocessable', 'Set topics to a list of names, or topic_pattern.')
+
   try {
-    return pattern === undefined ? (topics as string[]) : new TopicPattern(pattern)
+    return pattern === undefined ? topics : new TopicPattern(pattern)
   } catch (error) {
-    throw restError('unprocessable', `topic_pattern is invalid: ${(error as Error).message}`)
+    throw restError('unprocessable', `topic_pattern is invalid: ${messageOf(error)}`)
   }
 }
 
-function topicPartitionOf(item: Fields): TopicPartition {
-  return { topic: item.requiredText('topic'), partition: item.requiredInteger('partition') }
-}
-
-function offsetsOf(body: Fields) {
-  return body.objects('offsets').map((item) => ({
-    ...topicPartitionOf(item),
-    offset: item.requiredInteger('offset'),
-    metadata: item.text('metadata') ?? '',
-  }))
-}
-
-/** The original takes a body with this GET, which the server does not parse. */
-async function bodyOfGet({ request }: Call): Promise<Fields> {
+/** The original takes a body with a GET, which the server does not parse. */
+async function readBodyOfGet({ request }: Call): Promise<unknown> {
   const chunks: Buffer[] = []
   let size = 0
   for await (const chunk of request.raw as AsyncIterable<Buffer>) {
@@ -106,115 +130,154 @@ async function bodyOfGet({ request }: Call): Promise<Fields> {
     if (size > restLimits.bodyBytesMax) throw restError('tooLarge', 'The body is too large.')
     chunks.push(chunk)
   }
-  return new Fields(parseJsonBody(Buffer.concat(chunks)) ?? {})
+  return parseJsonBody(Buffer.concat(chunks))
 }
 
-type AddInstanceRoute = (
-  route: `${Method} /${string}`,
-  summary: string,
-  handler: (instance: ConsumerInstance, call: Call) => unknown,
-) => void
+function addPositionRoutes(routes: InstanceRoutes): void {
+  routes.add(
+    'POST /subscription',
+    { id: 'subscribe', summary: 'Subscribe', body: subscription },
+    ({ instance, body }) => instance.subscribe(subscriptionOf(body)),
+  )
+  routes.add(
+    'GET /subscription',
+    {
+      id: 'getSubscription',
+      summary: 'Get the subscription',
+      response: s.object({ topics: s.array(s.string) }),
+    },
+    ({ instance }) => ({ topics: instance.subscription }),
+  )
+  routes.add('DELETE /subscription', { id: 'unsubscribe', summary: 'Unsubscribe' }, ({ instance }) =>
+    instance.subscribe(null),
+  )
 
-function addPositionRoutes(route: AddInstanceRoute): void {
-  route('POST /subscription', 'Subscribe', (instance, call) =>
-    instance.subscribe(subscriptionOf(call.body())),
+  routes.add(
+    'POST /assignments',
+    { id: 'assign', summary: 'Assign partitions', body: partitions },
+    ({ instance, body }) => instance.assign(body.partitions),
   )
-  route('GET /subscription', 'Get the subscription', ({ subscription }) => ({ topics: subscription }))
-  route('DELETE /subscription', 'Unsubscribe', (instance) => instance.subscribe(null))
-  route('POST /assignments', 'Assign partitions', (instance, call) =>
-    instance.assign(call.body().objects('partitions').map(topicPartitionOf)),
+  routes.add(
+    'GET /assignments',
+    { id: 'getAssignment', summary: 'Get the assigned partitions', response: partitions },
+    ({ instance }) => ({ partitions: instance.assignment }),
   )
-  route('GET /assignments', 'Get the assigned partitions', ({ assignment }) => ({ partitions: assignment }))
-  route('POST /positions', 'Seek to offsets', (instance, call) => instance.seek(offsetsOf(call.body())))
-  for (const [name, offset] of [
-    ['beginning', 'earliest'],
-    ['end', 'latest'],
-  ] as const)
-    route(`POST /positions/${name}`, `Seek to the ${name}`, (instance, call) =>
-      instance.seek(
-        call
-          .body()
-          .objects('partitions')
-          .map((item) => ({ ...topicPartitionOf(item), offset })),
-      ),
-    )
+
+  routes.add(
+    'POST /positions',
+    { id: 'seek', summary: 'Seek to offsets', body: offsets },
+    ({ instance, body }) => instance.seek(body.offsets),
+  )
+  routes.add(
+    'POST /positions/beginning',
+    { id: 'seekToBeginning', summary: 'Seek to the beginning', body: partitions },
+    ({ instance, body }) => instance.seek(body.partitions.map((one) => ({ ...one, offset: 'earliest' }))),
+  )
+  routes.add(
+    'POST /positions/end',
+    { id: 'seekToEnd', summary: 'Seek to the end', body: partitions },
+    ({ instance, body }) => instance.seek(body.partitions.map((one) => ({ ...one, offset: 'latest' }))),
+  )
 }
 
-function addRecordRoutes(route: AddInstanceRoute): void {
-  route('GET /records', 'Fetch records', (instance, { request, reply, query, signal }) => {
-    const { format, timeoutMs } = instance.options
-    if ((formatOfMediaType(request.headers.accept) ?? format.value) !== format.value)
-      throw restError(
-        'wrongFormat',
-        `The requested embedded data format does not match the deserializer for this consumer instance, which is ${format.value}.`,
-      )
-    reply.type(`application/vnd.kafka.${format.value}.v2+json`)
-    const [waitMs = -1, bytes = -1] = [query.integer('timeout', -1), query.integer('max_bytes', -1)]
-    const bytesMax = bytes <= 0 ? restLimits.responseBytesMax : Math.min(bytes, restLimits.responseBytesMax)
-    return instance.poll(
-      waitMs < 0 ? timeoutMs : Math.min(waitMs, restLimits.pollTimeoutMsMax),
-      bytesMax,
-      signal(),
-    )
-  })
-  route('POST /offsets', 'Commit offsets', async ({ consumer }, { request }) => {
-    const body = new Fields(request.body ?? {})
-    // The request names the last record that was processed, and Kafka stores the next one.
-    await consumer.commit(
-      body.raw('offsets') === null
-        ? undefined
-        : offsetsOf(body).map((one) => ({ ...one, offset: one.offset + 1 })),
-    )
-    return []
-  })
-  route('GET /offsets', 'Get committed offsets', async ({ consumer }, call) => {
-    const body = await bodyOfGet(call)
-    const committed = await consumer.committed(
-      body.raw('partitions') === null ? undefined : body.objects('partitions').map(topicPartitionOf),
-    )
-    return {
-      offsets: committed.map(({ topic, partition, offset, metadata }) => ({
-        topic,
-        partition,
-        offset,
-        metadata,
-      })),
-    }
-  })
+function addRecordRoutes(routes: InstanceRoutes): void {
+  const limit = s.withDefault(s.between(-1), -1)
+  routes.add(
+    'GET /records',
+    {
+      id: 'poll',
+      summary: 'Fetch records',
+      query: { timeout: limit, max_bytes: limit },
+      produces: FORMAT_TYPES,
+      response: s.array(consumedRecord),
+    },
+    async ({ instance, request, reply, query, signal }) => {
+      const { format, timeoutMs } = instance.options
+      if ((formatOfMediaType(request.headers.accept) ?? format.value) !== format.value)
+        throw restError(
+          'wrongFormat',
+          `The requested embedded data format does not match the deserializer for this consumer instance, which is ${format.value}.`,
+        )
+
+      reply.type(`application/vnd.kafka.${format.value}.v2+json`)
+      const waitMs = query.timeout < 0 ? timeoutMs : Math.min(query.timeout, restLimits.pollTimeoutMsMax)
+      const bytesMax = Math.min(query.max_bytes > 0 ? query.max_bytes : Infinity, restLimits.responseBytesMax)
+      return new Verbatim(await instance.poll(waitMs, bytesMax, signal()))
+    },
+  )
+  routes.add(
+    'POST /offsets',
+    {
+      id: 'commit',
+      summary: 'Commit offsets',
+      body: s.omissible(s.object({ offsets: s.optional(s.array(offset)) })),
+      response: s.array(s.unknown),
+    },
+    async ({ instance, body }) => {
+      // The request names the last record that was processed, and Kafka stores the next one.
+      await instance.consumer.commit(body.offsets?.map((one) => ({ ...one, offset: one.offset + 1 })))
+      return []
+    },
+  )
+  routes.add(
+    'GET /offsets',
+    {
+      id: 'getCommitted',
+      summary: 'Get committed offsets',
+      body: somePartitions,
+      readsOwnBody: true,
+      response: offsets,
+    },
+    async (call) => {
+      const body = somePartitions.read(await readBodyOfGet(call), '')
+      const committed = await call.instance.consumer.committed(body.partitions)
+      return {
+        offsets: committed.map(({ topic, partition, offset, metadata }) => ({
+          topic,
+          partition,
+          offset,
+          metadata,
+        })),
+      }
+    },
+  )
 }
 
 export function addConsumerRoutes(
-  route: AddRoute,
+  routes: Routes<Call>,
   instances: ConsumerInstances,
   defaults: ConsumerDefaults,
   registry: RegistryClient | null,
 ): void {
-  route('POST /consumers/:group', 'Create a consumer instance', ({ caller, path, request, baseUrl }) => {
-    const [group, body] = [path.requiredText('group'), new Fields(request.body ?? {})]
-    const name = body.text('name') || body.text('id') || `rest-consumer-${randomUUID()}`
-    try {
+  routes.add(
+    'POST /consumers/:group',
+    {
+      id: 'createInstance',
+      summary: 'Create a consumer instance',
+      body: newInstance,
+      response: s.object({ instance_id: s.string, base_uri: s.string }),
+    },
+    ({ caller, params: { group }, body, baseUrl }) => {
+      const name = body.name || body.id || instances.newName()
       instances.create(caller, group, name, optionsOf(body, group, defaults, registry))
-    } catch (error) {
-      throw error instanceof HttpError && error.errorCode === 422
-        ? restError('invalidConsumerConfig', error.message)
-        : error
-    }
-    return {
-      instance_id: name,
-      base_uri: `${baseUrl}/consumers/${encodeURIComponent(group)}/instances/${encodeURIComponent(name)}`,
-    }
-  })
-  const prefix = '/consumers/:group/instances/:instance'
-  route(`DELETE ${prefix}`, 'Delete a consumer instance', ({ caller, path }) =>
-    instances.delete(caller, path.requiredText('group'), path.requiredText('instance')),
+      const path = `/consumers/${encodeURIComponent(group)}/instances/${encodeURIComponent(name)}`
+      return { instance_id: name, base_uri: baseUrl + path }
+    },
   )
-  const instanceRoute: AddInstanceRoute = (text, summary, handler) =>
-    route(text.replace(' ', ` ${prefix}`) as typeof text, summary, (call) => {
-      const find = (): ConsumerInstance =>
-        instances.get(call.caller, call.path.requiredText('group'), call.path.requiredText('instance'))
+  routes.add(
+    `DELETE ${PREFIX}`,
+    { id: 'deleteInstance', summary: 'Delete a consumer instance' },
+    ({ caller, params }) => instances.delete(caller, params.group, params.instance),
+  )
+
+  const instanceRoutes = routes
+    .under(PREFIX)
+    .around<{ instance: ConsumerInstance }>(({ caller, request }, next) => {
+      const { group, instance: name } = request.params as { group: string; instance: string }
+      const find = (): ConsumerInstance => instances.get(caller, group, name)
       // Looked up again, because an earlier request may have deleted it.
-      return find().run(call.caller, () => handler(find(), call))
+      return find().run(caller, () => next({ instance: find() }))
     })
-  addPositionRoutes(instanceRoute)
-  addRecordRoutes(instanceRoute)
+  addPositionRoutes(instanceRoutes)
+  addRecordRoutes(instanceRoutes)
 }

@@ -7,88 +7,129 @@ import {
   PERMISSIONS,
   RESOURCE_TYPES,
 } from '../../../client/admin/acl-names.ts'
-import type { Fields } from '../input.ts'
-import type { AddClusterRoute, ClusterCall } from './resources.ts'
+import * as s from '../../common/http/api/schema.ts'
+import { type ClusterCall, type ClusterRoutes, kindOf } from './resources.ts'
 
 function wireName(name: string): string {
   return name.replace(/(?<=[a-z])[A-Z]/g, '_$&').toUpperCase()
 }
 
-/** Returns the client's name for the field's value. `ANY` and an absent field give undefined. */
-function named<Name extends string>(
-  fields: Fields,
-  field: string,
-  table: Readonly<Record<Name, unknown>>,
-): Name | undefined {
-  const names = Object.keys(table) as Name[]
-  const chosen = fields.choice(field, ['ANY', ...names.map(wireName)])
-  return names.find((name) => wireName(name) === chosen)
+/** Reads a name such as `TRANSACTIONAL_ID` as the client's. */
+function nameIn<Name extends string>(table: Readonly<Record<Name, unknown>>): s.Schema<Name> {
+  const names = new Map((Object.keys(table) as Name[]).map((name) => [wireName(name), name]))
+  const wire = s.choice([...names.keys()])
+  return { ...wire, read: (value, path) => names.get(wire.read(value, path)) as Name }
 }
 
-function filterOf(fields: Fields): AclFilter {
-  const filter = {
-    resourceType: named(fields, 'resource_type', RESOURCE_TYPES),
-    resourceName: fields.text('resource_name') || undefined,
-    patternType: named(fields, 'pattern_type', { ...PATTERN_TYPES, match: 0 }),
-    principal: fields.text('principal') || undefined,
-    host: fields.text('host') || undefined,
-    operation: named(fields, 'operation', OPERATIONS),
-    permission: named(fields, 'permission', PERMISSIONS),
-  }
-  return Object.fromEntries(Object.entries(filter).filter(([, value]) => value !== undefined))
+const acl = s.named(
+  'NewAcl',
+  s.object({
+    resource_type: nameIn(RESOURCE_TYPES),
+    resource_name: s.nonEmpty,
+    pattern_type: nameIn(PATTERN_TYPES),
+    principal: s.nonEmpty,
+    host: s.nonEmpty,
+    operation: nameIn(OPERATIONS),
+    permission: nameIn(PERMISSIONS),
+  }),
+)
+
+/** A forgotten or misspelled parameter must not widen a deletion. ANY does that on purpose. */
+const deletionFilter = {
+  resource_type: nameIn({ any: 0, ...RESOURCE_TYPES }),
+  resource_name: s.optional(s.string),
+  pattern_type: nameIn({ any: 0, ...PATTERN_TYPES, match: 0 }),
+  principal: s.optional(s.string),
+  host: s.optional(s.string),
+  operation: nameIn({ any: 0, ...OPERATIONS }),
+  permission: nameIn({ any: 0, ...PERMISSIONS }),
+}
+const listFilter = {
+  ...deletionFilter,
+  resource_type: s.withDefault(deletionFilter.resource_type, 'any'),
+  pattern_type: s.withDefault(deletionFilter.pattern_type, 'any'),
+  operation: s.withDefault(deletionFilter.operation, 'any'),
+  permission: s.withDefault(deletionFilter.permission, 'any'),
 }
 
-function aclOf(fields: Fields): Acl {
-  const required = <Name extends string>(field: string, table: Readonly<Record<Name, unknown>>): Name =>
-    named(fields, field, table) ?? fields.missing(field)
-  return {
-    resourceType: required('resource_type', RESOURCE_TYPES),
-    resourceName: fields.requiredText('resource_name'),
-    patternType: required('pattern_type', PATTERN_TYPES),
-    principal: fields.requiredText('principal'),
-    host: fields.requiredText('host'),
-    operation: required('operation', OPERATIONS),
-    permission: required('permission', PERMISSIONS),
-  }
-}
+const ACL = kindOf('Acl', {
+  resource_type: s.string,
+  resource_name: s.string,
+  pattern_type: s.string,
+  principal: s.string,
+  host: s.string,
+  operation: s.string,
+  permission: s.string,
+})
 
-function aclBody({ link, clusterId }: ClusterCall, acl: Acl): object {
-  const fields = {
-    resource_type: wireName(acl.resourceType),
-    resource_name: acl.resourceName,
-    pattern_type: wireName(acl.patternType),
-    principal: acl.principal,
-    host: acl.host,
-    operation: acl.operation,
-    permission: wireName(acl.permission),
-  }
-  return {
-    kind: 'KafkaAcl',
-    metadata: { self: `${link('acls').related}?${new URLSearchParams(fields)}` },
-    cluster_id: clusterId,
-    ...fields,
-  }
-}
-
-export function addAclRoutes(route: AddClusterRoute): void {
-  route('GET /acls', 'List ACLs', async (call) =>
-    call.list(
-      'Acl',
-      ['acls'],
-      (await call.admin.describeAcls(filterOf(call.query))).map((acl) => aclBody(call, acl)),
+function filterOf(query: s.InferFields<typeof deletionFilter>): AclFilter {
+  const { resource_type: resourceType, pattern_type: patternType, operation, permission } = query
+  const { resource_name: resourceName, principal, host } = query
+  return Object.fromEntries([
+    ...Object.entries({ resourceType, patternType, operation, permission }).filter(
+      ([, name]) => name !== 'any',
     ),
+    ...Object.entries({ resourceName, principal, host }).filter(([, text]) => text),
+  ])
+}
+
+function aclOf(body: s.Infer<typeof acl>): Acl {
+  const {
+    resource_type: resourceType,
+    resource_name: resourceName,
+    pattern_type: patternType,
+    ...rest
+  } = body
+  return { resourceType, resourceName, patternType, ...rest }
+}
+
+function aclBody({ link, clusterId }: ClusterCall, stored: Acl): s.Infer<typeof ACL.item> {
+  const fields = {
+    resource_type: wireName(stored.resourceType),
+    resource_name: stored.resourceName,
+    pattern_type: wireName(stored.patternType),
+    principal: stored.principal,
+    host: stored.host,
+    operation: stored.operation,
+    permission: wireName(stored.permission),
+  }
+  const self = `${link('acls').related}?${new URLSearchParams(fields)}`
+  return { kind: ACL.kind, metadata: { self }, cluster_id: clusterId, ...fields }
+}
+
+export function addAclRoutes(routes: ClusterRoutes): void {
+  routes.add(
+    'GET /acls',
+    { id: 'listAcls', summary: 'List ACLs', query: listFilter, response: ACL.list },
+    async (call) => {
+      const data = (await call.admin.describeAcls(filterOf(call.query))).map((one) => aclBody(call, one))
+      return call.list(ACL, ['acls'], data)
+    },
   )
-  route('POST /acls', 'Create an ACL', async ({ admin, body, reply }) => {
-    await admin.createAcls([aclOf(body())])
-    return reply.code(201).send()
-  })
-  route('POST /acls::batch', 'Create several ACLs', ({ admin, body }) =>
-    admin.createAcls(body().objects('data').map(aclOf)),
+  routes.add(
+    'POST /acls',
+    { id: 'createAcl', summary: 'Create an ACL', body: acl, statuses: [201] },
+    ({ admin, body }) => admin.createAcls([aclOf(body)]),
   )
-  route('DELETE /acls', 'Delete the matching ACLs', async (call) => {
-    // A forgotten or misspelled parameter must not widen the filter. ANY does that on purpose.
-    for (const field of ['resource_type', 'pattern_type', 'operation', 'permission'])
-      call.query.requiredText(field)
-    return { data: (await call.admin.deleteAcls([filterOf(call.query)])).map((acl) => aclBody(call, acl)) }
-  })
+  routes.add(
+    'POST /acls::batch',
+    {
+      id: 'createAcls',
+      summary: 'Create several ACLs',
+      body: s.object({ data: s.withDefault(s.array(acl), []) }),
+    },
+    ({ admin, body }) => admin.createAcls(body.data.map(aclOf)),
+  )
+  routes.add(
+    'DELETE /acls',
+    {
+      id: 'deleteAcls',
+      summary: 'Delete the matching ACLs',
+      query: deletionFilter,
+      response: s.object({ data: s.array(ACL.item) }),
+    },
+    async (call) => ({
+      data: (await call.admin.deleteAcls([filterOf(call.query)])).map((one) => aclBody(call, one)),
+    }),
+  )
 }

@@ -1,11 +1,29 @@
 /** v3: the cluster and its brokers. */
 import type { BrokerDetails } from '../../../client/admin/cluster-details.ts'
-import type { AddRoute, Call } from '../router.ts'
-import { type AddClusterRoute, type ClusterCall, clusterCall, found } from './resources.ts'
+import type { Routes } from '../../common/http/api/routes.ts'
+import * as s from '../../common/http/api/schema.ts'
+import type { Call } from '../router.ts'
+import { type ClusterCall, type ClusterRoutes, clusterCall, found, kindOf, link } from './resources.ts'
 
-async function clusterBody({ admin, resource, link }: ClusterCall): Promise<object> {
+const CLUSTER = kindOf('Cluster', {
+  controller: s.nullable(link),
+  acls: link,
+  brokers: link,
+  broker_configs: link,
+  consumer_groups: link,
+  topics: link,
+})
+const BROKER = kindOf('Broker', {
+  broker_id: s.integer,
+  host: s.string,
+  port: s.integer,
+  rack: s.nullable(s.string),
+  configs: link,
+})
+
+async function clusterBody({ admin, resource, link }: ClusterCall) {
   const { controllerId } = await admin.describeCluster()
-  return resource('Cluster', [], {
+  return resource(CLUSTER, [], {
     controller: controllerId === null ? null : link('brokers', controllerId),
     acls: link('acls'),
     brokers: link('brokers'),
@@ -15,8 +33,8 @@ async function clusterBody({ admin, resource, link }: ClusterCall): Promise<obje
   })
 }
 
-function brokerBody({ resource, link }: ClusterCall, { id, host, port, rack }: BrokerDetails): object {
-  return resource('Broker', ['brokers', id], {
+function brokerBody({ resource, link }: ClusterCall, { id, host, port, rack }: BrokerDetails) {
+  return resource(BROKER, ['brokers', id], {
     broker_id: id,
     host,
     port,
@@ -25,35 +43,48 @@ function brokerBody({ resource, link }: ClusterCall, { id, host, port, rack }: B
   })
 }
 
-async function liveBrokers({ admin }: Call): Promise<BrokerDetails[]> {
+async function fetchLiveBrokers({ admin }: Call): Promise<BrokerDetails[]> {
   return (await admin.describeCluster()).brokers.filter(({ isFenced }) => !isFenced)
 }
 
-export async function brokerOf(call: Call): Promise<BrokerDetails> {
-  const wanted = call.path.requiredInteger('broker')
+export async function fetchBroker(call: Call, wanted: number): Promise<BrokerDetails> {
+  const brokers = await fetchLiveBrokers(call)
   return found(
-    (await liveBrokers(call)).find(({ id }) => id === wanted),
+    brokers.find(({ id }) => id === wanted),
     `Broker ${wanted}`,
   )
 }
 
 export function addClusterRoutes(
-  root: AddRoute,
-  route: AddClusterRoute,
-  clusterIdOf: (call: Call) => Promise<string>,
+  root: Routes<Call>,
+  routes: ClusterRoutes,
+  fetchClusterId: (call: Call) => Promise<string>,
 ): void {
-  root('GET /v3/clusters', 'List clusters, of which there is one', async (call) => ({
-    kind: 'KafkaClusterList',
-    metadata: { self: `${call.baseUrl}/v3/clusters`, next: null },
-    data: [await clusterBody(clusterCall(call, await clusterIdOf(call)))],
-  }))
-  route('GET ', 'Describe the cluster', clusterBody)
-  route('GET /brokers', 'List brokers', async (call) =>
-    call.list(
-      'Broker',
-      ['brokers'],
-      (await liveBrokers(call)).map((broker) => brokerBody(call, broker)),
-    ),
+  root.add(
+    'GET /v3/clusters',
+    { id: 'listClusters', summary: 'List clusters, of which there is one', response: CLUSTER.list },
+    async (call) => ({
+      kind: 'KafkaClusterList',
+      metadata: { self: `${call.baseUrl}/v3/clusters`, next: null },
+      data: [await clusterBody(clusterCall(call, await fetchClusterId(call)))],
+    }),
   )
-  route('GET /brokers/:broker', 'Describe a broker', async (call) => brokerBody(call, await brokerOf(call)))
+  routes.add(
+    'GET ',
+    { id: 'getCluster', summary: 'Describe the cluster', response: CLUSTER.item },
+    clusterBody,
+  )
+  routes.add(
+    'GET /brokers',
+    { id: 'listBrokers', summary: 'List brokers', response: BROKER.list },
+    async (call) => {
+      const data = (await fetchLiveBrokers(call)).map((broker) => brokerBody(call, broker))
+      return call.list(BROKER, ['brokers'], data)
+    },
+  )
+  routes.add(
+    'GET /brokers/:broker',
+    { id: 'getBroker', summary: 'Describe a broker', params: { broker: s.natural }, response: BROKER.item },
+    async (call) => brokerBody(call, await fetchBroker(call, call.params.broker)),
+  )
 }

@@ -1,7 +1,8 @@
 /** v3: the configs of a topic, of a broker, and the defaults of all brokers. */
-import type { ConfigResource, ResourceConfigs } from '../../../client/admin/configs.ts'
-import { brokerOf } from './cluster.ts'
-import { type AddClusterRoute, type ClusterCall, found } from './resources.ts'
+import type { ConfigResource } from '../../../client/admin/configs.ts'
+import * as s from '../../common/http/api/schema.ts'
+import { fetchBroker } from './cluster.ts'
+import { type ClusterCall, type ClusterRoutes, found, kindOf } from './resources.ts'
 
 interface Target {
   readonly resource: ConfigResource
@@ -9,6 +10,15 @@ interface Target {
   readonly path: readonly (string | number)[]
   /** The fields that name it in a response. */
   readonly names: object
+}
+
+interface Owner<Params> {
+  readonly name: string
+  readonly prefix: string
+  readonly params: Params
+  /** The schemas of `Target.names`. */
+  readonly names: s.Fields
+  findTarget(call: ClusterCall, params: s.InferFields<Params>): Promise<Target> | Target
 }
 
 const SOURCES: Readonly<Record<string, string>> = {
@@ -19,103 +29,130 @@ const SOURCES: Readonly<Record<string, string>> = {
   default: 'DEFAULT_CONFIG',
 }
 
-function configBody(
-  call: ClusterCall,
-  kind: string,
-  { path, names }: Target,
-  name: string,
-  entry: ResourceConfigs['configs'][string],
-): object {
-  const source = SOURCES[entry.source] ?? 'UNKNOWN'
-  return call.resource(kind, [...path, name], {
-    ...names,
-    name,
-    value: entry.value,
-    is_default: source === 'DEFAULT_CONFIG',
-    is_read_only: entry.readOnly,
-    is_sensitive: entry.sensitive,
-    source,
-    synonyms: [],
-  })
+const configFields = {
+  name: s.string,
+  value: s.nullable(s.string),
+  is_default: s.boolean,
+  is_read_only: s.boolean,
+  is_sensitive: s.boolean,
+  source: s.string,
+  synonyms: s.described('Always empty.', s.array(s.unknown)),
 }
 
-function addRoutes(
-  route: AddClusterRoute,
-  prefix: string,
-  kind: string,
-  targetOf: (call: ClusterCall) => Promise<Target> | Target,
-): void {
-  const configsOf = async ({ admin }: ClusterCall, { resource }: Target) =>
-    Object.entries((await admin.describeConfigs([resource]))[0]?.configs ?? {})
-  route(`GET ${prefix}`, 'List configs', async (call) => {
-    const target = await targetOf(call)
-    return call.list(
-      kind,
-      target.path,
-      (await configsOf(call, target)).map(([name, entry]) => configBody(call, kind, target, name, entry)),
+const change = s.object({
+  name: s.nonEmpty,
+  operation: s.withDefault(s.choice(['SET', 'DELETE']), 'SET'),
+  value: s.described('Required for SET.', s.optional(s.scalar)),
+})
+const changes = s.named(
+  'ConfigChanges',
+  s.object({ data: s.withDefault(s.array(change), []), validate_only: s.withDefault(s.boolean, false) }),
+)
+
+function addRoutes<Params extends s.Fields>(clusterRoutes: ClusterRoutes, owner: Owner<Params>): void {
+  const kind = kindOf(owner.name, { ...(owner.names as object), ...configFields })
+  const routes = clusterRoutes.under(owner.prefix)
+  const params: Record<never, s.Schema> = owner.params
+  const specOf = (verb: string, summary: string, plural = '') => ({
+    id: verb + owner.name + plural,
+    summary,
+    params,
+  })
+  const findTarget = (call: ClusterCall & { params: object }) =>
+    owner.findTarget(call, call.params as s.InferFields<Params>)
+
+  const fetchConfigs = async (call: ClusterCall, { resource, path, names }: Target) => {
+    const [described] = await call.admin.describeConfigs([resource])
+    return Object.entries(described?.configs ?? {}).map(([name, entry]) =>
+      call.resource(kind, [...path, name], {
+        ...names,
+        name,
+        value: entry.value,
+        is_default: entry.source === 'default',
+        is_read_only: entry.readOnly,
+        is_sensitive: entry.sensitive,
+        source: SOURCES[entry.source] ?? 'UNKNOWN',
+        synonyms: [],
+      }),
+    )
+  }
+
+  routes.add('GET ', { ...specOf('list', 'List configs', 's'), response: kind.list }, async (call) => {
+    const target = await findTarget(call)
+    return call.list(kind, target.path, await fetchConfigs(call, target))
+  })
+  routes.add('GET /:name', { ...specOf('get', 'Get a config'), response: kind.item }, async (call) => {
+    const configs = await fetchConfigs(call, await findTarget(call))
+    return found(
+      configs.find(({ name }) => name === call.params.name),
+      `Config ${call.params.name}`,
     )
   })
-  route(`GET ${prefix}/:name`, 'Get a config', async (call) => {
-    const [target, wanted] = [await targetOf(call), call.path.requiredText('name')]
-    return configBody(
-      call,
-      kind,
-      target,
-      ...found(
-        (await configsOf(call, target)).find(([name]) => name === wanted),
-        `Config ${wanted}`,
-      ),
-    )
-  })
-  route(`PUT ${prefix}/:name`, 'Set a config', async (call) =>
-    call.admin.alterConfigs([
-      {
-        ...(await targetOf(call)).resource,
-        set: { [call.path.requiredText('name')]: call.body().scalar('value') },
-      },
-    ]),
+  routes.add(
+    'PUT /:name',
+    { ...specOf('set', 'Set a config'), body: s.object({ value: s.scalar }) },
+    async (call) => {
+      const { resource } = await findTarget(call)
+      await call.admin.alterConfigs([{ ...resource, set: { [call.params.name]: call.body.value } }])
+    },
   )
-  route(`DELETE ${prefix}/:name`, 'Reset a config', async (call) =>
-    call.admin.alterConfigs([
-      { ...(await targetOf(call)).resource, delete: [call.path.requiredText('name')] },
-    ]),
-  )
-  // Two colons are the router's way to write one.
-  route(`POST ${prefix}::alter`, 'Change several configs at once', async (call) => {
-    const changes = Map.groupBy(
-      call.body().objects('data'),
-      (change) => change.choice('operation', ['SET', 'DELETE']) ?? 'SET',
-    )
-    const set = Object.fromEntries(
-      (changes.get('SET') ?? []).map((change) => [change.requiredText('name'), change.scalar('value')]),
-    )
-    const deleted = (changes.get('DELETE') ?? []).map((change) => change.requiredText('name'))
-    await call.admin.alterConfigs([{ ...(await targetOf(call)).resource, set, delete: deleted }], {
-      validateOnly: call.body().flag('validate_only'),
-    })
+  routes.add('DELETE /:name', specOf('reset', 'Reset a config'), async (call) => {
+    const { resource } = await findTarget(call)
+    await call.admin.alterConfigs([{ ...resource, delete: [call.params.name] }])
   })
+  routes.add(
+    'POST ::alter',
+    { ...specOf('alter', 'Change several configs at once', 's'), body: changes },
+    async (call) => {
+      const { data, validate_only: validateOnly } = call.body
+      const set = data.flatMap(({ name, operation, value }, index) =>
+        operation === 'SET' ? [[name, s.scalar.read(value, `data[${index}].value`)]] : [],
+      )
+      const deleted = data.filter(({ operation }) => operation === 'DELETE').map(({ name }) => name)
+
+      const { resource } = await findTarget(call)
+      await call.admin.alterConfigs([{ ...resource, set: Object.fromEntries(set), delete: deleted }], {
+        validateOnly,
+      })
+    },
+  )
 }
 
-export function addConfigRoutes(route: AddClusterRoute): void {
-  addRoutes(route, '/topics/:topic/configs', 'TopicConfig', ({ path }) => {
-    const name = path.requiredText('topic')
-    return {
+export function addConfigRoutes(routes: ClusterRoutes): void {
+  addRoutes(routes, {
+    name: 'TopicConfig',
+    prefix: '/topics/:topic/configs',
+    params: { topic: s.nonEmpty },
+    names: { topic_name: s.string },
+    findTarget: (_call, { topic: name }) => ({
       resource: { type: 'topic', name },
       path: ['topics', name, 'configs'],
       names: { topic_name: name },
-    }
+    }),
   })
-  addRoutes(route, '/brokers/:broker/configs', 'BrokerConfig', async (call) => {
-    const { id } = await brokerOf(call)
-    return {
-      resource: { type: 'broker', name: String(id) },
-      path: ['brokers', id, 'configs'],
-      names: { broker_id: id },
-    }
+  addRoutes(routes, {
+    name: 'BrokerConfig',
+    prefix: '/brokers/:broker/configs',
+    params: { broker: s.natural },
+    names: { broker_id: s.integer },
+    async findTarget(call, { broker }) {
+      const { id } = await fetchBroker(call, broker)
+      return {
+        resource: { type: 'broker', name: String(id) },
+        path: ['brokers', id, 'configs'],
+        names: { broker_id: id },
+      }
+    },
   })
-  addRoutes(route, '/broker-configs', 'ClusterConfig', () => ({
-    resource: { type: 'broker', name: '' },
-    path: ['broker-configs'],
-    names: { config_type: 'BROKER' },
-  }))
+  addRoutes(routes, {
+    name: 'ClusterConfig',
+    prefix: '/broker-configs',
+    params: {},
+    names: { config_type: s.string },
+    findTarget: () => ({
+      resource: { type: 'broker', name: '' },
+      path: ['broker-configs'],
+      names: { config_type: 'BROKER' },
+    }),
+  })
 }

@@ -9,10 +9,12 @@ export async function* splitObjects(chunks: AsyncIterable<Buffer>, bytesMax: num
   let parts: Buffer[] = []
   let size = 0
   let depth = 0
-  let [isInString, isEscaped] = [false, false]
+  let isInString = false
+  let isEscaped = false
   const checkSize = (): void => {
     if (size > bytesMax) throw restError('tooLarge', `A record has at most ${bytesMax} bytes.`)
   }
+
   for await (const chunk of chunks) {
     let start = 0
     for (let index = 0; index < chunk.length; index++) {

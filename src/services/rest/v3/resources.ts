@@ -1,23 +1,56 @@
 /** The envelope of v3: every resource has a kind, its own URL, and links to related ones. */
 import { AdminError } from '../../../client/admin/batch.ts'
+import type { Routes } from '../../common/http/api/routes.ts'
+import * as s from '../../common/http/api/schema.ts'
 import { restError } from '../errors.ts'
-import type { AddRoute, Call, Method } from '../router.ts'
+import type { Call } from '../router.ts'
 
 type Path = readonly (string | number)[]
+
+const envelope = {
+  kind: s.string,
+  metadata: s.named('ResourceMetadata', s.object({ self: s.string, resource_name: s.optional(s.string) })),
+  cluster_id: s.string,
+}
+const listEnvelope = {
+  kind: s.string,
+  metadata: s.named('ListMetadata', s.object({ self: s.string, next: s.nullable(s.string) })),
+}
+
+export const link = s.named('Link', s.object({ related: s.string }))
+
+/** One kind of resource: the schemas of an item and of a list. */
+export function kindOf<Of extends s.Fields>(name: string, fields: Of) {
+  const kind = `Kafka${name}`
+  const item = s.named(kind, s.object({ ...envelope, ...fields })) as s.Schema as s.Schema<Resource<Of>>
+  return {
+    kind,
+    fields,
+    item,
+    list: s.named(`${kind}List`, s.object({ ...listEnvelope, data: s.array(item) })),
+  }
+}
+
+type Resource<Of> = s.InferFields<typeof envelope> & s.InferFields<Of>
+
+export interface Kind<Of> {
+  readonly kind: string
+  readonly fields: Of
+}
 
 export interface ClusterCall extends Call {
   readonly clusterId: string
   /** `path` is relative to the cluster. */
-  resource(kind: string, path: Path, fields: object): object
-  list(kind: string, path: Path, data: readonly object[]): object
-  link(...path: Path): { readonly related: string }
+  resource<Of>(kind: Kind<Of>, path: Path, fields: NoInfer<s.InferFields<Of>>): Resource<Of>
+  list<Item>(
+    kind: Kind<unknown>,
+    path: Path,
+    data: readonly Item[],
+  ): s.InferFields<typeof listEnvelope> & { data: readonly Item[] }
+  link(...path: Path): s.Infer<typeof link>
 }
 
-export type AddClusterRoute = (
-  route: `${Method} ${string}`,
-  summary: string,
-  handler: (call: ClusterCall) => unknown,
-) => void
+export type ClusterRoutes = Routes<ClusterCall, '/v3/clusters/:cluster'>
 
 /** The original's resource names have the singular of each collection. */
 function crnOf(clusterId: string, path: Path): string {
@@ -33,14 +66,14 @@ export function clusterCall(call: Call, clusterId: string): ClusterCall {
   return {
     ...call,
     clusterId,
-    resource: (kind, path, fields) => ({
-      kind: `Kafka${kind}`,
+    resource: ({ kind }, path, fields) => ({
+      kind,
       metadata: { self: urlOf(path), resource_name: crnOf(clusterId, path) },
       cluster_id: clusterId,
       ...fields,
     }),
-    list: (kind, path, data) => ({
-      kind: `Kafka${kind}List`,
+    list: ({ kind }, path, data) => ({
+      kind: `${kind}List`,
       metadata: { self: urlOf(path), next: null },
       data,
     }),
@@ -54,17 +87,16 @@ export function clusterIdLookup(): (call: Call) => Promise<string> {
   return async ({ admin }) => (known ??= (await admin.describeCluster()).clusterId) ?? ''
 }
 
-export function clusterRouter(
-  route: AddRoute,
-  clusterIdOf: (call: Call) => Promise<string>,
-): AddClusterRoute {
-  return (text, summary, handler) =>
-    route(text.replace(' ', ' /v3/clusters/:cluster') as Parameters<AddRoute>[0], summary, async (call) => {
-      const clusterId = await clusterIdOf(call)
-      if (call.path.text('cluster') !== clusterId)
-        throw restError('notFound', `Cluster cannot be found. This proxy serves ${clusterId}.`)
-      return await handler(clusterCall(call, clusterId))
-    })
+export function clusterRoutes(
+  routes: Routes<Call>,
+  fetchClusterId: (call: Call) => Promise<string>,
+): ClusterRoutes {
+  return routes.under('/v3/clusters/:cluster').around<ClusterCall>(async (call, next) => {
+    const clusterId = await fetchClusterId(call)
+    if ((call.request.params as { cluster: string }).cluster !== clusterId)
+      throw restError('notFound', `Cluster cannot be found. This proxy serves ${clusterId}.`)
+    return await next(clusterCall(call, clusterId))
+  })
 }
 
 export function found<Item>(item: Item | undefined, what: string): Item {

@@ -1,17 +1,46 @@
 /** v3: topics, partitions and replicas. */
 import type { NewTopic, PartitionDetails, TopicDetails } from '../../../client/admin/topics.ts'
-import type { Fields } from '../input.ts'
-import { partitionOf, topicOf } from '../router.ts'
-import { type AddClusterRoute, type ClusterCall, found, succeededOnly } from './resources.ts'
+import * as s from '../../common/http/api/schema.ts'
+import { fetchPartition, fetchTopic, ofPartition } from '../router.ts'
+import { type ClusterCall, type ClusterRoutes, found, kindOf, link, succeededOnly } from './resources.ts'
 
 type Partition = PartitionDetails & { readonly topic: string }
+
+const TOPIC = kindOf('Topic', {
+  topic_name: s.string,
+  is_internal: s.boolean,
+  replication_factor: s.integer,
+  partitions_count: s.integer,
+  partitions: link,
+  configs: link,
+})
+const position = { topic_name: s.string, partition_id: s.integer }
+const PARTITION = kindOf('Partition', { ...position, leader: s.nullable(link), replicas: link })
+const REPLICA = kindOf('Replica', {
+  ...position,
+  broker_id: s.integer,
+  is_leader: s.boolean,
+  is_in_sync: s.boolean,
+  broker: link,
+})
+
+const countOrDefault = s.described("-1 is the broker's default.", s.withDefault(s.between(-1), -1))
+const assignment = s.object({ partition_id: s.withDefault(s.natural, 0), broker_ids: s.array(s.integer) })
+const newTopic = s.object({
+  topic_name: s.nonEmpty,
+  partitions_count: countOrDefault,
+  replication_factor: countOrDefault,
+  replicas_assignments: s.withDefault(s.array(assignment), []),
+  configs: s.withDefault(s.array(s.object({ name: s.nonEmpty, value: s.optional(s.scalar) })), []),
+  validate_only: s.withDefault(s.boolean, false),
+})
 
 function topicBody(
   { resource, link }: ClusterCall,
   name: string,
   layout: { partitions: number; replicationFactor: number; isInternal?: boolean },
-): object {
-  return resource('Topic', ['topics', name], {
+) {
+  return resource(TOPIC, ['topics', name], {
     topic_name: name,
     is_internal: layout.isInternal ?? false,
     replication_factor: layout.replicationFactor,
@@ -21,17 +50,14 @@ function topicBody(
   })
 }
 
-function describedBody(call: ClusterCall, { name, isInternal, partitions }: TopicDetails): object {
-  return topicBody(call, name, {
-    isInternal,
-    partitions: partitions.length,
-    replicationFactor: partitions[0]?.replicas.length ?? 0,
-  })
+function describedBody(call: ClusterCall, { name, isInternal, partitions }: TopicDetails) {
+  const replicationFactor = partitions[0]?.replicas.length ?? 0
+  return topicBody(call, name, { isInternal, partitions: partitions.length, replicationFactor })
 }
 
-function partitionBody({ resource, link }: ClusterCall, { topic, partition, leader }: Partition): object {
+function partitionBody({ resource, link }: ClusterCall, { topic, partition, leader }: Partition) {
   const path = ['topics', topic, 'partitions', partition]
-  return resource('Partition', path, {
+  return resource(PARTITION, path, {
     topic_name: topic,
     partition_id: partition,
     leader: leader === null ? null : link(...path, 'replicas', leader),
@@ -43,8 +69,8 @@ function replicaBody(
   { resource, link }: ClusterCall,
   { topic, partition, leader, isr }: Partition,
   broker: number,
-): object {
-  return resource('Replica', ['topics', topic, 'partitions', partition, 'replicas', broker], {
+) {
+  return resource(REPLICA, ['topics', topic, 'partitions', partition, 'replicas', broker], {
     topic_name: topic,
     partition_id: partition,
     broker_id: broker,
@@ -54,81 +80,107 @@ function replicaBody(
   })
 }
 
-function newTopicOf(body: Fields): NewTopic {
-  const [partitions, replicationFactor] = [
-    body.integer('partitions_count', -1),
-    body.integer('replication_factor', -1),
-  ]
-  const assignments = body
-    .objects('replicas_assignments')
-    .sort((a, b) => a.requiredInteger('partition_id') - b.requiredInteger('partition_id'))
-  const configs = body.objects('configs').filter((config) => config.raw('value') !== null)
+function newTopicOf(body: s.Infer<typeof newTopic>): NewTopic {
+  const { partitions_count: partitions, replication_factor: replicationFactor } = body
+  const assignments = body.replicas_assignments.toSorted((a, b) => a.partition_id - b.partition_id)
+  const configs = body.configs.flatMap(({ name, value }) => (value === undefined ? [] : [[name, value]]))
   return {
-    name: body.requiredText('topic_name'),
-    ...(partitions !== undefined && partitions >= 0 && { partitions }),
-    ...(replicationFactor !== undefined && replicationFactor >= 0 && { replicationFactor }),
-    ...(assignments.length > 0 && { replicas: assignments.map((one) => one.list('broker_ids') as number[]) }),
-    configs: Object.fromEntries(
-      configs.map((config) => [config.requiredText('name'), config.scalar('value')]),
-    ),
+    name: body.topic_name,
+    ...(partitions >= 0 && { partitions }),
+    ...(replicationFactor >= 0 && { replicationFactor }),
+    ...(assignments.length > 0 && { replicas: assignments.map((one) => one.broker_ids) }),
+    configs: Object.fromEntries(configs),
   }
 }
 
-export function addTopicRoutes(route: AddClusterRoute): void {
-  route('GET /topics', 'List topics', async (call) => {
-    const topics = await call.admin
-      .describeTopics(await call.admin.listTopics())
-      .catch(succeededOnly<TopicDetails>)
-    return call.list(
-      'Topic',
-      ['topics'],
-      topics.map((topic) => describedBody(call, topic)),
-    )
-  })
-  route('POST /topics', 'Create a topic', async (call) => {
-    const [topic, validateOnly] = [newTopicOf(call.body()), call.body().flag('validate_only')]
-    const [created] = await call.admin.createTopics([topic], { validateOnly })
-    if (!validateOnly) call.reply.code(201).header('location', call.link('topics', topic.name).related)
-    return topicBody(call, topic.name, found(created, `Topic ${topic.name}`))
-  })
-  route('GET /topics/:topic', 'Describe a topic', async (call) => describedBody(call, await topicOf(call)))
-  route('PATCH /topics/:topic', 'Add partitions', async (call) => {
-    await call.admin.createPartitions([
-      { topic: call.path.requiredText('topic'), count: call.body().requiredInteger('partitions_count') },
-    ])
-    return describedBody(call, await topicOf(call))
-  })
-  route('DELETE /topics/:topic', 'Delete a topic', ({ admin, path }) =>
-    admin.deleteTopics([path.requiredText('topic')]),
+function addPartitionRoutes(routes: ClusterRoutes): void {
+  const partitions = routes.under('/topics/:topic/partitions')
+  partitions.add(
+    'GET ',
+    { id: 'listPartitions', summary: 'List partitions', response: PARTITION.list },
+    async (call) => {
+      const { name: topic, partitions } = await fetchTopic(call)
+      const data = partitions.map((one) => partitionBody(call, { ...one, topic }))
+      return call.list(PARTITION, ['topics', topic, 'partitions'], data)
+    },
   )
-  route('GET /topics/:topic/partitions', 'List partitions', async (call) => {
-    const { name: topic, partitions } = await topicOf(call)
-    return call.list(
-      'Partition',
-      ['topics', topic, 'partitions'],
-      partitions.map((one) => partitionBody(call, { ...one, topic })),
-    )
-  })
-  route('GET /topics/:topic/partitions/:partition', 'Describe a partition', async (call) =>
-    partitionBody(call, await partitionOf(call)),
+  partitions.add(
+    'GET /:partition',
+    { id: 'getPartition', summary: 'Describe a partition', ...ofPartition, response: PARTITION.item },
+    async (call) => partitionBody(call, await fetchPartition(call)),
   )
-  route('GET /topics/:topic/partitions/:partition/replicas', 'List replicas', async (call) => {
-    const one = await partitionOf(call)
-    return call.list(
-      'Replica',
-      ['topics', one.topic, 'partitions', one.partition, 'replicas'],
-      one.replicas.map((broker) => replicaBody(call, one, broker)),
-    )
-  })
-  route('GET /topics/:topic/partitions/:partition/replicas/:broker', 'Describe a replica', async (call) => {
-    const [one, wanted] = [await partitionOf(call), call.path.requiredInteger('broker')]
-    return replicaBody(
-      call,
-      one,
-      found(
-        one.replicas.find((broker) => broker === wanted),
-        `Replica ${wanted}`,
-      ),
-    )
-  })
+  partitions.add(
+    'GET /:partition/replicas',
+    { id: 'listReplicas', summary: 'List replicas', ...ofPartition, response: REPLICA.list },
+    async (call) => {
+      const one = await fetchPartition(call)
+      const data = one.replicas.map((broker) => replicaBody(call, one, broker))
+      return call.list(REPLICA, ['topics', one.topic, 'partitions', one.partition, 'replicas'], data)
+    },
+  )
+  partitions.add(
+    'GET /:partition/replicas/:broker',
+    {
+      id: 'getReplica',
+      summary: 'Describe a replica',
+      params: { partition: s.natural, broker: s.natural },
+      response: REPLICA.item,
+    },
+    async (call) => {
+      const one = await fetchPartition(call)
+      const broker = one.replicas.find((id) => id === call.params.broker)
+      return replicaBody(call, one, found(broker, `Replica ${call.params.broker}`))
+    },
+  )
+}
+
+export function addTopicRoutes(routes: ClusterRoutes): void {
+  routes.add(
+    'GET /topics',
+    { id: 'listTopics', summary: 'List topics', response: TOPIC.list },
+    async (call) => {
+      const names = await call.admin.listTopics()
+      const topics = await call.admin.describeTopics(names).catch(succeededOnly<TopicDetails>)
+      const data = topics.map((topic) => describedBody(call, topic))
+      return call.list(TOPIC, ['topics'], data)
+    },
+  )
+  routes.add(
+    'POST /topics',
+    {
+      id: 'createTopic',
+      summary: 'Create a topic',
+      body: newTopic,
+      response: TOPIC.item,
+      statuses: [200, 201],
+    },
+    async (call) => {
+      const { topic_name: name, validate_only: validateOnly } = call.body
+      const [created] = await call.admin.createTopics([newTopicOf(call.body)], { validateOnly })
+      if (!validateOnly) call.reply.code(201).header('location', call.link('topics', name).related)
+      return topicBody(call, name, found(created, `Topic ${name}`))
+    },
+  )
+  routes.add(
+    'GET /topics/:topic',
+    { id: 'getTopic', summary: 'Describe a topic', response: TOPIC.item },
+    async (call) => describedBody(call, await fetchTopic(call)),
+  )
+  routes.add(
+    'PATCH /topics/:topic',
+    {
+      id: 'addPartitions',
+      summary: 'Add partitions',
+      body: s.object({ partitions_count: s.natural }),
+      response: TOPIC.item,
+    },
+    async (call) => {
+      await call.admin.createPartitions([{ topic: call.params.topic, count: call.body.partitions_count }])
+      return describedBody(call, await fetchTopic(call))
+    },
+  )
+  routes.add('DELETE /topics/:topic', { id: 'deleteTopic', summary: 'Delete a topic' }, ({ admin, params }) =>
+    admin.deleteTopics([params.topic]),
+  )
+  addPartitionRoutes(routes)
 }

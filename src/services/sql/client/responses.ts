@@ -20,9 +20,9 @@ export interface TextRow {
 
 /** A piece of a statement's response. Text is a list of lines. */
 export type Section =
-  | { readonly title?: string; readonly lines: readonly string[] }
+  | { readonly title?: string | undefined; readonly lines: readonly string[] }
   | {
-      readonly title?: string
+      readonly title?: string | undefined
       readonly columns: readonly string[]
       readonly rows: readonly (readonly string[])[]
     }

@@ -10,6 +10,7 @@ interface Operation {
   readonly summary: string
   readonly params?: s.Fields
   readonly query?: s.Fields
+  readonly headers?: s.Fields
   readonly body?: s.Schema
   readonly response?: s.Schema
   readonly statuses: readonly number[]
@@ -40,19 +41,22 @@ function contentOf({ json }: s.Schema, mediaTypes: readonly string[] = ['applica
   return Object.fromEntries(mediaTypes.map((type) => [type, { schema: json }]))
 }
 
+function parametersOf(fields: s.Fields, place: string): object[] {
+  return Object.entries(fields).map(([name, { json, isOptional }]) => ({
+    name,
+    in: place,
+    required: !isOptional,
+    schema: json,
+  }))
+}
+
 export function describeOperation(url: string, operation: Operation): object {
-  const { params = {}, query = {}, body, response, error = errorBody } = operation
+  const { params = {}, query = {}, headers = {}, body, response, error = errorBody } = operation
   const inPath = [...url.matchAll(PATH_PARAMETER)].map(([, name = '']) => ({
     name,
     in: 'path',
     required: true,
     schema: (params[name] ?? s.string).json,
-  }))
-  const inQuery = Object.entries(query).map(([name, { json, isOptional }]) => ({
-    name,
-    in: 'query',
-    required: !isOptional,
-    schema: json,
   }))
 
   const successes = operation.statuses.map((status) => {
@@ -64,7 +68,7 @@ export function describeOperation(url: string, operation: Operation): object {
   return {
     operationId: operation.id,
     summary: operation.summary,
-    parameters: [...inPath, ...inQuery],
+    parameters: [...inPath, ...parametersOf(query, 'query'), ...parametersOf(headers, 'header')],
     requestBody: body && { required: !body.isOptional, content: contentOf(body, operation.consumes) },
     responses: { ...Object.fromEntries(successes), default: failure },
   }

@@ -16,6 +16,8 @@ export interface RouteSpec {
   /** The path's other parameters are strings. */
   readonly params?: s.Fields
   readonly query?: s.Fields
+  /** They are only documented. */
+  readonly headers?: s.Fields
   readonly body?: s.Schema
   /** Omit it if the response has no body. For a stream, it describes one item. */
   readonly response?: s.Schema
@@ -54,7 +56,7 @@ export class Verbatim {
 }
 
 /** The result of a handler that has responded through `reply`, for example with a stream. */
-export const RESPONDED: unique symbol = Symbol('responded')
+export const RESPONDED = { hasResponded: true } as const
 
 export interface Exchange {
   readonly request: FastifyRequest

@@ -5,7 +5,7 @@
  * booleans may be strings, choices ignore case, and unknown fields are ignored. JSON Schema validators cannot be configured to
  * do that, and without its validator a schema library would only replace the object literals here.
  */
-import { JsonNumber } from '../../../../serde/json.ts'
+import { JsonNumber } from '../../../../serde/json-number.ts'
 
 export type JsonSchema = Readonly<Record<string, unknown>>
 
@@ -216,6 +216,11 @@ export function withDefault<Value>(schema: Schema<Value>, preset: NoInfer<Value>
 
 export function optional<Value>(schema: Schema<Value>): Optional<Value> {
   return { ...withDefault<Value | undefined>(schema, undefined), mayBeUndefined: true }
+}
+
+/** An object that a request may omit, which counts as an empty one. */
+export function omissible<Value>(schema: Schema<Value>): Schema<Value> {
+  return { ...rewritten((value) => value ?? {}, schema), isOptional: true }
 }
 
 /** A response always has the field. A request may omit it. */

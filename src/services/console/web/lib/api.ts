@@ -1,12 +1,7 @@
 /** Calls the console's API, and keeps the session. */
 import { keepPreviousData, QueryClient, type UseQueryResult, useQuery } from '@tanstack/react-query'
-import {
-  type Commands,
-  CSRF_HEADER,
-  type LoginInput,
-  type Queries,
-  STALE_CSRF_TOKEN,
-} from '../../api/endpoints.ts'
+import { CSRF_HEADER, STALE_CSRF_TOKEN } from '../../api/constants.ts'
+import type { Commands, LoginInput, Queries } from '../../api/endpoints.ts'
 import type { Feature, SessionView } from '../../api/views.ts'
 import { createStore } from './store.ts'
 
@@ -115,7 +110,7 @@ export function useApi<Name extends keyof Queries>(
   })
 }
 
-export function useFeatures(): UseQueryResult<Feature[]> {
+export function useFeatures(): UseQueryResult<readonly Feature[]> {
   return useApi('features', {}, { refreshMs: false })
 }
 

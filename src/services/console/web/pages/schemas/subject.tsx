@@ -1,6 +1,7 @@
 /** The page of one subject: its versions, and the differences between two. */
 import { Plus, Settings2, Trash } from 'lucide-react'
-import { COMPATIBILITY_LEVELS, type SchemaVersion } from '../../../api/views.ts'
+import { COMPATIBILITY_LEVELS } from '../../../api/constants.ts'
+import type { SchemaVersion } from '../../../api/views.ts'
 import { command, useApi } from '../../lib/api.ts'
 import { count, UNKNOWN } from '../../lib/format.ts'
 import { navigate, useParameter } from '../../lib/location.ts'
