@@ -28,8 +28,9 @@ import { parseExactJson } from './converters/exact-json.ts'
 import { loadPluginPath } from './plugins/plugin-path.ts'
 import { Plugins } from './plugins/plugins.ts'
 import { Connectors } from './rest/connectors.ts'
-import { Router } from './rest/router.ts'
-import { addRoutes, creationOf } from './rest/routes.ts'
+import { createRouter } from './rest/router.ts'
+import { addRoutes } from './rest/routes.ts'
+import { type Creation, readCreation } from './rest/schemas.ts'
 import { ConnectMetrics } from './runtime/metrics.ts'
 import { NO_ASSIGNMENT, Worker } from './runtime/worker.ts'
 import type { WorkerContext } from './runtime/worker-context.ts'
@@ -47,7 +48,7 @@ function mapError(error: unknown): HttpError | null {
   return null
 }
 
-async function connectionsOf(context: ServiceContext) {
+async function loadConnections(context: ServiceContext) {
   const connection = await kafkaConnection(context, '')
   const inherited = { ...context, connection }
   const connections = {
@@ -70,13 +71,13 @@ async function checkConverters({ converters }: WorkerConfig, plugins: Plugins): 
   }
 }
 
-function readConnectorFile(path: string): ReturnType<typeof creationOf> {
+function readConnectorFile(path: string): Creation {
   const text = decodeProperties(readConfigFile(path)).replace(/^\uFEFF/, '')
   const parsed =
     path.endsWith('.json') || /^\s*\{/.test(text)
       ? (parseExactJson(text) as Record<string, unknown>)
       : Object.fromEntries(parseProperties(text).map(({ key, value }) => [key, value]))
-  return creationOf(typeof parsed?.config === 'object' ? parsed : { name: parsed?.name, config: parsed })
+  return readCreation(typeof parsed?.config === 'object' ? parsed : { name: parsed?.name, config: parsed })
 }
 
 /** A standalone worker leads for as long as it runs, and has every task. */
@@ -99,7 +100,7 @@ export function startConnect(service: ServiceContext): Promise<RunningService> {
   return runService(async (resources) => {
     const { log, world } = service
     const config = workerConfigOf(service.config)
-    const { connection, connections } = await connectionsOf(service)
+    const { connection, connections } = await loadConnections(service)
     const cluster = resources.add(world.connect({ ...connection, clientId: 'sluice-connect' }))
     const client = new Client(cluster)
     // Tasks have waited for their own writes, and the cluster may be down.
@@ -144,7 +145,10 @@ export function startConnect(service: ServiceContext): Promise<RunningService> {
     let worker: Worker | null = null
     const forwarder = new Forwarder(world.http, server.listener)
     acceptJson(server.app, /^application\/json\b/, parseExactJson)
-    addRoutes(new Router(server.app, context, forwarder, () => worker?.assignment ?? NO_ASSIGNMENT), context)
+    addRoutes(
+      createRouter(server.app, context, forwarder, () => worker?.assignment ?? NO_ASSIGNMENT),
+      context,
+    )
     const bound = await server.listen()
     const url = new URL(bound.url)
     url.hostname = config.advertisedHost || url.hostname

@@ -4,8 +4,7 @@ import { ClientError } from '../../../client/client-error.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { pause, timeoutSignal } from '../../../runtime/waiting.ts'
 import { HttpError } from '../../common/http/errors.ts'
-import { isObject } from '../../common/http/json-body.ts'
-import { isStruct, type SourceConnector, type SourceOffset } from '../api/index.ts'
+import type { SourceConnector } from '../api/index.ts'
 import { type ConnectorConfig, inspectConnector, requireValid } from '../config/connector-config.ts'
 import { fenceOldTasks } from '../runtime/connector-runner.ts'
 import type { WorkerContext } from '../runtime/worker-context.ts'
@@ -16,12 +15,15 @@ const TIMEOUT_MS = 30_000
 const STATUS_POLL_MS = 20
 const TASK_STATUS = 'status-task-'
 
-async function configOf(worker: WorkerContext, { properties }: StoredConnector): Promise<ConnectorConfig> {
+async function loadStoredConfig(
+  worker: WorkerContext,
+  { properties }: StoredConnector,
+): Promise<ConnectorConfig> {
   return requireValid(await inspectConnector((await worker.providers.resolve(properties)).properties, worker))
 }
 
 export async function listOffsets(worker: WorkerContext, stored: StoredConnector): Promise<OffsetEntry[]> {
-  const { plugin, consumer } = await configOf(worker, stored)
+  const { plugin, consumer } = await loadStoredConfig(worker, stored)
   if (plugin.type === 'source') {
     await worker.offsetLog.catchUp(timeoutSignal(worker.world.clock, TIMEOUT_MS))
     return worker.offsets.list(stored.name)
@@ -32,20 +34,6 @@ export async function listOffsets(worker: WorkerContext, stored: StoredConnector
       offset: { kafka_offset: offset },
     }),
   )
-}
-
-export function offsetEntriesOf(body: unknown): OffsetEntry[] {
-  const isFlat = (value: unknown): value is SourceOffset =>
-    isStruct(value) && Object.values(value).every((field) => field === null || typeof field !== 'object')
-  const entries = isObject(body) ? body.offsets : undefined
-  if (!Array.isArray(entries) || entries.length === 0)
-    throw new HttpError(400, 'Partitions / offsets need to be provided for an alter offsets request')
-  if (!entries.every((entry) => isFlat(entry?.partition) && (entry.offset == null || isFlat(entry.offset))))
-    throw new HttpError(
-      400,
-      'Each entry needs a "partition" and an "offset", whose fields are strings, numbers or booleans.',
-    )
-  return entries.map(({ partition, offset = null }) => ({ partition, offset }))
 }
 
 /** A task that is still stopping would overwrite the new offsets. A dead worker's status stays, so the wait is limited. */
@@ -123,7 +111,7 @@ export async function alterOffsets(
   }
 
   requireStopped()
-  const { plugin, config, consumer } = await configOf(worker, stored)
+  const { plugin, config, consumer } = await loadStoredConfig(worker, stored)
   await awaitStoppedTasks(worker, name)
   if (plugin.type === 'sink') return await alterSinkOffsets(worker, consumer.groupId ?? '', entries)
 

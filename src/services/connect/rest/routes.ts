@@ -1,195 +1,244 @@
 /** Kafka Connect's REST API. */
 import { SOFTWARE_VERSION } from '../../../protocol/software-version.ts'
+import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
-import { isObject } from '../../common/http/json-body.ts'
-import { keysOf } from '../api/config.ts'
+import { keysOf, type Properties } from '../api/config.ts'
 import { kindOf } from '../plugins/plugins.ts'
 import type { WorkerContext } from '../runtime/worker-context.ts'
-import type { TargetState } from '../storage/config-state.ts'
 import { Connectors } from './connectors.ts'
-import { alterOffsets, listOffsets, offsetEntriesOf } from './offsets.ts'
+import { alterOffsets, listOffsets } from './offsets.ts'
 import type { Router } from './router.ts'
-import { describeKey, describeValidation, propertiesOf, validateConnector } from './validation.ts'
+import * as api from './schemas.ts'
+import { describeKey, describeValidation, validateConnector } from './validation.ts'
 
-const INITIAL_STATES = new Map<string, TargetState>([
-  ['RUNNING', 'STARTED'],
-  ['PAUSED', 'PAUSED'],
-  ['STOPPED', 'STOPPED'],
-])
+/** A text that is no number names an unknown task, which is not a bad request. */
+const TASK = { task: s.custom(s.natural.json, 'a task', String) }
 
-/** The body of `POST /connectors`, which is also the format of a standalone worker's JSON files. */
-export function creationOf(body: unknown) {
-  if (!isObject(body)) throw new HttpError(400, 'Expected a JSON object with "name" and "config".')
-  const state = INITIAL_STATES.get(String(body.initial_state ?? 'RUNNING').toUpperCase())
-  if (state === undefined) throw new HttpError(400, 'initial_state must be RUNNING, PAUSED or STOPPED.')
-  if (typeof body.name !== 'string') throw new HttpError(400, 'The connector needs a "name".')
-  return { name: body.name.trim(), properties: propertiesOf(body.config), state }
+function addConnectorRoutes(
+  { reads, writes }: Router,
+  connectors: Connectors,
+  { configs }: WorkerContext,
+): void {
+  const expand = s.withDefault(s.described('status, info or both', s.array(s.string)), [])
+  reads.add(
+    'GET /connectors',
+    { id: 'listConnectors', summary: 'List the connectors', query: { expand }, response: api.connectorList },
+    async ({ query }) => {
+      if (query.expand.length === 0) return [...configs.connectors.keys()]
+      const expanded = [...configs.connectors.values()].map(async (stored) => [
+        stored.name,
+        {
+          ...(query.expand.includes('status') && { status: connectors.status(stored) }),
+          ...(query.expand.includes('info') && { info: await connectors.info(stored) }),
+        },
+      ])
+      return Object.fromEntries(await Promise.all(expanded))
+    },
+  )
+  writes.add(
+    'POST /connectors',
+    {
+      id: 'createConnector',
+      summary: 'Create a connector',
+      body: api.creation,
+      response: api.connector,
+      statuses: [201],
+    },
+    async ({ body, term }) => (await connectors.put(term, body.name, body.properties, body.state)).info,
+  )
+  reads.add(
+    'GET /connectors/:name',
+    { id: 'getConnector', summary: 'Describe a connector', response: api.connector },
+    ({ params }) => connectors.info(connectors.get(params.name)),
+  )
+  writes.add(
+    'DELETE /connectors/:name',
+    { id: 'deleteConnector', summary: 'Delete a connector, but not its offsets' },
+    ({ params, term }) => connectors.remove(term, params.name),
+  )
+  reads.add(
+    'GET /connectors/:name/tasks',
+    { id: 'listTasks', summary: 'List its tasks and their configs', response: s.array(api.task) },
+    ({ params }) => connectors.tasks(connectors.get(params.name)),
+  )
 }
 
-function addConfigRoutes(router: Router, connectors: Connectors, { configs }: WorkerContext): void {
-  router.read('GET /connectors', 'List the connectors', async ({ query }) => {
-    const expand = query.getAll('expand')
-    if (expand.length === 0) return [...configs.connectors.keys()]
-    const expanded = new Map<string, object>()
-    for (const stored of [...configs.connectors.values()])
-      expanded.set(stored.name, {
-        ...(expand.includes('status') && { status: connectors.status(stored) }),
-        ...(expand.includes('info') && { info: await connectors.info(stored) }),
-      })
-    return expanded
-  })
-  router.write('POST /connectors', 'Create a connector', async ({ body, reply }, term) => {
-    const { name, properties, state } = creationOf(body)
-    const { info } = await connectors.put(term, name, properties, state)
-    reply.code(201)
-    return info
-  })
-  router.read('GET /connectors/:name', 'Describe a connector', ({ name }) =>
-    connectors.info(connectors.get(name)),
-  )
-  router.read(
+function addConfigRoutes({ reads, writes }: Router, connectors: Connectors): void {
+  reads.add(
     'GET /connectors/:name/config',
-    'Get its config',
-    async ({ name }) => (await connectors.info(connectors.get(name))).config,
+    { id: 'getConfig', summary: 'Get its config', response: api.config },
+    async ({ params }) => (await connectors.info(connectors.get(params.name))).config,
   )
-  router.write(
+  writes.add(
     'PUT /connectors/:name/config',
-    'Create a connector or replace its config',
-    async ({ name, body, reply }, term) => {
-      const { isNew, info } = await connectors.put(term, name, propertiesOf(body))
-      reply.code(isNew ? 201 : 200)
+    {
+      id: 'putConfig',
+      summary: 'Create a connector or replace its config',
+      body: api.newConfig,
+      response: api.connector,
+      statuses: [200, 201],
+    },
+    async ({ params, body, reply, term }) => {
+      const { isNew, info } = await connectors.put(term, params.name, body)
+      if (isNew) reply.code(201)
       return info
     },
   )
-  router.write(
+  writes.add(
     'PATCH /connectors/:name/config',
-    'Change some configs; null removes one',
-    async ({ name, body }, term) => {
-      propertiesOf(body)
-      return (
-        await connectors.put(
-          term,
-          name,
-          propertiesOf({ ...connectors.get(name).properties, ...(body as object) }),
-        )
-      ).info
+    {
+      id: 'patchConfig',
+      summary: 'Change some configs; null removes one',
+      body: api.configChanges,
+      response: api.connector,
     },
-  )
-  router.write(
-    'DELETE /connectors/:name',
-    'Delete a connector, but not its offsets',
-    async ({ name, reply }, term) => {
-      await connectors.remove(term, name)
-      reply.code(204)
+    async ({ params: { name }, body, term }) => {
+      const properties = api.readProperties({ ...connectors.get(name).properties, ...body })
+      return (await connectors.put(term, name, properties)).info
     },
-  )
-  router.read('GET /connectors/:name/tasks', 'List its tasks and their configs', ({ name }) =>
-    connectors.tasks(connectors.get(name)),
   )
 }
 
-function addStateRoutes(router: Router, connectors: Connectors, { statuses }: WorkerContext): void {
-  router.read('GET /connectors/:name/status', 'Get its state', ({ name }) =>
-    connectors.status(connectors.get(name)),
+function addStateRoutes({ reads, writes }: Router, connectors: Connectors): void {
+  reads.add(
+    'GET /connectors/:name/status',
+    { id: 'getStatus', summary: 'Get its state', response: api.status },
+    ({ params }) => connectors.status(connectors.get(params.name)),
   )
-  router.read('GET /connectors/:name/tasks/:task/status', "Get a task's state", ({ name, params }) => {
-    const status = connectors.status(connectors.get(name)).tasks.find(({ id }) => String(id) === params.task)
-    if (status === undefined) throw new HttpError(404, `No status found for task ${name}-${params.task}`)
-    return status
-  })
+  reads.add(
+    'GET /connectors/:name/tasks/:task/status',
+    { id: 'getTaskStatus', summary: "Get a task's state", params: TASK, response: api.taskStatus },
+    ({ params: { name, task } }) => {
+      const status = connectors.status(connectors.get(name)).tasks.find(({ id }) => String(id) === task)
+      if (status === undefined) throw new HttpError(404, `No status found for task ${name}-${task}`)
+      return status
+    },
+  )
+
   for (const [verb, state, status] of [
     ['pause', 'PAUSED', 202],
     ['resume', 'STARTED', 202],
     ['stop', 'STOPPED', 204],
   ] as const)
-    router.write(
+    writes.add(
       `PUT /connectors/:name/${verb}`,
-      `Set the target state to ${state}`,
-      async ({ name, reply }, term) => {
-        await connectors.setTargetState(term, name, state)
-        reply.code(status)
-      },
+      { id: `${verb}Connector`, summary: `Set the target state to ${state}`, statuses: [status] },
+      ({ params, term }) => connectors.setTargetState(term, params.name, state),
     )
-  router.write(
+
+  writes.add(
     'POST /connectors/:name/restart',
-    'Restart a connector',
-    async ({ name, query, reply }, term) => {
-      const includeTasks = query.get('includeTasks')?.toLowerCase() === 'true'
-      const onlyFailed = query.get('onlyFailed')?.toLowerCase() === 'true'
-      const status = await connectors.restart(term, { connector: name, includeTasks, onlyFailed })
-      reply.code(includeTasks || onlyFailed ? 202 : 204)
-      return includeTasks || onlyFailed ? status : undefined
+    {
+      id: 'restartConnector',
+      summary: 'Restart a connector',
+      query: { includeTasks: s.flag, onlyFailed: s.flag },
+      response: api.status,
+      statuses: [202, 204],
+    },
+    async ({ params, query, reply, term }) => {
+      const status = await connectors.restart(term, { connector: params.name, ...query })
+      if (!query.includeTasks && !query.onlyFailed) reply.code(204)
+      return status
     },
   )
-  router.write(
+  writes.add(
     'POST /connectors/:name/tasks/:task/restart',
-    'Restart a task',
-    async ({ name, params, reply }, term) => {
+    { id: 'restartTask', summary: 'Restart a task', params: TASK },
+    async ({ params: { name, task }, term }) => {
       await connectors.restart(term, {
         connector: name,
-        task: Number(params.task),
+        task: Number(task),
         includeTasks: true,
         onlyFailed: false,
       })
-      reply.code(204)
     },
   )
-  router.read('GET /connectors/:name/topics', 'List the topics that it has used', ({ name }) => ({
-    [name]: { topics: [...statuses.topicsOf(name)] },
-  }))
-  router.write('PUT /connectors/:name/topics/reset', 'Forget those topics', async ({ name, reply }) => {
-    await connectors.resetTopics(name)
-    reply.code(202)
-  })
 }
 
-function addOffsetRoutes(router: Router, connectors: Connectors, worker: WorkerContext): void {
-  router.read('GET /connectors/:name/offsets', 'List its offsets', async ({ name }) => ({
-    offsets: await listOffsets(worker, connectors.get(name)),
-  }))
-  router.write(
+function addProgressRoutes({ reads, writes }: Router, connectors: Connectors, worker: WorkerContext): void {
+  reads.add(
+    'GET /connectors/:name/topics',
+    { id: 'listTopics', summary: 'List the topics that it has used', response: api.topics },
+    ({ params: { name } }) => ({ [name]: { topics: [...worker.statuses.topicsOf(name)] } }),
+  )
+  writes.add(
+    'PUT /connectors/:name/topics/reset',
+    { id: 'resetTopics', summary: 'Forget those topics', statuses: [202] },
+    ({ params }) => connectors.resetTopics(params.name),
+  )
+
+  reads.add(
+    'GET /connectors/:name/offsets',
+    { id: 'listOffsets', summary: 'List its offsets', response: api.offsets },
+    async ({ params }) => ({ offsets: await listOffsets(worker, connectors.get(params.name)) }),
+  )
+  writes.add(
     'PATCH /connectors/:name/offsets',
-    'Alter the offsets of a stopped connector',
-    async ({ name, body }, term) => {
-      const entries = offsetEntriesOf(body)
-      await alterOffsets(worker, term, connectors.get(name), entries)
+    {
+      id: 'alterOffsets',
+      summary: 'Alter the offsets of a stopped connector',
+      body: api.offsetChanges,
+      response: api.message,
+    },
+    async ({ params, body, term }) => {
+      await alterOffsets(worker, term, connectors.get(params.name), body)
       return { message: 'The offsets for this connector have been altered successfully' }
     },
   )
-  router.write(
+  writes.add(
     'DELETE /connectors/:name/offsets',
-    'Reset the offsets of a stopped connector',
-    async ({ name }, term) => {
-      await alterOffsets(worker, term, connectors.get(name), null)
+    { id: 'resetOffsets', summary: 'Reset the offsets of a stopped connector', response: api.message },
+    async ({ params, term }) => {
+      await alterOffsets(worker, term, connectors.get(params.name), null)
       return { message: 'The offsets for this connector have been reset successfully' }
     },
   )
 }
 
-function addPluginRoutes(router: Router, connectors: Connectors, worker: WorkerContext): void {
+function addPluginRoutes({ reads }: Router, connectors: Connectors, worker: WorkerContext): void {
   const { plugins } = worker
-  router.read('GET /connector-plugins', 'List the plugins', ({ query }) =>
-    plugins.entries
-      .filter((entry) => query.get('connectorsOnly') === 'false' || kindOf(entry) === 'connector')
-      .map(({ names, type, version = SOFTWARE_VERSION }) => ({ class: names[0], type, version })),
+  const connectorsOnly = s.withDefault(
+    s.custom({ type: 'boolean', default: true }, 'a flag', (text) => text !== 'false'),
+    true,
   )
-  router.read('GET /connector-plugins/:name/config', "Describe a plugin's configs", async ({ name }) => {
-    const entry = plugins.entry(name)
-    if (entry === undefined) throw new HttpError(400, `Unknown plugin ${name}.`)
-    return keysOf((await entry.load()).config).map(([own, key]) => describeKey(own, key))
-  })
-  router.read(
+  reads.add(
+    'GET /connector-plugins',
+    {
+      id: 'listPlugins',
+      summary: 'List the plugins',
+      query: { connectorsOnly },
+      response: s.array(api.plugin),
+    },
+    ({ query }) =>
+      plugins.entries
+        .filter((entry) => !query.connectorsOnly || kindOf(entry) === 'connector')
+        .map(({ names, type, version = SOFTWARE_VERSION }) => ({ class: names[0], type, version })),
+  )
+  reads.add(
+    'GET /connector-plugins/:name/config',
+    { id: 'describePlugin', summary: "Describe a plugin's configs", response: s.array(api.configKey) },
+    async ({ params: { name } }) => {
+      const entry = plugins.entry(name)
+      if (entry === undefined) throw new HttpError(400, `Unknown plugin ${name}.`)
+      return keysOf((await entry.load()).config).map(([own, key]) => describeKey(own, key))
+    },
+  )
+  reads.add(
     'PUT /connector-plugins/:name/config/validate',
-    'Validate a connector config',
-    async ({ name, body }) => {
-      const submitted = { 'connector.class': name, ...propertiesOf(body) } as Record<string, string>
+    {
+      id: 'validateConfig',
+      summary: 'Validate a connector config',
+      body: api.newConfig,
+      response: api.validation,
+    },
+    async ({ params: { name }, body }) => {
+      const type = body['connector.class'] ?? name
       const entry = plugins.entry(name, 'connector')
       if (entry === undefined) throw new HttpError(400, `Unknown connector plugin ${name}.`)
-      if (plugins.entry(submitted['connector.class'] ?? '', 'connector') !== entry)
-        throw new HttpError(
-          400,
-          `Included connector type ${submitted['connector.class']} does not match request type ${name}`,
-        )
+      if (plugins.entry(type, 'connector') !== entry)
+        throw new HttpError(400, `Included connector type ${type} does not match request type ${name}`)
+
+      const submitted: Properties = { 'connector.class': type, ...body }
       const properties = await connectors.withPasswords(submitted.name ?? '', submitted)
       return describeValidation(name, submitted, await validateConnector(worker, properties))
     },
@@ -197,18 +246,34 @@ function addPluginRoutes(router: Router, connectors: Connectors, worker: WorkerC
 }
 
 export function addRoutes(router: Router, worker: WorkerContext): void {
+  const description = s.object({
+    version: s.string,
+    commit: s.string,
+    kafka_cluster_id: s.nullable(s.string),
+  })
+  router.reads.add(
+    'GET /',
+    { id: 'describeWorker', summary: 'Describe the worker', response: description },
+    async () => ({
+      version: SOFTWARE_VERSION,
+      commit: 'sluice',
+      kafka_cluster_id: (await worker.client.admin.describeCluster()).clusterId,
+    }),
+  )
+  const health = s.object({ status: s.string, message: s.string })
+  router.reads.add(
+    'GET /health',
+    { id: 'checkHealth', summary: 'Check that the worker is ready', response: health },
+    () => ({
+      status: 'healthy',
+      message: 'Worker has completed startup and is ready to handle requests.',
+    }),
+  )
+
   const connectors = new Connectors(worker)
-  router.read('GET /', 'Describe the worker', async () => ({
-    version: SOFTWARE_VERSION,
-    commit: 'sluice',
-    kafka_cluster_id: (await worker.client.admin.describeCluster()).clusterId,
-  }))
-  router.read('GET /health', 'Check that the worker is ready', () => ({
-    status: 'healthy',
-    message: 'Worker has completed startup and is ready to handle requests.',
-  }))
-  addConfigRoutes(router, connectors, worker)
-  addStateRoutes(router, connectors, worker)
-  addOffsetRoutes(router, connectors, worker)
+  addConnectorRoutes(router, connectors, worker)
+  addConfigRoutes(router, connectors)
+  addStateRoutes(router, connectors)
+  addProgressRoutes(router, connectors, worker)
   addPluginRoutes(router, connectors, worker)
 }

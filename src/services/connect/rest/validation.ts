@@ -4,31 +4,14 @@ import { abortable } from '../../../client/abort.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { timeoutSignal } from '../../../runtime/waiting.ts'
 import { HttpError } from '../../common/http/errors.ts'
-import { isObject } from '../../common/http/json-body.ts'
 import { keysOf } from '../api/config.ts'
 import { ConfigError, type ConfigKey, type Properties } from '../api/index.ts'
 import { type ConnectorConfig, type Inspection, inspectConnector } from '../config/connector-config.ts'
 import { HIDDEN, scrub } from '../config/secrets.ts'
-import { printExactJson } from '../converters/exact-json.ts'
 import { secretsOf, withPluginContext } from '../runtime/plugin-context.ts'
 import type { WorkerContext } from '../runtime/worker-context.ts'
 
 const VALIDATION_TIMEOUT_MS = 20_000
-const KEYS_MAX = 1_000
-
-/** Numbers and booleans become text, as in Kafka. */
-export function propertiesOf(body: unknown): Properties {
-  if (!isObject(body)) throw new HttpError(400, 'A connector config must be a JSON object.')
-  const entries = Object.entries(body).filter(([, value]) => value !== null)
-  if (entries.length > KEYS_MAX) throw new HttpError(400, `A connector config has at most ${KEYS_MAX} keys.`)
-  for (const [name, value] of entries)
-    if (Array.isArray(value) || /^\{/.test(printExactJson(value)))
-      throw new HttpError(
-        400,
-        `The value of ${JSON.stringify(name)} must be a string. Separate the items of a list with commas.`,
-      )
-  return Object.fromEntries(entries.map(([name, value]) => [name, String(value)]))
-}
 
 async function connectorProblems(
   worker: WorkerContext,
