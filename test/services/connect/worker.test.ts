@@ -1,4 +1,4 @@
-/** Distributed and standalone workers, through the REST API. */
+/** Distributed and standalone workers with the file connectors, through the REST API. */
 import {
   appendFileSync,
   existsSync,
@@ -11,9 +11,8 @@ import {
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, expect, it } from 'vitest'
-import { Client } from '../../../src/client/index.ts'
-import { startCluster } from '../../../src/embedded/testing.ts'
-import { eventually, startWorker } from './support.ts'
+import { startVirtual } from '../virtual.ts'
+import { readRecords, startWorker } from './virtual.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'connect-'))
 const path = (name) => join(directory, name)
@@ -23,27 +22,23 @@ const source = (name) => ({ 'connector.class': 'FileStreamSource', file: path(`$
 const sink = (name) => ({ 'connector.class': 'FileStreamSink', file: path(`${name}.out`), topics: name })
 const configs = {
   'allowed.directories': directory,
-  'plugin.path': join(import.meta.dirname, 'plugins'),
+  'offset.flush.interval.ms': 500,
   'config.providers': 'file',
   'config.providers.file.class': 'org.apache.kafka.common.config.provider.FileConfigProvider',
 }
-const cluster = await startCluster()
-const client = new Client({ bootstrap: cluster.bootstrap })
-const leader = await startWorker(cluster, configs)
+const virtual = await startVirtual()
+const client = virtual.client()
+const eventually = (check) => virtual.until(async () => (await check()) || false, 30_000)
+const leader = await startWorker(virtual, configs)
 // A write waits for the election, so the first worker wins it.
 await leader.call('DELETE /connectors/none')
-const follower = await startWorker(cluster, configs)
+const follower = await startWorker(virtual, configs)
 
-async function read(topic, count) {
-  const records = []
-  await using consumer = client.consumer({ topics: [topic], waitForTopics: true })
-  for await (const record of consumer) if (records.push(record) === count) break
-  return records
-}
+const read = (topic) => readRecords(virtual, client, topic)
 
 afterAll(async () => {
-  await Promise.all([leader.close(), follower.close(), client.close()])
-  await cluster.close()
+  await Promise.all([leader.close(), follower.close()])
+  await virtual[Symbol.asyncDispose]()
   rmSync(directory, { recursive: true })
 })
 
@@ -53,7 +48,7 @@ it('copies a file through a topic, pauses, and replays from altered offsets', as
   await eventually(async () => (await client.admin.listTopics()).includes('copy'))
   await follower.create('copy-out', sink('copy'))
   await eventually(() => linesOf('copy.out').length === 2)
-  expect(`${(await read('copy', 1))[0].value}`).toBe(
+  expect(`${(await read('copy'))[0].value}`).toBe(
     '{"schema":{"type":"string","optional":false},"payload":"one"}',
   )
   expect((await leader.call('GET /connectors/copy-in/topics')).body).toEqual({
@@ -97,9 +92,11 @@ it('refuses a bad config with each key and its reason', async () => {
 })
 
 it('fails on a bad record, or sends it to the dead letter topic', async () => {
-  await client
-    .producer()
-    .send('mixed', [{ value: '{"a":9007199254740993}' }, { value: '{secret' }, { value: '2' }])
+  await virtual.run(
+    client
+      .producer()
+      .send('mixed', [{ value: '{"a":9007199254740993}' }, { value: '{secret' }, { value: '2' }]),
+  )
   await leader.create('mixed', { ...sink('mixed'), 'value.converter.schemas.enable': false })
   const [{ trace }] = (await leader.tasksAre('mixed', 'FAILED')).tasks
   expect(trace).toMatch(/offset 1 of mixed-0 failed in VALUE_CONVERTER/)
@@ -111,12 +108,12 @@ it('fails on a bad record, or sends it to the dead letter topic', async () => {
   })
   await eventually(() => linesOf('mixed.out').length === 2)
   expect(linesOf('mixed.out')).toEqual(['{a=9007199254740993}', '2'])
-  const [letter] = await read('dead', 1)
+  const [letter] = await read('dead')
   expect(`${letter.value}`).toBe('{secret')
   expect(`${letter.headers.find(({ key }) => key === '__connect.errors.offset').value}`).toBe('1')
 })
 
-it('restarts a task after a passing failure, and hides its password', async () => {
+it('restarts a task after a transient failure, and hides its password', async () => {
   await follower.create('flaky', {
     'connector.class': 'Gated',
     topics: 'copy',
@@ -133,8 +130,8 @@ it('restarts a task after a passing failure, and hides its password', async () =
   await follower.tasksAre('flaky')
 })
 
-it('commits only what a sink has flushed', async () => {
-  await client.producer().send('unflushed', [{ value: null }, { value: null }, { value: null }])
+it('commits what preCommit returns, and resolves a placeholder for the task only', async () => {
+  await virtual.run(client.producer().send('unflushed', [{ value: null }, { value: null }, { value: null }]))
   writeFileSync(path('gate'), 'hunter22')
   writeFileSync(path('secrets'), 'pin=hunter22')
   const pin = `\${file:${path('secrets')}:pin}`
@@ -177,7 +174,7 @@ it.each([
   writeFileSync(path(`${name}.json`), JSON.stringify({ name, config }))
   for (const [index, line] of ['a', 'b'].entries()) {
     appendFileSync(path(`${name}.in`), `${line}\n`)
-    await using worker = await startWorker(cluster, { ...configs, ...own })
+    await using worker = await startWorker(virtual, { ...configs, ...own })
     if (mode !== 'standalone') await worker.create(name, config)
     await eventually(
       async () =>
@@ -185,5 +182,5 @@ it.each([
         2 * index + 2,
     )
   }
-  expect((await read(name, 2)).map(({ value }) => `${value}`)).toEqual(['a', 'b'])
+  expect((await read(name)).map(({ value }) => `${value}`)).toEqual(['a', 'b'])
 })
