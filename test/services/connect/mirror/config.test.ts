@@ -1,8 +1,8 @@
-import { nodeServiceWorld } from '../../../../src/services/common/world.ts'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
+import { nodeServiceWorld } from '../../../../src/services/common/world.ts'
 import { readMirrorConfig } from '../../../../src/services/connect/mirror/mirror-config.ts'
 
 const directory = mkdtempSync(join(tmpdir(), 'mirror-config-'))
@@ -59,6 +59,25 @@ describe('mm2.properties', () => {
     expect((await read(text, { to: 'A' })).flows.map(({ name }) => name)).toEqual(['B'])
   })
 
+  it("passes the process's own configs on, and accepts those without an effect", async () => {
+    const { flows, service } = await read(`${BASE}listeners = 127.0.0.1:1
+      authentication.method = BASIC
+      admin.request.timeout.ms = 1
+      admin.timeout.ms = 1
+      consumer.poll.timeout.ms = 1
+      consumer.auto.offset.reset = EARLIEST
+      A.client.id = x
+      A.session.timeout.ms = 1
+      A->B.mirror.name = own`)
+    expect([service.text('listeners'), service.text('authentication.method')]).toEqual([
+      '127.0.0.1:1',
+      'BASIC',
+    ])
+    expect(flows.map(({ name, consumer, worker }) => [name, consumer, worker])).toEqual([
+      ['own', { 'auto.offset.reset': 'EARLIEST' }, {}],
+    ])
+  })
+
   it('reads a file that Windows has saved', async () => {
     const { flows } = await read(Buffer.from(`\uFEFF${BASE.replaceAll('\n', ' \r\n')}`, 'utf16le'))
     expect(flows).toMatchObject([{ target: { connection: { bootstrap: ['b1:9092'] } } }])
@@ -80,6 +99,20 @@ describe('mm2.properties', () => {
     ['B.producer.acks = 1', 'B.producer.acks: is not supported'],
     ['B.ssl.truststore.location = x', 'security.protocol is not set'],
     ['B.bootstrap.servers =', 'B.bootstrap.servers: is required'],
+    ['clusters = A, A', 'needs two or more aliases'],
+    ['clusters = A, B.C', 'a name has 1 to 100'],
+    ['C.bootstrap.servers = c:9092', 'must start with ALIAS.'],
+    ['A->A.enabled = true', 'must start with ALIAS.'],
+    ['A->B.sasl.mechanism = PLAIN', 'set ALIAS.sasl.mechanism'],
+    ['A->B.source.consumer.override.ssl.key = x', 'set ALIAS.ssl.key'],
+    ['target.producer.linger.ms = 1', 'is unknown'],
+    ['admin.linger.ms = 1', 'admin.linger.ms: is not supported'],
+    ['consumer.linger.ms = 1', 'consumer.linger.ms: is unknown'],
+    ['groups = "a"', 'has a quote or a comment'],
+    [
+      'clusters = A, B, C\nC->B.enabled = true\nbootstrap.servers = c:1\nmirror.name = x',
+      'mirror.name: must differ',
+    ],
     ['sync.acls.scope = all', 'needs topics that keep their names'],
   ])('refuses %s', async (line, message) => {
     await expect(read(BASE + line)).rejects.toThrow(message)

@@ -1,228 +1,303 @@
-/** The mirror between two clusters in this process. The source has TLS, SCRAM and ACLs; the target has other users and no TLS. */
-import { nodeServiceWorld } from '../../../../src/services/common/world.ts'
-import { afterAll, beforeAll, describe, expect, it, vi } from 'vitest'
-import { Client, ClientError } from '../../../../src/client/index.ts'
-import { startCluster } from '../../../../src/embedded/testing.ts'
-import { silentLog } from '../../../../src/runtime/log.ts'
-import { startMirror } from '../../../../src/services/connect/mirror/mirror.ts'
-import { readMirrorConfig } from '../../../../src/services/connect/mirror/mirror-config.ts'
-import { mirrorStatus } from '../../../../src/services/connect/mirror/status.ts'
+/** The mirror between two simulated clusters. `commands.process.test.ts` has TLS and logins. */
+import { expect, it, vi } from 'vitest'
+import { ClientError } from '../../../../src/client/index.ts'
 import { reportTo, selectTopics } from '../../../../src/services/connect/mirror/topics.ts'
-import { eventually } from '../support.ts'
-
-async function open(options) {
-  const cluster = await startCluster({ ...options, acls: [] })
-  const { brokers: bootstrap, ssl, sasl } = cluster.clientOptions()
-  const client = new Client({ bootstrap, ssl, sasl })
-  return {
-    cluster,
-    client,
-    admin: client.admin,
-    producer: client.producer(),
-    connection: { bootstrap, ssl, sasl },
-  }
-}
-
-let [a, b] = [null, null]
-beforeAll(async () => {
-  const configs = { 'log.retention.ms': -1, 'log.cleaner.backoff.ms': 50 }
-  a = await open({ tls: true, users: { ada: 'secret-a' }, configs })
-  b = await open({ users: { bob: 'secret-b' }, configs: { 'log.message.timestamp.type': 'LogAppendTime' } })
-})
-afterAll(async () => {
-  for (const { client, cluster } of [a, b]) await client.close().then(() => cluster.close())
-})
-
-async function mirror(from, to, configs, prefix = undefined) {
-  const { flows, service } = await readMirrorConfig({
-    configFile: null,
-    overrides: Object.entries({
-      listeners: '127.0.0.1:0',
-      'refresh.topics.interval.seconds': '1',
-      'sync.group.offsets.interval.seconds': '1',
-      ...configs,
-    }),
-    clusters: { source: from.connection, target: to.connection, prefix },
-  }, nodeServiceWorld)
-  const running = await startMirror(flows, { config: service, log: silentLog, world: nodeServiceWorld })
-  const status = (groups = []) => mirrorStatus(flows[0], { groups, quietMs: 0 }, nodeServiceWorld)
-  const until = async (expected) => {
-    await Promise.race([
-      vi.waitFor(async () => expect(await status()).toMatchObject(expected), {
-        timeout: 30_000,
-        interval: 200,
-      }),
-      running.failure,
-    ])
-  }
-  return { ...running, status, until }
-}
-
-/** The committed records of a partition from `offset` on. */
-async function read({ client, admin }, topic: string, partition = 0, offset = 'earliest') {
-  const [end] = await admin.listOffsets([{ topic, partition }], 'latest')
-  await using consumer = client.consumer({ offsetReset: 'none', fetchMaxWaitMs: 5 })
-  consumer.assign([{ topic, partition, offset }])
-  const records = []
-  while ((consumer.position(end) ?? -1) < end.offset)
-    for (const batch of await consumer.poll({ timeoutMs: 2 })) records.push(...batch.records)
-  return records
-}
+import { readMetric } from '../virtual.ts'
+import { AUTHORIZER, startClusters } from './support.ts'
 
 const contentOf = (records) =>
   records.map(({ key, value, headers, timestampMs }) => ({ key, value, headers, timestampMs }))
-const commit = ({ admin }, group: string, topic: string, offset: number) =>
-  admin.alterGroupOffsets(group, [{ topic, partition: 0, offset, metadata: 'm' }])
-const committed = async ({ admin }, group: string) => (await admin.listGroupOffsets(group))[0]
-const configOf = async ({ admin }, name: string) =>
-  Object.fromEntries(
-    Object.entries((await admin.describeConfigs([{ type: 'topic', name }]))[0].configs).map(
-      ([key, { value }]) => [key, value],
-    ),
-  )
+const valuesOf = (records) => records.map(({ value }) => `${value}`)
+const matching = (...patterns) => patterns.map((pattern) => expect.stringMatching(pattern))
 
-it('selects topics while one is deleted', async () => {
-  await a.admin.createTopics([{ name: 'stays', partitions: 1 }])
-  using _listing = vi.spyOn(a.admin, 'listTopics').mockResolvedValue(['deleted', 'stays'])
-  const clusters = { source: a.connection, target: b.connection }
-  const { flows } = await readMirrorConfig({ configFile: null, overrides: [], clusters }, nodeServiceWorld)
-  const { topics } = await selectTopics({ flow: flows[0], source: a.client, target: b.client, clock: nodeServiceWorld.clock })
-  expect(topics).toMatchObject([{ name: 'stays' }])
+it('selects topics while one is deleted, and leaves out internal ones and those that MirrorMaker 2 has copied from the target', async () => {
+  const topics = [
+    'stays',
+    '__own',
+    'mm2-offsets.b.internal',
+    'b.checkpoints.internal',
+    'x.replica',
+    'north.target.t',
+    'a.target',
+  ]
+  await using clusters = await startClusters({ topics })
+  const { virtual, a, b } = clusters
+  const { flows, status } = await clusters.readFlows({}, { prefix: 'east' })
+  expect(await status()).toMatchObject({
+    looping: ['north.target.t'],
+    blockers: matching(/lacks topic east.a.target/, /lacks topic east.stays/),
+  })
+  expect((await (await clusters.readFlows({ topics: 'none' })).status()).blockers).toEqual([
+    'No topic of the source is selected',
+  ])
+
+  vi.spyOn(a.client.admin, 'listTopics').mockResolvedValue(['deleted', 'stays'])
+  const selected = await virtual.run(
+    selectTopics({ flow: flows[0], source: a.client, target: b.client, clock: virtual.clock }),
+  )
+  expect(selected.topics).toMatchObject([{ name: 'stays' }])
 })
 
-it('stops at a shutdown instead of reporting it for each group', () => {
+it('stops at a shutdown or an outage instead of reporting it for each group', () => {
   const problems = []
   const report = reportTo(problems, 'group g')
   report(new ClientError('GROUP_AUTHORIZATION_FAILED', 'denied', false))
-  expect(() => report(new ClientError('CLOSED', 'closed', false))).toThrow('closed')
+  for (const error of [
+    new ClientError('CLOSED', 'closed', false),
+    new ClientError('TIMED_OUT', 'late', true),
+    new TypeError('bug'),
+  ])
+    expect(() => report(error)).toThrow(error)
   expect(problems).toEqual(['group g: denied'])
 })
 
-describe.concurrent('the mirror', () => {
-  it('copies records, configs and read ACLs under a prefix, and follows changes', async () => {
-    await a.admin.createTopics([{ name: 'orders', partitions: 2, configs: { 'segment.ms': 777_000 } }])
-    const acl = { resourceType: 'topic', resourceName: 'orders', principal: 'User:ada' }
-    await a.admin.createAcls([
-      { ...acl, operation: 'ALL' },
-      { ...acl, operation: 'WRITE' },
-      {
-        ...acl,
-        operation: 'READ',
-        principal: 'User:eve',
-        permission: 'deny',
-        resourceName: 'ord',
-        patternType: 'prefixed',
-      },
-    ])
-    const headers = [
-      { key: 'h', value: Buffer.from([255, 0]) },
-      { key: 'h', value: null },
-    ]
-    await a.producer.send('orders', [
-      { partition: 1, key: Buffer.from([0, 200]), value: null, headers, timestampMs: 5 },
-      { partition: 1, key: '', value: '', timestampMs: -1 },
-    ])
-    await using running = await mirror(a, b, { topics: 'orders.*', 'tasks.max': '2' }, 'east')
-    await running.until({
-      safe: true,
-      topics: [{ topic: 'orders', target: 'east.orders', partitions: 2, lag: 0 }],
-    })
-    expect(contentOf(await read(b, 'east.orders', 1))).toEqual(contentOf(await read(a, 'orders', 1)))
-    expect(await configOf(b, 'east.orders')).toMatchObject({ 'segment.ms': '777000', 'retention.ms': '-1' })
-    const copied = await b.admin.describeAcls({ resourceName: 'east.orders' })
-    expect(
-      copied.map((one) => `${one.permission} ${one.principal} ${one.operation} ${one.patternType}`).sort(),
-    ).toEqual(['allow User:ada READ literal', 'deny User:eve READ literal'])
-
-    await a.admin.createPartitions([{ topic: 'orders', count: 3 }])
-    await a.admin.createTopics([{ name: 'orders2', partitions: 1 }])
-    await a.admin.alterConfigs([{ type: 'topic', name: 'orders', delete: ['segment.ms'] }])
-    await a.producer.send('orders', { partition: 2, value: 'late' })
-    await running.until({ safe: true, topics: [{ partitions: 3 }, { target: 'east.orders2' }] })
-    expect(String((await read(b, 'east.orders', 2))[0].value)).toBe('late')
-    expect(await read(b, 'east.orders', 1)).toHaveLength(2)
-    expect((await configOf(b, 'east.orders'))['segment.ms']).not.toBe('777000')
-    await eventually(async () =>
-      /mirror_lag\{topic="orders",partition="2".*\} 0/.test(
-        await (await fetch(`${running.url}/metrics`)).text(),
-      ),
-    )
-  })
-
-  it('follows a reset in the source, and leaves a group alone that has moved', async () => {
-    await a.producer.send('moves', Array(10).fill({ partition: 0, value: 'x' }))
-    for (const group of ['mover', 'stranger']) await commit(a, group, 'moves', 10)
-    await b.admin.createTopics([{ name: 'moves', partitions: 1 }])
-    await commit(b, 'stranger', 'moves', 0)
-    await using running = await mirror(a, b, { topics: 'moves', 'mirror.name': 'moves' })
-    await running.until({ blockers: [expect.stringMatching(/stranger has committed in the target/)] })
-    await commit(a, 'mover', 'moves', 4)
-    await eventually(async () => (await running.status(['mover'])).safe)
-    expect((await committed(b, 'mover')).offset).toBe(4)
-    await commit(b, 'mover', 'moves', 10)
-    await b.admin.deleteGroups(['stranger'])
-    await running.until({ safe: true, groups: [{ state: 'moved' }, { state: 'exact' }] })
-    expect((await committed(b, 'mover')).offset).toBe(10)
-    expect((await running.status(['nobody'])).blockers).toEqual([expect.stringContaining('Group nobody')])
-  })
-
-  it('sends no record back to where it came from, even if names are kept', async () => {
-    await a.admin.createTopics([{ name: 'ring-a', partitions: 1 }])
-    await b.producer.send('ring-b', { partition: 0, value: 'b' })
-    await using there = await mirror(a, b, { topics: 'ring-.*', 'mirror.name': 'ring' })
-    await using back = await mirror(b, a, { topics: 'ring-.*', 'mirror.name': 'ring' })
-    await a.producer.send('ring-a', { value: 'a' })
-    await there.until({ safe: true, looping: ['ring-b'] })
-    await back.until({ safe: true, looping: ['ring-a'] })
-    for (const side of [a, b])
-      for (const topic of ['ring-a', 'ring-b']) expect(await read(side, topic)).toHaveLength(1)
-  })
-
-  it('halts only the partitions that it cannot copy faithfully', async () => {
-    const own = { topics: 'halt-.*', 'mirror.name': 'halt' }
-    const send = (side, topic: string) => side.producer.send(topic, { partition: 0, value: topic })
-    for (const topic of ['halt-deleted', 'halt-fine', 'halt-recreated', 'halt-taken']) await send(a, topic)
-    await send(b, 'halt-taken')
-    await b.admin.alterConfigs([{ type: 'topic', name: 'halt-taken', set: { 'retention.ms': 777_000 } }])
+it('copies records, configs and read ACLs under a prefix, and follows changes', async () => {
+  await using clusters = await startClusters(
     {
-      await using first = await mirror(a, b, own)
-      await first.until({
-        blockers: [expect.stringMatching(/halt-taken-0 is halted: the target has records/)],
-      })
-    }
-    expect((await configOf(b, 'halt-taken'))['retention.ms']).toBe('777000')
-    await a.admin.deleteTopics(['halt-recreated'])
-    for (const topic of ['halt-deleted', 'halt-deleted', 'halt-fine', 'halt-recreated']) await send(a, topic)
-    await a.admin.deleteRecords([{ topic: 'halt-deleted', partition: 0, offset: 2 }])
+      configs: { ...AUTHORIZER, 'log.retention.ms': -1 },
+      topics: [{ name: 'orders', partitions: 2, configs: { 'segment.ms': 777_000 } }],
+    },
+    { configs: { ...AUTHORIZER, 'log.message.timestamp.type': 'LogAppendTime' } },
+  )
+  const { virtual, a, b } = clusters
+  const acl = { resourceType: 'topic', resourceName: 'orders', principal: 'User:ada' }
+  await a.admin.createAcls([
+    { ...acl, operation: 'ALL' },
+    { ...acl, operation: 'WRITE' },
     {
-      await using second = await mirror(a, b, own)
-      const reasons = [/deleted offsets 1 to 1 before/, /deleted and created again/, /has records/]
-      await second.until({ blockers: reasons.map((reason) => expect.stringMatching(reason)) })
-    }
-    await b.admin.deleteTopics(['halt-recreated', 'halt-taken'])
-    await using third = await mirror(a, b, { ...own, 'on.data.loss': 'skip' })
-    await third.until({ safe: true })
-    const counts = await Promise.all(
-      ['deleted', 'fine', 'recreated', 'taken'].map(async (name) => (await read(b, `halt-${name}`)).length),
-    )
-    expect(counts).toEqual([2, 2, 1, 1])
+      ...acl,
+      operation: 'READ',
+      principal: 'User:eve',
+      permission: 'deny',
+      resourceName: 'ord',
+      patternType: 'prefixed',
+    },
+  ])
+  const headers = [
+    { key: 'h', value: Buffer.from([255, 0]) },
+    { key: 'h', value: null },
+  ]
+  await a.send('orders', [
+    { partition: 1, key: Buffer.from([0, 200]), value: null, headers, timestampMs: 5 },
+    { partition: 1, key: '', value: '', timestampMs: -1 },
+  ])
+  const running = await clusters.mirror({ topics: 'orders.*', 'tasks.max': 3 }, { prefix: 'east' })
+  await running.until({
+    flow: 'east->target',
+    safe: true,
+    topics: [{ topic: 'orders', target: 'east.orders', partitions: 2, lag: 0 }],
   })
+  expect(contentOf(await b.read('east.orders', 1))).toEqual(contentOf(await a.read('orders', 1)))
+  expect(await b.configsOf('east.orders')).toMatchObject({ 'segment.ms': '777000', 'retention.ms': '-1' })
+  const copied = await b.admin.describeAcls({ resourceName: 'east.orders' })
+  expect(
+    copied.map((one) => `${one.permission} ${one.principal} ${one.operation} ${one.patternType}`).sort(),
+  ).toEqual(['allow User:ada READ literal', 'deny User:eve READ literal'])
+  expect(await readMetric(running, 'mirror_halted')).toEqual(['orders,0,east,0 0', 'orders,1,east,1 0'])
+  expect(await b.configsOf('sluice-mirror-east-map')).toMatchObject({
+    'retention.ms': '-1',
+    'retention.bytes': `${2 ** 30}`,
+  })
+
+  await a.admin.createPartitions([{ topic: 'orders', count: 3 }])
+  await a.admin.createTopics([{ name: 'orders2', partitions: 1 }])
+  await a.admin.alterConfigs([{ type: 'topic', name: 'orders', delete: ['segment.ms'] }])
+  await a.send('orders', { partition: 2, value: 'late' })
+  await running.until({ safe: true, topics: [{ partitions: 3 }, { target: 'east.orders2' }] })
+  expect(valuesOf(await b.read('east.orders', 2))).toEqual(['late'])
+  expect(await b.read('east.orders', 1)).toHaveLength(2)
+  expect((await b.configsOf('east.orders'))['segment.ms']).not.toBe('777000')
+  await virtual.until(
+    async () => expect(await readMetric(running, 'mirror_lag')).toContain('orders,2,east,2 0'),
+    5_000,
+  )
+  expect(running.logs.filter((line) => /^(warn|error)|Copying/.test(line)).at(-1)).toContain(
+    'info: Copying 4 partitions of 2 topics',
+  )
+  expect(await a.admin.listTopics()).toEqual(['orders', 'orders2'])
+
+  const status = running.status([], 1_000)
+  await virtual.pass(500)
+  await a.send('orders2', { value: 'x' })
+  expect((await status).blockers).toEqual(['Topic orders2 is still being written in the source'])
 })
 
-// Runs alone and last, because the other mirrors would read the offsets of its 25 groups in every round.
-it('the mirror translates offsets across markers, aborted records, compaction gaps and a restart', async () => {
-  const configs = { 'cleanup.policy': 'compact', 'segment.ms': 50, 'min.cleanable.dirty.ratio': 0 }
-  await a.admin.createTopics([{ name: 'gaps', partitions: 1, configs }])
-  await a.producer.send(
-    'gaps',
-    Array.from({ length: 900 }, (_, index) => ({
-      key: index % 3 ? `k${index}` : 'same',
-      value: `v${index}`,
-    })),
+it('follows a reset in the source, and leaves a group alone that has moved', async () => {
+  await using clusters = await startClusters(
+    { records: { moves: Array(10).fill('x') } },
+    { topics: ['moves'] },
   )
-  await eventually(async () => {
-    await a.producer.send('gaps', { key: 'same', value: 'roll' })
-    return (await read(a, 'gaps'))[0].offset > 0
+  const { a, b } = clusters
+  for (const group of ['mover', 'stranger']) await a.commit(group, 'moves', 10)
+  await b.commit('stranger', 'moves', 0)
+  const running = await clusters.mirror()
+  await running.until({ blockers: matching(/stranger has committed in the target/) })
+  await a.commit('mover', 'moves', 4)
+  await running.until({ safe: true }, ['mover'])
+  expect((await b.committed('mover')).offset).toBe(4)
+  await b.commit('mover', 'moves', 10)
+  await b.admin.deleteGroups(['stranger'])
+  await running.until({ safe: true, groups: [{ state: 'moved', members: null }, { state: 'exact' }] })
+  expect((await b.committed('mover')).offset).toBe(10)
+  expect((await running.status(['nobody'])).blockers).toEqual([expect.stringContaining('Group nobody')])
+
+  await a.commit('early', 'moves', 3)
+  await b.join('early', 'moves')
+  await a.join('stranger', 'moves')
+  await running.until({
+    blockers: matching(/early joined the target before/, /stranger still has members in the source/),
+    groups: [
+      { members: 'target', offsets: [{ sourceOffset: 3, targetOffset: null, state: 'pending' }] },
+      {},
+      { members: 'source' },
+    ],
+  })
+  const { status } = await clusters.readFlows({ 'sync.group.offsets.enabled': false })
+  expect((await status()).blockers).toEqual(matching(/offsets are not translated; set/))
+})
+
+it('sends no record back to where it came from, even if names are kept', async () => {
+  await using clusters = await startClusters({ topics: ['ring-a'] }, { records: { 'ring-b': ['b'] } })
+  const { a, b } = clusters
+  const there = await clusters.mirror()
+  const back = await clusters.mirror({}, { from: b, to: a })
+  await a.send('ring-a', { value: 'a' })
+  await there.until({ safe: true, looping: ['ring-b'] })
+  await back.until({ safe: true, looping: ['ring-a'] })
+  for (const side of [a, b])
+    for (const topic of ['ring-a', 'ring-b']) expect(await side.read(topic)).toHaveLength(1)
+})
+
+it('halts only the partitions that it cannot copy faithfully', async () => {
+  const names = ['deleted', 'fine', 'recreated', 'taken']
+  await using clusters = await startClusters(
+    { records: Object.fromEntries(names.map((name) => [name, [name]])) },
+    { records: { taken: ['own'] }, topics: [{ name: 'taken', configs: { 'retention.ms': 777_000 } }] },
+  )
+  const { virtual, a, b, mirror } = clusters
+  {
+    await using first = await mirror()
+    await first.until({ blockers: matching(/taken-0 is halted: the target has records/) })
+    expect((await readMetric(first, 'mirror_halted')).map((line) => line.at(-1))).toEqual([
+      '0',
+      '0',
+      '0',
+      '1',
+    ])
+    expect((await first.status(['none'])).blockers).toEqual(matching(/Group none/))
+  }
+  expect((await b.configsOf('taken'))['retention.ms']).toBe('777000')
+  await a.admin.deleteTopics(['recreated'])
+  for (const topic of ['deleted', 'deleted', 'fine', 'recreated'])
+    await a.send(topic, { partition: 0, value: topic })
+  await a.admin.deleteRecords([{ topic: 'deleted', partition: 0, offset: 2 }])
+  {
+    await using second = await mirror()
+    await second.until({
+      blockers: matching(/deleted offsets 1 to 1 before/, /deleted and created again/, /has records/),
+    })
+  }
+  await b.admin.deleteTopics(['recreated', 'taken'])
+  const third = await mirror({ 'on.data.loss': 'skip' })
+  await third.until({ safe: true })
+  expect(third.logs.filter((line) => line.includes('Skipping'))).toEqual(
+    matching(/offsets 1 to 1 of deleted-0/),
+  )
+  for (const [index, name] of names.entries()) expect(await b.read(name)).toHaveLength([2, 2, 1, 1][index])
+
+  await a.admin.createPartitions([{ topic: 'fine', count: 2 }])
+  b.cluster.fail('CreatePartitions', { code: 'POLICY_VIOLATION' })
+  await virtual.pass(3_500)
+  expect(third.logs.filter((line) => line.includes('Cannot create'))).toEqual(
+    matching(/^warn: Cannot create topic fine with 2 partitions/),
+  )
+})
+
+it.each([
+  ['halt', ['a'], /^error: Stopped copying t-0 at offset 1:/, '1'],
+  ['skip', ['a', 'd'], /^warn: Skipping offsets 1 to 2 of t-0:/, '0'],
+])(
+  'with on.data.loss=%s, handles records that are deleted while it runs',
+  async (policy, copied, message, halted) => {
+    await using clusters = await startClusters({ records: { t: ['a'], u: ['a'] } })
+    const { virtual, a, b } = clusters
+    const running = await clusters.mirror({ 'on.data.loss': policy })
+    await running.until({ safe: true })
+    const outage = a.cluster.fail('Fetch', { code: 'NOT_LEADER_OR_FOLLOWER', topic: 't' })
+    await virtual.pass(1_000)
+    await a.send(
+      't',
+      ['b', 'c', 'd'].map((value) => ({ value })),
+    )
+    expect(await running.status()).toMatchObject({
+      blockers: matching(/t has records that are not copied/),
+      topics: [{ lag: 3 }, { lag: 0 }],
+    })
+    await a.admin.deleteRecords([{ topic: 't', partition: 0, offset: 3 }])
+    expect((await running.status()).topics[0].lag).toBe(1)
+    outage.end()
+
+    await virtual.until(() => running.logs.some((line) => message.test(line)), 10_000)
+    await a.send('u', { value: 'b' })
+    await virtual.pass(1_000)
+    expect([valuesOf(await b.read('t')), valuesOf(await b.read('u'))]).toEqual([copied, ['a', 'b']])
+    expect(running.logs.filter((line) => message.test(line))).toHaveLength(1)
+    expect((await readMetric(running, 'mirror_halted'))[0].at(-1)).toBe(halted)
+  },
+)
+
+it('copies each record once through a kill in its first transaction and an outage of each cluster, and ends if it loses its rights', async () => {
+  await using clusters = await startClusters({ records: { t: ['a', 'b'] } })
+  const { virtual, a, b } = clusters
+  const held = a.cluster.delay('Fetch', { ms: 1_000, topic: 't' })
+  const first = await clusters.mirror({ 'replication.factor': 1 })
+  await virtual.until(() => held.struck > 0)
+  await virtual.pass(500)
+  const open = b.cluster.delay('EndTxn', { ms: 60_000, times: 1 })
+  await virtual.until(() => open.struck > 0)
+  first.kill()
+  held.end()
+
+  const second = await clusters.mirror()
+  await second.until({ safe: true })
+  for (const [side, value] of [
+    [a, 'c'],
+    [b, 'd'],
+  ]) {
+    await a.send('t', { value })
+    await side.cluster.kill(1)
+    await virtual.pass(1_500)
+    await side.cluster.restart(1)
+  }
+  await second.until({ safe: true })
+  expect((await b.read('t')).map(({ offset, value }) => `${value}${offset > 2 ? '' : '!'}`)).toEqual([
+    'a',
+    'b',
+    'c',
+    'd',
+  ])
+
+  a.cluster.fail('Fetch', { code: 'TOPIC_AUTHORIZATION_FAILED', topic: 't' })
+  await a.send('t', { value: 'e' })
+  await expect(virtual.run(second.failure, 20_000)).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED')
+})
+
+it('translates offsets across markers, aborted records, compaction gaps and a restart', async () => {
+  const configs = { 'cleanup.policy': 'compact', 'segment.ms': 50, 'min.cleanable.dirty.ratio': 0 }
+  const records = Array.from({ length: 900 }, (_, index) => ({
+    key: index % 3 ? `k${index}` : 'same',
+    value: `v${index}`,
+  }))
+  await using clusters = await startClusters({
+    configs: { 'log.cleaner.backoff.ms': 500 },
+    topics: [{ name: 'gaps', configs }],
+    records: { gaps: records },
+  })
+  const { virtual, a, b, mirror } = clusters
+  await virtual.until(async () => {
+    await virtual.pass(500)
+    await a.send('gaps', { key: 'same', value: 'roll' })
+    return (await a.read('gaps'))[0].offset > 0
   })
   await a.admin.alterConfigs([{ type: 'topic', name: 'gaps', set: { 'cleanup.policy': 'delete' } }])
   const transactional = a.client.producer({ transactionalId: 'gaps' })
@@ -236,26 +311,35 @@ it('the mirror translates offsets across markers, aborted records, compaction ga
       await transaction[ending]()
     }
   }
-  const own = { topics: 'gaps', groups: 'at-.*', 'mirror.name': 'gaps' }
-  await write('before')
+  const own = { 'mirror.name': 'gaps' }
+  await virtual.run(write('before'))
   {
-    await using first = await mirror(a, b, own)
+    await using first = await mirror(own)
     await first.until({ safe: true })
   }
-  await write('after')
-  await using running = await mirror(a, b, own)
+  await virtual.run(write('after'))
+  const running = await mirror(own)
   const [{ offset: end }] = await a.admin.listOffsets(['gaps'], 'latest')
   const offsets = [0, 3, 4, 550, 899, ...Array.from({ length: 20 }, (_, back) => end - back)]
-  for (const offset of offsets) await commit(a, `at-${offset}`, 'gaps', offset)
+  for (const offset of offsets) await a.commit(`at-${offset}`, 'gaps', offset)
   await running.until({ safe: true, groups: offsets.map(() => ({ state: 'exact' })) })
-  const [originals, copies] = [await read(a, 'gaps'), await read(b, 'gaps')]
+  const originals = await a.read('gaps')
+  const copies = await b.read('gaps')
   expect(contentOf(copies)).toEqual(contentOf(originals))
   for (const offset of offsets) {
-    const translated = await committed(b, `at-${offset}`)
-    expect([
+    const translated = await b.committed(`at-${offset}`)
+    const unread = copies.filter((one) => one.offset >= translated.offset)
+    expect([offset, translated.metadata, unread.length]).toEqual([
       offset,
-      translated.metadata,
-      copies.filter((one) => one.offset >= translated.offset).length,
-    ]).toEqual([offset, 'm', originals.filter((one) => one.offset >= offset).length])
+      'm',
+      originals.filter((one) => one.offset >= offset).length,
+    ])
   }
+
+  await running.close()
+  await b.admin.deleteRecords(await b.admin.listOffsets(['sluice-mirror-gaps-map'], 'latest'))
+  await a.commit('old', 'gaps', 5)
+  const last = await mirror({ ...own, groups: 'old' })
+  await last.until({ blockers: matching(/old has offsets that are older than the offset map/) })
+  expect(await b.committed('old')).toBeUndefined()
 })
