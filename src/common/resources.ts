@@ -19,7 +19,7 @@ export class Resources {
   defer(close: () => unknown): void {
     if (this.#closing !== null) {
       void closeQuietly({ close })
-      throw new Error('Stopped during startup')
+      throw new Error('The startup was stopped')
     }
     this.#closers.push(close)
   }

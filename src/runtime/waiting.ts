@@ -10,13 +10,14 @@ function scheduleAfter(clock: Clock, delayMs: number, callback: () => void): Tim
 export function pause(clock: Clock, delayMs: number, signal?: AbortSignal): Promise<void> {
   if (signal?.aborted) return Promise.resolve()
   return new Promise((resolve) => {
+    let timer: Timer | null = null
     const resume = (): void => {
       timer?.cancel()
       signal?.removeEventListener('abort', resume)
       resolve()
     }
-    const timer = scheduleAfter(clock, delayMs, resume)
     signal?.addEventListener('abort', resume)
+    timer = scheduleAfter(clock, delayMs, resume)
   })
 }
 
