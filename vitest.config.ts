@@ -1,3 +1,4 @@
+import { availableParallelism } from 'node:os'
 import { fileURLToPath } from 'node:url'
 import { defineConfig } from 'vitest/config'
 import { BaseSequencer, type TestSpecification } from 'vitest/node'
@@ -6,9 +7,11 @@ const pathOf = (relative: string) => fileURLToPath(new URL(relative, import.meta
 
 /** Exhaustive simulation runs and long real-process fault runs. They are too slow for `npm test`. */
 const LONG_TESTS = 'test/**/*.long.test.ts'
+/** They start processes, which mostly wait in real time. */
+const PROCESS_TESTS = ['{test,examples}/**/*.process.test.ts', 'test/{cluster,docs,faults}/**/*.test.ts']
 /** These files share a worker, because loading the broker takes longer than most of them run. They must not change global state. */
 const SHARED_WORKER_TESTS =
-  'test/{acls,broker,client,consumer-groups,coordination,explain,security,serde,share,simulation,storage}/**/*.test.ts'
+  'test/{acls,broker,client,common,consumer-groups,coordination,explain,security,serde,share,simulation,storage}/**/*.test.ts'
 
 /** Vitest starts the largest files first. These are the slowest, and would leave one worker idle at the end. */
 const SLOW_TESTS = /(install|drop-in|\.long)\.test\.ts$/
@@ -38,24 +41,32 @@ export default defineConfig({
     testTimeout: 60_000,
     hookTimeout: 60_000,
     pool: 'forks',
-    maxWorkers: 2,
+    // The default leaves one core to the main process, which is nearly idle.
+    maxWorkers: availableParallelism(),
+    setupFiles: ['test/support/setup.ts'],
     sequence: { sequencer: SlowFirstSequencer },
     // Node.js loads the source itself. Vite's module runner makes every call between modules slower.
     server: { deps: { external: [new RegExp(`^${RegExp.escape(pathOf('src/'))}`)] } },
     projects: [
-      // `npm test` needs only Node.js.
+      // These three need only Node.js. `npm test` runs the first two.
       {
         extends: true,
         test: {
           name: 'unit',
           include: ['{test,examples}/**/*.test.ts'],
-          exclude: ['test/integration/**', LONG_TESTS, SHARED_WORKER_TESTS],
+          exclude: ['test/integration/**', LONG_TESTS, ...PROCESS_TESTS, SHARED_WORKER_TESTS],
         },
       },
       {
         extends: true,
-        test: { name: 'unit-shared', include: [SHARED_WORKER_TESTS], exclude: [LONG_TESTS], isolate: false },
+        test: {
+          name: 'unit-shared',
+          include: [SHARED_WORKER_TESTS],
+          exclude: [LONG_TESTS, ...PROCESS_TESTS],
+          isolate: false,
+        },
       },
+      { extends: true, test: { name: 'processes', include: PROCESS_TESTS, exclude: [LONG_TESTS] } },
       // These tests are slow, or need Docker, Java, the npm registry or another server.
       {
         extends: true,

@@ -73,9 +73,9 @@ describe.each([
       await new Promise((resolve) => client.process({ groupId: 'worker', topics: ['t'] }, resolve))
       await new Promise((resolve) => client.transform({ groupId: 'copier', transactionalId: 'copier', topics: ['t'] }, resolve))
       await client.close()
-      const closedAt = performance.now()
-      process.on('exit', () => console.log(performance.now() - closedAt))`)
-    expect(Number.parseFloat(output)).toBeLessThan(900)
+      console.log(JSON.stringify(process.getActiveResourcesInfo()))`)
+    // The process has ended, so its sockets have closed. A timer would have delayed that.
+    expect(JSON.parse(output)).not.toContain('Timeout')
   })
 
   it('keeps the process alive while it retries without a connection', async () => {

@@ -1,10 +1,12 @@
 /** Runs the built CLI against a broker process. */
+
 import { execFile, spawn } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
+import { hasPrerequisite } from '../support/prerequisites.ts'
 
 const PROGRAM = resolve(import.meta.dirname, '../../bin/sluice.js')
 
@@ -62,7 +64,7 @@ describe('in a shell', () => {
     expect(JSON.parse(summary).totalLag).toBeGreaterThan(0)
   })
 
-  it.runIf(existsSync('/dev/full'))('a write error is one line', async () => {
+  it.runIf(hasPrerequisite('/dev/full', existsSync('/dev/full')))('a write error is one line', async () => {
     expect(
       await bash('echo a | sluice produce full 2>/dev/null; sluice consume full >/dev/full; echo $?'),
     ).toEqual({

@@ -42,24 +42,20 @@ describe('in a bare process', () => {
       `import { startCluster } from 'sluice/testing'
 import { Kafka, logLevel } from 'kafkajs'
 const before = process.getActiveResourcesInfo()
-const beganMs = performance.now()
 const cluster = await startCluster({ nodes: 3, topics: ['t'] })
-const startMs = performance.now() - beganMs
 const producer = new Kafka({ brokers: cluster.bootstrap, logLevel: logLevel.NOTHING }).producer()
 await producer.connect()
 const [sent] = await producer.send({ topic: 't', messages: [{ value: 'v' }] })
 await producer.disconnect()
 await cluster.advance('7d')
 await cluster.close()
-console.log(JSON.stringify({ startMs, sent, before, after: process.getActiveResourcesInfo() }))
+console.log(JSON.stringify({ sent, before, after: process.getActiveResourcesInfo() }))
 `,
     )
     const { stdout } = await promisify(execFile)(process.execPath, ['--no-deprecation', file])
     const told = JSON.parse(stdout)
     expect(told.sent).toMatchObject({ topicName: 't', errorCode: 0 })
     expect(told.after).toEqual(told.before)
-    // A generous limit: startup time is measured elsewhere.
-    expect(told.startMs).toBeLessThan(5_000)
   })
 
   it.each(['require', 'await import'])(

@@ -1,4 +1,5 @@
 /** Runs one Apache Kafka node from Maven Central's jars. */
+
 import { execFile, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, writeFileSync } from 'node:fs'
@@ -7,12 +8,13 @@ import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
 import { freePort } from '../cluster/support/free-port.ts'
+import { hasPrerequisite } from '../support/prerequisites.ts'
 
 const run = promisify(execFile)
 const POM = resolve(import.meta.dirname, '../interop/java/pom.xml')
 const LIBS = join(tmpdir(), 'sluice-interop/kafka')
 
-export const hasMaven = spawnSync('mvn', ['--version']).status === 0
+export const hasMaven = hasPrerequisite('Maven', spawnSync('mvn', ['--version']).status === 0)
 
 /** Downloads Kafka on first use. */
 export async function kafkaClassPath(): Promise<string> {

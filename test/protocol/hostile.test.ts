@@ -15,27 +15,24 @@ function int32(value: number): Buffer {
   return bytes
 }
 
-/** Measures the duration and heap growth of `run`. */
+/** Measures the heap growth of `run`. */
 function cost<T>(run: () => T): {
   readonly value: T
-  readonly elapsedMs: number
   readonly grownBytes: number
 } {
   const heapBefore = process.memoryUsage().heapUsed
-  const begun = performance.now()
   const value = run()
-  const elapsedMs = performance.now() - begun
-  return { value, elapsedMs, grownBytes: process.memoryUsage().heapUsed - heapBefore }
+  return { value, grownBytes: process.memoryUsage().heapUsed - heapBefore }
 }
 
 describe('hostile input: array counts', () => {
   test('rejects a count that exceeds the remaining bytes before allocating', () => {
     for (const count of [2 ** 31 - 1, 1_000_001, 100]) {
-      const { value, elapsedMs, grownBytes } = cost(() =>
+      const { value, grownBytes } = cost(() =>
         compile(metadata.request, 1).decode(Buffer.concat([int32(count), Buffer.alloc(100)])),
       )
       expect(value).toMatchObject({ ok: false, error: { reason: 'count' } })
-      expect(elapsedMs).toBeLessThan(50)
+      expect(value.error.position).toBeLessThanOrEqual(4)
       expect(grownBytes).toBeLessThan(2 ** 20)
     }
   })
@@ -49,9 +46,10 @@ describe('hostile input: array counts', () => {
     // Two arrays of 600,000 empty names each would do, one inside the other does too.
     const names = Buffer.alloc(2 * (protocolLimits.elementsPerMessageMax + 1))
     const frame = Buffer.concat([int32(protocolLimits.elementsPerMessageMax + 1), names])
-    const { value, elapsedMs } = cost(() => compile(metadata.request, 1).decode(frame))
+    const value = compile(metadata.request, 1).decode(frame)
     expect(value).toMatchObject({ ok: false, error: { reason: 'limit' } })
-    expect(elapsedMs).toBeLessThan(50)
+    // It stops at the count, before the first element.
+    expect(value.error.position).toBeLessThanOrEqual(4)
   })
 
   test('applies the element limit per message, not per array', () => {
@@ -68,9 +66,9 @@ describe('hostile input: tagged fields', () => {
   test('CVE-2026-111115: rejects twenty million tagged fields in a request header immediately', () => {
     const head = Buffer.from([0, 18, 0, 4, 0, 0, 0, 1, 0xff, 0xff])
     const frame = Buffer.concat([head, Buffer.from([0x80, 0xda, 0xc4, 0x09]), Buffer.alloc(40_000_000)])
-    const { value, elapsedMs, grownBytes } = cost(() => decodeRequestHeader(frame))
+    const { value, grownBytes } = cost(() => decodeRequestHeader(frame))
     expect(value).toMatchObject({ ok: false, error: { reason: 'limit' } })
-    expect(elapsedMs).toBeLessThan(50)
+    expect(value.error.position).toBeLessThanOrEqual(head.length + 4)
     expect(grownBytes).toBeLessThan(2 ** 20)
   })
 

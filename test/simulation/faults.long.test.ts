@@ -4,7 +4,7 @@ import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
 import { FAULTS } from '../../src/simulation/nemesis/nemesis.ts'
 import { runSeed } from '../../src/simulation/run.ts'
 
-const FAULT_PHASE_MS = 2_500
+const FAULT_PHASE_MS = 4_000
 /** A seed may disable the fault or find no target for it. */
 const SEEDS_MAX = 12
 

@@ -4,13 +4,14 @@
  *
  * A seed counts only if it passes without the bug.
  */
-import { cpSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
+
+import { mkdtempSync, rmSync } from 'node:fs'
 import { availableParallelism, tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
+import { copyCheckout, plantBug } from '../planted/planting.ts'
 import { type Mutation, mutations } from './mutations.ts'
 import { resultsOf } from './sweep.ts'
 
-const ROOT = resolve(import.meta.dirname, '../..')
 const MAIN = join(import.meta.dirname, 'main.ts')
 
 interface Caught {
@@ -19,18 +20,9 @@ interface Caught {
 }
 
 /** Copies the code to `copy` and applies the mutation. */
-function plant({ name, file, from, to }: Mutation, copy: string): void {
-  for (const part of ['src', 'test/simulation', 'package.json'])
-    cpSync(join(ROOT, part), join(copy, part), { recursive: true })
-  symlinkSync(join(ROOT, 'node_modules'), join(copy, 'node_modules'))
-  const path = join(copy, file)
-  const text = readFileSync(path, 'utf8')
-  if (text.split(from).length !== 2)
-    throw new Error(`${name}: the text to replace must occur exactly once in ${file}`)
-  writeFileSync(
-    path,
-    text.replace(from, () => to),
-  )
+function plant(mutation: Mutation, copy: string): void {
+  copyCheckout(['src', 'test/simulation', 'test/planted', 'package.json'], copy)
+  plantBug(mutation, copy)
 }
 
 /** Returns the seed's first violation, or null. */

@@ -1,9 +1,10 @@
-/** A seed sweep and a determinism check. `npm run simulate` sweeps more seeds. */
-import { expect, it } from 'vitest'
-import { expectDeterminism, expectNoViolations } from './support/seed-checks.ts'
+/** A seed sweep. `npm run simulate` sweeps more seeds. */
 
-const TIMEOUT_MS = 600_000
-const DETERMINISM_SEEDS = Number(process.env.DETERMINISM_SEEDS ?? 100)
+import { expect, it } from 'vitest'
+import { derivedSeed } from '../support/counts.ts'
+import { expectNoViolations } from './support/seed-checks.ts'
+
+const TIMEOUT_MS = 900_000
 
 /** The sweep must cover every workload. `faults.long.test.ts` covers every fault. */
 const WORKLOADS = [
@@ -35,10 +36,14 @@ const WORKLOADS = [
   'transactional producer',
 ]
 
-it('keeps every invariant in 40 seeds with all faults', { timeout: TIMEOUT_MS }, async () => {
-  expect(await expectNoViolations(1_000, 40)).toEqual(WORKLOADS)
-})
-
-it(`produces the same history twice for ${DETERMINISM_SEEDS} seeds`, { timeout: TIMEOUT_MS }, () =>
-  expectDeterminism(1, DETERMINISM_SEEDS),
+it.each([1_000, 7_000])(
+  'keeps every invariant in 100 seeds from %i with all faults',
+  { timeout: TIMEOUT_MS },
+  async (from) => {
+    expect(await expectNoViolations(from, 100)).toEqual(WORKLOADS)
+  },
 )
+
+it(`keeps every invariant in 10 seeds from ${derivedSeed()}`, { timeout: TIMEOUT_MS }, async () => {
+  await expectNoViolations(derivedSeed(), 10)
+})

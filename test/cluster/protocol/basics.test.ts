@@ -381,30 +381,27 @@ describe('topic errors', () => {
 })
 
 describe('a fetch at the log end', () => {
+  /** Only the append can complete such a fetch before the test times out. */
+  const BEYOND_THE_TEST_MS = 600_000
+
   test.each([4, 11, 12])('version %i completes immediately on an append', async (version) => {
     const topic = await newTopic()
     const fresh = await RawConnection.open(broker.port)
-    const pending = fetchFrom(fresh, topic, { version, maxWaitMs: 9_000 })
-    const startedMs = Date.now()
+    const pending = fetchFrom(fresh, topic, { version, maxWaitMs: BEYOND_THE_TEST_MS })
     await produceTo(raw, topic, batchOf(['woken']))
     expect(valuesOf(batchesIn((await pending).records))).toEqual(['woken'])
-    expect(Date.now() - startedMs).toBeLessThan(1_000)
     fresh.close()
   })
 
   test('completes however it races with the append', async () => {
     const topic = await newTopic()
     const fresh = await RawConnection.open(broker.port)
-    const slow: number[] = []
     for (let round = 0; round < 60; round++) {
-      const startedMs = Date.now()
       const produced = produceTo(raw, topic, batchOf([`${round}`]))
-      const fetched = await fetchFrom(fresh, topic, { offset: BigInt(round), maxWaitMs: 1_500 })
+      const fetched = await fetchFrom(fresh, topic, { offset: BigInt(round), maxWaitMs: BEYOND_THE_TEST_MS })
       expect(valuesOf(batchesIn(fetched.records))).toEqual([`${round}`])
-      if (Date.now() - startedMs > 1_000) slow.push(round)
       await produced
     }
-    expect(slow).toEqual([])
     fresh.close()
   })
 

@@ -11,6 +11,8 @@ import { StoryHost } from './story-host.ts'
 
 const { context } = new StoryHost({ decided() {}, replied() {}, timerFired() {}, lost() {} })
 
+let nameReads = 0
+
 function join(state: GroupsState, clientId: string, protocolNames: readonly string[], apiVersion = 3) {
   const request = {
     groupId: 'g',
@@ -19,7 +21,13 @@ function join(state: GroupsState, clientId: string, protocolNames: readonly stri
     sessionTimeoutMs: 10_000,
     rebalanceTimeoutMs: 10_000,
     protocolType: 'consumer',
-    protocols: protocolNames.map((name) => ({ name, metadata: Buffer.alloc(0) })),
+    protocols: protocolNames.map((name) => ({
+      get name() {
+        nameReads++
+        return name
+      },
+      metadata: Buffer.alloc(0),
+    })),
     reason: null,
   }
   const asked = { token: 1, apiVersion, clientId, clientHost: '/1.2.3.4', newMemberUuid: clientId }
@@ -30,9 +38,10 @@ function join(state: GroupsState, clientId: string, protocolNames: readonly stri
 it('limits the number of protocols per member', () => {
   const names = (prefix: string) => Array.from({ length: 8_000 }, (_, index) => `${prefix}${index}`)
   const first = join(emptyGroups, 'a', names('a'))
-  const begunMs = performance.now()
+  nameReads = 0
   const second = join(first.state, 'b', names('b'))
-  expect(performance.now() - begunMs).toBeLessThan(50)
+  // Comparing the two members' lists would read each name thousands of times.
+  expect(nameReads).toBeLessThanOrEqual(8_000)
   const refused = { errorCode: errorCode.INCONSISTENT_GROUP_PROTOCOL }
   expect([first.refusal, second.refusal]).toMatchObject([refused, refused])
   expect(join(emptyGroups, 'c', ['range', 'cooperative-sticky']).refusal).toBeUndefined()

@@ -1,5 +1,7 @@
 /** Detects a Docker engine and builds the image under test. */
+
 import { resolve } from 'node:path'
+import { hasPrerequisite } from '../../support/prerequisites.ts'
 import { docker } from './docker-cli.ts'
 
 // The tests remove their own containers, and the reaper's image would need a registry.
@@ -9,12 +11,12 @@ process.env.TESTCONTAINERS_RYUK_DISABLED = 'true'
 export const IMAGE = 'sluice-under-test:8.0.0'
 export const BUILD_TIMEOUT_MS = 480_000
 
-export const hasDocker: boolean = await docker('info').then(
-  () => true,
-  (error: Error) => {
-    console.warn(`Skipping the container tests, because no Docker engine responds: ${error.message}`)
-    return false
-  },
+export const hasDocker: boolean = hasPrerequisite(
+  'a Docker engine',
+  await docker('info').then(
+    () => true,
+    () => false,
+  ),
 )
 
 export async function buildImage(): Promise<void> {

@@ -2,7 +2,9 @@
  * A mutation fuzzer over the golden vectors. A decoder must return a value or an error quickly, and must not
  * allocate more memory than its input justifies.
  */
+
 import { EncodeError } from '../../../src/protocol/wire-error.ts'
+import { threadCpuMs } from '../../support/cpu-time.ts'
 import { readCorpus, type Seed } from './corpus.ts'
 import { mutate, Random } from './mutate.ts'
 import { saslSeeds } from './sasl-corpus.ts'
@@ -16,7 +18,7 @@ export interface FuzzReport {
   readonly inputs: number
   readonly accepted: number
   readonly refused: number
-  /** The time of the slowest input that stayed slow on a retry. */
+  /** The processor time of the slowest input that stayed slow on a retry. */
   readonly slowestMs: number
   readonly elapsedMs: number
 }
@@ -82,9 +84,9 @@ function tryOne(seed: Seed, bytes: Buffer, writeAgain: boolean): boolean {
 function timeAgain(seed: Seed, bytes: Buffer): number {
   let bestMs = Number.POSITIVE_INFINITY
   for (let attempt = 0; attempt < 3; attempt++) {
-    const begun = performance.now()
+    const begun = threadCpuMs()
     tryOne(seed, bytes, false)
-    bestMs = Math.min(bestMs, performance.now() - begun)
+    bestMs = Math.min(bestMs, threadCpuMs() - begun)
   }
   if (bestMs > 10 * SLOW_MS) throw described(seed, bytes, `takes ${bestMs} ms`)
   return bestMs

@@ -2,7 +2,9 @@
  * Decompresses one bomb under a limit, and prints the outcome and the growth of peak memory. The tests run it
  * in a separate process to isolate that measurement.
  */
+
 import { decompress } from '../../../src/protocol/records/compression.ts'
+import { threadCpuMs } from '../../support/cpu-time.ts'
 import { bombs } from './bombs.ts'
 
 const [name = '', bound = '0'] = process.argv.slice(2)
@@ -12,15 +14,15 @@ if (bomb === undefined) throw new Error(`no bomb ${name}`)
 decompress(bomb.codec, Buffer.alloc(64), 64)
 const bytes = bomb.make()
 const peakBefore = process.resourceUsage().maxRSS
-const start = performance.now()
+const start = threadCpuMs()
 const result = decompress(bomb.codec, bytes, Number(bound))
-const elapsedMs = performance.now() - start
+const cpuMs = threadCpuMs() - start
 const grownBytes = (process.resourceUsage().maxRSS - peakBefore) * 1024
 console.log(
   JSON.stringify({
     result: result.ok ? 'unpacked' : result.error,
     grownBytes,
-    elapsedMs,
+    cpuMs,
     sizeBytes: bytes.length,
   }),
 )

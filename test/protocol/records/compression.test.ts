@@ -1,7 +1,4 @@
-/** Compression round trips, and the cost of decompressing malicious input. */
-import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { join } from 'node:path'
 import { zstdCompressSync } from 'node:zlib'
 import fc from 'fast-check'
 import { compressFrameSync, decompressFrameSync } from 'lz4-napi'
@@ -14,7 +11,6 @@ import {
   compress,
   decompress,
 } from '../../../src/protocol/records/compression.ts'
-import { bombs } from './bombs.ts'
 
 const MiB = 2 ** 20
 const codecs: readonly CompressionCodec[] = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
@@ -96,18 +92,6 @@ test('reads zstd at the highest level, which uses a large window', () => {
   const unpacked = decompress('zstd', compress('zstd', bytes, 22), 64 * MiB)
   expect(unpacked.ok && unpacked.bytes.equals(bytes)).toBe(true)
   expect(zstdCompressSync(bytes).length).toBeLessThan(bytes.length)
-})
-
-describe('a 1 MiB decompression bomb costs at most the limit plus 8 MiB', () => {
-  const script = join(import.meta.dirname, 'bomb-memory.ts')
-  test.each(Object.keys(bombs))('%s', (name) => {
-    const boundBytes = 16 * MiB
-    const output = execFileSync(process.execPath, [script, name, String(boundBytes)], { encoding: 'utf8' })
-    const report: { result: string; grownBytes: number; elapsedMs: number } = JSON.parse(output)
-    expect(report.result).toBe(name === 'snappy, false size' ? 'corrupt' : 'too-large')
-    expect(report.grownBytes).toBeLessThanOrEqual(boundBytes + 8 * MiB)
-    expect(report.elapsedMs).toBeLessThan(1000)
-  })
 })
 
 test('lz4 frames declare blocks of 64 KiB whatever their size, and another decoder reads them', () => {

@@ -1,4 +1,5 @@
 /** For random commands, replaying the log or a snapshot rebuilds the controller's image. */
+
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import { decideAllocateProducerIds } from '../../../../src/coordination/metadata/decide/allocate-producer-ids.ts'
@@ -11,6 +12,7 @@ import { decideRegisterBroker } from '../../../../src/coordination/metadata/deci
 import { emptyImage, type MetadataImage } from '../../../../src/coordination/metadata/image/image.ts'
 import { snapshotRecords } from '../../../../src/coordination/metadata/image/snapshot.ts'
 import type { MetadataRecord } from '../../../../src/coordination/metadata/record.ts'
+import { countIteratedEntries } from '../../../support/steps.ts'
 import {
   applied,
   CLUSTER_ID,
@@ -104,13 +106,13 @@ describe('random command sequences', () => {
     )
   })
 
-  it('creates 10,000 topics one by one quickly', () => {
+  it('creates 10,000 topics one by one without copying the others', () => {
     let image = cluster(null, null, null)
-    const started = performance.now()
-    for (let n = 0; n < 10_000; n++) image = withTopic(image, `topic-${n}`, { factor: 3 })
-    const elapsedMs = performance.now() - started
+    const iterated = countIteratedEntries(() => {
+      for (let n = 0; n < 10_000; n++) image = withTopic(image, `topic-${n}`, { factor: 3 })
+    })
     expect(image.topics.size).toBe(10_000)
-    // Measured 0.4 s. Copying the whole image for each topic takes minutes.
-    expect(elapsedMs).toBeLessThan(10_000)
+    // Copying the whole image for each topic would visit 50 million entries.
+    expect(iterated).toBeLessThan(1_000_000)
   })
 })

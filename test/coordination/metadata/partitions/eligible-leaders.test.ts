@@ -1,4 +1,5 @@
 /** Eligible leader replicas (KIP-966): which broker leads after each sequence of failures and restarts. */
+
 import { describe, expect, it } from 'vitest'
 import { decideAlterPartition } from '../../../../src/coordination/metadata/decide/alter-partition.ts'
 import { decideBrokerHeartbeat } from '../../../../src/coordination/metadata/decide/broker-heartbeat.ts'
@@ -12,6 +13,7 @@ import {
   topicByName,
 } from '../../../../src/coordination/metadata/image/image.ts'
 import { PartitionLeader } from '../../../../src/coordination/replication/partition-leader.ts'
+import { countIteratedEntries } from '../../../support/steps.ts'
 import {
   applied,
   CLUSTER_ID,
@@ -250,13 +252,14 @@ describe('election configs', () => {
     let image = cluster(null, null, null)
     for (let n = 0; n < 5_000; n++) image = withTopic(image, `topic-${n}`, { factor: 3 })
     const configs = [{ name: 'min.insync.replicas', configOperation: 0, value: '2' }]
-    const started = performance.now()
-    for (let n = 0; n < 200; n++) {
-      const resources = [{ resourceType: 2, resourceName: `topic-${n}`, configs }]
-      decideIncrementalAlterConfigs(image, { resources, validateOnly: false }, node)
-    }
-    // Measured 0.02 s. Scanning all topics for each change takes several seconds.
-    expect(performance.now() - started).toBeLessThan(1_000)
+    const iterated = countIteratedEntries(() => {
+      for (let n = 0; n < 200; n++) {
+        const resources = [{ resourceType: 2, resourceName: `topic-${n}`, configs }]
+        decideIncrementalAlterConfigs(image, { resources, validateOnly: false }, node)
+      }
+    })
+    // All changes together scan less than the topics once.
+    expect(iterated).toBeLessThan(5_000)
   })
 })
 

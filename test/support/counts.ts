@@ -1,0 +1,20 @@
+/** How many seeds and inputs the long tests use. */
+import { createHash } from 'node:crypto'
+
+/** `npm run test:full` sets this. The usual counts are those that fit into CI. */
+export const IS_FULL = process.env.FULL_COUNTS === '1'
+
+/** Above all fixed seeds, and small enough for every generator. */
+const DERIVED_SEED_MIN = 10_000_000
+const DERIVED_SEED_RANGE = 1_000_000_000
+
+/**
+ * The first of a run of seeds that differs with each commit, so that coverage grows at a constant cost. CI passes the
+ * commit's hash in `COMMIT_SEED`. Tests have the seeds in their titles.
+ */
+export function derivedSeed(): number {
+  const hash = createHash('sha256')
+    .update(process.env.COMMIT_SEED ?? '')
+    .digest()
+  return DERIVED_SEED_MIN + (hash.readUInt32BE() % DERIVED_SEED_RANGE)
+}

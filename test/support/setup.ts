@@ -1,0 +1,5 @@
+/** Runs before each test file. */
+import fc from 'fast-check'
+
+// A property test fails for the change that is tested, and not for a case that this run happened to draw.
+fc.configureGlobal({ seed: Number(process.env.PROPERTY_SEED ?? 20_260) })
