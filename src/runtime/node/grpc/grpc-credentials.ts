@@ -3,7 +3,7 @@ import { isIP } from 'node:net'
 import { checkServerIdentity } from 'node:tls'
 import { type ChannelCredentials, type ChannelOptions, credentials } from '@grpc/grpc-js'
 import type { PeerTls } from '../../peers.ts'
-import { secureContextOf } from '../tls/handshake.ts'
+import { secureContextOf } from '../tls/secure-context.ts'
 
 export function clientCredentials(
   host: string,

@@ -3,7 +3,7 @@ import { type Agent, request as httpRequest, type IncomingMessage, type RequestO
 import { request as httpsRequest, Agent as TlsAgent } from 'node:https'
 import { type HttpResponse, NotSentError, type StreamRequest } from '../../http-client.ts'
 import type { TlsClientOptions } from '../../tls.ts'
-import { secureContextOf } from '../tls/handshake.ts'
+import { secureContextOf } from '../tls/secure-context.ts'
 
 const agents = new WeakMap<TlsClientOptions, Agent>()
 

@@ -1,28 +1,10 @@
 /** Both sides of a TLS handshake on a stream, with errors that name the likely cause. */
-import { constants } from 'node:crypto'
+
 import { isIP } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { checkServerIdentity, connect, createSecureContext, type SecureContext, TLSSocket } from 'node:tls'
+import { checkServerIdentity, connect, TLSSocket } from 'node:tls'
 import type { TlsClientOptions, TlsServerOptions } from '../../tls.ts'
-
-const contexts = new WeakMap<TlsClientOptions | TlsServerOptions, SecureContext>()
-
-export function secureContextOf(options: TlsClientOptions | TlsServerOptions): SecureContext {
-  const known = contexts.get(options)
-  if (known !== undefined) return known
-  const context = createSecureContext({
-    minVersion: 'TLSv1.2',
-    ...options,
-    // As in Java, any certificate in a trust store is a trust anchor, not only a self-signed one.
-    allowPartialTrustChain: true,
-    honorCipherOrder: true,
-    // A resumed session would skip the check of a client certificate that has expired since.
-    secureOptions: constants.SSL_OP_NO_RENEGOTIATION | constants.SSL_OP_NO_TICKET,
-    sessionIdContext: 'sluice',
-  })
-  contexts.set(options, context)
-  return context
-}
+import { secureContextOf } from './secure-context.ts'
 
 export async function connectHandshake(
   socket: Duplex,

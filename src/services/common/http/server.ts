@@ -6,6 +6,7 @@ import { type FastifyInstance, type FastifyReply, type FastifyRequest, fastify }
 import type { Registry } from 'prom-client'
 import { toError } from '../../../common/errors.ts'
 import type { Log } from '../../../runtime/log.ts'
+import { contextOptionsOf } from '../../../runtime/node/tls/secure-context.ts'
 import { repeat } from '../../../runtime/waiting.ts'
 import type { ServiceContext } from '../service.ts'
 import { type Authenticator, credentialsOf, openAuthenticator } from './authentication.ts'
@@ -74,15 +75,15 @@ function createApp(
   options: HttpServerOptions,
 ): FastifyInstance {
   const { rewriteUrl } = options
-  const { clientAuth, ...material } = tls?.server ?? { clientAuth: 'none' }
-  const https = {
-    ...material,
+  const clientAuth = tls?.server.clientAuth
+  const https = tls && {
+    ...contextOptionsOf(tls.server),
     requestCert: clientAuth !== 'none',
     rejectUnauthorized: clientAuth === 'required',
     ...(options.servesHttp2 && { ALPNProtocols: ['h2', 'http/1.1'] }),
   }
   const app = fastify<Server>({
-    ...(tls !== null && { https }),
+    ...(https && { https }),
     ...(rewriteUrl && { rewriteUrl: (request) => rewriteUrl(request.url ?? '/') }),
     bodyLimit: config.integer('max.request.body.size', options.bodyBytesMax),
     ...(options.hasStreamedRequests

@@ -1,6 +1,8 @@
 /** A MySQL connection through mysql2. Statements with values are prepared, so the server binds them. */
+
 import { connect as connectSocket, type Socket } from 'node:net'
 import mysql, { type Connection, type FieldPacket } from 'mysql2'
+import { contextOptionsOf } from '../../../../../runtime/node/tls/secure-context.ts'
 import type { Address, ColumnType, Result, ResultColumn, Session, SqlValue, TlsPolicy } from './dialect.ts'
 
 const { Types } = mysql
@@ -123,7 +125,7 @@ export async function connectMysql(
     connectTimeout: address.connectTimeoutMs,
     ...(tls.mode !== 'disabled' && {
       ssl: {
-        ...tls.options,
+        ...contextOptionsOf(tls.options),
         rejectUnauthorized: tls.mode.startsWith('verify'),
         verifyIdentity: tls.mode === 'verify-full',
       },

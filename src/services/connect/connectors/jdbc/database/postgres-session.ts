@@ -3,6 +3,7 @@
 import pg, { type FieldDef } from 'pg'
 import { messageOf } from '../../../../../common/errors.ts'
 import { closeQuietly } from '../../../../../common/resources.ts'
+import { secureContextOf } from '../../../../../runtime/node/tls/secure-context.ts'
 import type { Address, ColumnType, Result, Session, SqlValue, TlsPolicy } from './dialect.ts'
 
 const { builtins: OID } = pg.types
@@ -79,7 +80,7 @@ export async function connectPostgres(
     // Given an empty string, pg would send the worker's own PGPASSWORD or .pgpass.
     password: () => address.password,
     ssl: tls.mode !== 'disabled' && {
-      ...tls.options,
+      secureContext: secureContextOf(tls.options),
       rejectUnauthorized: tls.mode.startsWith('verify'),
       ...(tls.mode === 'verify-ca' && { checkServerIdentity: () => undefined }),
     },
