@@ -1,6 +1,14 @@
 /** The interface to outgoing HTTP requests. No request follows a redirect, which could lead credentials to another host. */
 import type { TlsClientOptions } from './tls.ts'
 
+/** Where a service is, and how to log in to it. */
+export interface ServerAddress {
+  /** Without a login. */
+  readonly url: string
+  readonly authorization?: string | undefined
+  readonly tls?: TlsClientOptions | undefined
+}
+
 interface HttpMessage {
   readonly url: string
   readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'

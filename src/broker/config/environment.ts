@@ -2,6 +2,7 @@
  * Configs from environment variables, named as in Kafka's container images: `KAFKA_LOG_RETENTION_MS` is
  * `log.retention.ms`. Two underscores stand for an underscore, three for a dash.
  */
+import { configNameOf } from '../../common/variable-names.ts'
 import { JAAS_FILE_CONFIG, jaasFileIn } from '../../security/sasl/login-modules.ts'
 import type { ConfigEntry, Environment } from './config-entry.ts'
 import { configList } from './config-list.ts'
@@ -47,12 +48,8 @@ function prefixedEntries(environment: Environment, prefix: string): ConfigEntry[
     const [, ownPrefix, suffix = ''] = PREFIXED.exec(variable) ?? []
     if (value === undefined || ownPrefix !== prefix) return []
     if (NOT_CONFIGS.some((pattern) => pattern.test(variable))) return []
-    return [{ name: configName(suffix), value: value.trim(), origin: variable }]
+    return [{ name: configNameOf(suffix), value: value.trim(), origin: variable }]
   })
-}
-
-function configName(suffix: string): string {
-  return suffix.toLowerCase().replace(/_{1,3}/g, (underscores) => '._-'.charAt(underscores.length - 1))
 }
 
 /** `ID@HOST:PORT:DIRECTORY_ID` becomes `ID@HOST:PORT`: each node generates its own directory id. */

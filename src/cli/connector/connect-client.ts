@@ -1,5 +1,7 @@
-/** Calls the REST API of a Connect worker, whether Sluice's or Kafka's. */
+/** The flags that name a Connect worker, and the client for them. */
+
 import type { Command } from 'commander'
+import { ConnectClient, type ConnectError, parseServerUrl } from '../../formats/connect-client.ts'
 import type { HttpRequest } from '../../runtime/http-client.ts'
 import type { CliContext } from '../context.ts'
 
@@ -14,7 +16,6 @@ export type CallConnect = (method: HttpRequest['method'], path: string, body?: s
 const CONNECT_DEFAULT = 'http://127.0.0.1:8083'
 /** Longer than a worker waits for its leader. */
 const TIMEOUT_MS = 90_000
-const RESPONSE_BYTES_MAX = 100_000_000
 
 export function withConnectFlags(command: Command): Command {
   return command
@@ -25,44 +26,23 @@ export function withConnectFlags(command: Command): Command {
     .option('--connect-ca <file>', "PEM file with the authority of the worker's certificate")
 }
 
-function messageIn(body: string): string | undefined {
-  try {
-    return JSON.parse(body).message
-  } catch {
-    return undefined
-  }
-}
-
 export function connectOf({ terminal, world }: CliContext, flags: ConnectFlags): CallConnect {
   const { http, readFile } = world
   if (!http) throw new Error('HTTP is not available in a simulation')
+
   const { SLUICE_CONNECT, SLUICE_CONNECT_TOKEN: token } = terminal.environment
-  const address = flags.connect ?? (SLUICE_CONNECT || CONNECT_DEFAULT)
-  if (!/^https?:\/\//.test(address) || !URL.canParse(address))
-    throw new Error(`--connect: expected a URL such as ${CONNECT_DEFAULT}`)
-  const { origin, pathname, username, password } = new URL(address)
-  const login = Buffer.from(decodeURIComponent(`${username}:${password}`)).toString('base64')
-  const authorization = token ? `Bearer ${token}` : username && `Basic ${login}`
+  const address = parseServerUrl(flags.connect ?? (SLUICE_CONNECT || CONNECT_DEFAULT))
+  if (address === null) throw new Error(`--connect: expected a URL such as ${CONNECT_DEFAULT}`)
   const ca = flags.connectCa === undefined ? undefined : readFile?.(flags.connectCa)
   if (ca === null) throw new Error(`cannot read ${flags.connectCa}: no such file`)
-  return async (method, path, body) => {
-    const response = await http
-      .request({
-        url: origin + pathname.replace(/\/$/, '') + path,
-        method,
-        headers: { 'content-type': 'application/json', ...(authorization && { authorization }) },
-        ...(body !== undefined && { body }),
-        ...(ca && { tls: { ca: ca.toString() } }),
-        timeoutMs: TIMEOUT_MS,
-        responseBytesMax: RESPONSE_BYTES_MAX,
-      })
-      .catch((error: Error) => {
-        throw new Error(
-          `cannot reach Connect at ${origin}: ${error.message}. Run sluice connect start, or pass --connect`,
-        )
-      })
-    if (response.status >= 300)
-      throw new Error(messageIn(response.body) ?? `${origin} responded with status ${response.status}`)
-    return response.body
-  }
+
+  const authorization = token ? `Bearer ${token}` : address.authorization
+  const client = new ConnectClient(http, { ...address, authorization, tls: ca && { ca: ca.toString() } })
+  return (method, path, body) =>
+    client.call(method, path, body, TIMEOUT_MS).catch((error: ConnectError) => {
+      if (error.status !== null) throw error
+      throw new Error(
+        `cannot reach Connect at ${client.origin}: ${error.message}. Run sluice connect start, or pass --connect`,
+      )
+    })
 }

@@ -2,6 +2,7 @@
 
 import { messageOf } from '../../common/errors.ts'
 import { decodeProperties, parseProperties } from '../../common/properties.ts'
+import { configNameOf } from '../../common/variable-names.ts'
 import { readHostFile } from '../../runtime/node/host-files.ts'
 
 export interface ConfigSources {
@@ -29,15 +30,14 @@ function fileEntries(path: string): [string, string][] {
   }
 }
 
-/** As in Confluent's images, `_` stands for a dot, `__` for an underscore and `___` for a dash. */
 function environmentEntries(environment: ConfigSources['environment'], prefix: string): [string, string][] {
-  const keyOf = (name: string): string =>
-    name.toLowerCase().replace(/_{1,3}/g, (underscores) => '._-'.charAt(underscores.length - 1))
   return Object.entries(environment).flatMap(([variable, value]): [string, string][] => {
     const name = variable.slice(prefix.length)
     // Kubernetes sets PREFIX_PORT and PREFIX_SERVICE_* for a service of the same name.
     const isForeign = JVM_VARIABLES.test(name) || /^(PORT(_\d+_TCP.*)?|SERVICE_(HOST|PORT.*))$/.test(name)
-    return variable.startsWith(prefix) && value !== undefined && !isForeign ? [[keyOf(name), value]] : []
+    return variable.startsWith(prefix) && value !== undefined && !isForeign
+      ? [[configNameOf(name), value]]
+      : []
   })
 }
 

@@ -14,6 +14,7 @@ import {
   type ServiceContext,
   type ServiceDefinition,
 } from '../common/service.ts'
+import { SqlClient } from '../sql/console-entry.ts'
 import { addAssetRoutes } from './assets.ts'
 import { connectClientOf } from './connect/connect-client.ts'
 import { mapConsoleError } from './errors.ts'
@@ -55,7 +56,7 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
     const { config, log, world } = context
     const access = await kafkaAccess(context)
     const registry = await registryClientOf(config, world)
-    const connect = await connectClientOf(config)
+    const connect = await connectClientOf(config, world.http)
     const sql = await serviceAddressOf(config, 'sql', 8088)
     const prices = readPrices(config)
     const isReadOnly = config.boolean('read.only', false)
@@ -92,7 +93,7 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
     addUsageRoutes(router, prices)
     if (registry !== null) addSchemaRoutes(router, registry)
     if (connect !== null) addConnectRoutes(router, connect)
-    if (sql !== null) addSqlRoutes(router, sql, scans)
+    if (sql !== null) addSqlRoutes(router, new SqlClient(sql, world), scans)
 
     addGauge(server, 'sluice_console_sessions', 'Sessions of logged-in users.', () => sessions.loginCount)
     addGauge(

@@ -1,21 +1,16 @@
 /** Reads where another service is, and how the console logs in to it. */
+
+import type { ServerAddress } from '../../runtime/http-client.ts'
 import { readHostFile } from '../../runtime/node/host-files.ts'
-import type { TlsClientOptions } from '../../runtime/tls.ts'
 import { clientTlsOptions } from '../../security/tls/client-options.ts'
 import type { ServiceConfig } from '../common/config.ts'
-
-export interface ServiceAddress {
-  readonly url: string
-  readonly authorization: string | undefined
-  readonly tls: TlsClientOptions | undefined
-}
 
 /** Null if `NAME.url` is not set. */
 export async function serviceAddressOf(
   config: ServiceConfig,
   name: string,
   usualPort: number,
-): Promise<ServiceAddress | null> {
+): Promise<ServerAddress | null> {
   const address = config.text(`${name}.url`)
   if (!address) return null
   const url = /^https?:\/\/[^,]+$/.test(address) && URL.canParse(address) ? new URL(address) : null

@@ -16,7 +16,7 @@ import {
   type ServiceContext,
   type ServiceDefinition,
 } from '../common/service.ts'
-import { ConnectClient } from './api/connectors.ts'
+import { ConnectorStatements } from './api/connectors.ts'
 import { createRoutes, mapError } from './api/errors.ts'
 import { addInfoRoutes } from './api/info-routes.ts'
 import { addInsertsRoute } from './api/inserts-route.ts'
@@ -57,7 +57,7 @@ async function loadDependencies(context: ServiceContext, config: SqlConfig) {
   const connection = await kafkaConnection(context, clientPrefix, 'bootstrap.servers')
   const registryConfig = context.config.alsoWithout('ksql.', /^schema\.registry\.(url|basic\.auth\.|ssl\.)/)
   const registry = await registryClientOf(registryConfig, world)
-  const connect = new ConnectClient(config.connectUrl)
+  const connect = await ConnectorStatements.open(config.connectUrl, context)
   const userDefined = config.extensionDir === null ? [] : await loadFunctions(config.extensionDir)
   return { connection, registry, connect, functions: new FunctionLibrary(userDefined, world) }
 }

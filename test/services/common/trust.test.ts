@@ -17,7 +17,7 @@ import { connectPostgres } from '../../../src/services/connect/connectors/jdbc/d
 import { golden } from '../../security/tls/golden.ts'
 
 const store = Buffer.from(golden.stores['key-ec-unordered.pem'], 'base64').toString()
-const [root, leaf, intermediate, key] = store.match(/-----BEGIN[^]*?-----END.*\n/g)
+const [root, leaf, intermediate, key] = store.match(/-----BEGIN.*?-----END[^\n]*\n/gs)
 const identity = { cert: leaf + intermediate, key }
 const stranger = createAuthority({ name: 'stranger', nowMs: Date.now() }).certificate
 

@@ -28,7 +28,7 @@ export const nodeHttpClient: StreamingHttpClient = createHttpClient(createNodeCl
   (await import('./exchange.ts')).openExchange(request),
 )
 
-export async function readText(body: AsyncIterable<Uint8Array>, bytesMax: number): Promise<string> {
+async function readText(body: AsyncIterable<Uint8Array>, bytesMax: number): Promise<string> {
   const chunks: Uint8Array[] = []
   let sizeBytes = 0
   for await (const chunk of body) {

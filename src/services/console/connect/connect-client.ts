@@ -1,9 +1,10 @@
-/** Calls the REST API of a Connect cluster, whether Sluice's or Kafka's. */
-import type { HttpRequest } from '../../../runtime/http-client.ts'
-import { nodeHttpClient } from '../../../runtime/node/http/client.ts'
+/** Calls Connect, and turns its failures into the console's responses. */
+
+import { ConnectClient, type ConnectError } from '../../../formats/connect-client.ts'
+import type { HttpClient, HttpRequest } from '../../../runtime/http-client.ts'
 import type { ServiceConfig } from '../../common/config.ts'
 import { HttpError } from '../../common/http/errors.ts'
-import { parseExactJson } from '../../connect/converters/exact-json.ts'
+import { parseExactJson } from '../../connect/console-entry.ts'
 import { serviceAddressOf } from '../service-address.ts'
 
 export type CallConnect = <Result = unknown>(
@@ -15,46 +16,34 @@ export type CallConnect = <Result = unknown>(
 const READ_TIMEOUT_MS = 10_000
 /** Longer than a worker validates a config. */
 const WRITE_TIMEOUT_MS = 60_000
-const RESPONSE_BYTES_MAX = 32 * 1024 * 1024
 /** A 401 or 403 would concern the console's credentials, and not the user's session. */
 const PASSED_STATUSES = [400, 404, 409]
 
-function parse(origin: string, { status, body }: { status: number; body: string }): unknown {
-  let parsed: unknown
-  try {
-    parsed = body === '' ? null : parseExactJson(body)
-  } catch {
-    throw new HttpError(502, `Connect at ${origin} responded with status ${status} and no JSON.`)
-  }
-  if (status < 300) return parsed
-  const message = String((parsed as { message?: unknown } | null)?.message ?? `status ${status}`)
-  throw PASSED_STATUSES.includes(status)
+function responseTo({ status, message }: ConnectError, origin: string): HttpError {
+  if (status === null) return new HttpError(502, `Cannot reach Connect at ${origin}: ${message}`)
+  return PASSED_STATUSES.includes(status)
     ? new HttpError(status, message)
     : new HttpError(502, `Connect responded: ${message}`)
 }
 
 /** Null if `connect.url` is not set. */
-export async function connectClientOf(config: ServiceConfig): Promise<CallConnect | null> {
+export async function connectClientOf(config: ServiceConfig, http: HttpClient): Promise<CallConnect | null> {
   const address = await serviceAddressOf(config, 'connect', 8083)
   if (address === null) return null
-  const { authorization } = address
-  const url = new URL(address.url)
-  const headers = { 'content-type': 'application/json', ...(authorization && { authorization }) }
-  const tls = address.tls && { tls: address.tls }
+
+  const client = new ConnectClient(http, address)
   return async <Result>(method: HttpRequest['method'], path: string, body?: object) => {
-    const response = await nodeHttpClient
-      .request({
-        url: url.origin + url.pathname.replace(/\/$/, '') + path,
-        method,
-        headers,
-        ...tls,
-        ...(body && { body: JSON.stringify(body) }),
-        timeoutMs: method === 'GET' ? READ_TIMEOUT_MS : WRITE_TIMEOUT_MS,
-        responseBytesMax: RESPONSE_BYTES_MAX,
+    const timeoutMs = method === 'GET' ? READ_TIMEOUT_MS : WRITE_TIMEOUT_MS
+    const text = await client
+      .call(method, path, body && JSON.stringify(body), timeoutMs)
+      .catch((error: ConnectError) => {
+        throw responseTo(error, client.origin)
       })
-      .catch((error: Error) => {
-        throw new HttpError(502, `Cannot reach Connect at ${url.origin}: ${error.message}`)
-      })
-    return parse(url.origin, response) as Result
+
+    try {
+      return (text === '' ? null : parseExactJson(text)) as Result
+    } catch {
+      throw new HttpError(502, `Connect at ${client.origin} responded with no JSON.`)
+    }
   }
 }

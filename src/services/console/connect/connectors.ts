@@ -1,7 +1,7 @@
 /** Reads and writes connectors. Kafka's worker returns passwords, so they are hidden here, and put back when a config returns. */
+import { connectorPath } from '../../../formats/connect-client.ts'
 import { HttpError } from '../../common/http/errors.ts'
-import { defineConfig, key } from '../../connect/api/config.ts'
-import { HIDDEN, Secrets, scrub } from '../../connect/config/secrets.ts'
+import { defineConfig, HIDDEN, key, Secrets, scrub } from '../../connect/console-entry.ts'
 import type {
   ConfigProblem,
   ConnectorConfig,
@@ -33,8 +33,6 @@ interface WireKey {
   readonly documentation: string | null
 }
 
-export const connectorPath = (name: string, part = ''): string =>
-  `/connectors/${encodeURIComponent(name)}${part}`
 const pluginPath = (name: string, part: string): string =>
   `/connector-plugins/${encodeURIComponent(name)}${part}`
 const pluginOf = (config: ConnectorConfig): string => config['connector.class']?.trim() ?? ''

@@ -5,10 +5,11 @@
  * with which a user could grant themselves any ACL anyway. Configs reveal the systems around the cluster, so reading needs
  * DESCRIBE_CONFIGS on it.
  */
+import { connectorPath } from '../../../formats/connect-client.ts'
 import { HttpError } from '../../common/http/errors.ts'
-import { printExactJson } from '../../connect/converters/exact-json.ts'
+import { printExactJson } from '../../connect/console-entry.ts'
 import type { CallConnect } from '../connect/connect-client.ts'
-import { Connectors, connectorPath } from '../connect/connectors.ts'
+import { Connectors } from '../connect/connectors.ts'
 import type { Session } from '../sessions/session.ts'
 import { allows, clusterRights } from './rights.ts'
 import type { Router } from './router.ts'

@@ -10,17 +10,22 @@ import type { Log } from '../../../runtime/log.ts'
 import { timeoutSignal } from '../../../runtime/waiting.ts'
 import { RESPONDED } from '../../common/http/api/routes.ts'
 import { HttpError } from '../../common/http/errors.ts'
+import type { QueryDescription } from '../../sql/console-entry.ts'
 import {
   ClientSession,
+  errorAt,
+  keywordOf,
+  querySections,
+  readOverview,
+  type ScriptStatement,
   SESSION_KEYWORDS,
+  ServerError,
+  type SqlClient,
   type StatementEvent,
+  sectionsOf,
   textRow,
-} from '../../sql/client/client-session.ts'
-import { readOverview } from '../../sql/client/overview.ts'
-import type { QueryDescription } from '../../sql/client/responses.ts'
-import { querySections, sectionsOf } from '../../sql/client/sections.ts'
-import { type ServerAddress, ServerError, SqlClient } from '../../sql/client/sql-client.ts'
-import { errorAt, keywordOf, type ScriptStatement, typedStatements } from '../../sql/syntax/script.ts'
+  typedStatements,
+} from '../../sql/console-entry.ts'
 import type { SqlRunEvent, SqlRunInput } from '../api/sql.ts'
 import type { ScanSlots } from '../records/scan-slots.ts'
 import type { Session } from '../sessions/session.ts'
@@ -110,8 +115,7 @@ async function run(
   }
 }
 
-export function addSqlRoutes(router: Router, address: ServerAddress, shared: Shared): void {
-  const client = new SqlClient(address)
+export function addSqlRoutes(router: Router, client: SqlClient, shared: Shared): void {
   router.add('sql', async (call) => {
     await requireViewer(call)
     return await readOverview(client).catch(rethrow)

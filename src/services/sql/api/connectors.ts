@@ -1,7 +1,16 @@
 /** The statements on connectors, which go to Connect's REST API at `ksql.connect.url`. */
+
+import {
+  ConnectClient,
+  type ConnectError,
+  connectorPath,
+  parseServerUrl,
+} from '../../../formats/connect-client.ts'
 import type { HttpRequest } from '../../../runtime/http-client.ts'
-import { nodeHttpClient } from '../../../runtime/node/http/client.ts'
+import { readHostFile } from '../../../runtime/node/host-files.ts'
+import { clientTlsOptions } from '../../../security/tls/client-options.ts'
 import { HttpError } from '../../common/http/errors.ts'
+import type { ServiceContext } from '../../common/service.ts'
 import { SqlError } from '../errors.ts'
 import type { StatementOf } from '../syntax/ast.ts'
 import type { Entity } from './entities.ts'
@@ -17,27 +26,28 @@ interface Info {
 }
 
 const TIMEOUT_MS = 30_000
-const RESPONSE_BYTES_MAX = 16 * 1024 * 1024
 
 function pathOf(name: string): string {
   if (/^\.{1,2}$/.test(name)) throw new SqlError(`${name} is not the name of a connector`)
-  return `/connectors/${encodeURIComponent(name)}`
+  return connectorPath(name)
 }
 
-export class ConnectClient {
-  readonly #base: string
-  readonly #headers: Readonly<Record<string, string>>
+export class ConnectorStatements {
+  readonly #client: ConnectClient
+
+  private constructor(client: ConnectClient) {
+    this.#client = client
+  }
 
   /** `url` may have a user and a password. */
-  constructor(url: string) {
-    if (!URL.canParse(url) || !/^https?:/.test(url))
-      throw new Error('ksql.connect.url: expected an http or https URL')
-    const { origin, pathname, username, password } = new URL(url)
-    const credentials = Buffer.from(
-      `${decodeURIComponent(username)}:${decodeURIComponent(password)}`,
-    ).toString('base64')
-    this.#base = origin + pathname.replace(/\/$/, '')
-    this.#headers = username === '' ? {} : { authorization: `Basic ${credentials}` }
+  static async open(url: string, { config, world }: ServiceContext): Promise<ConnectorStatements> {
+    const address = parseServerUrl(url)
+    if (address === null) throw new Error('ksql.connect.url: expected an http or https URL')
+
+    // With an http URL they stay unread, which refuses the start.
+    const settings = address.url.startsWith('https:') ? config.section('ksql.connect.', /^ssl\./) : new Map()
+    const tls = settings.size > 0 ? await clientTlsOptions(settings, readHostFile) : undefined
+    return new ConnectorStatements(new ConnectClient(world.http, { ...address, tls }))
   }
 
   async create({ name, type, ifNotExists, properties }: StatementOf<'create-connector'>): Promise<Entity> {
@@ -117,30 +127,23 @@ export class ConnectClient {
     json?: unknown,
     mayBeMissing = false,
   ): Promise<Result | null> {
-    const content =
-      json === undefined
-        ? { headers: this.#headers }
-        : { headers: { ...this.#headers, 'content-type': 'application/json' }, body: JSON.stringify(json) }
-    const { status, body } = await nodeHttpClient
-      .request({
-        url: this.#base + path,
-        method,
-        ...content,
-        timeoutMs: TIMEOUT_MS,
-        responseBytesMax: RESPONSE_BYTES_MAX,
-      })
-      .catch((error: Error) => {
+    const body = json === undefined ? undefined : JSON.stringify(json)
+    const text = await this.#client
+      .call(method, path, body, TIMEOUT_MS)
+      .catch(({ status, message }: ConnectError) => {
+        if (status === 404 && mayBeMissing) return null
+        if (status === null)
+          throw new HttpError(
+            50_300,
+            `Connect does not respond at ${this.#client.origin}, which is ksql.connect.url: ${message}`,
+          )
         throw new HttpError(
-          50_300,
-          `Connect does not respond at ${this.#base}, which is ksql.connect.url: ${error.message}`,
+          status < 500 ? 40_001 : 50_300,
+          `Connect responded with status ${status}: ${message}`,
         )
       })
-    if (status === 404 && mayBeMissing) return null
-    const parsed = body.startsWith('{') || body.startsWith('[') ? JSON.parse(body) : {}
-    if (status < 300) return parsed as Result
-    throw new HttpError(
-      status < 500 ? 40_001 : 50_300,
-      `Connect responded with status ${status}: ${parsed.message ?? 'no reason given'}`,
-    )
+
+    if (text === null) return null
+    return (/^[{[]/.test(text) ? JSON.parse(text) : {}) as Result
   }
 }

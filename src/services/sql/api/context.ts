@@ -5,12 +5,12 @@ import { HttpError } from '../../common/http/errors.ts'
 import type { Engine } from '../server/engine.ts'
 import type { TransientQueries } from '../server/transient-queries.ts'
 import { Session } from '../session.ts'
-import type { ConnectClient } from './connectors.ts'
+import type { ConnectorStatements } from './connectors.ts'
 
 export interface Services {
   readonly engine: Engine
   readonly transient: TransientQueries
-  readonly connect: ConnectClient
+  readonly connect: ConnectorStatements
 }
 
 export interface StatementContext extends Services {

@@ -1,4 +1,5 @@
 /** Reads what a server has: its streams and tables with their columns, its queries and its functions. */
+import { timeoutSignal } from '../../../runtime/waiting.ts'
 import type { Overview, RunningQuery, SourceDescription } from './responses.ts'
 import { typeText } from './sections.ts'
 import { ServerError, type SqlClient } from './sql-client.ts'
@@ -7,7 +8,7 @@ const TIMEOUT_MS = 10_000
 
 export async function readOverview(client: SqlClient): Promise<Overview> {
   const ksql = 'DESCRIBE STREAMS; DESCRIBE TABLES; SHOW QUERIES; SHOW FUNCTIONS;'
-  const entities: unknown[] = await client.statement({ ksql }, AbortSignal.timeout(TIMEOUT_MS))
+  const entities: unknown[] = await client.statement({ ksql }, timeoutSignal(client.clock, TIMEOUT_MS))
   if (entities.length !== 4) throw new ServerError(0, `${client.origin} is not a SQL server`)
   type Sources = { sourceDescriptions: SourceDescription[] }
   const [streams, tables, { queries }, { functions }] = entities as [

@@ -1,7 +1,8 @@
 /** Calls a SQL server's REST API, for the shell and the console. */
-import { request as httpRequest, type IncomingMessage } from 'node:http'
-import { httpsRequest } from '../../../runtime/node/http/https-request.ts'
-import type { TlsClientOptions } from '../../../runtime/tls.ts'
+import { StringDecoder } from 'node:string_decoder'
+import { messageOf } from '../../../common/errors.ts'
+import type { Clock } from '../../../runtime/clock.ts'
+import type { ServerAddress, StreamingHttpClient } from '../../../runtime/http-client.ts'
 import type { Json } from '../../../serde/json.ts'
 import { tokenize } from '../syntax/lexer.ts'
 import { readJson } from '../types/json-readers.ts'
@@ -10,14 +11,6 @@ import type { Entity, ResultColumn, ResultHeader } from './responses.ts'
 /** Of a response to a statement, and of one row. */
 const TEXT_LENGTH_MAX = 64 * 1024 * 1024
 const NUMERIC_TYPES = ['INTEGER', 'BIGINT', 'DOUBLE', 'DECIMAL']
-const DEFAULT_TLS: TlsClientOptions = {}
-
-export interface ServerAddress {
-  /** Without a login. */
-  readonly url: string
-  readonly authorization?: string | undefined
-  readonly tls?: TlsClientOptions | undefined
-}
 
 export interface SqlRequest {
   readonly ksql: string
@@ -54,7 +47,8 @@ export class ServerError extends Error {
 function columnsOf(schema: string): ResultColumn[] {
   const tokens = tokenize(schema)
   const columns: ResultColumn[] = []
-  let [depth, isName] = [0, true]
+  let depth = 0
+  let isName = true
   for (const [index, { kind, text }] of tokens.slice(0, -1).entries()) {
     if (isName) columns.push({ name: text, isNumeric: NUMERIC_TYPES.includes(tokens[index + 1]?.text ?? '') })
     if (kind === 'symbol')
@@ -80,9 +74,13 @@ function isWholeItem(line: string): boolean {
 
 export class SqlClient {
   readonly origin: string
+  readonly clock: Clock
+  readonly #http: StreamingHttpClient
   readonly #address: ServerAddress
 
-  constructor(address: ServerAddress) {
+  constructor(address: ServerAddress, { clock, http }: { clock: Clock; http: StreamingHttpClient }) {
+    this.clock = clock
+    this.#http = http
     this.#address = address
     this.origin = new URL(address.url).origin
   }
@@ -123,11 +121,15 @@ export class SqlClient {
     }
   }
 
-  async *#lines(response: IncomingMessage, isWhole: (line: string) => boolean): AsyncGenerator<string[]> {
+  async *#lines(
+    response: AsyncIterable<Buffer>,
+    isWhole: (line: string) => boolean,
+  ): AsyncGenerator<string[]> {
+    const decoder = new StringDecoder()
     let rest = ''
     try {
-      for await (const chunk of response.setEncoding('utf8') as AsyncIterable<string>) {
-        const lines = chunk.split('\n')
+      for await (const chunk of response) {
+        const lines = decoder.write(chunk).split('\n')
         lines[0] = rest + lines[0]
         rest = isWhole(lines.at(-1) as string) ? '' : (lines.pop() as string)
         if (rest.length > TEXT_LENGTH_MAX)
@@ -135,13 +137,13 @@ export class SqlClient {
         yield lines
       }
     } catch (error) {
-      throw new ServerError(0, `The response of ${this.origin} is incomplete: ${(error as Error).message}`)
+      throw new ServerError(0, `The response of ${this.origin} is incomplete: ${messageOf(error)}`)
     }
     yield [rest]
   }
 
   /** Null if the body is not JSON. */
-  async #json(response: IncomingMessage): Promise<unknown> {
+  async #json(response: AsyncIterable<Buffer>): Promise<unknown> {
     let text = ''
     for await (const lines of this.#lines(response, () => false)) {
       text += lines.join('')
@@ -155,28 +157,23 @@ export class SqlClient {
     }
   }
 
-  async #post(path: string, json: SqlRequest, signal: AbortSignal): Promise<IncomingMessage> {
-    const { url: base, authorization, tls = DEFAULT_TLS } = this.#address
+  async #post(path: string, json: SqlRequest, signal: AbortSignal): Promise<AsyncIterable<Buffer>> {
+    const { url: base, authorization, tls } = this.#address
     const headers = {
       'content-type': 'application/json',
       accept: 'application/json',
       ...(authorization && { authorization }),
     }
-    const [url, method, body] = [base.replace(/\/$/, '') + path, 'POST', JSON.stringify(json)] as const
-    const sending = url.startsWith('https:')
-      ? httpsRequest({ url, method, headers, body }, tls, signal)
-      : new Promise<IncomingMessage>((resolve, reject) => {
-          httpRequest(url, { method, headers, signal }, resolve).on('error', reject).end(body)
-        })
-    const response = await sending.catch((error: NodeJS.ErrnoException) => {
-      throw new ServerError(
-        0,
-        `Cannot reach the SQL server at ${this.origin}: ${error.message || error.code}`,
-      )
-    })
-    const { statusCode = 0 } = response
-    if (statusCode === 200) return response
-    const { message } = ((await this.#json(response)) ?? {}) as { message?: unknown }
-    throw new ServerError(statusCode, String(message ?? `${this.origin} responded with status ${statusCode}`))
+    const url = base.replace(/\/$/, '') + path
+
+    const { status, body } = await this.#http
+      .open({ url, method: 'POST', headers, body: JSON.stringify(json), tls, signal })
+      .catch((error: unknown) => {
+        throw new ServerError(0, `Cannot reach the SQL server at ${this.origin}: ${messageOf(error)}`)
+      })
+    if (status === 200) return body
+
+    const { message } = ((await this.#json(body)) ?? {}) as { message?: unknown }
+    throw new ServerError(status, String(message ?? `${this.origin} responded with status ${status}`))
   }
 }

@@ -6,13 +6,13 @@ import { buffer } from 'node:stream/consumers'
 import { messageOf, toError } from '../../../common/errors.ts'
 import { escapeControls } from '../../../formats/escape-controls.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import type { StreamingHttpClient } from '../../../runtime/http-client.ts'
+import type { ServerAddress, StreamingHttpClient } from '../../../runtime/http-client.ts'
 import { createNodeClock } from '../../../runtime/node/clock.ts'
 import { nodeHttpClient } from '../../../runtime/node/http/client.ts'
 import type { Terminal } from '../../../runtime/terminal.ts'
 import { ClientSession } from '../client/client-session.ts'
 import { readOverview } from '../client/overview.ts'
-import { type ServerAddress, ServerError, SqlClient } from '../client/sql-client.ts'
+import { ServerError, SqlClient } from '../client/sql-client.ts'
 import { SqlError } from '../errors.ts'
 import { tokenize } from '../syntax/lexer.ts'
 import { keywordOf, readSql, type ScriptStatement, statementsOf, typedStatements } from '../syntax/script.ts'
@@ -170,7 +170,7 @@ function screenOf({ outputIsTerminal, environment }: Terminal, { clock, stdout }
 }
 
 export async function runShell(terminal: Terminal, options: ShellOptions, host = nodeHost()): Promise<void> {
-  const client = new SqlClient(options.server)
+  const client = new SqlClient(options.server, host)
   const session = new ClientSession(client)
   for (const [name, value] of Object.entries(options.variables))
     session.variables.set(name.toUpperCase(), value)

@@ -3,7 +3,7 @@ import { acceptCompletion, autocompletion, type CompletionSource } from '@codemi
 import { StreamLanguage } from '@codemirror/language'
 import type { Extension } from '@codemirror/state'
 import { keymap, tooltips } from '@codemirror/view'
-import { complete, KEYWORDS, NO_VOCABULARY, type Vocabulary } from '../../../sql/client/completion.ts'
+import { complete, KEYWORDS, NO_VOCABULARY, type Vocabulary } from '../../../sql/browser-entry.ts'
 
 export interface SqlEditing {
   readonly vocabulary: Vocabulary | undefined

@@ -1,6 +1,7 @@
 /** The rows of a query, and the tables and text of other responses. */
-import { cellText } from '../../../../sql/client/live-rows.ts'
-import type { ResultColumn, Section } from '../../../../sql/client/responses.ts'
+
+import type { ResultColumn, Section } from '../../../../sql/browser-entry.ts'
+import { cellText } from '../../../../sql/browser-entry.ts'
 import { countOf, visible } from '../../lib/format.ts'
 import { Card } from '../../ui/layout.tsx'
 import type { QueryRows } from './use-run.ts'

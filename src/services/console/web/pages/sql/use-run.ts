@@ -1,7 +1,7 @@
 /** Runs the editor's SQL, and keeps its latest results. Leaving the page ends a query. */
 import { useEffect, useRef, useState } from 'react'
-import { LiveRows } from '../../../../sql/client/live-rows.ts'
-import type { ResultHeader, Section } from '../../../../sql/client/responses.ts'
+import type { ResultHeader, Section } from '../../../../sql/browser-entry.ts'
+import { LiveRows } from '../../../../sql/browser-entry.ts'
 import type { SqlRunEvent, SqlRunInput } from '../../../api/sql.ts'
 import { queryClient, send, urlOf } from '../../lib/api.ts'
 import { linesOf } from '../../lib/lines.ts'
