@@ -150,9 +150,9 @@ async function respond(
   }
 }
 
-export function addQueryRoutes(routes: Routes, services: Services, log: Log): void {
-  const { clock } = services.engine.world
-  const reporting = routes.around(async ({ request, reply }, next) => {
+/** A mistake in the statement is reported with its text. */
+function reportingErrors(routes: Routes, log: Log): Routes {
+  return routes.around(async ({ request, reply }, next) => {
     try {
       return await next({})
     } catch (error) {
@@ -168,6 +168,11 @@ export function addQueryRoutes(routes: Routes, services: Services, log: Log): vo
       return RESPONDED
     }
   })
+}
+
+export function addQueryRoutes(routes: Routes, services: Services, log: Log): void {
+  const { clock } = services.engine.world
+  const reporting = reportingErrors(routes, log)
   const running =
     (encodingOf: (result: QueryResult, accept: string) => Encoding) =>
     async ({
