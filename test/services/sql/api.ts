@@ -1,8 +1,10 @@
 /** Calls a SQL server. */
 import { httpClient } from '../support.ts'
 
-export function sqlClient(url: string, headers = {}) {
-  const call = httpClient(url, headers)
+export const EARLIEST = { 'auto.offset.reset': 'earliest' }
+
+/** `call` is a function from `httpClient`. */
+export function statementsOver(call) {
   return {
     call,
     /** Resolves to the response's entities, and rejects with the server's message. */
@@ -20,3 +22,5 @@ export function sqlClient(url: string, headers = {}) {
     },
   }
 }
+
+export const sqlClient = (url: string, headers = {}) => statementsOver(httpClient(url, headers))

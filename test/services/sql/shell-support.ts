@@ -11,8 +11,17 @@ export function startSqlServer(cluster, configs = {}) {
   return sqlService.start(serviceContext(cluster, { ...quick, ...configs }))
 }
 
-export async function sluiceSql(words: readonly string[], { input = '', environment = {} } = {}) {
-  const result = { out: '', errors: '', code: 0 }
+/** `shellHost` defaults to the real clock and network. `result` fills while the command runs, and `more` overrides parts of the terminal. */
+export async function sluiceSql(
+  words: readonly string[],
+  {
+    input = '',
+    environment = {},
+    shellHost = undefined,
+    result = { out: '', errors: '', code: 0 },
+    ...more
+  } = {},
+) {
   const terminal = {
     arguments: ['sql', ...words],
     environment,
@@ -21,9 +30,10 @@ export async function sluiceSql(words: readonly string[], { input = '', environm
     setExitCode: (code) => Object.assign(result, { code }),
     readInput: () => [Buffer.from(input)],
     onSignal: () => {},
+    ...more,
   }
   const host = {
-    shell: (options) => runShell(terminal, options),
+    shell: (options) => runShell(terminal, options, shellHost),
     test: (options) => runTests(terminal, options),
   }
   await runProgram({ terminal, world: { readFile: readHostFile }, sql: host })

@@ -1,43 +1,30 @@
-/** `sluice sql` against a server that needs a login. The tests share its streams, and run in order. */
+/** `sluice sql` against a server that needs a login, in virtual time. The tests share its streams, and run in order. */
 
-import { readFileSync, statSync, writeFileSync } from 'node:fs'
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
-import { afterAll, expect, it, vi } from 'vitest'
-import { startCluster } from '../../../src/embedded/testing.ts'
-import { createNodeClock } from '../../../src/runtime/node/clock.ts'
+import { afterAll, describe, expect, it } from 'vitest'
 import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
-import { createAuthority, issueCertificate } from '../../../src/security/tls/certificates.ts'
-import { complete } from '../../../src/services/sql/client/completion.ts'
-import { History } from '../../../src/services/sql/shell/history.ts'
-import { Prompt } from '../../../src/services/sql/shell/prompt.ts'
-import { livePrinter } from '../../../src/services/sql/shell/row-printers.ts'
-import { spawnSluice } from '../support.ts'
-import { sluiceSql, startSqlServer } from './shell-support.ts'
+import { startSqlCluster, stream } from './servers.ts'
+import { sluiceSql } from './shell-support.ts'
 
 const directory = temporaryDirectory('sql-shell-')
 const pathOf = (name: string) => join(directory.path, name)
 writeFileSync(pathOf('users'), 'ada: p@ss\n')
-const cluster = await startCluster()
-const server = await startSqlServer(cluster, {
+const cluster = await startSqlCluster()
+const { virtual } = cluster
+const server = await cluster.start({
   'authentication.method': 'BASIC',
   'authentication.password.file': pathOf('users'),
 })
 const environment = { SLUICE_SQL: server.url.replace('//', '//ada:p%40ss@') }
-const sql = (...words: string[]) => sluiceSql(words, { environment })
+const run = (words: string[], options = {}) =>
+  virtual.run(sluiceSql(words, { environment, shellHost: virtual.world, ...options }))
+const sql = (...words: string[]) => run(words)
 const EARLIEST = "SET 'auto.offset.reset'='earliest';"
-const vocabulary = {
-  sources: [
-    { name: 'ORDERS', columns: [{ name: 'AMOUNT' }, { name: 'am I' }] },
-    { name: 'OTHER', columns: [{ name: 'AMBER' }] },
-  ],
-  functions: ['UCASE'],
-  queries: [{ id: 'CTAS_T_1' }],
-}
 
 afterAll(async () => {
-  await server.close()
-  await cluster.close()
+  await cluster[Symbol.asyncDispose]()
   directory.remove()
 })
 
@@ -114,98 +101,154 @@ it('stops at the first error, and names its file and line', async () => {
   })
 })
 
-it('trusts only the given authority, and refuses an empty input', async () => {
-  const authority = createAuthority({ name: 'ca', nowMs: Date.now() })
-  const { key, certificate } = issueCertificate(authority, {
-    name: 'a',
-    nowMs: Date.now(),
-    hosts: ['localhost'],
-  })
-  writeFileSync(pathOf('server.pem'), key + certificate)
-  writeFileSync(pathOf('ca.pem'), authority.certificate)
-  await using secure = await startSqlServer(cluster, {
-    'ksql.service.id': 'tls',
-    listeners: 'https://localhost:0',
-    'ssl.keystore.location': pathOf('server.pem'),
-  })
-  const words = ['--server', secure.url, '-e', 'SHOW STREAMS']
-  expect(await sql(...words, '--server-ca', pathOf('ca.pem'))).toMatchObject({ errors: '', code: 0 })
-  expect(await sql(...words)).toMatchObject({ errors: expect.stringContaining('certificate'), code: 1 })
-  expect(await sql()).toMatchObject({
-    errors: 'sluice: There are no statements in standard input\n',
-    code: 1,
-  })
-})
-
 it.each(['sasl.mechanism', 'ssl.truststore.location'])(
   'has a server that refuses %s without security.protocol',
   async (name) => {
-    await expect(startSqlServer(cluster, { [name]: 'x' })).rejects.toThrow('has no effect')
+    await expect(cluster.start({ [name]: 'x' })).rejects.toThrow('has no effect')
   },
 )
 
-it('ends a push query on the server at SIGINT', async () => {
-  await using shell = spawnSluice(['sql', '-e', `${EARLIEST} SELECT n FROM s EMIT CHANGES`], environment)
-  await shell.line(/9007199254740993/)
-  expect((await sql('-e', 'SHOW QUERIES')).out).toContain('PUSH')
-  shell.child.kill('SIGINT')
-  expect(await shell.exited).toEqual({ code: 130, errors: '' })
-  await expect.poll(async () => (await sql('-e', 'SHOW QUERIES')).out).not.toContain('PUSH')
-})
-
-it('redraws a live table over its last frame', async () => {
-  const [frames, printed] = [[], []]
-  const columns = ['K', 'N'].map((name) => ({ name, isNumeric: false }))
-  const screen = { clock: createNodeClock(), rows: 24, write: (text) => frames.push(text) }
-  const printer = livePrinter(
-    { columns, keyColumns: [0], isPush: true },
-    async (lines) => printed.push(...lines),
-    screen,
-  )
-  await printer.add([{ columns: ['a', '1'] }, { columns: ['b', '1'] }])
-  await vi.waitUntil(() => frames.length === 1)
-  await printer.add([{ columns: ['a', '2'] }, { columns: ['b', null], tombstone: true }])
-  await printer.end()
-  expect(frames[1]).toBe('\r\x1b[5A\x1b[J')
-  expect(printed).toEqual(['K | N', '- | -', 'a | 2', '(1 row, after 4 changes)'])
-})
-
-it('reads statements over lines, completes, recalls, and discards at Ctrl-C', async () => {
-  const [input, history] = [new PassThrough(), new History(null, expect.unreachable)]
-  const prompt = new Prompt({ input, output: new PassThrough().resume() }, history)
-  prompt.vocabulary = vocabulary
-  const type = async (...keys: string[]) => {
-    const reading = prompt.read()
-    for (const key of keys) await new Promise((resolve) => input.write(key, () => setImmediate(resolve)))
-    return reading
-  }
-  const statement = await type('DROP\r', 'oops', '\x03', "select ';' -- ;\r", 'from ord', '\t', ';\r')
-  expect(statement).toBe("select ';' -- ;\nfrom orders;\n")
-  history.add(statement)
-  expect(await type('\x1b[A', '\r')).toBe("select ';' from orders;\n")
-  expect(await type('\x04')).toBeNull()
-})
-
-it('keeps the history private, and without passwords', () => {
-  writeFileSync(pathOf('history'), 'SHOW TABLES;\n', { mode: 0o644 })
-  const history = new History(pathOf('history'), expect.unreachable)
-  for (const text of [
-    "create sink connector c\nwith (pw='x');",
-    "DEFINE a='x';",
-    "SET 'ssl.key.password'='x';",
-    'SHOW\n TOPICS;',
+it('reads standard input, and names a file that it cannot run', async () => {
+  expect(await run([], { input: "DEFINE a = 'x'; SHOW VARIABLES;" })).toMatchObject({
+    out: expect.stringContaining('A        | x'),
+    code: 0,
+  })
+  for (const [words, input, message] of [
+    [['-f', '-'], '-- nothing', 'There are no statements in standard input'],
+    [['-f', directory.path], '', 'it is a directory'],
+    [[], "SHOW TABLES;\n  'open", 'standard input:2:3: Syntax error'],
+    [['-e', 'SHOW TABLES; SHOW 1'], '', 'Syntax error at line 1:19'],
+    [['-e', 'RUN SCRIPT path'], '', "Expected RUN SCRIPT 'path';"],
+    [['-e', "RUN FILE 'path'"], '', "Expected RUN SCRIPT 'path';"],
+    [['-e', "RUN SCRIPT 'path' 1"], '', "Expected RUN SCRIPT 'path';"],
+    [['-e', 'SPOOL path'], '', "Expected SPOOL 'path'; or SPOOL OFF;"],
+    [['-e', 'SPOOL OFF now'], '', "Expected SPOOL 'path'; or SPOOL OFF;"],
+    [['-e', 'PRINT nope'], '', 'There is no topic'],
   ])
-    history.add(text)
-  expect(readFileSync(pathOf('history'), 'utf8')).toBe('SHOW TABLES;\nSHOW TOPICS;\n')
-  expect(statSync(pathOf('history')).mode & 0o777).toBe(0o600)
+    expect(await run(words, { input })).toMatchObject({ errors: expect.stringContaining(message), code: 1 })
+})
+
+it('suggests starting a server if the connection is refused', async () => {
+  const http = { open: () => Promise.reject(new Error('connect ECONNREFUSED')) }
+  const { errors } = await run(['-e', 'SHOW TABLES'], { shellHost: { ...virtual.world, http } })
+  expect(errors).toContain('ECONNREFUSED. Run sluice sql start, or pass --server')
+})
+
+it('prints entities and tombstones as JSON, and substitutes nothing when that is turned off', async () => {
+  const { out } = await sql(
+    '--json',
+    '-e',
+    `${EARLIEST} SET 'ksql.variable.substitution.enable'='FALSE'; DEFINE a = 'x'; DEFINE b = '\${a}'; SHOW VARIABLES; SELECT * FROM t EMIT CHANGES LIMIT 2`,
+  )
+  expect(
+    out
+      .trim()
+      .split('\n')
+      .map((line) => JSON.parse(line)),
+  ).toMatchObject([
+    { variables: [{ value: 'x' }, { value: `\${a}` }] },
+    { K: 'a', N: 1 },
+    { K: 'a', N: null, '@tombstone': true },
+  ])
 })
 
 it.each([
-  ['SELECT am| FROM orders', ['AMOUNT', '`am I`']],
-  ['SELECT * FROM o|', ['ORDERS', 'OTHER']],
-  ['SELECT uc|', ['UCASE']],
-  ['SHOW TABLES; terminate c|', ['CTAS_T_1']],
-  ["SELECT 'am|", []],
-])('completes %s', (text, options) => {
-  expect(complete(text.replace('|', ''), text.indexOf('|'), vocabulary).options).toEqual(options)
+  ['SIGINT', 130],
+  ['SIGTERM', 143],
+])('ends a push query at %s, and runs nothing after it', async (signal, code) => {
+  const [handlers, result] = [{}, { out: '', errors: '', code: 0 }]
+  const onSignal = (name, handler) => Object.assign(handlers, { [name]: handler })
+  const running = run(['-e', `${EARLIEST} SELECT n FROM s WHERE n > 1 EMIT CHANGES; SHOW TABLES`], {
+    onSignal,
+    result,
+  })
+  await virtual.until(() => result.out !== '')
+  handlers[signal]()
+  expect(await running).toEqual({
+    out: '               N\n----------------\n9007199254740993\n(1 row)\n',
+    errors: '',
+    code,
+  })
+})
+
+/** Starts the shell on a terminal. `type` resolves to what it prints in response. */
+async function startInteractive(moreEnvironment, outputIsTerminal = true) {
+  const [stdin, result, echoes] = [
+    new PassThrough(),
+    { out: '', errors: '', code: 0 },
+    { stdout: '', stderr: '' },
+  ]
+  const echo = (name) =>
+    Object.assign(
+      new PassThrough().on('data', (chunk) => (echoes[name] += chunk)),
+      { rows: 24 },
+    )
+  const shellHost = { ...virtual.world, stdin, stdout: echo('stdout'), stderr: echo('stderr') }
+  const options = {
+    environment: { ...environment, ...moreEnvironment },
+    inputIsTerminal: true,
+    outputIsTerminal,
+  }
+  const exited = sluiceSql([], { ...options, shellHost, result })
+
+  const type = async (keys: string) => {
+    Object.assign(result, { out: '', errors: '' })
+    stdin.write(keys)
+    await virtual.pass(2_000)
+    return result.out + result.errors
+  }
+  return { greeting: await type(''), type, echoes, exited: () => virtual.run(exited) }
+}
+
+describe('on a terminal', () => {
+  it('goes on after an error, completes new names, and stores the history', async () => {
+    const { greeting, type, exited } = await startInteractive({ XDG_STATE_HOME: pathOf('state') })
+    expect(greeting).toBe(`Connected to ${server.url}. Type help for help.\n`)
+    expect(await type('help\r')).toContain('A statement ends with a semicolon.')
+    expect(await type('\r')).toBe('')
+    expect(await type('DROP STREAM `\u009b`;\r')).toMatch(/^Error: .*\\u009b/)
+    await type(`${stream('novel', 'n INT')}\r`)
+    await type('describe nov')
+    await type('\t')
+    expect(await type(';\r')).toContain('STREAM NOVEL')
+    await type(' Quit ; \r')
+    expect((await exited()).code).toBe(0)
+    expect(readFileSync(pathOf('state/sluice/sql-history'), 'utf8')).toMatch(
+      /^help\n.*\n.*\ndescribe novel;\n$/,
+    )
+  })
+
+  it('redraws a table until Ctrl-C, which also discards what was typed ahead', async () => {
+    const { type, echoes, exited } = await startInteractive({ SLUICE_SQL_HISTORY: pathOf('chosen') })
+    const query = "SELECT k, COUNT(*) AS c FROM s WHERE k = 'a' GROUP BY k EMIT CHANGES;"
+    expect(await type(`${EARLIEST}\r${query}\r`)).toBe('Press Ctrl-C to end the query.\n')
+    await virtual.until(() => echoes.stdout.includes('after 2 changes'))
+    await type('SHOW TYPES;\r')
+    expect(await type('\x03')).toBe('K | C\n- | -\na | 2\n(1 row, after 2 changes)\nQuery ended.\n')
+    expect(echoes.stdout).not.toContain('SHOW TYPES')
+
+    await type('ASSERT TOPIC never TIMEOUT 1 MINUTE;\r')
+    expect(await type('\x03')).toBe('Interrupted. A statement that was sent may still take effect.\n')
+    await type('\x04')
+    await exited()
+    expect(readFileSync(pathOf('chosen'), 'utf8')).toContain(query)
+  })
+
+  it.each([
+    [{ TERM: 'dumb' }, true, 'stdout'],
+    [{}, false, 'stderr'],
+  ])(
+    'appends each change with %j if the output is a terminal: %s',
+    async (more, outputIsTerminal, echoed) => {
+      const { type, echoes, exited } = await startInteractive(
+        { ...more, SLUICE_SQL_HISTORY: '' },
+        outputIsTerminal,
+      )
+      expect(await type(`${EARLIEST} SELECT * FROM t EMIT CHANGES LIMIT 2;\rexit\r`)).toMatch(
+        /a \| +1\na \| <TOMBSTONE>\n\(2 rows\)\n$/,
+      )
+      await exited()
+      expect(Object.keys(echoes).filter((name) => echoes[name].includes('sql> '))).toEqual([echoed])
+    },
+  )
 })

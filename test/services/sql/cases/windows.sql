@@ -1,0 +1,121 @@
+CREATE STREAM s (k STRING KEY, n INT) WITH (KAFKA_TOPIC='s', VALUE_FORMAT='JSON');
+
+--@test: TUMBLING: the end is exclusive, and a record after the grace is dropped
+CREATE TABLE w AS SELECT k, SUM(n) AS total, WINDOWSTART AS first, WINDOWEND AS last
+  FROM s WINDOW TUMBLING (SIZE 1 SECOND, GRACE PERIOD 5 MILLISECONDS) GROUP BY k;
+ASSERT TABLE w WITH (WINDOW_TYPE='TUMBLING');
+INSERT INTO s (ROWTIME, k, n) VALUES (999, 'a', 1);
+INSERT INTO s (ROWTIME, k, n) VALUES (1004, 'a', 2);
+INSERT INTO s (ROWTIME, k, n) VALUES (0, 'a', 4);
+INSERT INTO s (ROWTIME, k, n) VALUES (1005, 'a', 8);
+INSERT INTO s (ROWTIME, k, n) VALUES (0, 'a', 16);
+INSERT INTO s (ROWTIME, k, n) VALUES (1000, 'a', 32);
+ASSERT VALUES w (WINDOWSTART, total, first, last) VALUES (0, 1, 0, 1000);
+ASSERT VALUES w (WINDOWSTART, total, first, last) VALUES (1000, 2, 1000, 2000);
+ASSERT VALUES w (ROWTIME, WINDOWSTART, total) VALUES (999, 0, 5);
+ASSERT VALUES w (total) VALUES (10);
+ASSERT VALUES w (total) VALUES (42);
+
+--@test: TUMBLING: without GRACE PERIOD, a window takes records for a day from its start
+CREATE TABLE w AS SELECT k, SUM(n) AS total FROM s WINDOW hourly TUMBLING (SIZE 1 HOUR) GROUP BY k;
+INSERT INTO s (ROWTIME, k, n) VALUES (86399999, 'b', 1);
+INSERT INTO s (ROWTIME, k, n) VALUES (0, 'a', 2);
+INSERT INTO s (ROWTIME, k, n) VALUES (86400000, 'b', 4);
+INSERT INTO s (ROWTIME, k, n) VALUES (0, 'a', 8);
+INSERT INTO s (ROWTIME, k, n) VALUES (86400000, 'b', 16);
+ASSERT VALUES w VALUES ('b', 1);
+ASSERT VALUES w VALUES ('a', 2);
+ASSERT VALUES w VALUES ('b', 4);
+ASSERT VALUES w VALUES ('b', 20);
+
+--@test: TUMBLING: a short RETENTION shortens the default grace
+CREATE TABLE w AS SELECT k, SUM(n) AS total FROM s WINDOW TUMBLING (SIZE 1 MINUTE, RETENTION 2 MINUTES) GROUP BY k;
+INSERT INTO s (ROWTIME, k, n) VALUES (120000, 'b', 1);
+INSERT INTO s (ROWTIME, k, n) VALUES (0, 'a', 2);
+INSERT INTO s (ROWTIME, k, n) VALUES (60000, 'a', 4);
+ASSERT VALUES w VALUES ('b', 1);
+ASSERT VALUES w VALUES ('a', 4);
+
+--@test: TUMBLING, EMIT FINAL: one row per window, if HAVING admits it
+CREATE TABLE w AS SELECT k, COUNT(*) AS c FROM s WINDOW TUMBLING (SIZE 10 MILLISECONDS) GROUP BY k HAVING COUNT(*) > 1 EMIT FINAL;
+INSERT INTO s (ROWTIME, k) VALUES (1, 'a');
+INSERT INTO s (ROWTIME, k) VALUES (2, 'b');
+INSERT INTO s (ROWTIME, k) VALUES (3, 'b');
+INSERT INTO s (ROWTIME, k) VALUES (9, 'b');
+INSERT INTO s (ROWTIME, k) VALUES (10, 'a');
+ASSERT VALUES w (k, WINDOWSTART, WINDOWEND, c) VALUES ('b', 0, 10, 3);
+
+--@test: HOPPING: a record enters each window that contains it
+CREATE TABLE w AS SELECT n % 2 AS odd, COUNT(*) AS c
+  FROM s WINDOW HOPPING (SIZE 30 SECONDS, ADVANCE BY 20 SECONDS, RETENTION 1 MINUTE, GRACE PERIOD 30 SECONDS) GROUP BY n % 2;
+INSERT INTO s (ROWTIME, n) VALUES (29999, 1);
+INSERT INTO s (ROWTIME, n) VALUES (30000, NULL);
+INSERT INTO s (ROWTIME, n) VALUES (30000, 3);
+ASSERT VALUES w (odd, WINDOWSTART, WINDOWEND, c) VALUES (1, 0, 30000, 1);
+ASSERT VALUES w (odd, WINDOWSTART, WINDOWEND, c) VALUES (1, 20000, 50000, 1);
+ASSERT VALUES w (odd, WINDOWSTART, WINDOWEND, c) VALUES (1, 20000, 50000, 2);
+
+--@test: HOPPING, EMIT FINAL
+CREATE TABLE w AS SELECT k, SUM(n) AS total FROM s WINDOW HOPPING (SIZE 20 MILLISECONDS, ADVANCE BY 10 MILLISECONDS) GROUP BY k EMIT FINAL;
+INSERT INTO s (ROWTIME, k, n) VALUES (5, 'a', 1);
+INSERT INTO s (ROWTIME, k, n) VALUES (15, 'a', 2);
+INSERT INTO s (ROWTIME, k, n) VALUES (30, 'a', 4);
+ASSERT VALUES w (WINDOWSTART, total) VALUES (0, 3);
+ASSERT VALUES w (WINDOWSTART, total) VALUES (10, 2);
+
+--@test: SESSION: a record that connects two sessions deletes both
+CREATE TABLE w AS SELECT k, SUM(n) AS total FROM s WINDOW SESSION (10 MILLISECONDS) GROUP BY k;
+ASSERT TABLE w WITH (WINDOW_TYPE='SESSION');
+INSERT INTO s (ROWTIME, k, n) VALUES (0, 'a', 1);
+INSERT INTO s (ROWTIME, k, n) VALUES (20, 'a', 2);
+INSERT INTO s (ROWTIME, k, n) VALUES (10, 'a', 4);
+INSERT INTO s (ROWTIME, k, n) VALUES (31, 'a', 8);
+ASSERT VALUES w (WINDOWSTART, WINDOWEND, total) VALUES (0, 0, 1);
+ASSERT VALUES w (WINDOWSTART, WINDOWEND, total) VALUES (20, 20, 2);
+ASSERT NULL VALUES w (k, WINDOWSTART, WINDOWEND) KEY ('a', 0, 0);
+ASSERT NULL VALUES w (k, WINDOWSTART, WINDOWEND) KEY ('a', 20, 20);
+ASSERT VALUES w (WINDOWSTART, WINDOWEND, total) VALUES (0, 20, 7);
+ASSERT VALUES w (WINDOWSTART, WINDOWEND, total) VALUES (31, 31, 8);
+
+--@test: SESSION, EMIT FINAL: every kind of aggregate merges, and keeps the order of arrival
+CREATE TABLE w AS SELECT k, COUNT(n) AS c, COUNT_DISTINCT(n) AS d, AVG(n) AS mean, STDDEV_SAMP(n) AS variance, MIN(n) AS low,
+    COLLECT_SET(n) AS seen, TOPK(n, 2) AS top, HISTOGRAM(CAST(n AS STRING)) AS counts, EARLIEST_BY_OFFSET(n) AS first, LATEST_BY_OFFSET(n, 2) AS last
+  FROM s WINDOW SESSION (10 MILLISECONDS, GRACE PERIOD 1 SECOND) GROUP BY k EMIT FINAL;
+INSERT INTO s (ROWTIME, k, n) VALUES (20, 'a', 5);
+INSERT INTO s (ROWTIME, k, n) VALUES (20, 'a', 1);
+INSERT INTO s (ROWTIME, k, n) VALUES (0, 'a', 1);
+INSERT INTO s (ROWTIME, k, n) VALUES (0, 'a', 5);
+INSERT INTO s (ROWTIME, k, n) VALUES (10, 'a', 3);
+INSERT INTO s (ROWTIME, k, n) VALUES (5000, 'b', 0);
+ASSERT VALUES w VALUES ('a', 5, 3, 3, 4, 1, ARRAY[1, 5, 3], ARRAY[5, 5], MAP('1' := 2, '3' := 1, '5' := 2), 5, ARRAY[5, 3]);
+
+--@test: event time comes from a column, and a record without a valid one is skipped
+CREATE STREAM timed (k STRING KEY, t STRING) WITH (KAFKA_TOPIC='timed', VALUE_FORMAT='JSON', TIMESTAMP='t', TIMESTAMP_FORMAT='yyyy-MM-dd HH:mm');
+CREATE TABLE w AS SELECT k, COUNT(*) AS c FROM timed WINDOW TUMBLING (SIZE 1 DAY) GROUP BY k;
+INSERT INTO timed VALUES ('a', 'yesterday');
+INSERT INTO timed VALUES ('a', NULL);
+INSERT INTO timed VALUES ('a', '1969-12-31 23:59');
+INSERT INTO timed VALUES ('a', '1970-01-01 00:00');
+INSERT INTO timed VALUES ('a', '1970-01-02 00:01');
+ASSERT VALUES w (ROWTIME, WINDOWSTART, c) VALUES (0, 0, 1);
+ASSERT VALUES w (ROWTIME, WINDOWSTART, c) VALUES (86460000, 86400000, 1);
+
+--@test: a result takes its time from a column, and a row without a valid one is skipped
+CREATE STREAM stamped WITH (TIMESTAMP='t') AS SELECT k, CAST(n AS BIGINT) AS t FROM s;
+ASSERT STREAM stamped WITH (TIMESTAMP='T');
+INSERT INTO s VALUES ('a', -1);
+INSERT INTO s VALUES ('a', 7);
+ASSERT VALUES stamped (ROWTIME, t) VALUES (7, 7);
+
+--@test: an invalid time of a result stops the query if asked to
+--@expected.message: Column T is not a valid timestamp: it is -1
+SET 'ksql.timestamp.throw.on.invalid' = 'true';
+CREATE STREAM stamped WITH (TIMESTAMP='t') AS SELECT k, CAST(n AS BIGINT) AS t FROM s;
+INSERT INTO s VALUES ('a', -1);
+
+--@test: an invalid time of a source stops the query if asked to
+--@expected.message: Column T is not a valid timestamp
+SET 'ksql.timestamp.throw.on.invalid' = 'true';
+CREATE STREAM timed (t BIGINT) WITH (KAFKA_TOPIC='timed', VALUE_FORMAT='JSON', TIMESTAMP='t');
+CREATE STREAM copy AS SELECT * FROM timed;
+INSERT INTO timed VALUES (9007199254740993);
