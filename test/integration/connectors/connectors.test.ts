@@ -3,6 +3,7 @@ import { afterAll, beforeAll, describe, it } from 'vitest'
 import { Authority } from '../../cluster/support/certificates.ts'
 import { jdbcCases } from './jdbc-suite.ts'
 import { runPipeline } from './pipeline.ts'
+import { s3KillCases } from './s3-kills.ts'
 import { s3Cases } from './s3-suite.ts'
 import { searchCases } from './search-suite.ts'
 import { startMysql, startPostgres, startS3, startSearch } from './servers.ts'
@@ -70,6 +71,7 @@ describe('the Elasticsearch sink', () => {
 describe('the S3 sink', () => {
   needs('s3')
   s3Cases(() => servers.s3)
+  s3KillCases(() => servers.s3)
 })
 
 describe('the pipeline', () => {

@@ -4,13 +4,8 @@ import { expect, it } from 'vitest'
 import { Decimal, schemas, Timestamp, testSink, testSource } from '../../../src/services/connect/api/index.ts'
 import { jdbcSink } from '../../../src/services/connect/connectors/jdbc/sink/connector.ts'
 import { jdbcSource } from '../../../src/services/connect/connectors/jdbc/source/connector.ts'
+import { struct } from '../../services/connect/values.ts'
 import { PASSWORD } from './servers.ts'
-
-export const struct = (fields, options = {}) =>
-  schemas.struct(
-    Object.entries(fields).map(([name, schema]) => ({ name, schema })),
-    options,
-  )
 
 const optional = { optional: true }
 const ids = (records) => records.map(({ value }) => Number(value.id))

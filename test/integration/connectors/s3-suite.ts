@@ -1,36 +1,36 @@
-/** The S3 sink against a real store. `test/interop/s3-files.ts` has other tools read its Avro and Parquet files. */
+/** The S3 sink against a real store, and against the fake that the quick tests use. `test/interop/s3-files.ts` has other tools read its Avro and Parquet files. */
 import { randomBytes } from 'node:crypto'
 import { gunzipSync } from 'node:zlib'
 import avsc from 'avsc'
 import { parquetReadObjects } from 'hyparquet'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { Client } from '../../../src/client/index.ts'
-import { startCluster } from '../../../src/embedded/testing.ts'
 import { schemas, testSink } from '../../../src/services/connect/api/index.ts'
 import { s3Sink } from '../../../src/services/connect/connectors/s3/connector.ts'
-import { eventually, spawnWorker } from '../../services/connect/support.ts'
-import { struct } from './jdbc-suite.ts'
+import { struct } from '../../services/connect/values.ts'
 
-const JSON_FORMAT = { 'format.class': 'io.confluent.connect.s3.format.json.JsonFormat' }
-const range = (start: number, end: number) => Array.from({ length: end - start }, (_, index) => start + index)
+export const JSON_FORMAT = { 'format.class': 'io.confluent.connect.s3.format.json.JsonFormat' }
+export const range = (start: number, end: number) =>
+  Array.from({ length: end - start }, (_, index) => start + index)
 const numbered = (topic: string, start: number, end: number) =>
   range(start, end).map((n) => ({ topic, offset: n, value: { n } }))
 
+/** The field n of each object's records, by the key after the topic's directory. */
+export async function readObjects(store, topic: string) {
+  const prefix = `topics/${topic}/`
+  const entries = (await store.list(prefix)).map(async (key) => {
+    const bytes = await store.read(key)
+    const lines = String(key.endsWith('.gz') ? gunzipSync(bytes) : bytes)
+      .trimEnd()
+      .split('\n')
+    return [key.slice(prefix.length), lines.map((line) => JSON.parse(line).n)]
+  })
+  return Object.fromEntries(await Promise.all(entries))
+}
+
 export function s3Cases(server) {
   const sink = (configs, options = {}) =>
-    testSink(s3Sink, { ...server().config, ...JSON_FORMAT, ...configs }, options)
-  /** The field n of each object's records, by the key after the topic's directory. */
-  const contents = async (topic: string) => {
-    const prefix = `topics/${topic}/`
-    const entries = (await server().list(prefix)).map(async (key) => {
-      const bytes = await server().read(key)
-      const lines = String(key.endsWith('.gz') ? gunzipSync(bytes) : bytes)
-        .trimEnd()
-        .split('\n')
-      return [key.slice(prefix.length), lines.map((line) => JSON.parse(line).n)]
-    })
-    return Object.fromEntries(await Promise.all(entries))
-  }
+    testSink(s3Sink, { ...server().config, ...JSON_FORMAT, ...configs }, { http: server().http, ...options })
+  const contents = (topic: string) => readObjects(server(), topic)
 
   it('names objects as Confluent does, and commits only what it has uploaded', async () => {
     await using writer = await sink(
@@ -133,53 +133,4 @@ export function s3Cases(server) {
       })
     }
   })
-
-  it('stores each record once while a worker that rotates by the clock is killed', async () => {
-    await using cluster = await startCluster({
-      topics: [{ name: 'clicks', partitions: 3 }],
-      configs: { 'group.min.session.timeout.ms': 1000 },
-    })
-    const { brokers } = cluster.clientOptions()
-    const configs = {
-      'session.timeout.ms': 1500,
-      'consumer.session.timeout.ms': 1500,
-      'consumer.heartbeat.interval.ms': 200,
-    }
-    let worker = await spawnWorker(brokers, configs)
-    onTestFinished(() => worker[Symbol.asyncDispose]())
-    await worker.create('lake', {
-      ...server().config,
-      ...JSON_FORMAT,
-      'connector.class': 'S3Sink',
-      topics: 'clicks',
-      'key.converter.schemas.enable': false,
-      'value.converter.schemas.enable': false,
-      'flush.size': 1_000_000,
-      'rotate.schedule.interval.ms': 100,
-      'partitioner.class': 'io.confluent.connect.storage.partitioner.TimeBasedPartitioner',
-      'partition.duration.ms': 1000,
-      'path.format': 'HH/mm/ss',
-    })
-    await using client = new Client({ bootstrap: cluster.bootstrap })
-    const producer = client.producer()
-    let count = 0
-    for (let kills = 0; kills < 3; kills++) {
-      const before = (await server().list('topics/clicks/')).length
-      // A kill right after an upload tends to precede its commit.
-      await eventually(async () => {
-        await Promise.all(
-          range(count, count + 30).map((n) =>
-            producer.send('clicks', { key: `${n}`, value: JSON.stringify({ n }) }),
-          ),
-        )
-        count += 30
-        return (await server().list('topics/clicks/')).length > before
-      }).catch(async () => expect.fail(JSON.stringify(await worker.status('lake'))))
-      await worker[Symbol.asyncDispose]()
-      worker = await spawnWorker(brokers, configs)
-    }
-    const stored = async () => Object.values(await contents('clicks')).flat()
-    await eventually(async () => new Set(await stored()).size === count)
-    expect((await stored()).sort((a, b) => a - b)).toEqual(range(0, count))
-  }, 120_000)
 }

@@ -1,13 +1,17 @@
-/** The Elasticsearch sink against a real server. */
+/** The Elasticsearch sink against a real server, and against the fake that the quick tests use. */
 import { expect, it } from 'vitest'
 import { Decimal, schemas, Timestamp, testSink } from '../../../src/services/connect/api/index.ts'
 import { elasticsearchSink } from '../../../src/services/connect/connectors/elasticsearch/connector.ts'
 import { freePort } from '../../cluster/support/free-port.ts'
-import { struct } from './jdbc-suite.ts'
+import { struct } from '../../services/connect/values.ts'
 
 export function searchCases(server) {
   const sink = (configs = {}, options = {}) =>
-    testSink(elasticsearchSink, { 'connection.url': server().url, ...configs }, options)
+    testSink(
+      elasticsearchSink,
+      { 'connection.url': server().url, ...configs },
+      { http: server().http, ...options },
+    )
   const documents = async (index: string) => {
     await server().call(`POST /${index}/_refresh`)
     const { hits } = JSON.parse(await server().call(`GET /${index}/_search`)).hits

@@ -29,3 +29,17 @@ it('balances in two rounds, and never hands a task straight to another worker', 
     }),
   )
 })
+
+it('gives a new worker some tasks of each connector, and lets the busiest keep the odd one', () => {
+  const tasks = ['a-0', 'a-1', 'b-0', 'b-1', 'c-0']
+  const members = [
+    { memberId: 'new', owned: ['deleted-0'] },
+    { memberId: 'old', owned: tasks.toReversed() },
+  ]
+  expect(Object.fromEntries(assignTasks(tasks, members))).toEqual({ old: ['a-0', 'a-1', 'b-1'], new: [] })
+  const idle = ['y', 'x'].map((memberId) => ({ memberId, owned: [] }))
+  expect(Object.fromEntries(assignTasks(tasks, idle))).toEqual({
+    x: ['a-0', 'b-0', 'c-0'],
+    y: ['a-1', 'b-1'],
+  })
+})

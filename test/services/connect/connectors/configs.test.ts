@@ -25,6 +25,46 @@ describe('JDBC URLs', () => {
     ['jdbc:postgresql://[::1]:5433/a%20b?currentSchema=s', { host: '::1', database: 'a b', searchPath: 's' }],
     ['jdbc:postgresql://db/shop?ssl&socketTimeout=2', { tlsMode: 'verify-full', socketTimeoutMs: 2000 }],
     ['jdbc:postgresql://db/shop?sslrootcert=ca.pem', { tlsMode: 'verify-ca' }],
+    ['jdbc:postgresql://db/shop?sslrootcert=ca.pem&sslmode=verify-full', { tlsMode: 'verify-full' }],
+    [
+      'postgres://a%40:b@db/?connectTimeout=3',
+      { port: 5432, user: 'a@', password: 'b', connectTimeoutMs: 3000 },
+    ],
+    [
+      'jdbc:postgresql:///shop',
+      {
+        host: 'localhost',
+        user: undefined,
+        connectTimeoutMs: 10_000,
+        tlsMode: 'preferred',
+        tlsIdentity: null,
+        allowsPublicKeyRetrieval: false,
+      },
+    ],
+    [
+      'jdbc:postgresql://db/?ssl=true&sslfactory=org.postgresql.ssl.NonValidatingFactory',
+      { tlsMode: 'required' },
+    ],
+    [
+      'jdbc:postgresql://db/?sslcert=c&sslkey=k&sslpassword=p',
+      { tlsMode: 'required', tlsIdentity: { cert: 'c', key: 'k', passphrase: 'p' } },
+    ],
+    [
+      'jdbc:mysql://db/?requireSSL=yes&socketTimeout=5',
+      { tlsMode: 'required', socketTimeoutMs: 5, allowsPublicKeyRetrieval: false },
+    ],
+    [
+      'jdbc:mysql://db/?useSSL=no&verifyServerCertificate=true&allowPublicKeyRetrieval',
+      { tlsMode: 'disabled', allowsPublicKeyRetrieval: true },
+    ],
+    [
+      'jdbc:mysql://db/?clientCertificateKeyStoreUrl=file:///k',
+      { tlsMode: 'required', tlsStores: { 'ssl.keystore.location': '/k' } },
+    ],
+    [
+      'jdbc:mysql://db/?serverSslCert=ca.pem',
+      { tlsMode: 'verify-ca', tlsStores: { 'ssl.truststore.location': 'ca.pem' } },
+    ],
   ])('reads %s', (url, expected) => expect(parseJdbcUrl(url)).toMatchObject(expected))
 
   it.each([
@@ -35,6 +75,12 @@ describe('JDBC URLs', () => {
     ['jdbc:mysql://db/shop?useSSL=ture', 'true or false'],
     ['jdbc:mysql://db/shop?allowLoadLocalInfile=true', 'allowLoadLocalInfile is not supported'],
     ['jdbc:mysql://db/shop?password=top&secret', 'not supported'],
+    ['jdbc:mysql://db/shop?password=top&secret1=x', 'one of the parameters'],
+    ['jdbc:mysql://db/shop?socketTimeout=-1', 'must be an integer'],
+    ['jdbc:mysql://db/shop?zeroDateTimeBehavior=round', 'must be EXCEPTION or'],
+    ['jdbc:postgresql://db/shop?zeroDateTimeBehavior=exception', 'is not supported'],
+    ['jdbc:postgresql://db/shop?sslcert=c', 'must be set together'],
+    ['jdbc:postgresql://db/shop?sslfactory=com.example.Factory', 'names a Java class'],
     ['jdbc:postgresql://db/shop?sslmode=disable&sslrootcert=ca.pem', 'disables TLS'],
     ['jdbc:postgresql://db/shop?channelBinding=require', 'channelBinding is not supported'],
   ])('refuses %s', (url, reason) => {
@@ -67,6 +113,30 @@ describe('configs', () => {
   it.each([
     ['source', { mode: 'timestamp' }, 'timestamp.column.name'],
     ['source', { query: 'SELECT 1', 'topic.prefix': 't', 'table.whitelist': 'a' }, 'query'],
+    ['source', { query: 'SELECT 1' }, 'topic.prefix'],
+    ['source', { query: 'SELECT 1', 'topic.prefix': 't', mode: 'incrementing' }, 'incrementing.column.name'],
+    ['source', { 'incrementing.column.mapping': 'id' }, 'incrementing.column.mapping'],
+    ['source', { 'timestamp.columns.mapping': '(:at' }, 'timestamp.columns.mapping'],
+    ['source', { 'table.types': 'TABLE,INDEX' }, 'table.types'],
+    ['source', { 'connection.user': '' }, 'connection.user'],
+    ['sink', { 'pk.mode': 'kafka', 'pk.fields': 'a,b' }, 'pk.fields'],
+    ['sink', { 'table.name.format': '' }, 'table.name.format'],
+    ['search', { 'connection.url': '' }, 'connection.url'],
+    ['search', { 'connection.url': 'es:9200' }, 'connection.url'],
+    ['search', { 'connection.url': 'http://u:p@es' }, 'connection.url'],
+    ['search', { 'connection.username': 'u' }, 'connection.username'],
+    ['s3', { 'store.url': 'http://u:p@store' }, 'store.url'],
+    ['s3', { 'store.url': 'http://store:port' }, 'store.url'],
+    ['s3', { 'aws.access.key.id': 'a' }, 'aws.access.key.id'],
+    ['s3', { 's3.sse.kms.key.id': 'k' }, 's3.sse.kms.key.id'],
+    ['s3', { 's3.compression.type': 'gzip' }, 's3.compression.type'],
+    ['s3', { 'partitioner.class': 'FieldPartitioner' }, 'partition.field.name'],
+    ['s3', { 'partitioner.class': 'TimeBasedPartitioner', 'partition.duration.ms': '1' }, 'path.format'],
+    [
+      's3',
+      { 'partitioner.class': 'TimeBasedPartitioner', 'partition.duration.ms': '0', 'path.format': 'HH' },
+      'partition.duration.ms',
+    ],
     ['source', { 'query.suffix': 'LIMIT 1' }, 'query.suffix'],
     ['source', { 'db.timezone': 'Mars/Olympus' }, 'db.timezone'],
     ['source', { 'connection.sslmode': 'maybe' }, 'connection.url'],
@@ -82,6 +152,15 @@ describe('configs', () => {
   ])('the %s refuses %j', (name, change, key) => {
     const [definition, properties] = valid[name]
     expect([...validateConfig(definition, { ...properties, ...change }).problems.keys()]).toEqual([key])
+  })
+
+  it.each([
+    ['source', { mode: 'timestamp', 'timestamp.columns.mapping': 'a:b:[c|d]' }],
+    ['search', { 'elastic.https.ssl.protocol': 'TLSv1.3', 'elastic.https.ssl.keystore.location': '' }],
+    ['search', { 'connection.url': 'https://es', 'elastic.security.protocol': 'SSL' }],
+  ])('the %s accepts %j', (name, change) => {
+    const [definition, properties] = valid[name]
+    expect(validateConfig(definition, { ...properties, ...change }).problems.size).toBe(0)
   })
 })
 

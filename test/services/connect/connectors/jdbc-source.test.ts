@@ -1,0 +1,301 @@
+/** The JDBC source on a database in memory. */
+import { describe, expect, it } from 'vitest'
+import { parseConfig, testSource } from '../../../../src/services/connect/api/index.ts'
+import { jdbcSource } from '../../../../src/services/connect/connectors/jdbc/source/connector.ts'
+import { FakePostgres, LOGIN, serverError } from './fake-postgres.ts'
+
+const SERIAL = 'CREATE TABLE t (id INTEGER PRIMARY KEY, note TEXT);'
+const insert = (...ids) => `INSERT INTO t (id) VALUES (${ids.join('), (')})`
+
+async function start(database, configs, options = {}) {
+  const { clock, log } = database
+  const source = await testSource(
+    jdbcSource,
+    { ...LOGIN, 'batch.max.rows': '2', 'poll.interval.ms': '1000', ...configs },
+    { clock, log, ...options },
+  )
+  const records = () => clock.run(source.poll())
+  const poll = async () => (await records()).map(({ value }) => Number(value.id))
+  /** The ids of each poll. */
+  const polls = async (count) => (count === 0 ? [] : [await poll(), ...(await polls(count - 1))])
+  return { ...source, records, poll, polls }
+}
+
+describe('bulk mode', () => {
+  it('reads each table to its end, and again after the poll interval', async () => {
+    const database = new FakePostgres(
+      `${SERIAL} ${insert(1, 2, 3, 4)}; CREATE TABLE u (id BIGINT NOT NULL); INSERT INTO u VALUES (9)`,
+    )
+    const source = await start(database, { mode: 'bulk', 'topic.prefix': 'db-' })
+    const [first, second] = await source.records()
+    expect(first).toMatchObject({
+      topic: 'db-t',
+      value: { id: 1n, note: null },
+      valueSchema: {
+        name: 't',
+        fields: [{ schema: { type: 'int64', optional: false } }, { schema: { optional: true } }],
+      },
+      sourcePartition: { protocol: '1', table: 'main.t' },
+    })
+    expect([await source.polls(3), database.clock.nowMs]).toEqual([[[3, 4], [], [9]], 0])
+    expect((await source.records())[0].valueSchema).toBe(second.valueSchema)
+    expect([database.clock.nowMs, source.offsets.size, database.sessions.size]).toEqual([1_000, 0, 1])
+    await source.stop()
+    expect(database.sessions.size).toBe(0)
+  })
+
+  it('follows a new column, and waits for a table that was dropped', async () => {
+    const database = new FakePostgres(`${SERIAL} ${insert(1)}`)
+    const source = await start(database, { mode: 'bulk', 'table.poll.interval.ms': '5000' })
+    await source.poll()
+    database.sql("ALTER TABLE t ADD more TEXT DEFAULT 'x'")
+    expect((await source.records())[0].value).toEqual({ id: 1n, note: null, more: 'x' })
+    database.sql('DROP TABLE t')
+    expect([await source.polls(2), database.clock.nowMs]).toEqual([[[], []], 7_000])
+    expect(database.log.lines).toContain(
+      'warn: A table of the JDBC source no longer exists {"table":"main.t"}',
+    )
+  })
+
+  it('returns nothing from a poll that a stop interrupts', async () => {
+    const database = new FakePostgres(`${SERIAL} ${insert(1)}`)
+    const source = await testSource(jdbcSource, { ...LOGIN, mode: 'bulk' }, { clock: database.clock })
+    await database.clock.run(source.poll())
+    const waiting = source.poll()
+    await source.stop()
+    expect([await waiting, database.sessions.size]).toEqual([[], 0])
+  })
+})
+
+describe('incrementing mode', () => {
+  const mode = 'incrementing'
+
+  it('reads pages without a pause, and resumes after its offset', async () => {
+    const database = new FakePostgres(`${SERIAL} ${insert(1, 2, 3, 4)}`)
+    const source = await start(database, { mode })
+    expect((await source.records()).map(({ sourceOffset }) => sourceOffset)).toEqual([
+      undefined,
+      { incrementing: 2n },
+    ])
+    expect([await source.poll(), database.clock.nowMs]).toEqual([[3, 4], 0])
+    expect([await source.poll(), database.clock.nowMs]).toEqual([[], 1_000])
+    database.sql(insert(5))
+    expect(await (await start(database, { mode }, { offsets: source.offsets })).poll()).toEqual([5])
+  })
+
+  it('waits at a gap for a late commit, and passes all gaps that are older than the timeout', async () => {
+    const database = new FakePostgres(`${SERIAL} ${insert(1, 3, 5, 8)}`)
+    const source = await start(database, { mode, 'incrementing.gap.timeout.ms': '3000' })
+    expect(await source.polls(2)).toEqual([[1], []])
+    database.sql(insert(2, 10))
+    expect([await source.polls(2), database.clock.nowMs]).toEqual([[[2, 3], []], 2_000])
+    expect([await source.polls(2), database.clock.nowMs]).toEqual([[[5, 8], []], 3_000])
+    expect([await source.polls(2), database.clock.nowMs]).toEqual([[[], [10]], 5_000])
+  })
+
+  it('judges a gap by the time before its query, whose snapshot may lack a row that committed in time', async () => {
+    const database = new FakePostgres(`${SERIAL} ${insert(2)}`)
+    const source = await start(database, { mode, 'incrementing.gap.timeout.ms': '1500' })
+    expect(await source.poll()).toEqual([])
+    database.intercept = (sql) => void (database.clock.nowMs += sql.includes('ORDER BY "id"') ? 5_000 : 0)
+    expect(await source.polls(2)).toEqual([[], [2]])
+  })
+
+  it('never ends a page among the rows of one id, in a query that ends with a comment', async () => {
+    const database = new FakePostgres(`CREATE TABLE t (id BIGINT); ${insert(5, 7, 7, 7, 7, 7, 9, 'NULL')}`)
+    const source = await start(database, {
+      mode,
+      query: 'SELECT x.id FROM t x -- all;',
+      'topic.prefix': 'q',
+      'incrementing.column.name': 'x.id',
+      'incrementing.gap.timeout.ms': '0',
+    })
+    expect(await source.records()).toMatchObject([
+      { topic: 'q', sourcePartition: { query: 'query' }, sourceOffset: { incrementing: 5n } },
+    ])
+    expect(await source.polls(2)).toEqual([[7, 7, 7, 7, 7, 9], []])
+  })
+
+  it.each([
+    [{}, 'No column tracks table main.t; set incrementing.column.name'],
+    [{ 'incrementing.column.name': 'none' }, 'There is no column none in table main.t'],
+    [{ 'incrementing.column.mapping': 'other:id,main\\.t:note' }, 'Column note of table main.t allows NULL'],
+    [
+      { 'incrementing.column.name': 'NOTE', 'quote.sql.identifiers': 'never', 'validate.non.null': 'false' },
+      'must hold integers',
+    ],
+    [
+      { query: 'SELECT id FROM t', 'topic.prefix': 'q', 'incrementing.column.name': 'rowid' },
+      /no column rowid in the query|no such column/,
+    ],
+    [{ mode: 'timestamp', 'timestamp.column.name': 'id' }, 'Column id of table main.t must be a timestamp'],
+    [
+      { mode: 'bulk', query: 'SELECT id, id FROM t', 'topic.prefix': 'q' },
+      'Two columns of the query have the same name',
+    ],
+  ])('with %j fails: %s', async (configs, message) => {
+    const database = new FakePostgres(
+      "CREATE TABLE t (id BIGINT NOT NULL, note TEXT); INSERT INTO t VALUES (1, 'x')",
+    )
+    await expect((await start(database, { mode, ...configs })).poll()).rejects.toThrow(message)
+  })
+})
+
+describe('the timestamp modes', () => {
+  const table = (type, ...times) =>
+    `CREATE TABLE t (id INTEGER PRIMARY KEY, at ${type} NOT NULL, changed ${type}); INSERT INTO t (at) VALUES ('${times.join("'), ('")}')`
+  const configs = { mode: 'timestamp', 'timestamp.column.name': 'at' }
+
+  it.each([
+    ['timestamp', { timestamp: 1_577_836_800_001, timestamp_nanos: 1_001_000 }, [[2, 3], [4, 5], []]],
+    [
+      'timestamp+incrementing',
+      { timestamp: 1_577_836_800_001, timestamp_nanos: 1_002_000, incrementing: 2n },
+      [[3, 4], [5], []],
+    ],
+  ])('%s skips no row of one microsecond after a restart, and sees updates', async (mode, offset, rest) => {
+    const database = new FakePostgres(
+      table('TIMESTAMP', ...[1, 2, 2, 2, 3].map((micros) => `2020-01-01 00:00:00.00100${micros}`)),
+    )
+    const own = { mode, 'timestamp.column.name': 'changed,at' }
+    const first = await start(database, own)
+    expect([await first.poll(), [...first.offsets.values()]]).toEqual([[1, 2], [offset]])
+    const second = await start(database, own, { offsets: first.offsets })
+    expect(await second.polls(3)).toEqual(rest)
+    database.sql("UPDATE t SET changed = '2020-01-01 00:00:00.001004' WHERE id = 1")
+    expect(await second.polls(2)).toEqual([[1], []])
+  })
+
+  it('reads a row once it is older than the delay, and its whole second is over', async () => {
+    const database = new FakePostgres(
+      table('TIMESTAMP(0)', '2024-12-31 23:59:54.000000', '2024-12-31 23:59:55.000000'),
+    )
+    const source = await start(database, { ...configs, 'poll.interval.ms': '500' })
+    expect(await source.polls(3)).toEqual([[1], [], [2]])
+  })
+
+  it.each([
+    ['TIMESTAMP', '-1', [3]],
+    ['TIMESTAMP', '0', [1, 2, 3]],
+    ['TIMESTAMP', `${Date.parse('2024-12-31T22:00:00Z')}`, [2, 3]],
+    ['TIMESTAMPTZ', '0', [1]],
+  ])('applies db.timezone to a %s column, starting at %s', async (type, initial, ids) => {
+    const database = new FakePostgres(
+      table(type, '2024-12-31 23:00:00.000000', '2025-01-01 00:30:00.000000', '2025-01-01 01:00:00.500000'),
+    )
+    const source = await start(database, {
+      ...configs,
+      'db.timezone': 'Europe/Berlin',
+      'timestamp.initial': initial,
+      'timestamp.delay.interval.ms': '0',
+      'batch.max.rows': '9',
+    })
+    expect((await source.polls(2)).flat()).toEqual(ids)
+  })
+
+  it('continues from an offset that a user has stored in milliseconds', async () => {
+    const database = new FakePostgres(
+      table('TIMESTAMP', '1970-01-01 00:00:01.500000', '1970-01-01 00:00:01.500001'),
+    )
+    const offsets = new Map([['{"protocol":"1","table":"main.t"}', { timestamp: 1_500 }]])
+    expect(
+      await (await start(database, { ...configs, mode: 'timestamp+incrementing' }, { offsets })).poll(),
+    ).toEqual([2])
+  })
+
+  it('takes a lost cursor as retriable, and continues after its last offset on a new connection', async () => {
+    const database = new FakePostgres(
+      table('TIMESTAMP', ...[1, 2, 3, 4, 5].map((day) => `2020-01-0${day} 00:00:00.000000`)),
+    )
+    const source = await start(database, configs)
+    expect(await source.poll()).toEqual([1, 2])
+    for (const onLost of database.sessions) onLost(new Error('reset'))
+    await expect(source.poll()).rejects.toMatchObject({
+      name: 'RetriableError',
+      message: 'PostgreSQL at db:5432: reset',
+    })
+    expect([await source.polls(2), database.sessions.size]).toEqual([[[3, 4], [5]], 1])
+  })
+})
+
+describe('tables', () => {
+  const SCRIPT =
+    'CREATE TABLE a (id INT); CREATE TABLE b (id INT); CREATE TABLE c (id INT); CREATE VIEW v AS SELECT 1;'
+  const namesOf = (taskConfigs) =>
+    taskConfigs.map((task) =>
+      JSON.parse(task['task.tables'])
+        .map(({ name }) => name)
+        .join(''),
+    )
+
+  it.each([
+    [{}, ['ac', 'b'], 0],
+    [{ 'table.types': 'VIEW' }, ['v'], 0],
+    [{ 'table.whitelist': '"main"."a",shop.main.c', 'table.include.list': 'v' }, ['a', 'c'], 0],
+    [{ 'table.whitelist': 'a,none' }, ['a'], 1],
+    [{ 'table.include.list': 'main\\.[ab]', 'table.exclude.list': 'a' }, ['b'], 0],
+    [{ 'table.blacklist': 'B', 'quote.sql.identifiers': 'never' }, ['a', 'c'], 0],
+    [{ 'table.blacklist': 'B', 'catalog.pattern': 'ignored' }, ['ac', 'b'], 0],
+    [{ 'schema.pattern': 'other' }, [], 1],
+  ])('with %j are divided as %j', async (configs, shares, warnings) => {
+    const database = new FakePostgres(SCRIPT)
+    const { taskConfigs } = await start(database, { mode: 'bulk', ...configs }, { maxTasks: 2 })
+    expect([namesOf(taskConfigs), database.log.lines.length, database.sessions.size]).toEqual([
+      shares,
+      warnings,
+      0,
+    ])
+  })
+
+  it('are looked for again at each interval, through outages, until the connector stops', async () => {
+    const database = new FakePostgres(SCRIPT)
+    const { clock, log } = database
+    const events = []
+    const stop = new AbortController()
+    const context = {
+      clock,
+      log,
+      signal: stop.signal,
+      properties: {},
+      requestTaskReconfiguration: () => events.push('changed'),
+      fail: (error) => events.push(error.message),
+    }
+    const config = parseConfig(jdbcSource.config, { ...LOGIN, mode: 'bulk' })
+    const instance = await jdbcSource.start(config, context)
+    await clock.pass(60_000)
+    database.sql('DROP TABLE a')
+    database.intercept = () => Promise.reject(new Error('Connection terminated unexpectedly'))
+    await clock.pass(60_000)
+    expect(events).toEqual([])
+    database.intercept = () => {}
+    await clock.pass(120_000)
+    expect([events, namesOf(instance.taskConfigs(1))]).toEqual([['changed'], ['bc']])
+
+    database.intercept = () => Promise.reject(serverError('28P01', 'wrong password hunter22'))
+    await clock.pass(60_000)
+    expect(events.at(-1)).toBe('PostgreSQL at db:5432: wrong password [hidden] (SQLSTATE 28P01)')
+    database.intercept = () => {}
+    await jdbcSource.start(config, context)
+    database.sql('DROP TABLE b')
+    stop.abort()
+    await clock.pass(60_000)
+    expect(events).toHaveLength(2)
+  })
+})
+
+it.each([
+  [{ query: 'query' }, { incrementing: 2n ** 60n, timestamp: 1, timestamp_nanos: 0 }, null],
+  [{ table: 't' }, null, null],
+  [{ protocol: '1' }, null, 'The partition must be'],
+  [{ table: 't' }, { id: 1 }, 'may only hold the integers'],
+  [{ table: 't' }, { timestamp: 1.5 }, 'may only hold the integers'],
+])('judges an offset that a user stores for %j: $2', (partition, offset, problem) => {
+  const check = expect(() => jdbcSource.checkOffset({}, partition, offset))
+  if (problem === null) check.not.toThrow()
+  else check.toThrow(problem)
+})
+
+it('supports exactly-once only in the modes with an id', () => {
+  const modes = ['bulk', 'incrementing', 'timestamp', 'timestamp+incrementing']
+  expect(modes.map((mode) => jdbcSource.supportsExactlyOnce({ mode }))).toEqual([false, true, false, true])
+})

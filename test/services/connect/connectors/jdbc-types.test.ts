@@ -1,0 +1,400 @@
+/** Types, errors and sessions of both databases. The column descriptions and errors are those of MySQL 9.6 and PostgreSQL 17. */
+import { EventEmitter, once } from 'node:events'
+import { createServer } from 'node:net'
+import { Readable } from 'node:stream'
+import mysql from 'mysql2'
+import pg from 'pg'
+import { afterEach, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { logicalTypeOf, parseConfig, schemas } from '../../../../src/services/connect/api/index.ts'
+import { Database } from '../../../../src/services/connect/connectors/jdbc/database/database.ts'
+import { mysqlDialect } from '../../../../src/services/connect/connectors/jdbc/database/mysql.ts'
+import { postgresDialect } from '../../../../src/services/connect/connectors/jdbc/database/postgres.ts'
+import { sourceConfig } from '../../../../src/services/connect/connectors/jdbc/source/config.ts'
+import { rowMapper } from '../../../../src/services/connect/connectors/jdbc/source/row-mapper.ts'
+
+afterEach(() => vi.restoreAllMocks())
+
+const ADDRESS = { host: '127.0.0.1', database: '', user: 'app', password: '' }
+const tls = (mode) => ({ mode, options: {} })
+const describeType = (type) => Object.values(type).join(' ')
+
+describe('a PostgreSQL session', () => {
+  /** Replaces the driver's client. `respond` returns the result of a statement. */
+  function mockDriver(respond = () => ({}), refuse = () => null) {
+    const clients = []
+    class Client extends EventEmitter {
+      statements = []
+      constructor(options) {
+        super()
+        this.options = options
+        clients.push(this)
+      }
+      connect = async () => (refuse(this.options) ? Promise.reject(new Error(refuse(this.options))) : null)
+      query = async (query) =>
+        this.statements.push(query.text ?? query) && { fields: [], rows: [], ...respond() }
+      end = async () => void this.statements.push('end')
+    }
+    vi.spyOn(pg, 'Client').mockImplementation(Client)
+    return clients
+  }
+
+  it.each([
+    ['boolean', 16, -1, 'boolean'],
+    ['bigint', 20, -1, 'int64'],
+    ['time(0)', 1083, 0, 'time 0'],
+    ['timestamp', 1114, -1, 'datetime 6'],
+    ['timestamptz(3)', 1184, 3, 'instant 3'],
+    ['numeric', 1700, -1, 'string'],
+    ['numeric(30,4)', 1700, 1966088, 'decimal 30 4'],
+    ['numeric(2,-3)', 1700, 133121, 'decimal 2 -3'],
+    ['varchar(5)', 1043, 9, 'string'],
+  ])('describes %s', async (_, dataTypeID, dataTypeModifier, expected) => {
+    mockDriver(() => ({ fields: [{ dataTypeID, dataTypeModifier }] }))
+    const session = await postgresDialect.connect(ADDRESS, tls('disabled'), () => {})
+    expect(describeType((await session.query('')).columns[0].type)).toBe(expected)
+  })
+
+  it('runs in UTC, leaves numbers as text, ends a cursor with its last rows, and reports a loss', async () => {
+    const clients = mockDriver(() => ({ rows: [[1], [2]] }))
+    const onLost = vi.fn()
+    const session = await postgresDialect.connect({ ...ADDRESS, searchPath: 's' }, tls('disabled'), onLost)
+    await session.openCursor('Q', [])
+    for (const count of [2, 3]) await session.fetch(count)
+    const [client] = clients
+    expect(client.statements.map((sql) => sql.slice(0, 20))).toEqual([
+      "SET TimeZone = 'UTC'",
+      "SELECT set_config('s",
+      'BEGIN READ ONLY',
+      'DECLARE sluice NO SC',
+      'FETCH 2 FROM sluice',
+      'FETCH 3 FROM sluice',
+      'COMMIT',
+    ])
+    const parse = (oid, text) => client.options.types.getTypeParser(oid)(text)
+    expect([parse(16, 't'), parse(16, 'f'), parse(17, '\\x00ff'), parse(1700, '1.10')]).toEqual([
+      true,
+      false,
+      Buffer.of(0, 255),
+      '1.10',
+    ])
+    expect([client.options.database, client.options.password()]).toEqual(['app', ''])
+    client.emit('error', 'lost')
+    expect(onLost).toHaveBeenCalledWith('lost')
+  })
+
+  it.each([
+    ['disabled', false],
+    ['required', { rejectUnauthorized: false }],
+    ['verify-ca', { rejectUnauthorized: true, checkServerIdentity: expect.any(Function) }],
+    ['verify-full', { rejectUnauthorized: true }],
+  ])('checks the certificate as the mode %s says', async (mode, ssl) => {
+    const clients = mockDriver()
+    await postgresDialect.connect(ADDRESS, tls(mode), () => {})
+    expect(clients[0].options.ssl).toEqual(ssl && { ...clients[0].options.ssl, ...ssl })
+    expect(Boolean(clients[0].options.ssl.checkServerIdentity)).toBe(mode === 'verify-ca')
+  })
+
+  it.each([
+    ['preferred', 'The server does not support SSL connections', true],
+    ['required', 'The server does not support SSL connections', false],
+    ['preferred', 'certificate has expired', false],
+  ])('in mode %s, after "%s", falls back to plain text: %s', async (mode, message, fallsBack) => {
+    const clients = mockDriver(undefined, ({ ssl }) => ssl && message)
+    const [{ status }] = await Promise.allSettled([postgresDialect.connect(ADDRESS, tls(mode), () => {})])
+    expect([status === 'fulfilled', clients[0].statements]).toEqual([fallsBack, ['end']])
+  })
+})
+
+describe('a MySQL session', () => {
+  /** Replaces the driver's connection. The session opens its own socket, so a server must listen. */
+  async function mockDriver({ fields = [], rows = [], refuse = () => null } = {}) {
+    const server = createServer().listen(0, '127.0.0.1')
+    await once(server, 'listening')
+    const connections = []
+    onTestFinished(() => {
+      for (const { options } of connections) options.stream.destroy()
+      server.close()
+    })
+    vi.spyOn(mysql, 'createConnection').mockImplementation((options) => {
+      const calls = []
+      const respond = (kind) => async (sql) =>
+        calls.push(`${kind} ${sql.slice(0, 9)}`) && [rows, sql.startsWith('SET') ? [] : fields]
+      const connect = async () => (refuse(options) ? Promise.reject({ code: refuse(options) }) : null)
+      const stream = () => {
+        const readable = Readable.from(rows)
+        queueMicrotask(() => readable.emit('fields', fields))
+        return readable
+      }
+      const connection = Object.assign(new EventEmitter(), {
+        options,
+        calls,
+        promise: () => ({ connect, query: respond('query'), execute: respond('execute') }),
+        execute: () => ({ stream }),
+        destroy: () => calls.push('destroy'),
+      })
+      return connections[connections.push(connection) - 1]
+    })
+    const connect = (mode, onLost = () => {}) =>
+      mysqlDialect.connect({ ...ADDRESS, port: server.address().port }, tls(mode), onLost)
+    return { connections, connect }
+  }
+
+  it.each([
+    ['TINYINT', [1, 0, 4, 0], 'int8'],
+    ['TINYINT UNSIGNED', [1, 32, 3, 0], 'int16'],
+    ['YEAR', [13, 96, 4, 0], 'int16'],
+    ['SMALLINT', [2, 0, 6, 0], 'int16'],
+    ['SMALLINT UNSIGNED', [2, 32, 5, 0], 'int32'],
+    ['MEDIUMINT UNSIGNED', [9, 32, 8, 0], 'int32'],
+    ['INT', [3, 0, 11, 0], 'int32'],
+    ['INT UNSIGNED', [3, 32, 10, 0], 'int64'],
+    ['BIGINT', [8, 0, 20, 0], 'int64'],
+    ['BIGINT UNSIGNED', [8, 32, 20, 0], 'decimal 20 0'],
+    ['BIGINT UNSIGNED AUTO_INCREMENT', [8, 16931, 20, 0], 'int64'],
+    ['FLOAT', [4, 0, 12, 31], 'float32'],
+    ['DOUBLE', [5, 0, 22, 31], 'float64'],
+    ['DECIMAL(30,4)', [246, 0, 32, 4], 'decimal 30 4'],
+    ['DECIMAL(5,0)', [246, 0, 6, 0], 'decimal 5 0'],
+    ['DECIMAL(5,2) UNSIGNED', [246, 32, 6, 2], 'decimal 5 2'],
+    ['DATE', [10, 128, 10, 0], 'date'],
+    ['TIME(3)', [11, 128, 14, 3], 'time 3'],
+    ['DATETIME', [12, 128, 19, 0], 'datetime 0'],
+    ['TIMESTAMP(6)', [7, 128, 26, 6], 'instant 6'],
+    ['BIT(1)', [16, 32, 1, 0], 'boolean'],
+    ['BIT(9)', [16, 32, 9, 0], 'bytes'],
+    ['JSON', [245, 144, 4294967295, 0], 'string'],
+    ['VARCHAR(5)', [253, 0, 20, 0, 255], 'string'],
+    ['BLOB', [252, 144, 65535, 0], 'bytes'],
+    ['POINT', [255, 144, 4294967295, 0], 'Column c is a geometry or vector; convert it in a view or query'],
+  ])('describes %s', async (_, [columnType, flags, columnLength, decimals, characterSet = 63], expected) => {
+    const { connect } = await mockDriver({
+      fields: [{ name: 'c', columnType, flags, columnLength, decimals, characterSet }],
+    })
+    const result = (await connect('disabled')).query('SELECT')
+    expect(
+      await result.then(
+        ({ columns }) => describeType(columns[0].type),
+        ({ message }) => message,
+      ),
+    ).toBe(expected)
+  })
+
+  it('prepares statements with values, streams a cursor, and reports a loss', async () => {
+    const { connections, connect } = await mockDriver({
+      fields: [{ name: 'c', columnType: 3 }],
+      rows: [[1], [2], [3]],
+    })
+    const onLost = vi.fn()
+    const session = await connect('disabled', onLost)
+    await session.query('BEGIN')
+    await session.query('INSERT', [1])
+    await session.openCursor('SELECT', [])
+    expect([await session.fetch(2), (await session.fetch(2)).rows]).toEqual([
+      { columns: [{ name: 'c', type: { kind: 'int32' } }], rows: [[1], [2]] },
+      [[3]],
+    ])
+    const [connection] = connections
+    connection.emit('error', 'lost')
+    session.close()
+    expect(connection.calls).toEqual(['query SET NAMES', 'query BEGIN', 'execute INSERT', 'destroy'])
+    expect([onLost.mock.calls, connection.options.stream.destroyed, connection.options.flags]).toEqual([
+      [['lost']],
+      true,
+      ['-LOCAL_FILES'],
+    ])
+  })
+
+  it.each([
+    ['required', { rejectUnauthorized: false, verifyIdentity: false }],
+    ['verify-ca', { rejectUnauthorized: true, verifyIdentity: false }],
+    ['verify-full', { rejectUnauthorized: true, verifyIdentity: true }],
+  ])('checks the certificate as the mode %s says', async (mode, ssl) => {
+    const { connections, connect } = await mockDriver()
+    await connect(mode)
+    expect(connections[0].options).toMatchObject({ ssl, stream: { _host: '127.0.0.1' } })
+  })
+
+  it.each([
+    ['preferred', 'HANDSHAKE_NO_SSL_SUPPORT', true],
+    ['required', 'HANDSHAKE_NO_SSL_SUPPORT', false],
+    ['preferred', 'HANDSHAKE_SSL_ERROR', false],
+  ])('in mode %s, after %s, falls back to plain text: %s', async (mode, code, fallsBack) => {
+    const { connections, connect } = await mockDriver({ refuse: ({ ssl }) => ssl && code })
+    const [{ status }] = await Promise.allSettled([connect(mode)])
+    expect([status === 'fulfilled', connections[0].calls]).toEqual([fallsBack, ['destroy']])
+  })
+})
+
+describe('the dialects', () => {
+  it.each([
+    [1062, '23000', "Duplicate entry '1' for key 'e.PRIMARY'", 'data Duplicate entry (error 1062)'],
+    [
+      1292,
+      '22007',
+      "Incorrect date value: 'secret' for column 'd' at row 1",
+      "data Incorrect date value: for column 'd' at row 1 (error 1292)",
+    ],
+    [3819, 'HY000', 'Check constraint', 'data Check constraint (error 3819)'],
+    [1146, '42S02', 'No table', 'fatal No table (error 1146)'],
+    [1290, 'HY000', 'Read-only', 'transient Read-only (error 1290)'],
+    [-111, undefined, 'connect ECONNREFUSED', null],
+  ])("classify MySQL's error %i, without values", (errno, sqlState, message, expected) => {
+    const failure = mysqlDialect.classify({ errno, sqlState, message })
+    expect(failure && describeType(failure)).toBe(expected)
+  })
+
+  it.each([
+    ['22007', 'invalid input syntax for type date: "secret"', 'data invalid input syntax for type date'],
+    ['23505', 'violates "e_pkey"', 'data violates "e_pkey"'],
+    ['21000', 'a second time', 'data a second time'],
+    ['42P01', 'no relation', 'fatal no relation'],
+    ['25006', 'read-only', 'transient read-only'],
+  ])("classify PostgreSQL's error %s, without values", (code, message, expected) => {
+    expect(describeType(postgresDialect.classify({ code, message, severity: 'ERROR' }))).toBe(
+      `${expected} (SQLSTATE ${code})`,
+    )
+  })
+
+  it.each([
+    [schemas.string(), false, 'LONGTEXT', 'TEXT'],
+    [schemas.string(), true, 'VARCHAR(255) COLLATE utf8mb4_bin', 'TEXT'],
+    [schemas.bytes(), false, 'LONGBLOB', 'BYTEA'],
+    [schemas.bytes(), true, 'VARBINARY(255)', 'BYTEA'],
+    [schemas.int8(), true, 'TINYINT', 'SMALLINT'],
+    [schemas.decimal(2), false, 'DECIMAL(65, 2)', 'NUMERIC'],
+    [schemas.decimal(-2), false, 'DECIMAL(65, 0)', 'NUMERIC'],
+    [schemas.date(), false, 'DATE', 'DATE'],
+    [schemas.time(), false, 'TIME(3)', 'TIME'],
+    [schemas.timestamp('micros'), false, 'DATETIME(6)', 'TIMESTAMP'],
+    [schemas.array(schemas.int32()), false, null, 'INTEGER[]'],
+    [schemas.array(schemas.struct([])), false, null, null],
+  ])('create a column of $2 or $3', (schema, isKey, ...types) => {
+    expect([mysqlDialect, postgresDialect].map((dialect) => dialect.columnTypeFor(schema, isKey))).toEqual(
+      types,
+    )
+  })
+
+  it('quote names and defaults, and compare large numbers exactly in MySQL', () => {
+    expect([mysqlDialect.quote('a`b'), postgresDialect.quote(`${'a'.repeat(62)}"`)]).toEqual([
+      '`a``b`',
+      `"${'a'.repeat(62)}"""`,
+    ])
+    expect(() => postgresDialect.quote('')).toThrow('1 to 63 bytes')
+    expect([1.5, true, "'", Buffer.of(1)].map(mysqlDialect.literal)).toEqual([
+      '1.5',
+      'true',
+      "(_utf8mb4 X'27')",
+      "(X'01')",
+    ])
+    expect(postgresDialect.literal(Buffer.of(1))).toBe("E'\\\\x01'")
+    const compared = [schemas.int64(), schemas.decimal(2), schemas.timestamp(), schemas.int32(), undefined]
+    expect(compared.map((schema) => mysqlDialect.placeholder(1, schema))).toEqual([
+      'CAST(? AS SIGNED)',
+      'CAST(? AS DECIMAL(65, 2))',
+      '?',
+      '?',
+      '?',
+    ])
+    expect([['v'], []].map((others) => mysqlDialect.upsertClause(['k'], others))).toEqual(
+      ['v', 'k'].map((name) => `ON DUPLICATE KEY UPDATE ${name} = VALUES(${name})`),
+    )
+  })
+
+  it("list the URL's database in MySQL, unless a pattern selects others", async () => {
+    const session = { query: async (sql, values) => [/table_schema (=|LIKE) \S+/.exec(sql)[0], values] }
+    expect(await mysqlDialect.listTables(session, null)).toEqual(['table_schema = DATABASE()', []])
+    expect(await mysqlDialect.listTables(session, 's%')).toEqual(['table_schema LIKE ?', ['s%']])
+  })
+})
+
+describe('rows', () => {
+  const MYSQL = { 'connection.url': 'jdbc:mysql://db/shop' }
+  const decimal = (precision, scale) => ({ kind: 'decimal', precision, scale })
+  const timed = (kind, fractionDigits) => ({ kind, fractionDigits })
+  const numeric = (mapping) => ({ 'numeric.mapping': mapping })
+  const granular = (granularity) => ({ 'timestamp.granularity': granularity })
+  const AT = '1969-12-31 23:59:59.123456'
+
+  function read(type, value, own) {
+    const config = parseConfig(sourceConfig, {
+      'connection.url': 'jdbc:postgresql://db/shop',
+      'connection.user': 'u',
+      mode: 'bulk',
+      ...own,
+    })
+    const database = new Database(config, { properties: {}, signal: new AbortController().signal })
+    const { schema, toStruct } = rowMapper('t', [{ name: 'c', type }], new Set(['c']), database, config)
+    const [{ schema: field }] = schema.fields
+    const { c } = toStruct([value])
+    return `${describeType(logicalTypeOf(field) ?? [field.type])}${field.optional ? '?' : ''}: ${c}${typeof c === 'bigint' ? 'n' : ''}`
+  }
+
+  it.each([
+    [{ kind: 'boolean' }, Buffer.of(1), {}, 'boolean: true'],
+    [{ kind: 'boolean' }, Buffer.of(0), {}, 'boolean: false'],
+    [{ kind: 'float64' }, '1e3', {}, 'float64: 1000'],
+    [{ kind: 'bytes' }, Buffer.from('a'), {}, 'bytes: a'],
+    [decimal(2, 0), '12', {}, 'decimal 0 2: 12'],
+    [decimal(2, 0), '12', { ...MYSQL, ...numeric('best_fit') }, 'decimal 0 2: 12'],
+    [decimal(2, 0), '12', numeric('precision_only'), 'int8: 12'],
+    [decimal(3, 0), '12', numeric('precision_only'), 'int16: 12'],
+    [decimal(2, -2), '1200', numeric('precision_only'), 'int16: 1200'],
+    [decimal(5, 0), '12', numeric('precision_only'), 'int32: 12'],
+    [decimal(9, 0), '12', numeric('precision_only'), 'int32: 12'],
+    [decimal(18, 0), '12', numeric('precision_only'), 'int64: 12n'],
+    [decimal(19, 0), '12', numeric('best_fit_eager_double'), 'decimal 0 19: 12'],
+    [decimal(5, 2), '1.50', numeric('precision_only'), 'decimal 2 5: 1.50'],
+    [decimal(18, 2), '1.50', numeric('best_fit'), 'float64: 1.5'],
+    [decimal(19, 2), '1.50', numeric('best_fit'), 'decimal 2 19: 1.50'],
+    [decimal(19, 2), '1.50', numeric('best_fit_eager_double'), 'float64: 1.5'],
+    [{ kind: 'date' }, '0999-02-28', { 'db.timezone': 'Asia/Tokyo' }, 'date days: 0999-02-28T00:00:00.000Z'],
+    [timed('time', 3), '01:02:03.4', {}, 'time millis: 1970-01-01T01:02:03.400Z'],
+    [timed('time', 4), '-25:00:00.0001', {}, 'time micros: 1969-12-30T22:59:59.999900Z'],
+    [
+      timed('time', 6),
+      '01:02:03.456789',
+      granular('connect_logical'),
+      'time millis: 1970-01-01T01:02:03.456Z',
+    ],
+    [
+      timed('datetime', 3),
+      '2024-07-01 12:00:00',
+      { 'db.timezone': 'Europe/Berlin' },
+      'timestamp millis: 2024-07-01T10:00:00.000Z',
+    ],
+    [
+      timed('instant', 4),
+      `${AT}+00`,
+      { 'db.timezone': 'Europe/Berlin' },
+      'timestamp micros: 1969-12-31T23:59:59.123456Z',
+    ],
+    [timed('instant', 6), AT, granular('connect_logical'), 'timestamp millis: 1969-12-31T23:59:59.123Z'],
+    [timed('instant', 6), AT, granular('micros_long'), 'int64: -876544n'],
+    [timed('instant', 6), AT, granular('nanos_string'), 'string: -876544000'],
+    [timed('instant', 6), AT, granular('micros_iso_datetime_string'), 'string: 1969-12-31T23:59:59.123456'],
+    [timed('instant', 6), AT, granular('nanos_iso_datetime_string'), 'string: 1969-12-31T23:59:59.123456000'],
+    [
+      { kind: 'date' },
+      '0000-00-00',
+      { 'connection.url': 'jdbc:mysql://db/?zeroDateTimeBehavior=convertToNull' },
+      'date days?: null',
+    ],
+    [
+      { kind: 'string' },
+      '0000-00-00',
+      { 'connection.url': 'jdbc:mysql://db/?zeroDateTimeBehavior=convertToNull' },
+      'string: 0000-00-00',
+    ],
+  ])('of %j with %s and %j become $3', (type, value, configs, expected) => {
+    expect(read(type, value, configs)).toBe(expected)
+  })
+
+  it.each(['0000-00-00', 'infinity', '0044-03-15 BC'])(
+    'fail on the date %s, and name its column',
+    (value) => {
+      expect(() => read({ kind: 'date' }, value, MYSQL)).toThrow(
+        'Cannot read column c of table t: it is not a date',
+      )
+    },
+  )
+})
