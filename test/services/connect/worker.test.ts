@@ -184,3 +184,50 @@ it.each([
   }
   expect((await read(name)).map(({ value }) => `${value}`)).toEqual(['a', 'b'])
 })
+
+it.each([
+  [{ 'value.converter': 'None' }, 'value.converter: no converter is called "None"'],
+  [{ 'key.converter.schemas.enable': 'maybe' }, 'key.converter.schemas.enable: expected one of'],
+  [
+    { 'offset.storage.file.filename': path('unused'), 'connector.files': path('absent') },
+    `${path('absent')}: `,
+  ],
+])('does not start with %j', async (own, message) => {
+  await expect(startWorker(virtual, own)).rejects.toThrow(message)
+})
+
+it.each([
+  ['127.0.0.1', 201],
+  ['0.0.0.0', 400],
+])(
+  'allows the working directory by default only on loopback, and so on %s responds with %i',
+  async (host, status) => {
+    writeFileSync(path('idle.properties'), 'name=idle\nconnector.class=FileStreamSink\ntopics=idle')
+    await using worker = await startWorker(virtual, {
+      listeners: `http://${host}:8083`,
+      'offset.storage.file.filename': path('idle.offsets'),
+      'connector.files': path('idle.properties'),
+      'key.converter': 'AvroConverter',
+      'key.converter.schema.registry.url': 'http://registry',
+      'key.converter.schema.registry.ssl.protocol': 'TLSv1.3',
+    })
+    const config = { ...source('x'), file: 'absent.log' }
+    expect((await worker.call('PUT /connectors/relative/config', config)).status).toBe(status)
+    expect(await worker.get('/connectors')).toContain('idle')
+  },
+)
+
+it('refuses an offset that the connector does not accept, and a config above 512 KiB', async () => {
+  await follower.call('POST /connectors', {
+    name: 'picky',
+    config: source('picky'),
+    initial_state: 'STOPPED',
+  })
+  const { body } = await follower.call('PATCH /connectors/picky/offsets', {
+    offsets: [{ partition: {}, offset: {} }],
+  })
+  expect(body.message).toBe('The connector refuses these offsets: A partition needs the key "filename"')
+  expect((await follower.call('PUT /connectors/large/config', { a: 'x'.repeat(512 * 1024) })).status).toBe(
+    413,
+  )
+})

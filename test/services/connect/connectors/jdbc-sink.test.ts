@@ -336,6 +336,26 @@ describe('the connection', () => {
     expect(database.clock.nowMs).toBe(3_000)
   })
 
+  it.each(['sslrootcert=ca.pem', 'sslcert=c.pem&sslkey=k.pem'])(
+    'reads %s only from the allowed directories',
+    async (parameters) => {
+      const database = new FakePostgres()
+      const config = parseConfig(jdbcSink.config, {
+        ...LOGIN,
+        'connection.url': `jdbc:postgresql://db/?${parameters}`,
+      })
+      const context = {
+        properties: {},
+        signal: new AbortController().signal,
+        resolvePath: () => Promise.reject(new Error('outside')),
+      }
+      expect([await jdbcSink.validate(config, context), database.login]).toEqual([
+        { 'connection.url': 'outside' },
+        undefined,
+      ])
+    },
+  )
+
   it("validates a config by logging in, with the URL's user before the config's", async () => {
     const database = new FakePostgres()
     const properties = {

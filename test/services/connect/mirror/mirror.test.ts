@@ -279,7 +279,7 @@ it('copies each record once through a kill in its first transaction and an outag
 
   a.cluster.fail('Fetch', { code: 'TOPIC_AUTHORIZATION_FAILED', topic: 't' })
   await a.send('t', { value: 'e' })
-  await expect(virtual.run(second.failure, 20_000)).rejects.toThrow('TOPIC_AUTHORIZATION_FAILED')
+  await expect(virtual.run(second.failure, 20_000)).rejects.toThrow('not authorized')
 })
 
 it('translates offsets across markers, aborted records, compaction gaps and a restart', async () => {
@@ -342,4 +342,47 @@ it('translates offsets across markers, aborted records, compaction gaps and a re
   const last = await mirror({ ...own, groups: 'old' })
   await last.until({ blockers: matching(/old has offsets that are older than the offset map/) })
   expect(await b.committed('old')).toBeUndefined()
+})
+
+it('names the configs, ACLs and foreign topics that keep a cut-over from being safe, and warns of each once', async () => {
+  await using clusters = await startClusters(
+    {
+      configs: AUTHORIZER,
+      topics: [
+        { name: 't', configs: { 'segment.ms': 777_000 } },
+        { name: 'wider', partitions: 2 },
+      ],
+    },
+    { records: { wider: ['own'] } },
+  )
+  const { virtual, a, b } = clusters
+  await a.admin.createAcls([
+    { resourceType: 'topic', resourceName: 't', principal: 'User:ada', operation: 'READ' },
+  ])
+  const running = await clusters.mirror()
+  await virtual.pass(3_500)
+  expect(running.logs.filter((line) => line.startsWith('warn'))).toEqual(
+    matching(/Cannot copy the ACLs/, /Not copying wider/),
+  )
+  await running.close()
+
+  await b.admin.alterConfigs([{ type: 'topic', name: 't', delete: ['segment.ms'] }])
+  expect((await running.status()).blockers).toEqual(
+    matching(/wider is halted/, /t differs in segment.ms;/, /lacks 1 of the source's ACLs/),
+  )
+})
+
+it('waits for its first topic, and ends if it may no longer compare the clusters', async () => {
+  await using clusters = await startClusters()
+  const { virtual, a } = clusters
+  const running = await clusters.mirror()
+  await virtual.pass(2_500)
+  expect(running.logs.filter((line) => line.startsWith('warn'))).toEqual(
+    matching(/No topic of the source is selected yet/),
+  )
+  await a.send('t', { value: 'a' })
+  await running.until({ safe: true })
+
+  a.cluster.fail('DescribeConfigs', { code: 'TOPIC_AUTHORIZATION_FAILED' })
+  await expect(virtual.run(running.failure, 5_000)).rejects.toThrow(/authoriz/i)
 })
