@@ -423,6 +423,9 @@ it('prints every nth record, in the form that its bytes suggest', async () => {
   registry.cutOff(printer.host)
   await expect(printer.rows('SELECT * FROM avro;')).rejects.toThrow('Failed to decode')
   virtual.heal()
+
+  await printer.execute('DROP STREAM copy DELETE TOPIC;')
+  expect((await registry.call('GET /subjects')).body).toEqual(['framed-value'])
 })
 
 it.each([

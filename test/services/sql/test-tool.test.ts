@@ -59,8 +59,22 @@ it.each([
   ['\n  DROP\n STEAM s;', 'a.sql:7:2: Syntax error'],
   ["RUN SCRIPT 'missing.sql';", 'a.sql:5: Cannot read missing.sql: no such file'],
   ['', 'The test has no statements'],
+  ['--@expected.message:', 'Expected text after --@expected.message:'],
+  ['ASSERT STREAM s WITH (RETENTION_MS=1);', 'Cannot assert RETENTION_MS'],
+  ['SELECT * FROM s;', 'A test cannot run a bare SELECT'],
+  ['SHOW TABLES;', 'This SHOW statement needs a server'],
 ])('fails %j', async (test, message) => {
   expect(await run(SETUP + test)).toEqual({ out: expect.stringContaining(message), code: 1 })
+})
+
+it('takes variables, skips connectors, and names a missing directory of functions', async () => {
+  writeFileSync(file, `${SETUP}CREATE SINK CONNECTOR c WITH ('a'='b');\nDROP CONNECTOR \${name};`)
+  expect(await sluiceSql(['test', '-d', 'name=d', file])).toMatchObject({
+    out: expect.stringMatching(/a.sql:5: Skipped connector C\n.*a.sql:6: Skipped connector D\n/),
+    code: 0,
+  })
+  const { errors } = await sluiceSql(['test', '--extension-dir', join(directory.path, 'none'), file])
+  expect(errors).toContain('--extension-dir: ')
 })
 
 it('fails a file without a test, and a script that runs itself', async () => {

@@ -1,0 +1,62 @@
+/** One-line bugs in the SQL server and its shell. The named tests must fail with each. */
+const SOURCE = 'src/services/sql'
+const TESTS = 'test/services/sql'
+
+export const bugs = [
+  {
+    name: 'BETWEEN excludes its upper bound',
+    file: `${SOURCE}/expressions/predicates.ts`,
+    from: "compileComparison('<=', [subject, high]",
+    to: "compileComparison('<', [subject, high]",
+    tests: [`${TESTS}/edges.test.ts`, `${TESTS}/expressions.test.ts`],
+  },
+  {
+    name: 'a statement takes effect although another came first',
+    file: `${SOURCE}/catalog/catalog.ts`,
+    from: 'if (base !== catalog.sequence) return catalog',
+    to: '',
+    tests: [`${TESTS}/server.test.ts`],
+  },
+  {
+    name: 'a new query misses the records that follow its statement',
+    file: `${SOURCE}/server/engine.ts`,
+    from: 'if (isNewQuery)\n      await this.applications',
+    to: 'if (false)\n      await this.applications',
+    tests: [`${TESTS}/server.test.ts`],
+  },
+  {
+    name: 'a terminated pull query looks complete',
+    file: `${SOURCE}/api/query-routes.ts`,
+    from: "stop.signal.aborted && result.kind.endsWith('pull')",
+    to: 'false',
+    tests: [`${TESTS}/api.test.ts`],
+  },
+  {
+    name: 'a table scan repeats the row between two pages',
+    file: `${SOURCE}/server/pull-query.ts`,
+    from: 'rows.slice(1) : rows',
+    to: 'rows : rows',
+    tests: [`${TESTS}/server.test.ts`],
+  },
+  {
+    name: 'a pull query skips every record while the registry is away',
+    file: `${SOURCE}/server/topic-scan.ts`,
+    from: '(input.error as { retriable?: boolean }).retriable || ',
+    to: '',
+    tests: [`${TESTS}/api.test.ts`],
+  },
+  {
+    name: 'anyone may query the stores of a server',
+    file: `${SOURCE}/server/peers.ts`,
+    from: '{ onRequest, ...UNDOCUMENTED }',
+    to: '{ ...UNDOCUMENTED }',
+    tests: [`${TESTS}/server.test.ts`, `${TESTS}/lifecycle.test.ts`],
+  },
+  {
+    name: 'the history stores passwords',
+    file: `${SOURCE}/shell/history.ts`,
+    from: 'if (!MAY_HOLD_SECRET.test(line))',
+    to: 'if (true)',
+    tests: [`${TESTS}/terminal.test.ts`],
+  },
+]
