@@ -26,7 +26,7 @@ function checkerOf(document) {
     .map((one) => ({ ...one, pattern: new RegExp(`^${one.route.replace(/\{\w+\}/g, '[^/]*')}/?$`) }))
     .sort((a, b) => a.route.split('{').length - b.route.split('{').length || b.route.length - a.route.length)
 
-  return (request: string, { status, headers, text, body }) => {
+  return (request: string, { status, headers, text }) => {
     const operation = operations.find(({ pattern }) => pattern.test(request.split('?')[0]))
     if (operation === undefined) return
 
@@ -38,10 +38,12 @@ function checkerOf(document) {
     const content =
       declared.content?.[type] ?? (status >= 400 ? declared.content['application/json'] : undefined)
     expect(content, `${operation.route} declares ${type}`).toBeDefined()
-    if (!type.endsWith('json')) return
+    // An empty schema stands for text that need not be JSON, and a stream has several values.
+    if (!/[/+]json$/.test(type) || (!content.schema.type && !content.schema.$ref && !content.schema.anyOf))
+      return
 
     content.validate ??= ajv.compile(JSON.parse(JSON.stringify(content.schema).replaceAll('"#/', '"api#/')))
-    content.validate(body)
+    content.validate(JSON.parse(text))
     expect(content.validate.errors, `${operation.route} responded with ${text.slice(0, 500)}`).toBeNull()
   }
 }

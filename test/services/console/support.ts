@@ -1,10 +1,12 @@
 /** Calls a console as its pages do. */
+
 import { linesOf } from '../../../src/services/console/web/lib/lines.ts'
+import { conforming } from '../openapi.ts'
 import { httpClient } from '../support.ts'
 
 export async function consoleClient(url: string) {
   const headers = { 'content-type': 'application/json' }
-  const call = httpClient(url, headers)
+  const call = conforming(httpClient(url, headers))
   headers['x-csrf-token'] = (await call('GET /api/session')).body.csrfToken
   const get = (name: string, input = {}) => call(`GET /api/${name}?${new URLSearchParams(input)}`)
   const post = (name: string, input = {}) => call(`POST /api/${name}`, input)

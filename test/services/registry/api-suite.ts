@@ -1,12 +1,13 @@
 /** The registry's API. It runs against Sluice in `npm test`, and against Apache Kafka in the integration tests. */
+
 import { createHash } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
+import { conforming } from '../openapi.ts'
 import { httpClient } from '../support.ts'
 import { avro, jsonSchema, protobuf } from './schemas.ts'
 
 export function describeRegistryApi(urlOf: () => string) {
-  const call = (request: string, body?: unknown, headers?: object) =>
-    httpClient(urlOf())(request, body, headers)
+  const call = conforming((...request) => httpClient(urlOf())(...request))
   const ok = async (request: string, body?: unknown) => {
     const response = await call(request, body)
     expect(response.status, response.text).toBe(200)

@@ -1,7 +1,9 @@
 /** The REST Proxy's APIs. They run against Sluice in `npm test`, and against Apache Kafka in the integration tests. */
+
 import { request as httpRequest } from 'node:http'
 import { text as textOf } from 'node:stream/consumers'
 import { describe, expect, it } from 'vitest'
+import { conforming } from '../openapi.ts'
 import { httpClient } from '../support.ts'
 
 const typed = (format: string) => ({ 'content-type': `application/vnd.kafka.${format}.v2+json` })
@@ -27,8 +29,7 @@ const SCHEMAS = {
 
 /** `target` returns the URLs of the proxy and its registry, and the headers that log in. */
 export function describeRestApi(target: () => { url: string; registryUrl: string; headers: object }) {
-  const call = (request: string, body?: unknown, headers?: object) =>
-    httpClient(target().url, target().headers)(request, body, headers)
+  const call = conforming((...request) => httpClient(target().url, target().headers)(...request))
   const ok = async (request: string, body?: unknown, headers?: object) => {
     const response = await call(request, body, headers)
     expect(response.status, response.text).toBeLessThan(300)

@@ -28,6 +28,8 @@ export const sqlOverview = s.object({
       queryString: s.string,
       sources: s.optional(strings),
       sinks: strings,
+      sinkKafkaTopics: s.optional(strings),
+      statusCount: s.optional(s.record(s.integer)),
     }),
   ),
   functions: strings,
