@@ -1,13 +1,12 @@
 /** What every service receives and returns, and how it connects to Kafka. */
 
-import type { Cluster, ClusterOptions } from '../../client/cluster.ts'
-import type { Remedies } from '../../client/network/remedies.ts'
+import type { ClusterOptions } from '../../client/cluster.ts'
 import { closeQuietly, Resources } from '../../common/resources.ts'
 import type { Log } from '../../runtime/log.ts'
 import { readHostFile } from '../../runtime/node/host-files.ts'
 import { clientSettings } from '../../security/client-properties.ts'
 import type { ServiceConfig } from './config.ts'
-import { nodeServiceWorld, type ServiceWorld } from './world.ts'
+import type { ServiceWorld } from './world.ts'
 
 export type KafkaConnection = Pick<ClusterOptions, 'bootstrap' | 'ssl' | 'sasl'>
 
@@ -64,11 +63,6 @@ export async function kafkaConnection(
     ssl,
     sasl: omitsLogin ? undefined : sasl,
   }
-}
-
-/** @deprecated Use `world.connect`. */
-export function connectCluster(options: ClusterOptions, remedies?: Remedies): Cluster {
-  return nodeServiceWorld.connect(options, remedies)
 }
 
 export async function runService(

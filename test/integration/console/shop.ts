@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { Client } from '../../../src/client/client.ts'
 import { writeFrame } from '../../../src/serde/framing.ts'
 import { RegistryClient } from '../../../src/serde/registry/client.ts'
-import { connectCluster } from '../../../src/services/common/service.ts'
+import { nodeServiceWorld } from '../../../src/services/common/world.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { spawnService } from '../../services/support.ts'
 
@@ -121,7 +121,7 @@ export async function startShop() {
   const cluster = await BrokerCluster.start({ settings: SETTINGS })
   const services = []
   const bootstrap = cluster.bootstrap.split(',')
-  const connection = connectCluster({
+  const connection = nodeServiceWorld.connect({
     bootstrap,
     clientId: 'shop',
     sasl: { mechanism: 'plain', username: 'admin', password: 'admin' },

@@ -116,7 +116,9 @@ describe('the OpenAPI document', () => {
         const inPath = parameters.filter((one) => one.in === 'path').map((one) => `{${one.name}}`)
         expect(inPath, route).toEqual(route.match(/\{\w+\}/g) ?? [])
         expect(Object.keys(responses).join(), route).toMatch(/^([23]\d\d,)+(5\d\d,)?default$/)
-        const contents = [requestBody, responses.default, responses[200]].filter(Boolean)
+        // Only this success has status 200 and no body.
+        const success = route === 'POST /close-query' ? undefined : responses[200]
+        const contents = [requestBody, responses.default, success].filter(Boolean)
         for (const { content } of contents)
           expect(Object.values(content ?? {})[0], route).toHaveProperty('schema')
       }

@@ -1,5 +1,8 @@
 /** The election of the registry's leader, forwarding to it, fencing, and outages of the brokers, in virtual time. */
+
 import { describe, expect, it } from 'vitest'
+import { FencedWriter } from '../../../src/services/common/fenced-writer.ts'
+import { mapRegistryError } from '../../../src/services/registry/errors.ts'
 import { startRegistry } from '../../../src/services/registry/registry.ts'
 import { startVirtual } from '../virtual.ts'
 import { avro } from './schemas.ts'
@@ -149,14 +152,14 @@ describe('a write', () => {
     expect([(await register(leader, 'b')).id, (await register(leader, 'a')).id]).toEqual([2, 1])
   })
 
-  it('gets 429 behind 1,000 others', async () => {
-    await using virtual = await startVirtual()
-    const leader = await virtual.start(startRegistry, { 'kafkastore.timeout.ms': 3_000 })
-    await register(leader, 'a')
-    leader.cutOff('brokers')
-    const responses = await Promise.all(Array.from({ length: 1_001 }, () => leader.call('DELETE /mode')))
-    const byCode = Map.groupBy(responses, ({ body }) => body.error_code)
-    expect([byCode.get(50002).length, byCode.get(42901).length]).toEqual([1_000, 1])
+  it('gets 429 behind 1,000 others, and not after those have ended', async () => {
+    const writer = new FencedWriter(null, null, {})
+    const write = () =>
+      writer.write(new AbortController().signal, AbortSignal.abort(new DOMException('late', 'TimeoutError')))
+    const codeOf = (error) => mapRegistryError(error).errorCode
+    const codes = await Promise.all(Array.from({ length: 1_001 }, () => write().catch(codeOf)))
+    expect(codes).toEqual([...Array(1_000).fill(50002), 42901])
+    expect(await write().catch(codeOf)).toBe(50002)
   })
 })
 

@@ -148,7 +148,7 @@ export const ENDPOINTS = {
   groups: query('List the groups', {}, s.array(views.groupSummary)),
   group: query('Describe a group', group, views.groupView),
   'group/chart': query("Get a group's recent lag", group, views.chart),
-  'group/explanation': query("Explain a group's rebalances and lag", group, views.explanationView),
+  'group/explanation': query("Explain a group's rebalances and lag", group, views.groupExplanation),
   'group/reset-plan': query('Preview an offset reset', resetInput, s.array(views.plannedOffset)),
   'group/reset': command("Commit a group's offsets", {
     ...group,

@@ -26,7 +26,6 @@ const topicPartition = s.named('TopicPartition', s.object({ topic: name, partiti
 export type TopicPartition = s.Infer<typeof topicPartition>
 
 export const partitionOffset = s.object({ ...topicPartition.fields, offset: s.natural })
-export type PartitionOffset = s.Infer<typeof partitionOffset>
 
 const brokerView = s.named(
   'Broker',
@@ -169,11 +168,18 @@ export const explanationView = s.named(
   'Explanation',
   s.object({
     findings: s.array(finding),
-    history: s.array(s.object({ ...finding.fields, timeMs: s.integer })),
+    history: s.array(s.object({ ...finding.fields, timeMs: s.integer, memberId: stringOrNull })),
     missingBrokers: integers,
   }),
 )
 export type ExplanationView = s.Infer<typeof explanationView>
+
+export const groupExplanation = s.object({
+  ...explanationView.fields,
+  state: s.string,
+  memberCount: s.integer,
+  lag: s.integer,
+})
 
 export const groupSummary = s.object({
   groupId: s.string,
@@ -195,7 +201,14 @@ const member = s.object({
   clientId: s.string,
   host: s.string,
   assignment: s.array(topicPartition),
+  targetAssignment: s.nullable(s.array(topicPartition)),
+  /** Only in a share group. */
+  rack: s.optional(stringOrNull),
+  topics: s.optional(strings),
   /** Only in a streams group. */
+  processId: s.optional(s.string),
+  endpoint: s.optional(stringOrNull),
+  warmupTasks: s.optional(s.array(streamsTask)),
   activeTasks: s.optional(s.array(streamsTask)),
   standbyTasks: s.optional(s.array(streamsTask)),
 })
@@ -235,7 +248,16 @@ export const schemaText = {
 export type SchemaText = s.InferFields<typeof schemaText>
 export type SchemaType = SchemaText['schemaType']
 
-export const schemaVersion = s.object({ ...schemaText, id: s.integer, version: s.integer })
+export const schemaVersion = s.object({
+  ...schemaText,
+  subject: s.string,
+  id: s.integer,
+  version: s.integer,
+  guid: s.optional(s.string),
+  deleted: s.optional(s.boolean),
+  metadata: s.optional(s.unknown),
+  ruleSet: s.optional(s.unknown),
+})
 export type SchemaVersion = s.Infer<typeof schemaVersion>
 
 export const subjectView = s.object({ versions: integers, compatibility: s.string })
@@ -264,6 +286,8 @@ export const transactionView = s.object({
   transactionalId: s.string,
   state: s.string,
   producerId: s.string,
+  producerEpoch: s.integer,
+  coordinator: s.integer,
   startTimeMs: integerOrNull,
   timeoutMs: s.integer,
   partitions: s.array(topicPartition),

@@ -20,10 +20,6 @@ interface Operation {
 }
 
 declare module 'fastify' {
-  interface FastifySchema {
-    readonly summary?: string
-    readonly hide?: boolean
-  }
   interface FastifyContextConfig {
     /** Null leaves the route out of the document. */
     readonly operation?: (() => object) | null
@@ -93,8 +89,8 @@ function extractComponents(node: unknown, components: Record<string, unknown>): 
 /** Call it before routes are added. Returns a function that builds the document. */
 export function collectOpenApi(app: FastifyInstance, title: string): () => object {
   const routes: { path: string; method: string; describe: () => object }[] = []
-  app.addHook('onRoute', ({ url, method, config, schema }) => {
-    if (config?.operation === null || schema?.hide || method === 'HEAD') return
+  app.addHook('onRoute', ({ url, method, config }) => {
+    if (config?.operation === null || method === 'HEAD') return
     const path = url.replace(PATH_PARAMETER, '{$1}').replaceAll('::', ':')
     routes.push({ path, method: String(method).toLowerCase(), describe: config?.operation ?? (() => ({})) })
   })
