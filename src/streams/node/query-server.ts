@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { messageOf } from '../../common/errors.ts'
+import { nodeHttpClient } from '../../runtime/node/http/client.ts'
 import { StoreUnavailableError } from '../errors.ts'
 import type { QueryTransport, RawQuery, RawRow } from '../queries/raw-query.ts'
 import type { QueryEndpoint } from '../runtime/options.ts'
@@ -28,14 +29,15 @@ async function readQuery(request: IncomingMessage): Promise<RawQuery> {
 }
 
 async function send(endpoint: string, authorization: string, query: RawQuery): Promise<RawRow[]> {
-  const request = {
-    method: 'POST',
-    headers: { authorization },
-    body: JSON.stringify(query),
-    redirect: 'error',
-  } as const
-  const { status, text } = await fetch(endpoint, { ...request, signal: AbortSignal.timeout(TIMEOUT_MS) })
-    .then(async (response) => ({ status: response.status, text: await response.text() }))
+  const { status, body: text } = await nodeHttpClient
+    .request({
+      url: endpoint,
+      method: 'POST',
+      headers: { authorization },
+      body: JSON.stringify(query),
+      timeoutMs: TIMEOUT_MS,
+      responseBytesMax: Number.POSITIVE_INFINITY,
+    })
     .catch((cause: unknown) => {
       throw new StoreUnavailableError(`The instance at ${endpoint} does not respond`, { cause })
     })
