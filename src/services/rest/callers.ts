@@ -72,6 +72,7 @@ function identityOf(credentials: Credentials, digest: string): string {
     const { iss, sub } = decodeJwt(credentials.token)
     return sub ? `token ${JSON.stringify([iss, sub])}` : digest
   } catch {
+    // It is no JWT, so the token itself is the identity.
     return digest
   }
 }

@@ -137,7 +137,7 @@ describe('records', () => {
     await visit.click('Offset 12 of partition 5')
     await visit.page.reload()
     expect(await editorText('Value')).toContain('"id": 9007199254741077')
-    expect(await orderNumbers()).toEqual([77])
+    await eventually(orderNumbers).toEqual([77])
   })
 
   it('show progress in a slow scan, which can be stopped', async () => {

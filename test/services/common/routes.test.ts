@@ -173,7 +173,7 @@ describe('the OpenAPI document', () => {
       name: 'new',
     }
     const queries = {
-      'group/reset-plan': { to: 'earliest' },
+      'group/reset-plan': { to: 'earliest', at: 'NaN' },
       plugin: { name: 'FileStreamSource' },
       usage: { from: '2025-01-01', to: '2025-01-01', by: 'both' },
       'usage/export': { from: '2025-01-01', to: '2025-01-01', by: 'both' },

@@ -3,7 +3,7 @@ import * as s from '../../common/http/api/schema.ts'
 import { consoleLimits } from '../limits.ts'
 import * as connect from './connect.ts'
 import { COMPATIBILITY_LEVELS } from './constants.ts'
-import { connectorName, name, partition, strings, subject, text } from './fields.ts'
+import { at, connectorName, name, partition, strings, subject, text } from './fields.ts'
 import * as records from './records.ts'
 import * as sql from './sql.ts'
 import * as views from './views.ts'
@@ -53,7 +53,7 @@ const resetInput = {
   topic: s.described('The default is every topic with committed offsets.', s.optional(name)),
   partition: s.optional(partition),
   to: s.choice(['earliest', 'latest', 'time', 'offset', 'shift']),
-  at: s.optional(s.integer),
+  at,
 }
 export type ResetInput = s.InferFields<typeof resetInput>
 

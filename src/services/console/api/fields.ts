@@ -21,6 +21,12 @@ export const name = nameOfAtMost(NAME_BYTES_MAX)
 export const subject = nameOfAtMost(NAME_BYTES_MAX, /^\.\.?$/)
 export const connectorName = nameOfAtMost(1_024, /^\s*\.{0,2}\s*$/)
 
+/** An offset or a time. A form also sends it when it does not apply, so only the handler that needs it refuses other text. */
+export const at = s.rewritten(
+  (value) => (/^-?\d+$/.test(String(value)) ? value : undefined),
+  s.optional(s.integer),
+)
+
 export const partition = s.between(0, 2 ** 31 - 1)
 export const integers = s.array(s.integer)
 export const strings = s.array(s.string)

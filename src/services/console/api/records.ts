@@ -1,7 +1,7 @@
 /** Records in the console's API. Contents travel as text, so that the browser rounds no number. */
 import * as s from '../../common/http/api/schema.ts'
 import { consoleLimits } from '../limits.ts'
-import { integers, name, nameOfAtMost, partition, stringOrNull, text } from './fields.ts'
+import { at, integers, name, nameOfAtMost, partition, stringOrNull, text } from './fields.ts'
 
 const HEADERS_MAX = 1_000
 const PARTITIONS_MAX = 100_000
@@ -69,7 +69,7 @@ export type RecordInput = s.InferFields<typeof recordInput>
 export const selectionInput = {
   topic: name,
   from: s.choice(['newest', 'oldest', 'offset', 'time', 'live']),
-  at: s.described('The offset, or the time in milliseconds.', s.optional(s.integer)),
+  at: s.described('The offset, or the time in milliseconds.', at),
   partition: s.optional(s.natural),
   filter: s.described('In CEL.', s.optional(nameOfAtMost(consoleLimits.filterLengthMax))),
   uncommitted: s.described('Includes the records of open and aborted transactions.', s.optional(s.flag)),

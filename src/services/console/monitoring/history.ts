@@ -40,7 +40,8 @@ function ratesOf(before: Counters, after: Counters, seconds: number): Highest {
   return new Highest(
     [...after].map(([name, counter]) => {
       const earlier = before.get(name)
-      const [from, to] = [earlier?.total ?? null, counter?.total ?? null]
+      const from = earlier?.total ?? null
+      const to = counter?.total ?? null
       const isComparable = from !== null && to !== null && earlier?.count === counter?.count
       return [name, isComparable ? Math.max(0, to - from) / seconds : null]
     }),

@@ -48,6 +48,7 @@ function contentOf(text: string | null | undefined): unknown {
   try {
     return MAY_EXCEED_DOUBLE.test(text) ? withoutDecimals(parseJsonValue(text)) : JSON.parse(text)
   } catch {
+    // It only starts like JSON.
     return text
   }
 }

@@ -119,7 +119,8 @@ export class PageScan {
 
   async #addBatch(window: Window, records: readonly ConsumerRecord[]): Promise<void> {
     const { selection, payloads, reader, isBackwards, limit } = this.#options
-    const [first, last] = [records[0], records.at(-1)] as [ConsumerRecord, ConsumerRecord]
+    const first = records[0] as ConsumerRecord
+    const last = records.at(-1) as ConsumerRecord
     window.furthestTimestampMs = isBackwards
       ? (window.furthestTimestampMs ?? first.timestampMs)
       : last.timestampMs

@@ -53,7 +53,8 @@ export async function rangesOf(
     availableOffsets(admin, led, 'latest', options),
   ])
   const ranges = led.flatMap((id) => {
-    const [first, end] = [starts.get(partitionName(id)), ends.get(partitionName(id))]
+    const first = starts.get(partitionName(id))
+    const end = ends.get(partitionName(id))
     if (first === undefined || end === undefined) return []
     return [
       { partition: id.partition, start: Math.min(end, Math.max(first, from === 'offset' ? at : 0)), end },

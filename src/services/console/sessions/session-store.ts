@@ -41,6 +41,7 @@ function subjectOf(token: string): string {
     }
     return typeof sub === 'string' ? sub : 'token'
   } catch {
+    // It is no JWT.
     return 'token'
   }
 }
