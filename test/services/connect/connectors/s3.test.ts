@@ -1,5 +1,9 @@
 /** The S3 sink on a store in memory. */
+
 import { randomBytes } from 'node:crypto'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import avsc from 'avsc'
 import { parquetMetadata, parquetReadObjects } from 'hyparquet'
 import { uncompressSync } from 'snappy'
@@ -13,6 +17,7 @@ import {
 } from '../../../../src/services/connect/api/index.ts'
 import { s3Sink } from '../../../../src/services/connect/connectors/s3/connector.ts'
 import { Segment } from '../../../../src/services/connect/connectors/s3/segment.ts'
+import { Spool } from '../../../../src/services/connect/connectors/s3/spool.ts'
 import { range, readObjects, s3Cases } from '../../../integration/connectors/s3-suite.ts'
 import { TestClock } from '../test-clock.ts'
 import { struct } from '../values.ts'
@@ -127,6 +132,21 @@ describe('rotation', () => {
     await sink.stop()
     expect(discard).toHaveBeenCalledTimes(3)
   })
+})
+
+it('spools to a file without a name, so that a crash leaves nothing behind', async () => {
+  const directory = mkdtempSync(join(tmpdir(), 'spool-'))
+  vi.stubEnv('TMPDIR', directory)
+  onTestFinished(() => {
+    vi.unstubAllEnvs()
+    rmSync(directory, { recursive: true })
+  })
+  const spool = new Spool()
+  const extents = [await spool.append(Buffer.from('ab')), await spool.append(Buffer.from('c'))]
+  expect([readdirSync(directory), String(await spool.read(extents[1]))]).toEqual([[], 'c'])
+  await expect(spool.read({ position: 2, length: 2 })).rejects.toThrow('was truncated')
+  await spool.close()
+  await expect(spool.read(extents[0])).rejects.toThrow('closed')
 })
 
 describe('exactly once', () => {
