@@ -406,7 +406,7 @@ describe('errors', () => {
 
 it('creates each missing topic once, by the first group that includes it', async () => {
   const rules = {
-    groups: 'small,any',
+    groups: 'small,rest',
     'default.partitions': 4,
     'default.replication.factor': 2,
     'default.retention.ms': 5,
@@ -414,9 +414,9 @@ it('creates each missing topic once, by the first group that includes it', async
     'small.exclude': 'skip',
     'small.partitions': 1,
     'small.replication.factor': -1,
-    'any.include': 's.*,a',
-    'any.partitions': -1,
-    'any.retention.ms': 6,
+    'rest.include': 's.*,a',
+    'rest.partitions': -1,
+    'rest.retention.ms': 6,
   }
   const source = await startSource({
     properties: Object.fromEntries(
