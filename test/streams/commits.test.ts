@@ -34,12 +34,13 @@ describe('a commit', () => {
         (await committed()).offset,
         disk.backends.get('counts/0').checkpoint?.offset ?? 0,
       ].join()
-    world.delay('Produce', { topic: 'out', ms: 1_000 })
+    // Longer than the check of the membership, which would otherwise hold the changelog back by chance.
+    world.delay('Produce', { topic: 'out', ms: 3_000 })
     world.delay('Produce', { topic: CHANGELOG, ms: 1_000 })
     world.delay('OffsetCommit', { ms: 1_000 })
     await send(clicks, click)
     const seen = new Set()
-    for (let step = 0; step < 12; step++) seen.add(await world.advance(400).then(progress))
+    for (let step = 0; step < 17; step++) seen.add(await world.advance(400).then(progress))
     await until(() => disk.backends.get('counts/0').checkpoint !== null)
     expect([...seen]).toEqual(['0,0,0,0', '1,0,0,0', '1,1,0,0', '1,1,1,1'])
   })
