@@ -249,14 +249,16 @@ it.each([
 it('copies each record once through a kill in its first transaction and an outage of each cluster, and ends if it loses its rights', async () => {
   await using clusters = await startClusters({ records: { t: ['a', 'b'] } })
   const { virtual, a, b } = clusters
-  const held = a.cluster.delay('Fetch', { ms: 1_000, topic: 't' })
+  const unacknowledged = b.cluster.fail('Produce', {
+    code: 'REQUEST_TIMED_OUT',
+    topic: 't',
+    carriedOut: true,
+  })
   const first = await clusters.mirror({ 'replication.factor': 1 })
-  await virtual.until(() => held.struck > 0)
-  await virtual.pass(500)
-  const open = b.cluster.delay('EndTxn', { ms: 60_000, times: 1 })
-  await virtual.until(() => open.struck > 0)
+  await virtual.until(() => unacknowledged.struck > 0)
+  await virtual.pass(100)
   first.kill()
-  held.end()
+  unacknowledged.end()
 
   const second = await clusters.mirror()
   await second.until({ safe: true })
