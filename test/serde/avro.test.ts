@@ -1,7 +1,8 @@
 /** Avro. test/interop/serde compares the verdicts and the printed text with Java's. */
+
 import { describe, expect, it } from 'vitest'
 import { Decimal, InvalidSchemaError, SerdeError, Timestamp } from '../../src/serde/index.ts'
-import { avro, BACKWARD, brokenRules, field, jsonSchema, record, times } from './support.ts'
+import { avro, BACKWARD, brokenRules, explained, field, jsonSchema, record, times } from './support.ts'
 
 const decimal = (precision, scale) => ({ type: 'bytes', logicalType: 'decimal', precision, scale })
 const timestamp = (unit) => ({ type: 'long', logicalType: `timestamp-${unit}` })
@@ -13,6 +14,77 @@ describe('parsing', () => {
     expect(avro(text).canonical).toBe(
       '{"type":"record","name":"B","namespace":"a","doc":"d","fields":[{"name":"id","type":"long","default":9007199254740993,"x":1000.0}]}',
     )
+  })
+
+  it.each([
+    ['{"type":"string"}', '"string"'],
+    ['{"x":-0,"y":1e999,"type":"int"}', '{"type":"int","x":0,"y":"Infinity"}'],
+    [
+      '{"items":{"values":"int","type":"map"},"type":"array"}',
+      '{"type":"array","items":{"type":"map","values":"int"}}',
+    ],
+    ['{"fields":[],"name":"E","type":"error"}', '{"type":"error","name":"E","fields":[]}'],
+    [
+      '{"default":"A","x":1,"symbols":["A"],"aliases":["F","b.G",".H","F"],"name":"a.E","type":"enum"}',
+      '{"type":"enum","name":"E","namespace":"a","symbols":["A"],"default":"A","x":1,"aliases":["F","b.G",".H"]}',
+    ],
+    [
+      '{"size":2,"aliases":["G"],"name":"F","type":"fixed"}',
+      '{"type":"fixed","name":"F","size":2,"aliases":["G"]}',
+    ],
+    [
+      JSON.stringify(
+        record('R', {
+          a: field('float', { aliases: ['c', 'b', 'c'], order: 'IGNORE', default: '15', doc: 'd' }),
+        }),
+      ),
+      '{"type":"record","name":"R","fields":[{"name":"a","type":"float","doc":"d","default":15.0,"order":"ignore","aliases":["c","b"]}]}',
+    ],
+    [
+      JSON.stringify(record('a.R', { x: record('S', {}, { namespace: '' }), y: '.S', z: { type: 'R' } })),
+      '{"type":"record","name":"R","namespace":"a","fields":[{"name":"x","type":{"type":"record","name":"S","namespace":"","fields":[]}},{"name":"y","type":"S"},{"name":"z","type":"R"}]}',
+    ],
+  ])('prints %s', (text, printed) => expect(avro(text).canonical).toBe(printed))
+
+  it('accepts any string as the default of an enum, fixed or bytes, as Java does', () => {
+    const types = [enumOf(['A']), { type: 'fixed', name: 'F', size: 9 }, 'bytes']
+    for (const type of types)
+      expect(avro(record('R', { a: field(type, { default: 'Ā' }) })).recordName).toBe('R')
+  })
+
+  it('finds a later definition in an array, a map or a union', () => {
+    const later = {
+      type: 'array',
+      items: { type: 'map', values: ['null', enumOf(['A'], { namespace: 'b' })] },
+    }
+    expect(
+      avro(record('a.R', { a: 'b.E', later }))
+        .codec()
+        .encode({ a: 'A', later: [] }),
+    ).toEqual(Buffer.of(0, 0))
+  })
+
+  it('takes a name from the null namespace, unless that would close a cycle past a later definition', () => {
+    const inner = (fields) => record('a.Inner', { e: 'E', ...fields })
+    const typeOfField = (schema) => JSON.parse(avro(schema).canonical).fields.at(-1).type.fields[0].type
+    expect(typeOfField(record('R', { first: enumOf(['A']), inner: inner({ own: enumOf(['B']) }) }))).toBe('E')
+    expect(typeOfField(record('E', { inner: inner({}) }))).toBe('E')
+    expect(typeOfField(record('E', { inner: inner({ own: enumOf(['B']) }) }))).toEqual(enumOf(['B']))
+  })
+
+  it('does not check the names and defaults of a reference, and names the one that is invalid', () => {
+    const lax = record('Lax', { 'a-b': field('int', { default: null }) })
+    expect(avro(record('R', { a: 'Lax' }), { Lax: lax }).formatted('other')).toBe(
+      '{"type":"record","name":"R","fields":[{"name":"a","type":"Lax"}]}',
+    )
+    expect(() => avro('"int"', { Bad: '"Missing"' })).toThrow('In the reference "Bad": Invalid Avro schema')
+  })
+
+  it('refuses to inline references that nest too deeply', () => {
+    const references = Object.fromEntries(
+      times(301, (index) => [`R${index}`, record(`R${index}`, index === 0 ? {} : { a: `R${index - 1}` })]),
+    )
+    expect(() => avro('"R300"', references).formatted('RESOLVED')).toThrow('Cannot print the Avro schema')
   })
 
   it('sorts properties and aliases when it normalizes', () => {
@@ -48,6 +120,36 @@ describe('parsing', () => {
     [enumOf(['A'], { default: 'B' }), 'not one of the symbols'],
     [{ type: 'fixed', name: 'F', size: -1 }, '"size"'],
     [{ type: 'array' }, 'needs "items"'],
+    [{ type: 'map' }, 'needs "values"'],
+    ['1', 'expected a type name, an object or a union'],
+    [{ type: { type: 'int' } }, '"type" must be the name of a type'],
+    [{ type: 'record', name: 'R' }, 'needs an array "fields"'],
+    [{ type: 'record', fields: [] }, 'the "record" needs a "name"'],
+    ...[1, { type: 'int' }].map((item) => [
+      { ...record('R', {}), fields: [item] },
+      'an object with a "name"',
+    ]),
+    [{ ...record('R', {}), fields: [{ name: 'a' }] }, 'R.a: the field needs a "type"'],
+    [
+      { ...record('R', {}), fields: times(2, () => ({ name: 'a', type: 'int' })) },
+      'two fields are named "a"',
+    ],
+    ...['up', 1].map((order) => [record('R', { a: field('int', { order }) }), '"order" must be one of']),
+    ...['a', [1]].map((aliases) => [record('R', {}, { aliases }), '"aliases" must be an array of strings']),
+    [record('int', {}), 'cannot be named "int"'],
+    [record('1a', {}), '"1a" must consist of'],
+    [enumOf(undefined), 'needs an array "symbols"'],
+    [enumOf(['a b']), '"a b" must consist of'],
+    ...['1', 1.5].map((size) => [{ type: 'fixed', name: 'F', size }, '"size"']),
+    ...['', ' ', 'x'].map((text) => [
+      record('R', { a: field('double', { default: text }) }),
+      'of type double',
+    ]),
+    [record('R', { a: field('int', { default: '1' }) }), 'of type int'],
+    [record('R', { a: field(enumOf(['A']), { default: 1 }) }), 'one of the symbols A'],
+    [record('R', { a: field(['null', 'int'], { default: 'a' }) }), 'expected one of null, int'],
+    [record('a.R', { inner: record('b.S', {}), other: 'S' }), 'unknown type "S"'],
+    ['{"a":1}\n  x', 'at line 2, column 3'],
     [' ', 'empty'],
     ['['.repeat(100_000), 'levels deep'],
     [`"${'a'.repeat(2 ** 20)}"`, 'the limit is 1048576'],
@@ -93,6 +195,16 @@ describe('compatibility', () => {
       record('R', { a: field('int', { default: 0 }) }),
     ],
     ['TYPE_MISMATCH', '"long"', '"int"', '"double"'],
+    ['TYPE_MISMATCH', ...['long', 'int', 'float'].map((items) => ({ type: 'array', items }))],
+    ['TYPE_MISMATCH', ...['string', 'int', 'bytes'].map((values) => ({ type: 'map', values }))],
+    ['TYPE_MISMATCH', ['null', 'int'], '"int"', ['null', 'double']],
+    ['TYPE_MISMATCH', record('a.E', {}), enumOf(['A']), record('b.E', {})],
+    [
+      'MISSING_UNION_BRANCH',
+      record('a.R', {}),
+      [record('b.R', { n: 'int' })],
+      [record('a.R', { n: 'int' }), record('b.R', {})],
+    ],
     ['NAME_MISMATCH', record('R', {}), record('S', {}), record('S', {}, { aliases: ['R'] })],
     ['MISSING_ENUM_SYMBOLS', enumOf(['A', 'B']), enumOf(['A']), enumOf(['A'], { default: 'A' })],
     ['MISSING_UNION_BRANCH', ['null', 'int'], ['null', 'string'], ['long', 'null']],
@@ -116,6 +228,51 @@ describe('compatibility', () => {
       'Keep the field',
     )
     expect(brokenRules(jsonSchema({}), after)).toEqual(['SCHEMA_TYPE_CHANGED'])
+  })
+
+  it('explains each rule in both directions', () => {
+    const fixed = (size) => ({ type: 'fixed', name: 'F', size })
+    const writer = avro(
+      record('Old', {
+        list: { type: 'array', items: { type: 'map', values: 'long' } },
+        e: enumOf(['A', 'B']),
+        f: fixed(1),
+        u: 'int',
+        v: record('V', {}),
+        x: 'int',
+        y: 'int',
+      }),
+    )
+    const reader = avro(
+      record('New', {
+        list: { type: 'array', items: { type: 'map', values: 'int' } },
+        e: enumOf(['A']),
+        f: fixed(2),
+        u: ['null'],
+        v: [record('V', { n: 'int' })],
+        x: field('int', { aliases: ['y'] }),
+      }),
+    )
+    expect(explained(writer, reader)).toMatchInlineSnapshot(`
+      [
+        "NAME_MISMATCH New: The record is named New in the new schema and Old in the old schema. Keep the name, or add the alias Old | Keep the name",
+        "TYPE_MISMATCH New.list[]{}: The type int in the new schema cannot read the long of the old schema. Keep the type, and add a new field with a default for the other type",
+        "MISSING_ENUM_SYMBOLS E: The enum in the new schema has no default and lacks the symbols B of the old schema. Keep the symbols, or give the enum a default | Register a version that gives the enum a default before adding symbols",
+        "FIXED_SIZE_MISMATCH F: The size is 2 in the new schema and 1 in the old schema. Keep the size, and add a new field for the other size",
+        "MISSING_UNION_BRANCH New.u: The union in the new schema has no branch that can read the int of the old schema. Have int in the union of both schemas",
+        "MISSING_UNION_BRANCH New.v: The union in the new schema has no branch that can read the V of the old schema. Make the two versions of V compatible",
+        "READER_FIELD_MISSING_DEFAULT_VALUE V.n: The field n has no default in the new schema and is missing from the old schema. Give the field a default, or an alias with its former name | Keep the field. It can be removed after a version in which it has a default",
+        "AMBIGUOUS_FIELD_ALIAS New.x: The field x of the new schema matches both x and y of the old schema. Remove the alias y",
+      ]
+    `)
+  })
+
+  it('warns only where both schemas have a logical type and they differ', () => {
+    const warnings = (before, after) => avro(after).warnings(avro(before), BACKWARD)
+    expect(warnings(decimal(9, 2), decimal(12, 2))).toEqual([])
+    expect(warnings('"long"', timestamp('millis'))).toEqual([])
+    expect(warnings(timestamp('millis'), '"long"')).toEqual([])
+    expect(avro('"int"').warnings(jsonSchema({}), BACKWARD)).toEqual([])
   })
 
   it('warns of a changed scale or unit', () => {

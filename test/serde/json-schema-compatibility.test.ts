@@ -1,7 +1,7 @@
 /** Each row is a rule, an old schema, a new one that breaks the rule, and a new one that does not. */
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { BACKWARD, brokenRules, jsonSchema, times } from './support.ts'
+import { BACKWARD, brokenRules, explained, jsonSchema, times } from './support.ts'
 
 const [string, integer, number, boolean] = ['string', 'integer', 'number', 'boolean'].map((type) => ({
   type,
@@ -35,7 +35,7 @@ const BOUNDS = [
   ]
 })
 
-it.each([
+const ROWS = [
   ...BOUNDS,
   [
     'MAXIMUM_DECREASED',
@@ -213,7 +213,156 @@ it.each([
     ...[string, number].map((target) => open({ a: { $ref: '#/$defs/a' } }, { $defs: { a: target } })),
   ],
   ['TYPE_CHANGED', ...[integer, string, number].map((value) => closed({ next: { $ref: '#' }, value }))],
-])('%s', (rules, previous, refused, accepted) => {
+  ['MINIMUM_INCREASED', { ...integer, exclusiveMinimum: 0 }, { minimum: 2 }, { minimum: 1 }],
+  ['MAXIMUM_DECREASED', { ...number, exclusiveMaximum: 10 }, { maximum: 9 }, { maximum: 10 }],
+  ['MAXIMUM_DECREASED', { ...integer, exclusiveMaximum: 9.5 }, { maximum: 8.5 }, { maximum: 9.5 }],
+  ['EXCLUSIVE_MAXIMUM_DECREASED', { maximum: 5 }, { exclusiveMaximum: 5 }, { exclusiveMaximum: 5.5 }],
+  ['EXCLUSIVE_MINIMUM_ADDED', { enum: [1, 'a'] }, { exclusiveMinimum: 1 }, { exclusiveMinimum: 0.5 }],
+  ['MAX_LENGTH_ADDED', { enum: ['😀😀', 100] }, { maxLength: 1 }, { maxLength: 2 }],
+  ['MAX_LENGTH_ADDED', string, { maxLength: 0 }, { minLength: 0, maxItems: 0, maximum: 0, required: ['a'] }],
+  ['MIN_ITEMS_ADDED', { const: [1, 2] }, { minItems: 3 }, { minItems: 2 }],
+  ['MAX_PROPERTIES_ADDED', { const: { a: 1 } }, { maxProperties: 0 }, { maxProperties: 1 }],
+  ['MULTIPLE_OF_ADDED', { enum: [4, 6] }, { multipleOf: 4 }, { multipleOf: 2 }],
+  ['MULTIPLE_OF_ADDED', number, { multipleOf: 1 }, {}],
+  ['TYPE_NARROWED', { enum: [1e30, 1e-30] }, integer, number],
+  ['TYPE_CHANGED', '{"enum":[1e30,100.0,0.0]}', string, integer],
+  [
+    'ENUM_ARRAY_NARROWED',
+    { type: ['null', 'boolean'] },
+    { enum: [true, false] },
+    { enum: [true, false, null] },
+  ],
+  ['ENUM_ARRAY_CHANGED', { allOf: [{ enum: [1, 2, 3] }, { enum: [2, 4] }] }, { const: 4 }, { const: 2 }],
+  ['ENUM_ARRAY_CHANGED', { ...string, enum: ['a', 1] }, { const: 1 }, { const: 'a' }],
+  ['NOT_TYPE_EXTENDED', integer, { not: number }, { not: string }],
+  ['REQUIRED_ATTRIBUTE_ADDED', { enum: [{ a: 1 }, 2] }, { required: ['b'] }, { required: ['a'] }],
+  [
+    'REQUIRED_ATTRIBUTE_ADDED',
+    closed({ a: string }),
+    ...[{}, { default: '' }].map((a) =>
+      open({ a: { $ref: '#/$defs/a' } }, { required: ['a'], $defs: { a } }),
+    ),
+  ],
+  [
+    'TYPE_CHANGED',
+    closed({ a: integer }),
+    ...[{ a: string }, { a: number, b: string }].map((patternProperties) =>
+      open({ a: true }, { patternProperties }),
+    ),
+  ],
+  ['TYPE_CHANGED', ...[integer, string, number].map((a) => ({ patternProperties: { a } }))],
+  [
+    'PROPERTY_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL',
+    closed({ a: integer }),
+    closed({}, { patternProperties: { '(?=b)': string }, additionalProperties: true }),
+    closed({}, { patternProperties: { a: number, b: string } }),
+  ],
+  [
+    'PROPERTY_ADDED_TO_OPEN_CONTENT_MODEL',
+    closed({}, { patternProperties: { '(?=b)': integer } }),
+    open({ a: integer }),
+    open({ a: true }),
+  ],
+  [
+    'PROPERTY_REMOVED_FROM_CLOSED_CONTENT_MODEL',
+    closed({ a: string }),
+    { allOf: [open({ b: string })], unevaluatedProperties: false },
+    { anyOf: [{ allOf: [open({ a: string })] }], unevaluatedProperties: false },
+  ],
+  [
+    'TYPE_NARROWED',
+    { allOf: [open({ a: {} })], unevaluatedProperties: false },
+    open({ a: string }),
+    open({ b: string }),
+  ],
+  [
+    'DEPENDENCY_ARRAY_ADDED',
+    open({ b: false }),
+    { dependencies: { a: ['c'] } },
+    { dependencies: { b: ['c'] } },
+  ],
+  [
+    'DEPENDENCY_SCHEMA_ADDED',
+    open({ b: false }),
+    { dependencies: { a: string } },
+    { dependencies: { b: string } },
+  ],
+  [
+    'MIN_PROPERTIES_INCREASED',
+    ...[3, 4, 2].map((minProperties) => ({ dependentSchemas: { a: { minProperties } } })),
+  ],
+  ['TYPE_CHANGED', ...[integer, string, number].map((item) => tuple([item]))],
+  [
+    'ITEM_ADDED_TO_OPEN_CONTENT_MODEL',
+    { type: 'array', maxItems: 1 },
+    tuple([string]),
+    { ...tuple([true, string], false), uniqueItems: true },
+  ],
+  [
+    'ADDITIONAL_ITEMS_REMOVED',
+    { type: 'array', maxItems: 2 },
+    tuple([true], false),
+    tuple([true, true], false),
+  ],
+  ['UNIQUE_ITEMS_ADDED', { maxItems: 2 }, { uniqueItems: true }, { uniqueItems: false }],
+  [
+    'ITEM_ADDED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL',
+    { unevaluatedItems: integer },
+    { prefixItems: [string] },
+    { prefixItems: [number] },
+  ],
+  [
+    'CONTAINS_NARROWED',
+    { contains: integer, maxContains: 2 },
+    ...[1, 2].map((maxContains) => ({ contains: integer, maxContains })),
+  ],
+  [
+    'CONTAINS_NARROWED',
+    { contains: integer, maxContains: 2 },
+    { contains: number, maxContains: 2 },
+    { contains: number, minContains: 0 },
+  ],
+  ['CONTAINS_NARROWED', { contains: integer }, { contains: integer, maxContains: 9 }, { contains: {} }],
+  [
+    'CONDITION_ADDED,MIN_LENGTH_ADDED',
+    condition({ maxLength: 3 }, { minLength: 1 }),
+    ...[4, 3].map((maxLength) => condition({ maxLength }, { minLength: 1 })),
+  ],
+  [
+    'COMBINED_TYPE_CHANGED',
+    { anyOf: [integer, string] },
+    { oneOf: [{ ...integer, title: 'a' }, { type: ['integer', 'string'] }] },
+    { oneOf: [integer, string] },
+  ],
+  [
+    'COMBINED_TYPE_SUBSCHEMAS_CHANGED',
+    { oneOf: [string, integer] },
+    { oneOf: [string, boolean] },
+    { anyOf: [{}, integer] },
+  ],
+  [
+    'COMBINED_TYPE_SUBSCHEMAS_CHANGED,ENUM_ARRAY_CHANGED',
+    { enum: [1, 2] },
+    { anyOf: [{ const: 1 }, { const: 3 }] },
+    { anyOf: [{ const: 2 }, { const: 1 }] },
+  ],
+]
+
+it('explains each rule in both directions', async () => {
+  const lines = ROWS.flatMap(([, previous, refused]) => explained(jsonSchema(previous), jsonSchema(refused)))
+  await expect(`${[...new Set(lines)].join('\n')}\n`).toMatchFileSnapshot('snapshots/json-schema-rules.txt')
+})
+
+it('forgets what passed only because a recursion was assumed to', () => {
+  const cycle = (leaf) =>
+    jsonSchema({
+      ...closed({ first: { anyOf: [{ $ref: '#/$defs/a' }, {}] }, second: { $ref: '#/$defs/b' } }),
+      $defs: { a: closed({ b: { $ref: '#/$defs/b' }, leaf }), b: closed({ a: { $ref: '#/$defs/a' } }) },
+    })
+  expect(brokenRules(cycle(integer), cycle(string))).toEqual(['TYPE_CHANGED'])
+})
+
+it.each(ROWS)('%s', (rules, previous, refused, accepted) => {
   expect(brokenRules(jsonSchema(previous), jsonSchema(refused)).join()).toBe(rules)
   expect(brokenRules(jsonSchema(previous), jsonSchema(accepted))).toEqual([])
   for (const schema of [previous, refused, accepted])

@@ -44,3 +44,14 @@ export function brokenRules(previous, next, options = BACKWARD): string[] {
 export const fixture = (name: string) => readFileSync(new URL(`fixtures/${name}`, import.meta.url), 'utf8')
 
 export const times = (count: number, make) => Array.from({ length: count }, (_, index) => make(index))
+
+/** The findings as lines: first with `reader` as the new schema, then the remedies that differ if it is the old one. */
+export function explained(writer, reader): string[] {
+  const [backward, forward] = ['reader', 'writer'].map((proposed) =>
+    reader.incompatibilities(writer, { ...BACKWARD, proposed }),
+  )
+  return backward.map(({ rule, path, description, remedy }, index) => {
+    const other = forward[index].remedy === remedy ? '' : ` | ${forward[index].remedy}`
+    return `${rule} ${path}: ${description}. ${remedy}${other}`.replaceAll('"', "'")
+  })
+}

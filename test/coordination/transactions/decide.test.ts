@@ -120,6 +120,12 @@ describe('InitProducerId', () => {
     expectRejected(init(0), PRODUCER_FENCED)
   })
 
+  it('does not let a delayed retry abort the transaction that the producer has begun since', () => {
+    init(0)
+    add(1)
+    expectRejected(init(0), PRODUCER_FENCED)
+  })
+
   it('rotates the producer id at the last epoch, also for retries', () => {
     setEpoch(LAST_EPOCH)
     for (let attempt = 0; attempt < 3; attempt++)
