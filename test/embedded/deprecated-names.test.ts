@@ -8,7 +8,7 @@ it('takes `carriedOut` for `executed`, and has `struck` beside `count`', async (
   await using cluster = await startSimulation()
   const { admin } = new Client(cluster.client())
   const fault = cluster.fail('CreateTopics', { code: 'POLICY_VIOLATION', times: 1, carriedOut: true })
-  await expect(cluster.settled(admin.createTopics([{ name: 't' }]))).rejects.toThrow('POLICY_VIOLATION')
+  await expect(cluster.settled(admin.createTopics([{ name: 't' }]))).rejects.toThrow('configured policy')
   expect(await cluster.settled(admin.listTopics())).toEqual(['t'])
   expect([fault.count, fault.struck]).toEqual([1, 1])
 })
@@ -17,5 +17,6 @@ it('takes `leastMs`, `mostMs` and `folder`', async () => {
   const latency = { leastMs: 1, mostMs: 2 }
   expect(delaysOf({ latency })).toEqual(delaysOf({ latency: { minMs: 1, maxMs: 2 } }))
   await using cluster = await startCluster({ storage: 'folder', latency })
-  expect(cluster.brokers).toHaveLength(1)
+  await using client = new Client({ bootstrap: cluster.bootstrap })
+  expect(await client.admin.listTopics()).toEqual([])
 })

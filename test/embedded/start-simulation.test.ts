@@ -42,7 +42,7 @@ it('is deterministic per seed', async () => {
   // A request whose response was lost was retried and deduplicated.
   for (const { offsets } of [once, other]) expect(offsets).toEqual([1, 2, 3, 4])
   expect(once.history.join('\n')).toMatch(/node 2 is killed[\s\S]*cut: 3 \| 1, 2[\s\S]*3d pass/)
-  expect(once.history.join('\n')).toContain('struck 2 times')
+  expect(once.history.join('\n')).toContain('applied 2 times')
 })
 
 it('fences unreachable brokers as time advances', async () => {

@@ -53,8 +53,7 @@ it('declares Protobuf messages', () => {
   const parsed = proto3(`import "google/protobuf/timestamp.proto"; import "confluent/type/decimal.proto";
     message First { First next = 1; repeated Kind kinds = 2; map<int32, bytes> raw = 3; optional string note = 4;
       google.protobuf.Timestamp at = 5; confluent.type.Decimal price = 6; bool on = 7; fixed64 big = 8; float x = 9; }
-    message Buffer { message Unused {} }
-    enum Kind { A = 0; }`)
+    message Buffer { message Unused {} } enum Kind { A = 0; }`)
   expect(typescriptTypes(parsed, 'Event')).toMatchInlineSnapshot(`
     "import type { Decimal, Timestamp } from 'sluice/serde'
 
