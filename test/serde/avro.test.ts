@@ -287,6 +287,12 @@ describe('compatibility', () => {
     ])
   })
 
+  it('compares recursive records', () => {
+    const list = (value) => avro(record('R', { next: ['null', 'R'], value }))
+    expect(brokenRules(list('int'), list('long'))).toEqual([])
+    expect(brokenRules(list('long'), list('int'))).toEqual(['TYPE_MISMATCH'])
+  })
+
   it('compares each pair of types once, and bounds the rest', () => {
     const doubling = (leaf) =>
       avro(

@@ -1,7 +1,9 @@
 /** The admin's methods for ACLs, users and tokens. Password hashes need real time, so the cluster has sockets. */
+
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
 import { aclOf } from '../../../src/client/admin/acl-names.ts'
 import { readAuthorizerConfigs } from '../../../src/client/admin/acls.ts'
+import { createToken } from '../../../src/client/admin/tokens.ts'
 import { clusterOptionsOf } from '../../../src/client/client-options.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { Client } from '../../../src/client/index.ts'
@@ -133,4 +135,15 @@ it('creates, describes, renews and expires tokens', async () => {
   await expect(admin.renewDelegationToken(token.hmac)).rejects.toMatchObject({
     code: 'DELEGATION_TOKEN_NOT_FOUND',
   })
+})
+
+it('refuses a token for another user if the broker would ignore the owner', async () => {
+  const old = {
+    connection: async () => ({ host: 'old', port: 9092, versionOf: () => 2 }),
+    request: () => Promise.reject(new Error('sent')),
+  }
+  await expect(createToken(old, { owner: 'User:ada' })).rejects.toThrow(
+    'old:9092 does not support tokens for other users',
+  )
+  await expect(createToken(old, {})).rejects.toThrow('sent')
 })
