@@ -97,6 +97,11 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   config: [],
 }
 
+/** Beside `common` and its own folder, a service may import only these files of `src/services`. */
+const SERVICE_MAY_IMPORT: Record<string, readonly string[]> = {
+  console: ['connect/console-entry.ts', 'sql/console-entry.ts', 'sql/browser-entry.ts'],
+}
+
 const PURE_BUILTINS = ['node:zlib', 'node:util', 'node:assert']
 
 /** The packages and Node built-ins that each module may use. Only `runtime/node` and the services may use those that do I/O. */
@@ -222,6 +227,21 @@ describe('tidy', () => {
     expect(violations).toEqual([])
   })
 
+  it('lets a service import another only through an entry point', () => {
+    const services = join(ROOT, 'src/services')
+    const violations = sources
+      .filter((source) => source.module === 'services')
+      .flatMap((source) => {
+        const [service = ''] = relative(services, source.file).split('/')
+        const allowed = ['../', 'common/', `${service}/`, ...(SERVICE_MAY_IMPORT[service] ?? [])]
+        return localImportsOf(source)
+          .map((file) => relative(services, file))
+          .filter((target) => !allowed.some((prefix) => target.startsWith(prefix)))
+          .map((target) => `${source.name} imports ${target}`)
+      })
+    expect(violations).toEqual([])
+  })
+
   it('lets modules use only their allowed packages', () => {
     const violations = sources.flatMap((source) => {
       const allowed = PACKAGES[isNodeAdapter(source.name) ? `${source.module}/node` : source.module] ?? []
@@ -278,6 +298,20 @@ describe('tidy', () => {
           (rule) => `${source.name} uses ${rule.what}`,
         ),
       )
+    expect(violations).toEqual([])
+  })
+
+  it("gives the services' servers the time only through their clock", () => {
+    const rules = FORBIDDEN.filter(({ what }) => what === 'the clock' || what === 'a timer')
+    const violations = sources
+      .filter(({ module, name }) => module === 'services' && !name.startsWith('src/services/console/web/'))
+      .flatMap((source) => {
+        // `socket.setTimeout` is a method of the connection, which a virtual world supplies too.
+        const code = codeOf(source.text).replaceAll('.setTimeout(', '(')
+        return rules
+          .filter(({ pattern }) => pattern.test(code))
+          .map(({ what }) => `${source.name} uses ${what}`)
+      })
     expect(violations).toEqual([])
   })
 
