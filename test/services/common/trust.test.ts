@@ -1,4 +1,5 @@
 /** A trust store means the same everywhere: any authority in it is an anchor, also one that is not self-signed. */
+
 import { X509Certificate } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer as createHttpsServer } from 'node:https'
@@ -7,6 +8,7 @@ import { TLSSocket } from 'node:tls'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { silentLog } from '../../../src/runtime/log.ts'
 import { nodeHttpClient } from '../../../src/runtime/node/http/client.ts'
+import { contextOptionsOf } from '../../../src/runtime/node/tls/secure-context.ts'
 import { createAuthority } from '../../../src/security/tls/certificates.ts'
 import { ServiceConfig } from '../../../src/services/common/config.ts'
 import { Forwarder } from '../../../src/services/common/http/forward.ts'
@@ -117,6 +119,35 @@ describe.each(Object.entries(USERS))('%s', (_name, trusts) => {
     expect(new X509Certificate(intermediate).issuer).toBe('CN=root')
     expect([await trusts(root), await trusts(stranger + intermediate), await trusts(stranger)]).toEqual([
       true,
+      true,
+      false,
+    ])
+  })
+})
+
+describe('an intermediate authority', () => {
+  const isAnchor = (ca) => contextOptionsOf({ ca }).ca.includes('TRUSTED')
+
+  it('is checked by OpenSSL if the store has its issuer', () => {
+    expect([isAnchor(intermediate), isAnchor(root + intermediate)]).toEqual([true, false])
+  })
+
+  it('is no anchor before or after its validity period', () => {
+    const { validFrom, validTo } = new X509Certificate(intermediate)
+    const now = vi.spyOn(Date, 'now')
+    onTestFinished(() => now.mockRestore())
+    for (const nowMs of [Date.parse(validFrom) - 1, Date.parse(validTo) + 1]) {
+      now.mockReturnValue(nowMs)
+      expect(isAnchor(intermediate)).toBe(false)
+    }
+  })
+
+  it('is trusted only for its extended key usage', async () => {
+    const keyUsage = vi
+      .spyOn(X509Certificate.prototype, 'keyUsage', 'get')
+      .mockReturnValue(['1.3.6.1.5.5.7.3.1'])
+    onTestFinished(() => keyUsage.mockRestore())
+    expect([await USERS.MySQL(intermediate), await USERS['an https service'](intermediate)]).toEqual([
       true,
       false,
     ])

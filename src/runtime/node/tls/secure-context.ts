@@ -8,8 +8,11 @@ type Options = TlsClientOptions | TlsServerOptions
 const contexts = new WeakMap<Options, SecureContext>()
 
 const CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g
-/** OpenSSL's X509_CERT_AUX in DER, which trusts a certificate for serverAuth and clientAuth. */
-const TRUST_SETTINGS = Buffer.from('3016301406082b0601050507030106082b06010505070302', 'hex')
+/** The extended key usages serverAuth and clientAuth, with their object identifiers in DER. */
+const PURPOSES = [
+  { oid: '1.3.6.1.5.5.7.3.1', der: Buffer.from('06082b06010505070301', 'hex') },
+  { oid: '1.3.6.1.5.5.7.3.2', der: Buffer.from('06082b06010505070302', 'hex') },
+]
 
 function sharedOptions<Given extends Options>(options: Given) {
   return {
@@ -29,16 +32,32 @@ export function secureContextOf(options: Options): SecureContext {
   return context
 }
 
-/** Rewrites an intermediate authority as a TRUSTED CERTIFICATE, which OpenSSL takes as an anchor. */
-function asAnchor(pem: string): string {
-  const certificate = new X509Certificate(pem)
-  if (!certificate.ca || certificate.checkIssued(certificate)) return pem
+function derSequence(content: Buffer): Buffer {
+  return Buffer.concat([Buffer.of(0x30, content.length), content])
+}
 
-  const base64 = Buffer.concat([certificate.raw, TRUST_SETTINGS]).toString('base64')
+/**
+ * Rewrites an intermediate authority as a TRUSTED CERTIFICATE, which OpenSSL takes as an anchor. OpenSSL checks neither
+ * the dates nor the key usage of such an anchor, so this does. An authority whose issuer is in the store needs no rewriting.
+ */
+function asAnchor(pem: string, store: readonly X509Certificate[]): string {
+  const certificate = new X509Certificate(pem)
+  if (!certificate.ca || store.some((issuer) => certificate.checkIssued(issuer))) return pem
+
+  const nowMs = Date.now()
+  const isCurrent = Date.parse(certificate.validFrom) <= nowMs && nowMs <= Date.parse(certificate.validTo)
+  const purposes = PURPOSES.filter(({ oid }) => certificate.keyUsage?.includes(oid) ?? true)
+  if (!isCurrent || purposes.length === 0) return pem
+
+  // OpenSSL's X509_CERT_AUX follows the certificate, and lists what it is trusted for.
+  const trust = derSequence(derSequence(Buffer.concat(purposes.map(({ der }) => der))))
+  const base64 = Buffer.concat([certificate.raw, trust]).toString('base64')
   return `-----BEGIN TRUSTED CERTIFICATE-----\n${base64.replace(/.{1,64}/g, '$&\n')}-----END TRUSTED CERTIFICATE-----`
 }
 
 /** For `https.Server` and mysql2, which take no context and drop `allowPartialTrustChain` when they build their own. */
 export function contextOptionsOf<Given extends Options>(options: Given): Given {
-  return { ...sharedOptions(options), ...(options.ca && { ca: options.ca.replace(CERTIFICATE, asAnchor) }) }
+  const store = (options.ca?.match(CERTIFICATE) ?? []).map((pem) => new X509Certificate(pem))
+  const ca = options.ca?.replace(CERTIFICATE, (pem) => asAnchor(pem, store))
+  return { ...sharedOptions(options), ...(ca && { ca }) }
 }
