@@ -1,6 +1,8 @@
 /** The linear-time matcher for clients' regular expressions. */
-import { expect, it } from 'vitest'
+
+import { expect, it, onTestFinished, vi } from 'vitest'
 import { compileClientPattern } from '../../../src/broker/coordinators/client-pattern.ts'
+import { loadRe2 } from '../../../src/protocol/lazy-modules.ts'
 
 const TEXTS = ['', 'a', 'ab', 'aab', 'abab', 'b', 'tx-1', 'tx-12', 'tx-123', 'tx.1', 'é', 'a{']
 
@@ -31,3 +33,20 @@ it.each([
 it('does not backtrack', () => {
   expect(compileClientPattern('(a+)+b').matches('a'.repeat(10_000))).toBe(false)
 })
+
+it.each([
+  'a{1000}'.repeat(585),
+  `(${'ab'.repeat(2000)}){1,1000}`,
+  `((${'[)]'.repeat(100)}){30}){30}`,
+  `(?i)${'[B-\\x{1e942}]'.repeat(9)}`,
+])('refuses case %# without compiling it', (source) => {
+  const compile = vi.spyOn(loadRe2().RE2JS, 'compile')
+  onTestFinished(() => compile.mockRestore())
+  expect(compileClientPattern(source)).toBeTypeOf('string')
+  expect(compile).not.toHaveBeenCalled()
+})
+
+it.each(['a{1000}'.repeat(9), '[a{1000}]'.repeat(400), '\\x{1000}'.repeat(400), '(?i)[a-z]{1,249}'])(
+  'accepts large case %#',
+  (source) => expect(compileClientPattern(source)).toBeTypeOf('object'),
+)
