@@ -61,7 +61,7 @@ describe.each([
       for (const [, chunk] of code.matchAll(/["']\.\/([\w-]+\.c?js)["']/g)) files.add(chunk)
       for (const [, module] of code.matchAll(/^\/\/ src\/([\w-]+)/gm)) modules.add(module)
     }
-    expect([...modules].sort()).toEqual(['client', 'protocol', 'runtime', 'security'])
+    expect([...modules].sort()).toEqual(['client', 'common', 'protocol', 'runtime', 'security'])
   })
 
   it('leaves no handle open after close', async () => {
@@ -73,8 +73,10 @@ describe.each([
       await new Promise((resolve) => client.process({ groupId: 'worker', topics: ['t'] }, resolve))
       await new Promise((resolve) => client.transform({ groupId: 'copier', transactionalId: 'copier', topics: ['t'] }, resolve))
       await client.close()
+      // A connection has a timer until its socket has closed.
+      while (process.getActiveResourcesInfo().includes('TCPSocketWrap')) await new Promise(setImmediate)
+      await new Promise(setImmediate)
       console.log(JSON.stringify(process.getActiveResourcesInfo()))`)
-    // The process has ended, so its sockets have closed. A timer would have delayed that.
     expect(JSON.parse(output)).not.toContain('Timeout')
   })
 

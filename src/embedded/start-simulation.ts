@@ -115,7 +115,11 @@ export async function startSimulation(options: TestClusterOptions = {}): Promise
   return (await openSimulation(options, hostTurn)).cluster
 }
 
-/** Also returns the simulation, for tests that run processes of their own in it. See `EventQueue` for `turn`. */
+/**
+ * Also returns the simulation, for tests that run processes of their own in it. See `EventQueue` for `turn`.
+ *
+ * @internal
+ */
 export async function openSimulation(
   options: TestClusterOptions,
   turn: () => Promise<void>,

@@ -111,7 +111,7 @@ it('creates no topic without CREATE, and audits denials but not filtered listing
     allowAutoTopicCreation: true,
   })
   await expect.poll(broker.errors).toContain('DENY User:alice ALL on Topic:PREFIXED:secret- from *')
-  expect(broker.errors()).toContain('Missing ACL: ALLOW User:alice CREATE on Topic:new')
+  await expect.poll(broker.errors).toContain('Missing ACL: ALLOW User:alice CREATE on Topic:new')
   expect(broker.errors()).not.toContain('Topic:unlisted')
   const { topics } = await admin.send(metadata, 4, { topics: null })
   expect(topics.map(({ name }) => name)).toEqual([TOPIC, 'unlisted'])
