@@ -2,6 +2,7 @@
  * A cluster under a test's control: kill nodes, partition the network, inject request faults, and advance
  * time. Real and simulated clusters share this interface.
  */
+import type { Cluster, ClusterOptions } from '../client/cluster.ts'
 import type { Duration } from './duration.ts'
 import type { ApiName } from './error-responses.ts'
 import type { DelayFault, FailFault, Fault } from './fault-rules.ts'
@@ -36,4 +37,17 @@ export interface TestCluster extends AsyncDisposable {
   history(): string[]
   /** Stops the cluster. Idempotent, and also called by `await using`. */
   close(): Promise<void>
+}
+
+/** A cluster in virtual time. */
+export interface SimulatedCluster extends TestCluster {
+  /** Connects from its own host, in virtual time. Pass the result to `new Client()`. Network partitions do not affect it. */
+  client(name?: string, options?: Omit<ClusterOptions, 'bootstrap'>): Cluster
+  /**
+   * Runs the simulation until `work` settles, and returns its result. Throws after two virtual minutes, or if
+   * it can never settle.
+   */
+  settled<T>(work: Promise<T>): Promise<T>
+  /** A hash of all events. It is the same for the same seed and calls. */
+  readonly hash: string
 }

@@ -4,8 +4,8 @@
  * In the simulator, the promises of a dead process never settle. This wrapper rejects a pending `start` when
  * the node is killed.
  */
-import type { SimulatedNode } from '../simulation/simulated-node.ts'
-import type { ControlledNode } from './controlled-cluster.ts'
+import type { SimulatedNode } from '../../simulation/simulated-node.ts'
+import type { ControlledNode } from '../controlled-cluster.ts'
 
 export class VirtualNode implements ControlledNode {
   readonly #node: SimulatedNode
