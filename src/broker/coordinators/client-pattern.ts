@@ -6,9 +6,11 @@ import type { RE2JS } from 're2js'
 import { loadRe2 } from '../../protocol/lazy-modules.ts'
 import { limits } from '../../runtime/limits.ts'
 
-/** A quotation, an escape, a character class, a counted repetition or one character. No alternative can fail late. */
+/** Flags, a quotation, an escape, a character class, a counted repetition or one character. */
 const TOKEN =
-  /\\Q.*?(?:\\E|$)|\\[pPx]\{\w*\}|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\])*\]?|\{(\d+)(?:,(\d*))?\}|./gs
+  /\(\?[imsU-]*\)|\\Q.*?(?:\\E|$)|\\[pPx]\{\w*\}|\\.|\[\^?\]?(?:\[:\^?\w+:\]|\\.|[^\]\\])*\]?|\{(\d+)(?:,(\d*))?\}|./gs
+/** Flags and an empty quotation match nothing, so a repetition after them applies to what precedes them. */
+const NO_OPERAND = /^(?:\(\?|\\Q\\E$)/
 const IGNORES_CASE = /\(\?[msU]*i/
 /** To ignore case, RE2 visits every character of a range, which takes milliseconds if it ends beyond Latin-1. */
 const WIDE_RANGE = /-(?:\\x\{|[\u0100-\uffff])/g
@@ -21,6 +23,7 @@ function expandedSize(regex: string): number {
   let size = 0
   let lastSize = 0
   for (const [token, min, max] of regex.matchAll(TOKEN)) {
+    if (NO_OPERAND.test(token)) continue
     if (token === '(') {
       enclosing.push(size)
       size = 0
