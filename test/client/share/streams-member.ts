@@ -10,7 +10,13 @@ export async function joinStreamsGroup(address: string, groupId: string, topic: 
   let request = streamsJoin(groupId, [subtopology('0', { sourceTopics: [topic] })], 'member')
   await until('an assignment', 30_000, async () => {
     const response = await raw.request(streamsGroupHeartbeat, 0, request)
-    if (response.errorCode === 0) request = { groupId, memberId: 'member', memberEpoch: response.memberEpoch }
+    if (response.errorCode === 0)
+      request = {
+        groupId,
+        memberId: 'member',
+        memberEpoch: response.memberEpoch,
+        endpointInformationEpoch: 0,
+      }
     return response.activeTasks?.length > 0 || null
   }).finally(() => raw.close())
 }
