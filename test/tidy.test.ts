@@ -242,6 +242,18 @@ describe('tidy', () => {
     expect(violations).toEqual([])
   })
 
+  it('lets other modules import the client only through its two entry points', () => {
+    const entryPoints = ['src/client/index.ts', 'src/client/internal.ts']
+    const violations = sources
+      .filter((source) => source.module !== 'client')
+      .flatMap((source) =>
+        localImportsOf(source)
+          .filter((file) => moduleOf(file) === 'client' && !entryPoints.includes(relative(ROOT, file)))
+          .map((file) => `${source.name} imports ${relative(ROOT, file)}`),
+      )
+    expect(violations).toEqual([])
+  })
+
   it('lets modules use only their allowed packages', () => {
     const violations = sources.flatMap((source) => {
       const allowed = PACKAGES[isNodeAdapter(source.name) ? `${source.module}/node` : source.module] ?? []

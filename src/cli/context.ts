@@ -5,8 +5,8 @@
  */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { ClientError } from '../client/client-error.ts'
-import { type ClientWorld, Cluster } from '../client/cluster.ts'
+import { ClientError } from '../client/index.ts'
+import { type ClientWorld, Cluster } from '../client/internal.ts'
 import { messageOf } from '../common/errors.ts'
 import { limits } from '../runtime/limits.ts'
 import type { Terminal } from '../runtime/terminal.ts'

@@ -1,6 +1,6 @@
 /** Finds and reads the client properties of a command: a `--command-config` file, or a named profile. */
 
-import type { ClusterOptions } from '../client/cluster.ts'
+import type { ClusterOptions } from '../client/internal.ts'
 import { messageOf } from '../common/errors.ts'
 import { decodeProperties, parseProperties } from '../common/properties.ts'
 import type { Terminal } from '../runtime/terminal.ts'

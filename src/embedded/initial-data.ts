@@ -1,9 +1,7 @@
 /** Creates a test cluster's initial topics and records through an ordinary client. */
-import { ONCE } from '../client/admin/batch.ts'
-import { createTopics } from '../client/admin/topics.ts'
-import type { Cluster } from '../client/cluster.ts'
-import { roundRobinPartitioner } from '../client/producer/partitioner.ts'
-import { Producer, type ProducerRecord } from '../client/producer/producer.ts'
+
+import type { ProducerRecord } from '../client/index.ts'
+import { type Cluster, createTopics, ONCE, Producer, roundRobinPartitioner } from '../client/internal.ts'
 import {
   type InitialRecord,
   replicaCount,

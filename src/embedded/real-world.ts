@@ -4,7 +4,7 @@
  * It starts quickly because it uses no child processes, no gRPC and, by default, no disk.
  */
 
-import { Cluster } from '../client/cluster.ts'
+import { Cluster } from '../client/internal.ts'
 import type { Network } from '../runtime/network.ts'
 import { createNodeClock } from '../runtime/node/clock.ts'
 import { createNodeDisk } from '../runtime/node/disk.ts'

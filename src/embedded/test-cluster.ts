@@ -2,7 +2,7 @@
  * A cluster under a test's control: kill nodes, partition the network, inject request faults, and advance
  * time. Real and simulated clusters share this interface.
  */
-import type { Cluster, ClusterOptions } from '../client/cluster.ts'
+import type { Cluster, ClusterOptions } from '../client/internal.ts'
 import type { Duration } from './duration.ts'
 import type { ApiName } from './error-responses.ts'
 import type { DelayFault, FailFault, Fault } from './fault-rules.ts'

@@ -5,7 +5,7 @@
  */
 
 import { parse } from 'csv-parse/sync'
-import type { UsageRow } from '../client/admin/usage.ts'
+import type { UsageRow } from '../client/index.ts'
 import { messageOf } from '../common/errors.ts'
 import { decodeProperties } from '../common/properties.ts'
 import { escapeControls } from './escape-controls.ts'

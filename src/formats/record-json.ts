@@ -4,7 +4,7 @@
  * Bytes that are not UTF-8 are written in base64. `keyEncoding`, `valueEncoding`, or the third element of a header then
  * says so.
  */
-import type { RecordHeaders } from '../client/types.ts'
+import type { RecordHeaders } from '../client/index.ts'
 import { type BinaryEncoding, decodeBinary, utf8Of } from './bytes.ts'
 
 /** Text is held in a Buffer, so that the `raw` codec passes any bytes through. Nulls never reach a codec. */

@@ -1,13 +1,18 @@
 /** Waits for a healed cluster to converge, and records its final state in the history. */
-import { callBalancer } from '../client/admin/balancer.ts'
-import { quorumOf } from '../client/admin/cluster.ts'
-import { changeConfigs } from '../client/admin/configs.ts'
-import { describePartitions, type PartitionDescription } from '../client/admin/topics.ts'
-import { ClientError } from '../client/client-error.ts'
-import type { Cluster } from '../client/cluster.ts'
-import type { ConsumerRecord } from '../client/consumer/consumer-record.ts'
-import { EARLIEST, LATEST, lookUpOffset } from '../client/consumer/list-offsets.ts'
-import { decodeRecordSet } from '../client/consumer/record-set.ts'
+
+import { ClientError, type ConsumerRecord } from '../client/index.ts'
+import {
+  type Cluster,
+  callBalancer,
+  changeConfigs,
+  decodeRecordSet,
+  describePartitions,
+  EARLIEST,
+  LATEST,
+  lookUpOffset,
+  type PartitionDescription,
+  quorumOf,
+} from '../client/internal.ts'
 import { metadata } from '../protocol/messages/metadata.ts'
 import { joinPath } from '../runtime/disk.ts'
 import { limits } from '../runtime/limits.ts'

@@ -9,10 +9,7 @@
  * invariants cannot be checked. The same seed and code give the same result.
  */
 
-import { Admin } from '../client/admin/admin.ts'
-import { ONCE } from '../client/admin/batch.ts'
-import { quorumOf } from '../client/admin/cluster.ts'
-import type { Cluster } from '../client/cluster.ts'
+import { Admin, type Cluster, ONCE, quorumOf } from '../client/internal.ts'
 import { stackOf } from '../common/errors.ts'
 import { sizeOf } from './cluster-size.ts'
 import * as final from './final-state.ts'

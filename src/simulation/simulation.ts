@@ -4,7 +4,7 @@
  * The seed determines every event. Time advances only in `settled` and `pass`. This class injects no faults
  * itself.
  */
-import { Cluster, type ClusterOptions } from '../client/cluster.ts'
+import { Cluster, type ClusterOptions } from '../client/internal.ts'
 import { EventQueue, type EventSource } from './event-queue.ts'
 import { SeededRandom } from './seeded-random.ts'
 import {

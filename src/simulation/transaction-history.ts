@@ -1,5 +1,5 @@
 /** The part of the history that the transaction invariants check. Labels are unique across all topics. */
-import type { TransactionProtocol } from '../client/producer/transaction-requests.ts'
+import type { TransactionProtocol } from '../client/internal.ts'
 
 /** A successful InitProducerId request of a new process. */
 export interface ProducerInit {

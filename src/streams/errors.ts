@@ -1,6 +1,6 @@
 /** The errors of `sluice/streams`. */
 
-import type { TopicPartition } from '../client/types.ts'
+import type { TopicPartition } from '../client/index.ts'
 import { messageOf } from '../common/errors.ts'
 
 /** The topology is invalid, or does not fit the cluster or the application's stored state. */

@@ -1,6 +1,6 @@
 /** `sluice/streams`: stateful, fault-tolerant stream processing on Sluice and Apache Kafka. */
 
-export { defineTopic, type Serializer, serializers, type Topic } from '../client/topic.ts'
+export { defineTopic, type Serializer, serializers, type Topic } from '../client/index.ts'
 export { StreamsBuilder } from './dsl/builder.ts'
 export type {
   CogroupedStream,

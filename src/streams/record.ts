@@ -1,5 +1,5 @@
 /** What flows between the nodes of a topology. */
-import type { RecordHeaders } from '../client/types.ts'
+import type { RecordHeaders } from '../client/index.ts'
 
 export interface StreamRecord<Key = unknown, Value = unknown> {
   readonly key: Key

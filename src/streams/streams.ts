@@ -1,11 +1,13 @@
 /** One instance of an application. Instances with the same `applicationId` share its tasks. */
 
-import { abortable, type CallOptions } from '../client/abort.ts'
-import { Client } from '../client/client.ts'
-import { clusterOptionsOf } from '../client/client-options.ts'
-import { Cluster } from '../client/cluster.ts'
-import { optionRemedies } from '../client/network/remedies.ts'
-import { createNodeClientWorld } from '../client/node-world.ts'
+import { type CallOptions, Client } from '../client/index.ts'
+import {
+  abortable,
+  Cluster,
+  clusterOptionsOf,
+  createNodeClientWorld,
+  optionRemedies,
+} from '../client/internal.ts'
 import { reportedElsewhere } from '../common/errors.ts'
 import { StoreUnavailableError } from './errors.ts'
 import type { QueryTransport, RawQuery, RawRow } from './queries/raw-query.ts'

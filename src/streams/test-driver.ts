@@ -1,9 +1,13 @@
 /** Runs a topology without a broker: one partition, state in memory, and every record processed before `pipe` returns. */
 
-import type { ConsumerRecord } from '../client/consumer/consumer-record.ts'
-import type { ProducerRecord } from '../client/producer/records.ts'
-import type { Serializer, Topic } from '../client/topic.ts'
-import type { HeadersInput, RecordHeaders } from '../client/types.ts'
+import type {
+  ConsumerRecord,
+  HeadersInput,
+  ProducerRecord,
+  RecordHeaders,
+  Serializer,
+  Topic,
+} from '../client/index.ts'
 import { reportedElsewhere } from '../common/errors.ts'
 import { TopologyError } from './errors.ts'
 import type { StreamRecord } from './record.ts'

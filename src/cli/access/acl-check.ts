@@ -1,7 +1,7 @@
 /** `sluice acl check`: runs the broker's authorizer on the cluster's ACLs, and explains each decision. */
-import { listAcls, readAuthorizerConfigs } from '../../client/admin/acls.ts'
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
+
+import { ClientError } from '../../client/index.ts'
+import { type Cluster, listAcls, readAuthorizerConfigs } from '../../client/internal.ts'
 import {
   CLUSTER_NAME,
   canonicalHost,

@@ -1,9 +1,7 @@
 /** `sluice acl …`: list, add, remove, check. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { createBindings, deleteBindings, listAcls } from '../../client/admin/acls.ts'
-import { ONCE } from '../../client/admin/batch.ts'
-import type { Cluster } from '../../client/cluster.ts'
+import { type Cluster, createBindings, deleteBindings, listAcls, ONCE } from '../../client/internal.ts'
 import {
   type Acl,
   aclOperation,

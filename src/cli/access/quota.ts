@@ -1,6 +1,7 @@
 /** `sluice quota …`: lists, sets and removes the quotas of users, client ids and addresses. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { alterQuotas, listQuotas, type QuotaEntity } from '../../client/admin/quotas.ts'
+import type { QuotaEntity } from '../../client/index.ts'
+import { alterQuotas, listQuotas } from '../../client/internal.ts'
 import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
 import { escapeControls, printResult, printRows } from '../output.ts'
 

@@ -1,13 +1,7 @@
 /** `sluice token …`: manages delegation tokens. Commands name a token by its id, so no HMAC shows in a process list. */
 import { type Command, InvalidArgumentError } from 'commander'
-import {
-  createToken,
-  type DelegationToken,
-  describeTokens,
-  expireToken,
-  renewToken,
-} from '../../client/admin/tokens.ts'
-import type { Cluster } from '../../client/cluster.ts'
+import type { DelegationToken } from '../../client/index.ts'
+import { type Cluster, createToken, describeTokens, expireToken, renewToken } from '../../client/internal.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import {
   type CliContext,

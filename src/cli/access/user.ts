@@ -1,14 +1,14 @@
 /** `sluice user …`: manages SCRAM users. No flag takes a password, which would show in the process list and the shell's history. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { Admin } from '../../client/admin/admin.ts'
 import {
+  Admin,
+  type Cluster,
   describeUsers,
   nameOfMechanism,
   setCredentials,
   type UserCredential,
-} from '../../client/admin/users.ts'
-import type { Cluster } from '../../client/cluster.ts'
+} from '../../client/internal.ts'
 import { decodeProperties } from '../../common/properties.ts'
 import {
   SCRAM_ITERATIONS_MAX,

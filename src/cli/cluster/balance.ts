@@ -1,10 +1,7 @@
 /** `sluice cluster balance`: shows the balancer's plan, runs it, and pauses or resumes the balancer. */
 
 import { type Command, Option } from 'commander'
-import { Admin } from '../../client/admin/admin.ts'
-import { callBalancer } from '../../client/admin/balancer.ts'
-import { ONCE } from '../../client/admin/batch.ts'
-import type { Cluster } from '../../client/cluster.ts'
+import { Admin, type Cluster, callBalancer, ONCE } from '../../client/internal.ts'
 import type { BalanceResponse } from '../../protocol/extensions/balance.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import {

@@ -1,10 +1,15 @@
 /** `sluice cluster …`: info, brokers, quorum, health, balance, describe, features, upgrade. */
 
 import type { Command } from 'commander'
-import { describeBrokers, isCordoned, quorumOf } from '../../client/admin/cluster.ts'
-import { describeFeatures, upgradeFeatures } from '../../client/admin/features.ts'
-import { describeTopics } from '../../client/admin/topics.ts'
-import type { Cluster } from '../../client/cluster.ts'
+import {
+  type Cluster,
+  describeBrokers,
+  describeFeatures,
+  describeTopics,
+  isCordoned,
+  quorumOf,
+  upgradeFeatures,
+} from '../../client/internal.ts'
 import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
 import { printRows, type Row } from '../output.ts'
 import { addBalanceCommand } from './balance.ts'

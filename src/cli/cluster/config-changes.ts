@@ -1,15 +1,15 @@
 /** Applies the config changes of `config alter` and `topic alter`, and reports those that would have no effect. */
 
-import { Admin } from '../../client/admin/admin.ts'
-import { ONCE } from '../../client/admin/batch.ts'
+import type { ResourceConfigs } from '../../client/index.ts'
 import {
+  Admin,
+  type Cluster,
   type ConfigChange,
   type ConfigEntry,
   changeConfigs,
-  type ResourceConfigs,
+  ONCE,
   type ResourceKind,
-} from '../../client/admin/configs.ts'
-import type { Cluster } from '../../client/cluster.ts'
+} from '../../client/internal.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import { type ClusterFlags, durationMs, sizeBytes } from '../context.ts'

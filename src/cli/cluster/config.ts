@@ -1,7 +1,7 @@
 /** `sluice config …`: describes and alters the configs of topics, brokers and groups. */
 
 import { type Command, Option } from 'commander'
-import type { ResourceKind } from '../../client/admin/configs.ts'
+import type { ResourceKind } from '../../client/internal.ts'
 import {
   type CliContext,
   type ClusterFlags,

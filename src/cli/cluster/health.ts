@@ -1,6 +1,6 @@
 /** `sluice cluster health`: a verdict, the affected nodes and partitions, and exit code 1 unless all is well. */
 import type { Command } from 'commander'
-import { clusterHealth, healthProblems } from '../../client/admin/health.ts'
+import { clusterHealth, healthProblems } from '../../client/internal.ts'
 import type { DescribeHealthResponse } from '../../protocol/extensions/describe-health.ts'
 import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
 import { countOf, escapeControls, jsonText, table } from '../output.ts'

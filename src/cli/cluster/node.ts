@@ -5,8 +5,7 @@
  * and unregisters it, which also deletes its cordon.
  */
 import { type Command, Option } from 'commander'
-import { describeBrokers, quorumOf } from '../../client/admin/cluster.ts'
-import { addNode, cordon, drainPlan, removeNode } from '../../client/admin/node-changes.ts'
+import { addNode, cordon, describeBrokers, drainPlan, quorumOf, removeNode } from '../../client/internal.ts'
 import {
   type CliContext,
   type ClusterFlags,

@@ -1,6 +1,5 @@
 /** Reports a lost controller quorum to the commands that would otherwise hang or show stale metadata. */
-import { clusterHealth } from '../../client/admin/health.ts'
-import type { Cluster } from '../../client/cluster.ts'
+import { type Cluster, clusterHealth } from '../../client/internal.ts'
 import { type DescribeHealthResponse, describeHealth } from '../../protocol/extensions/describe-health.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import { warn } from '../output.ts'

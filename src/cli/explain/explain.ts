@@ -1,8 +1,6 @@
 /** `sluice explain group|topic|partition`: causes and remedies, followed by the recent history. */
 import type { Command } from 'commander'
-import type { Explanation, Finding } from '../../client/admin/explain/explanation.ts'
-import { explainGroup } from '../../client/admin/explain/group.ts'
-import { explainTopic } from '../../client/admin/explain/partitions.ts'
+import { type Explanation, explainGroup, explainTopic, type Finding } from '../../client/internal.ts'
 import {
   type CliContext,
   type ClusterFlags,

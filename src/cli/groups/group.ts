@@ -1,12 +1,17 @@
 /** `sluice group …`: list, describe, reset, delete. */
 
 import { type Command, Option } from 'commander'
-import { Admin } from '../../client/admin/admin.ts'
-import { GROUP_TYPES, type GroupMember } from '../../client/admin/group-types/group-details.ts'
-import type { StreamsGroupMember, StreamsTask } from '../../client/admin/group-types/streams-groups.ts'
-import { describeGroup, type GroupDescription, listAllGroups } from '../../client/admin/groups.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { byTopic, partitionName } from '../../client/group/partitions.ts'
+import type { GroupMember, StreamsGroupMember, StreamsTask } from '../../client/index.ts'
+import {
+  Admin,
+  byTopic,
+  type Cluster,
+  describeGroup,
+  GROUP_TYPES,
+  type GroupDescription,
+  listAllGroups,
+  partitionName,
+} from '../../client/internal.ts'
 import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
 import { escapeControls, printEach, printRows, type Row } from '../output.ts'
 import { addResetCommand } from './reset.ts'

@@ -1,9 +1,12 @@
 /** `sluice group reset`: moves a group's committed offsets or start offsets. At a terminal it shows the plan and asks first. */
 import type { Command } from 'commander'
-import { alterPositions, listPositions } from '../../client/admin/group-types/positions.ts'
-import { groupTypeOf } from '../../client/admin/groups.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { partitionName } from '../../client/group/partitions.ts'
+import {
+  alterPositions,
+  type Cluster,
+  groupTypeOf,
+  listPositions,
+  partitionName,
+} from '../../client/internal.ts'
 import {
   type CliContext,
   type ClusterFlags,

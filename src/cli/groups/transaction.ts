@@ -1,17 +1,15 @@
 /** `sluice transaction …`: list, describe, describe-producers, find-hanging, abort. Modelled on kafka-transactions. */
 
 import type { Command } from 'commander'
-import { Admin } from '../../client/admin/admin.ts'
+import type { ActiveProducer, TopicPartition, TransactionDescription } from '../../client/index.ts'
 import {
-  type ActiveProducer,
+  Admin,
   abortTransaction,
+  brokerError,
+  type Cluster,
   findHangingTransactions,
   listAllTransactions,
-  type TransactionDescription,
-} from '../../client/admin/transactions.ts'
-import { brokerError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import type { TopicPartition } from '../../client/types.ts'
+} from '../../client/internal.ts'
 import {
   type CliContext,
   type ClusterFlags,

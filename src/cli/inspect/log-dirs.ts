@@ -1,8 +1,7 @@
 /** `sluice log dirs`: lists each broker's log directories with their size and free space. */
 import type { Command } from 'commander'
-import { describeBrokers, logDirectories } from '../../client/admin/cluster.ts'
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
+import { ClientError } from '../../client/index.ts'
+import { type Cluster, describeBrokers, logDirectories } from '../../client/internal.ts'
 import { errorName } from '../../protocol/errors.ts'
 import type { DescribeLogDirsResponse } from '../../protocol/messages/describe-log-dirs.ts'
 import {

@@ -1,6 +1,6 @@
 /** `sluice mirror` and `sluice mirror status`. The entry point supplies the functions that do the work. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import type { ClusterOptions } from '../../client/cluster.ts'
+import type { ClusterOptions } from '../../client/internal.ts'
 import { type CliContext, collectPair, collectText, durationMs, outputOption } from '../context.ts'
 import { escapeControls, jsonText, type OutputFormat, type Row, table } from '../output.ts'
 import { connectionOptions } from '../profile.ts'

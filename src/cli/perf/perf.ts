@@ -1,7 +1,6 @@
 /** `sluice perf produce|consume`: measures throughput and latency with the producer and consumer of `sluice/client`. */
 import { type Command, InvalidArgumentError } from 'commander'
-import type { Cluster } from '../../client/cluster.ts'
-import { Producer } from '../../client/producer/producer.ts'
+import { type Cluster, Producer } from '../../client/internal.ts'
 import { limits } from '../../runtime/limits.ts'
 import {
   type CliContext,

@@ -1,5 +1,5 @@
 /** Sends the records of `produce` in batches, and tracks which of them failed, so that the user can resume. */
-import { DeliveryError } from '../../client/producer/producer.ts'
+import { DeliveryError } from '../../client/index.ts'
 import type { InputRecord } from '../../formats/record-json.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
 

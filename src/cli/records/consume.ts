@@ -4,8 +4,8 @@
  * Without `--follow`, it prints the records that exist at startup. With a group, it commits after printing.
  */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import type { Cluster } from '../../client/cluster.ts'
-import type { ConsumerRecord } from '../../client/consumer/consumer-record.ts'
+import type { ConsumerRecord } from '../../client/index.ts'
+import type { Cluster } from '../../client/internal.ts'
 import { headersJson, keyAndValueJson, type RecordCodecs } from '../../formats/record-json.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import {

@@ -1,7 +1,7 @@
 /** Parses where to start in a partition, and looks up that offset. `consume` and `group reset` share it. */
-import { listOffsets, type OffsetSpec } from '../../client/admin/offsets.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import type { PartitionOffset, TopicPartition } from '../../client/types.ts'
+
+import type { OffsetSpec, PartitionOffset, TopicPartition } from '../../client/index.ts'
+import { type Cluster, listOffsets } from '../../client/internal.ts'
 import { parseTime } from '../context.ts'
 
 export type Position =

@@ -4,10 +4,8 @@
  * Whatever ends it early, it reports what was stored and where to resume.
  */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import type { Cluster } from '../../client/cluster.ts'
-import { roundRobinPartitioner } from '../../client/producer/partitioner.ts'
-import { DeliveryError, Producer, type ProducerRecord } from '../../client/producer/producer.ts'
-import type { RecordHeaders } from '../../client/types.ts'
+import { DeliveryError, type ProducerRecord, type RecordHeaders } from '../../client/index.ts'
+import { type Cluster, Producer, roundRobinPartitioner } from '../../client/internal.ts'
 import {
   type CliContext,
   type ClusterFlags,

@@ -1,5 +1,5 @@
 /** The `--format` of `consume`, with the placeholders of kcat and rpk. */
-import type { ConsumerRecord } from '../../client/consumer/consumer-record.ts'
+import type { ConsumerRecord } from '../../client/index.ts'
 import type { BinaryEncoding } from '../../formats/bytes.ts'
 import { printable, unescaped } from './bytes.ts'
 

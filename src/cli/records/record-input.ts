@@ -1,5 +1,5 @@
 /** Turns the input of `produce` into records, and warns where the input may not be what it was taken for. */
-import type { RecordHeaders } from '../../client/types.ts'
+import type { RecordHeaders } from '../../client/index.ts'
 import { utf8Of } from '../../formats/bytes.ts'
 import {
   type InputRecord,

@@ -1,11 +1,6 @@
 /** Reads topics up to their end, standalone or in a consumer group. `consume` and `perf consume` share it. */
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { Consumer } from '../../client/consumer/consumer.ts'
-import type { ConsumerRecord } from '../../client/consumer/consumer-record.ts'
-import { isRetriableError } from '../../client/group/condition.ts'
-import { partitionName } from '../../client/group/partitions.ts'
-import type { PartitionOffset } from '../../client/types.ts'
+import { ClientError, type ConsumerRecord, type PartitionOffset } from '../../client/index.ts'
+import { type Cluster, Consumer, isRetriableError, partitionName } from '../../client/internal.ts'
 import { LATEST, offsetsAt, type Position, partitionsOf } from './positions.ts'
 
 /** How long to retry without `follow`. Long enough for a leader failover. */

@@ -1,6 +1,6 @@
 /** `sluice SERVICE start`: the flags that all services share. The entry point supplies the function that starts one. */
 import { type Command, InvalidArgumentError } from 'commander'
-import type { ClusterOptions } from '../../client/cluster.ts'
+import type { ClusterOptions } from '../../client/internal.ts'
 import { type CliContext, collectPair } from '../context.ts'
 import { type ConnectionFlags, connectionOptions } from '../profile.ts'
 

@@ -1,6 +1,6 @@
 /** `sluice streams reset`: deletes an application's state and offsets, so that it processes its input again. */
 import type { Command } from 'commander'
-import { Client } from '../../client/client.ts'
+import { Client } from '../../client/index.ts'
 import { executeReset, planReset } from '../../streams/topics/reset.ts'
 import {
   type CliContext,

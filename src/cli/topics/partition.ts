@@ -1,18 +1,20 @@
 /** `sluice partition …`: reassign, list-reassignments, cancel, elect-leader. */
 
 import { type Command, Option } from 'commander'
-import { Admin } from '../../client/admin/admin.ts'
-import { ONCE } from '../../client/admin/batch.ts'
-import { describeBrokers, listReassignments, requestElections } from '../../client/admin/cluster.ts'
-import { parseReassignments } from '../../client/admin/reassignment-file.ts'
 import {
+  Admin,
+  type Cluster,
+  describeBrokers,
+  describeTopics,
+  listReassignments,
+  ONCE,
   type PartitionMove,
   type PlacedPartition,
+  parseReassignments,
   placesOf,
   planMoves,
-} from '../../client/admin/reassignment-plan.ts'
-import { describeTopics } from '../../client/admin/topics.ts'
-import type { Cluster } from '../../client/cluster.ts'
+  requestElections,
+} from '../../client/internal.ts'
 import { messageOf } from '../../common/errors.ts'
 import { decodeProperties } from '../../common/properties.ts'
 import { errorName } from '../../protocol/errors.ts'

@@ -4,13 +4,17 @@
  */
 
 import { type Command, InvalidArgumentError } from 'commander'
-import { ONCE } from '../../client/admin/batch.ts'
-import { alterReassignments, unfinished } from '../../client/admin/cluster.ts'
-import { type ConfigChange, changeConfigs } from '../../client/admin/configs.ts'
-import { formatReassignments } from '../../client/admin/reassignment-file.ts'
-import type { PartitionMove } from '../../client/admin/reassignment-plan.ts'
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
+import { ClientError } from '../../client/index.ts'
+import {
+  alterReassignments,
+  type Cluster,
+  type ConfigChange,
+  changeConfigs,
+  formatReassignments,
+  ONCE,
+  type PartitionMove,
+  unfinished,
+} from '../../client/internal.ts'
 import { type CliContext, type ClusterFlags, withPlanFlags } from '../context.ts'
 import { CLEAR_LINE, countOf, printRows } from '../output.ts'
 

@@ -1,22 +1,22 @@
 /** `sluice topic …`: list, create, describe, delete, alter, add-partitions, delete-records. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { Admin } from '../../client/admin/admin.ts'
-import { ONCE } from '../../client/admin/batch.ts'
-import type { ConfigEntry } from '../../client/admin/configs.ts'
-import { replicationFactorPlan } from '../../client/admin/node-changes.ts'
-import { deleteRecords } from '../../client/admin/offsets.ts'
+import { ClientError, type CreatedTopic, type PartitionOffset } from '../../client/index.ts'
 import {
-  type CreatedTopic,
+  Admin,
+  type Cluster,
+  type ConfigEntry,
+  deleteRecords,
   describePartitions,
   describeTopics,
+  EARLIEST,
+  LATEST,
+  lookUpOffset,
+  ONCE,
   type PartitionDescription,
+  replicationFactorPlan,
   type TopicLayout,
-} from '../../client/admin/topics.ts'
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { EARLIEST, LATEST, lookUpOffset } from '../../client/consumer/list-offsets.ts'
-import type { PartitionOffset } from '../../client/types.ts'
+} from '../../client/internal.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import {
   alterConfigs,

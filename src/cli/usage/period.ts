@@ -1,5 +1,5 @@
 /** Parses `--from` and `--to`. Usage is kept per hour of UTC, so both must be the start of such an hour. */
-import type { UsagePeriod } from '../../client/admin/usage.ts'
+import type { UsagePeriod } from '../../client/index.ts'
 
 const HOUR_MS = 3_600_000
 /** Only ISO 8601: in other formats, day and month may be swapped. */

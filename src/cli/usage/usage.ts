@@ -1,7 +1,8 @@
 /** `sluice usage`: bytes in, bytes out and stored byte-hours per topic and principal, and their cost. */
 
 import { type Command, Option } from 'commander'
-import { describeUsage, type UsagePeriod, type UsageRow } from '../../client/admin/usage.ts'
+import type { UsagePeriod, UsageRow } from '../../client/index.ts'
+import { describeUsage } from '../../client/internal.ts'
 import { messageOf } from '../../common/errors.ts'
 import { csv } from '../../formats/csv.ts'
 import {

@@ -1,8 +1,5 @@
 /** Turns the security options of a test cluster into broker configs, users and ACLs. */
-import { Admin } from '../../client/admin/admin.ts'
-import { nameOfMechanism } from '../../client/admin/users.ts'
-import { brokerError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
+import { Admin, brokerError, type Cluster, nameOfMechanism } from '../../client/internal.ts'
 import {
   aclOperation,
   aclPatternType,

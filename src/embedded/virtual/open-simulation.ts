@@ -1,5 +1,5 @@
 /** Builds a simulated cluster. It is apart from `startSimulation`, whose declarations must not import the broker's types. */
-import type { Cluster, ClusterOptions } from '../../client/cluster.ts'
+import type { Cluster, ClusterOptions } from '../../client/internal.ts'
 import { hostOf } from '../../simulation/simulated-node.ts'
 import { Simulation } from '../../simulation/simulation.ts'
 import { EPOCH_MS } from '../../simulation/virtual-clock.ts'

@@ -1,7 +1,6 @@
 /** Creates the topic that holds a service's state, or checks that an existing one cannot lose it. */
 
-import type { Client } from '../../client/client.ts'
-import { ClientError } from '../../client/client-error.ts'
+import { type Client, ClientError } from '../../client/index.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Log } from '../../runtime/log.ts'
 import { pause, timeoutSignal } from '../../runtime/waiting.ts'

@@ -10,9 +10,8 @@
  * After any failure it starts again at 1, which also settles a commit whose outcome is unknown.
  */
 
-import { abortable } from '../../client/abort.ts'
-import type { Client } from '../../client/client.ts'
-import type { Producer } from '../../client/producer/producer.ts'
+import type { Client, Producer } from '../../client/index.ts'
+import { abortable } from '../../client/internal.ts'
 import { messageOf, reportedElsewhere } from '../../common/errors.ts'
 import { closeQuietly } from '../../common/resources.ts'
 import type { TopicReader } from './topic-reader.ts'

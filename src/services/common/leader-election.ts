@@ -4,16 +4,16 @@
  * The result only says where to send writes. A paused leader still believes that it leads, so the store must fence it.
  */
 
-import { sharedAbortController } from '../../client/abort.ts'
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
+import { ClientError } from '../../client/index.ts'
 import {
   ClassicMember,
+  type Cluster,
   isFenced,
   isRebalancing,
   type JoinedGroup,
   type JoinProtocol,
-} from '../../client/group/classic-member.ts'
+  sharedAbortController,
+} from '../../client/internal.ts'
 import { toError } from '../../common/errors.ts'
 import { closeQuietly } from '../../common/resources.ts'
 import type { Clock } from '../../runtime/clock.ts'

@@ -1,6 +1,6 @@
 /** What every service receives and returns, and how it connects to Kafka. */
 
-import type { ClusterOptions } from '../../client/cluster.ts'
+import type { ClusterOptions } from '../../client/internal.ts'
 import { closeQuietly, Resources } from '../../common/resources.ts'
 import type { Log } from '../../runtime/log.ts'
 import { readHostFile } from '../../runtime/node/host-files.ts'

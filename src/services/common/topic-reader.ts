@@ -1,10 +1,7 @@
 /** Follows a topic from its start, and passes each committed record to a state. */
 
-import { abortable } from '../../client/abort.ts'
-import type { Client } from '../../client/client.ts'
-import type { Consumer } from '../../client/consumer/consumer.ts'
-import type { ConsumerRecord } from '../../client/consumer/consumer-record.ts'
-import type { PartitionOffset, TopicPartition } from '../../client/types.ts'
+import type { Client, Consumer, ConsumerRecord, PartitionOffset, TopicPartition } from '../../client/index.ts'
+import { abortable } from '../../client/internal.ts'
 import { backoffMs } from '../../common/backoff.ts'
 import { reportedElsewhere } from '../../common/errors.ts'
 import type { Clock } from '../../runtime/clock.ts'

@@ -1,9 +1,7 @@
 /** Everything through which a service reaches time and the network, so that tests can run it in virtual time. */
 import type { AddressInfo } from 'node:net'
 import type { FastifyInstance } from 'fastify'
-import { Cluster, type ClusterOptions } from '../../client/cluster.ts'
-import type { Remedies } from '../../client/network/remedies.ts'
-import { createNodeClientWorld } from '../../client/node-world.ts'
+import { Cluster, type ClusterOptions, createNodeClientWorld, type Remedies } from '../../client/internal.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { StreamingHttpClient } from '../../runtime/http-client.ts'
 import { createNodeClock } from '../../runtime/node/clock.ts'

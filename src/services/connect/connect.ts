@@ -1,8 +1,7 @@
 /** Assembles a Connect worker. */
 
-import { sharedAbortController } from '../../client/abort.ts'
-import { Client } from '../../client/client.ts'
-import { ClientError } from '../../client/client-error.ts'
+import { Client, ClientError } from '../../client/index.ts'
+import { sharedAbortController } from '../../client/internal.ts'
 import { messageOf } from '../../common/errors.ts'
 import { decodeProperties, parseProperties } from '../../common/properties.ts'
 import { Resources } from '../../common/resources.ts'

@@ -1,6 +1,6 @@
 /** Assembles the Schema Registry. It serves reads once it has loaded `_schemas`, and writes once there is a leader. */
 import { Gauge } from 'prom-client'
-import { Client } from '../../client/client.ts'
+import { Client } from '../../client/index.ts'
 import { messageOf } from '../../common/errors.ts'
 import { Resources } from '../../common/resources.ts'
 import { pause, timeoutSignal } from '../../runtime/waiting.ts'

@@ -6,9 +6,8 @@
  */
 import { createHash } from 'node:crypto'
 import { decodeJwt } from 'jose'
-import { Client } from '../../client/client.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import type { Producer, ProducerOptions } from '../../client/producer/producer.ts'
+import { Client, type Producer, type ProducerOptions } from '../../client/index.ts'
+import type { Cluster } from '../../client/internal.ts'
 import { closeQuietly } from '../../common/resources.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { repeat, timeoutSignal } from '../../runtime/waiting.ts'

@@ -1,5 +1,5 @@
 /** The REST Proxy's errors, with Confluent's codes. */
-import { ClientError } from '../../client/client-error.ts'
+import { ClientError } from '../../client/index.ts'
 import { RegistryError } from '../../serde/registry/errors.ts'
 import { InvalidSchemaError, SerdeError } from '../../serde/schema.ts'
 import { HttpError } from '../common/http/errors.ts'

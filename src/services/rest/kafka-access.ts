@@ -1,5 +1,5 @@
 /** How the proxy connects to Kafka, and with whose credentials. */
-import type { ProducerOptions } from '../../client/producer/producer.ts'
+import type { ProducerOptions } from '../../client/index.ts'
 import type { ServiceConfig } from '../common/config.ts'
 import { kafkaConnection, type ServiceContext } from '../common/service.ts'
 import type { KafkaAccess } from './callers.ts'

@@ -1,6 +1,6 @@
 /** Assembles the REST Proxy. */
 
-import { sharedAbortController } from '../../client/abort.ts'
+import { sharedAbortController } from '../../client/internal.ts'
 import type { ServiceConfig } from '../common/config.ts'
 import { acceptJson } from '../common/http/json-body.ts'
 import { createHttpServer } from '../common/http/server.ts'

@@ -1,7 +1,6 @@
 /** The routes whose handlers receive the caller's Kafka client. */
 import type { FastifyInstance, FastifyReply } from 'fastify'
-import type { Admin } from '../../client/admin/admin.ts'
-import type { PartitionDetails, TopicDetails } from '../../client/admin/topics.ts'
+import type { Admin, PartitionDetails, TopicDetails } from '../../client/index.ts'
 import { type Exchange, Routes } from '../common/http/api/routes.ts'
 import * as s from '../common/http/api/schema.ts'
 import type { Caller, Callers } from './callers.ts'

@@ -1,6 +1,6 @@
 /** Assembles a SQL server. */
 
-import { Client } from '../../client/client.ts'
+import { Client } from '../../client/index.ts'
 import { messageOf } from '../../common/errors.ts'
 import type { Resources } from '../../common/resources.ts'
 import type { Log } from '../../runtime/log.ts'

@@ -2,9 +2,8 @@
  * Reads a whole partition from its leader and discards the records. No workload rereads old records, so
  * without this the broker would never detect their corruption.
  */
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { Consumer } from '../../client/consumer/consumer.ts'
+import { ClientError } from '../../client/index.ts'
+import { type Cluster, Consumer } from '../../client/internal.ts'
 
 const MAX_WAIT_MS = 100
 const POLL_MS = 300

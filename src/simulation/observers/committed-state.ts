@@ -1,5 +1,5 @@
 /** Reads from a replica's files what a read_committed consumer of a compacted partition would end up with. */
-import { decodeRecordSet } from '../../client/consumer/record-set.ts'
+import { decodeRecordSet } from '../../client/internal.ts'
 import { batchSizeBytes, isControl, isTransactional, producerId } from '../../protocol/records/batch.ts'
 import { readTransactionMarker } from '../../storage/producers/transaction-marker.ts'
 import { replicaNodesOf, type TopicPartition } from '../final-state.ts'

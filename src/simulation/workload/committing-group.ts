@@ -1,8 +1,7 @@
 /** A group without members that commits increasing offsets and fetches them back at random. */
-import { Admin } from '../../client/admin/admin.ts'
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { committedOffsets } from '../../client/group/offsets.ts'
+
+import { ClientError } from '../../client/index.ts'
+import { Admin, type Cluster, committedOffsets } from '../../client/internal.ts'
 import type { History } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 

@@ -6,10 +6,8 @@
  * evicted. It also sends commits from an earlier generation, as a delayed request would, and those must be
  * rejected too.
  */
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { committedOffsets } from '../../client/group/offsets.ts'
-import type { TopicPartition } from '../../client/types.ts'
+import { ClientError, type TopicPartition } from '../../client/index.ts'
+import { type Cluster, committedOffsets } from '../../client/internal.ts'
 import { offsetCommit } from '../../protocol/messages/offset-commit.ts'
 import type { History } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'

@@ -4,9 +4,8 @@
  *
  * Once the topics stop changing, the last process stays so that the group can receive all expected records.
  */
-import { ClientError } from '../../client/client-error.ts'
-import type { ConsumerOptions } from '../../client/consumer/consumer-options.ts'
-import { committedOffsets } from '../../client/group/offsets.ts'
+import { ClientError, type ConsumerOptions } from '../../client/index.ts'
+import { committedOffsets } from '../../client/internal.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { ConsumerSession, History } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'

@@ -1,6 +1,5 @@
 /** The group protocols that the consumers of one seed use. */
-import type { ConsumerOptions } from '../../client/consumer/consumer-options.ts'
-import { assignors } from '../../client/group/assignors.ts'
+import { assignors, type ConsumerOptions } from '../../client/index.ts'
 
 /** The broker's configs must match it for the consumer protocol. */
 export const SESSION_TIMEOUT_MS = 2_000

@@ -4,9 +4,8 @@
  * The key range moves over time, so the last record of an old key must survive until the end. Writes with
  * acks=1 are recorded as unacknowledged.
  */
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { Producer } from '../../client/producer/producer.ts'
+import { ClientError } from '../../client/index.ts'
+import { type Cluster, Producer } from '../../client/internal.ts'
 import type { History, KeyedSend } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 

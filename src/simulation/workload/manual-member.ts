@@ -2,24 +2,26 @@
  * A member of a classic consumer group that acts only when it is called. Unlike a `Consumer`, it can stall past its
  * session and then act on a stale generation, which the coordinator must refuse.
  */
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { assignors } from '../../client/group/assignors.ts'
 import {
-  ClassicMember,
-  isFenced,
-  isRebalancing,
-  type JoinProtocol,
-} from '../../client/group/classic-member.ts'
+  assignors,
+  ClientError,
+  type GroupMetadata,
+  type PartitionOffset,
+  type TopicPartition,
+} from '../../client/index.ts'
 import {
   assignPartitions,
+  ClassicMember,
+  type Cluster,
   CONSUMER_PROTOCOL_TYPE,
+  commitOffsets,
   decodeAssignment,
   decodeSubscriptions,
   encodeSubscription,
-} from '../../client/group/consumer-protocol.ts'
-import { commitOffsets } from '../../client/group/offsets.ts'
-import type { GroupMetadata, PartitionOffset, TopicPartition } from '../../client/types.ts'
+  isFenced,
+  isRebalancing,
+  type JoinProtocol,
+} from '../../client/internal.ts'
 
 export interface ManualMemberOptions {
   readonly groupId: string

@@ -6,18 +6,22 @@
  * one. Reusing a bootstrap voter's id counts as a wiped disk, so the fault atlas must allow it.
  */
 
-import { ONCE } from '../../client/admin/batch.ts'
+import { ClientError } from '../../client/index.ts'
 import {
+  addNode,
   alterReassignments,
+  type Cluster,
+  cordon,
   describeBrokers,
+  describePartitions,
+  describeTopics,
+  drainPlan,
   listReassignments,
+  ONCE,
   quorumOf,
-} from '../../client/admin/cluster.ts'
-import { addNode, cordon, drainPlan, removeNode } from '../../client/admin/node-changes.ts'
-import { TooFewBrokers } from '../../client/admin/reassignment-plan.ts'
-import { describePartitions, describeTopics } from '../../client/admin/topics.ts'
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
+  removeNode,
+  TooFewBrokers,
+} from '../../client/internal.ts'
 import type { FaultAtlas } from '../nemesis/fault-atlas.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 import { CONTROLLER_PORT, type SimulatedNode } from '../simulated-node.ts'

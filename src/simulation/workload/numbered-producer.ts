@@ -3,8 +3,9 @@
  *
  * An idempotent one sometimes sends a burst without waiting, which puts up to five batches in flight.
  */
-import type { Cluster } from '../../client/cluster.ts'
-import { DeliveryError, Producer } from '../../client/producer/producer.ts'
+
+import { DeliveryError } from '../../client/index.ts'
+import { type Cluster, Producer } from '../../client/internal.ts'
 import { type History, pendingSend, type SentRecords } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 

@@ -1,7 +1,6 @@
 /** A client that records a partition's earliest or latest offset (ListOffsets) at random intervals. */
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { EARLIEST, LATEST, lookUpOffset } from '../../client/consumer/list-offsets.ts'
+import { ClientError } from '../../client/index.ts'
+import { type Cluster, EARLIEST, LATEST, lookUpOffset } from '../../client/internal.ts'
 import type { History } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 

@@ -6,8 +6,9 @@
  * last five batches, so the window starts at the oldest unacknowledged batch even if later ones succeeded.
  * Only a fatal error stops the producer.
  */
-import { brokerError, ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
+
+import { ClientError } from '../../client/index.ts'
+import { brokerError, type Cluster } from '../../client/internal.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { initProducerId } from '../../protocol/messages/init-producer-id.ts'
 import { produce } from '../../protocol/messages/produce.ts'

@@ -5,12 +5,15 @@
  * end it assigns the partition to all candidate nodes again.
  */
 
-import { Admin } from '../../client/admin/admin.ts'
-import { ONCE } from '../../client/admin/batch.ts'
-import { listReassignments, requestElections } from '../../client/admin/cluster.ts'
-import { describePartitions } from '../../client/admin/topics.ts'
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
+import { ClientError } from '../../client/index.ts'
+import {
+  Admin,
+  type Cluster,
+  describePartitions,
+  listReassignments,
+  ONCE,
+  requestElections,
+} from '../../client/internal.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 
 const PAUSE_MS_MAX = 1_500

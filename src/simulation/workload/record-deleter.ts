@@ -1,8 +1,7 @@
 /** An admin client that sends DeleteRecords at random intervals and records the confirmed deletions. */
-import { Admin } from '../../client/admin/admin.ts'
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { EARLIEST, LATEST, lookUpOffset } from '../../client/consumer/list-offsets.ts'
+
+import { ClientError } from '../../client/index.ts'
+import { Admin, type Cluster, EARLIEST, LATEST, lookUpOffset } from '../../client/internal.ts'
 import type { History } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 

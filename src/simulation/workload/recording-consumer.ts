@@ -1,11 +1,11 @@
 /** One consumer process of the group. It records what it receives and which partitions it owns. */
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { Consumer } from '../../client/consumer/consumer.ts'
-import type { ConsumerOptions } from '../../client/consumer/consumer-options.ts'
-import type { ConsumerBatch } from '../../client/consumer/consumer-record.ts'
-import { partitionName } from '../../client/group/partitions.ts'
-import type { TopicPartition } from '../../client/types.ts'
+import {
+  ClientError,
+  type ConsumerBatch,
+  type ConsumerOptions,
+  type TopicPartition,
+} from '../../client/index.ts'
+import { type Cluster, Consumer, partitionName } from '../../client/internal.ts'
 import type { ConsumerSession, History, Ownership } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 import { labelOf } from './numbered-producer.ts'

@@ -6,11 +6,8 @@
  * names, because offsets are committed by topic name.
  */
 
-import { Admin } from '../../client/admin/admin.ts'
-import { ONCE } from '../../client/admin/batch.ts'
-import { ClientError, type ClientErrorCode } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { Producer } from '../../client/producer/producer.ts'
+import { ClientError, type ClientErrorCode } from '../../client/index.ts'
+import { Admin, type Cluster, ONCE, Producer } from '../../client/internal.ts'
 import type { History } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 

@@ -3,10 +3,8 @@
  *
  * On a topic without deletions it records OFFSET_OUT_OF_RANGE and retries the same offset.
  */
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { Consumer } from '../../client/consumer/consumer.ts'
-import type { ConsumerBatch } from '../../client/consumer/consumer-record.ts'
+import { ClientError, type ConsumerBatch } from '../../client/index.ts'
+import { type Cluster, Consumer } from '../../client/internal.ts'
 import type { History } from '../history.ts'
 import { labelOf } from './numbered-producer.ts'
 

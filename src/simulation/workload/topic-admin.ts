@@ -4,10 +4,9 @@
  *
  * Every change is unique, so it can be found in the metadata log.
  */
-import { Admin } from '../../client/admin/admin.ts'
-import { ONCE } from '../../client/admin/batch.ts'
-import { ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
+
+import { ClientError } from '../../client/index.ts'
+import { Admin, type Cluster, ONCE } from '../../client/internal.ts'
 import type { History, MetadataChange } from '../history.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 

@@ -3,7 +3,7 @@
  *
  * Each workload has its own client and random stream, so adding one does not change the draws of another.
  */
-import type { Cluster } from '../../client/cluster.ts'
+import type { Cluster } from '../../client/internal.ts'
 import type { History } from '../history.ts'
 import type { FaultAtlas } from '../nemesis/fault-atlas.ts'
 import type { Simulation } from '../simulation.ts'

@@ -1,5 +1,5 @@
 /** Where a topology starts. */
-import type { Topic } from '../../client/topic.ts'
+import type { Topic } from '../../client/index.ts'
 import type { Materialized, TableOptions } from '../operators/materialized.ts'
 import { checkedTopic, labelOf, source } from '../operators/topics.ts'
 import { stores } from '../state/store-definition.ts'

@@ -1,5 +1,5 @@
 /** The typed DSL. Its classes return each other, so they share a file. Each method only forwards to an operator. */
-import type { Topic } from '../../client/topic.ts'
+import type { Topic } from '../../client/index.ts'
 import { type AggregateInput, aggregateTable, regroup } from '../operators/aggregates.ts'
 import { joinOnForeignKey } from '../operators/foreign-key-join.ts'
 import type { Materialized, TableOptions } from '../operators/materialized.ts'

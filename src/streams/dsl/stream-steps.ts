@@ -1,5 +1,5 @@
 /** The stateless steps of a stream, as functions of a key and a value. */
-import type { Serializer, Topic } from '../../client/topic.ts'
+import type { Serializer, Topic } from '../../client/index.ts'
 import type { StreamPlan } from '../operators/plan.ts'
 import { branch, rekeyed, transform } from '../operators/stateless.ts'
 import { checkedTopic, sink } from '../operators/topics.ts'

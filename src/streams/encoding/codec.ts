@@ -5,7 +5,7 @@
  * which UTF-8 never has, and a type byte. Keys that are numbers or 64-bit bigints sort by value.
  */
 
-import type { Serializer, SerializerContext } from '../../client/topic.ts'
+import type { Serializer, SerializerContext } from '../../client/index.ts'
 import { reportedElsewhere } from '../../common/errors.ts'
 import { TopologyError } from '../errors.ts'
 import { type Bytes, decodeText, encodeText, fromBuffer, toBuffer } from './bytes.ts'

@@ -1,5 +1,5 @@
 /** Serializes the keys of windowed aggregates as Kafka Streams does, so that Java consumers can read them. */
-import type { Serializer } from '../../client/topic.ts'
+import type { Serializer } from '../../client/index.ts'
 import type { Windowed } from '../record.ts'
 import type { Windows } from '../windows.ts'
 

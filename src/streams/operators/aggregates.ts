@@ -1,5 +1,5 @@
 /** Aggregates without windows: of streams, and of regrouped tables. An aggregate's timestamp is the greatest of its inputs'. */
-import type { Serializer } from '../../client/topic.ts'
+import type { Serializer } from '../../client/index.ts'
 import { defaultKeyCodec, defaultValueSerializer } from '../encoding/codec.ts'
 import { whenReady } from '../encoding/windowed.ts'
 import { type Change, change, derive } from '../record.ts'

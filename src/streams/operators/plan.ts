@@ -1,5 +1,5 @@
 /** The untyped form of streams and tables, which the operators transform. `dsl` wraps it in typed classes. */
-import type { Serializer } from '../../client/topic.ts'
+import type { Serializer } from '../../client/index.ts'
 import type { StreamRecord, Timestamped } from '../record.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 import type { Graph, GraphNode, NodeContext, TopicName } from '../topology/graph.ts'

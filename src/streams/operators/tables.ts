@@ -3,7 +3,7 @@
  *
  * As in Kafka Streams, a table has a store only if the user names one or a later operator needs its rows or its old values.
  */
-import type { Serializer } from '../../client/topic.ts'
+import type { Serializer } from '../../client/index.ts'
 import { TopologyError } from '../errors.ts'
 import { type Change, change, derive } from '../record.ts'
 import { Materialization, type TableOptions, wantsStore } from './materialized.ts'

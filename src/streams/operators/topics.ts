@@ -1,5 +1,5 @@
 /** Sources, sinks and repartitioning. */
-import { type Serializer, serializers, type Topic } from '../../client/topic.ts'
+import { type Serializer, serializers, type Topic } from '../../client/index.ts'
 import { defaultKeySerializer, defaultValueSerializer } from '../encoding/codec.ts'
 import { checkedInteger, TopologyError } from '../errors.ts'
 import { checkedName } from '../state/store-definition.ts'

@@ -1,6 +1,6 @@
 /** Queries a store wherever its partitions are. */
 
-import { partitionOfKey } from '../../client/producer/partitioner.ts'
+import { partitionOfKey } from '../../client/internal.ts'
 import { backoffMs } from '../../common/backoff.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { pause } from '../../runtime/waiting.ts'

@@ -4,9 +4,8 @@
  * It always starts from what is committed: it reads the group's offsets, then restores its stores to the end of their changelogs.
  * The order matters. Reading the offsets waits for a former owner's last transaction, so the changelogs then include it.
  */
-import type { Consumer } from '../../client/consumer/consumer.ts'
-import { without } from '../../client/group/partitions.ts'
-import type { PartitionOffset } from '../../client/types.ts'
+import type { Consumer, PartitionOffset } from '../../client/index.ts'
+import { without } from '../../client/internal.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { BufferedStore } from '../state/buffered-store.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'

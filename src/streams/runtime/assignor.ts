@@ -1,6 +1,5 @@
 /** Runs the task assignment as an assignor of the classic consumer protocol. It is eager: every task commits before a rebalance. */
-import type { Assignor, AssignorInput, GroupAssignment } from '../../client/group/assignor.ts'
-import type { GroupMetadata } from '../../client/types.ts'
+import type { Assignor, AssignorInput, GroupAssignment, GroupMetadata } from '../../client/index.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import { topicOf } from '../topology/graph.ts'
 import type { Topology } from '../topology/topology.ts'

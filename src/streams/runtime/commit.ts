@@ -4,8 +4,7 @@
  * The order is outputs, changelogs, offsets, and only then the local backends. With at-least-once each step waits for the one
  * before, so a crash repeats records and loses none.
  */
-import type { Consumer } from '../../client/consumer/consumer.ts'
-import type { GroupMetadata } from '../../client/types.ts'
+import type { Consumer, GroupMetadata } from '../../client/index.ts'
 import { toBuffer } from '../encoding/bytes.ts'
 import type { ActiveTask, TaskStore } from './active-task.ts'
 import type { RecordWriter } from './record-writer.ts'

@@ -1,10 +1,7 @@
 /** Keeps the global stores up to date. Their source topics are their changelogs, and marks hold the offsets. */
-import { listOffsets } from '../../client/admin/offsets.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { Consumer } from '../../client/consumer/consumer.ts'
-import type { ConsumerBatch } from '../../client/consumer/consumer-record.ts'
-import { Condition, isRetriableError } from '../../client/group/condition.ts'
-import type { TopicPartition } from '../../client/types.ts'
+
+import type { ConsumerBatch, TopicPartition } from '../../client/index.ts'
+import { type Cluster, Condition, Consumer, isRetriableError, listOffsets } from '../../client/internal.ts'
 import type { Backend } from '../state/backend.ts'
 import { BufferedStore } from '../state/buffered-store.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'

@@ -1,6 +1,5 @@
 /** The fetched records of a task's partitions. The record with the lowest timestamp goes first. */
-import type { ConsumerBatch, PartitionProgress } from '../../client/consumer/consumer-record.ts'
-import type { TopicPartition } from '../../client/types.ts'
+import type { ConsumerBatch, PartitionProgress, TopicPartition } from '../../client/index.ts'
 import { type Input, inputDecoder } from '../tasks/input.ts'
 import type { Source } from '../topology/graph.ts'
 

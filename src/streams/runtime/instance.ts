@@ -1,8 +1,7 @@
 /** Assembles a started instance: its consumer, tasks, restorer and global tables. It also answers for their state. */
-import { abortable } from '../../client/abort.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { Consumer } from '../../client/consumer/consumer.ts'
-import type { GroupMetadata } from '../../client/types.ts'
+
+import type { GroupMetadata } from '../../client/index.ts'
+import { abortable, type Cluster, Consumer } from '../../client/internal.ts'
 import { StoreUnavailableError } from '../errors.ts'
 import { executeQuery, type QueryTransport, type RawQuery, type RawRow } from '../queries/raw-query.ts'
 import type { QueryRouter } from '../queries/store-query.ts'

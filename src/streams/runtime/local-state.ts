@@ -1,5 +1,5 @@
 /** The partitions of stores that this instance has: open for its tasks, or left on disk by earlier ones. */
-import type { TopicPartition } from '../../client/types.ts'
+import type { TopicPartition } from '../../client/index.ts'
 import { TopologyError } from '../errors.ts'
 import { type Backend, MemoryBackend } from '../state/backend.ts'
 import type { StateDirectory, StorePartitionId } from '../state/state-directory.ts'

@@ -1,9 +1,7 @@
 /** The options of an application, its events, and their defaults. */
 
-import type { ClientOptions } from '../../client/client-options.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { checkOptions, invalidOption, requireOptions } from '../../client/options.ts'
-import type { ProducerOptions } from '../../client/producer/producer-options.ts'
+import type { ClientOptions, ProducerOptions } from '../../client/index.ts'
+import { type Cluster, checkOptions, invalidOption, requireOptions } from '../../client/internal.ts'
 import type { Backoff } from '../../common/backoff.ts'
 import { type OptionRules, rule } from '../../common/options.ts'
 import type { QueryTransport, RawQuery, RawRow } from '../queries/raw-query.ts'

@@ -5,11 +5,8 @@
  * also settles a commit whose outcome is unknown, because a task starts from the group's offsets and its changelogs.
  */
 
-import { deleteRecords } from '../../client/admin/offsets.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import type { ConsumerBatch } from '../../client/consumer/consumer-record.ts'
-import { Condition } from '../../client/group/condition.ts'
-import type { GroupMetadata } from '../../client/types.ts'
+import type { ConsumerBatch, GroupMetadata } from '../../client/index.ts'
+import { type Cluster, Condition, deleteRecords } from '../../client/internal.ts'
 import { backoffMs } from '../../common/backoff.ts'
 import { messageOf, reportedElsewhere, toError } from '../../common/errors.ts'
 import { closeQuietly } from '../../common/resources.ts'

@@ -1,16 +1,16 @@
 /** Sends an instance's outputs and changelogs, and commits them with its offsets: in one transaction, or one after the other. */
 
-import { AbortableTransactionError, ClientError } from '../../client/client-error.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import type { Consumer } from '../../client/consumer/consumer.ts'
-import { isTransient } from '../../client/processing/lifetime.ts'
 import {
-  Producer,
+  AbortableTransactionError,
+  ClientError,
+  type Consumer,
+  type GroupMetadata,
+  type PartitionOffset,
   type ProducerRecord,
   type RecordMetadata,
   type Transaction,
-} from '../../client/producer/producer.ts'
-import type { GroupMetadata, PartitionOffset } from '../../client/types.ts'
+} from '../../client/index.ts'
+import { type Cluster, isTransient, Producer } from '../../client/internal.ts'
 import { reportedElsewhere } from '../../common/errors.ts'
 import type { StreamsConfig } from './options.ts'
 

@@ -4,12 +4,16 @@
  *
  * Progress is the consumer's position and not the last record, because markers, aborted records and compaction leave gaps.
  */
-import { endOffsets } from '../../client/admin/group-offsets.ts'
-import type { Cluster } from '../../client/cluster.ts'
-import { Consumer } from '../../client/consumer/consumer.ts'
-import { type ConsumerBatch, PartitionError } from '../../client/consumer/consumer-record.ts'
-import { Condition, isRetriableError } from '../../client/group/condition.ts'
-import { partitionName } from '../../client/group/partitions.ts'
+
+import { type ConsumerBatch, PartitionError } from '../../client/index.ts'
+import {
+  type Cluster,
+  Condition,
+  Consumer,
+  endOffsets,
+  isRetriableError,
+  partitionName,
+} from '../../client/internal.ts'
 import { fromBuffer } from '../encoding/bytes.ts'
 import { StateError } from '../errors.ts'
 import type { Write } from '../state/backend.ts'

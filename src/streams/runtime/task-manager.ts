@@ -1,8 +1,7 @@
 /** The tasks of an instance: it opens and closes them as assignments change, and knows which state is warm. */
 
-import type { ConsumerBatch } from '../../client/consumer/consumer-record.ts'
-import { type Condition, isRetriableError } from '../../client/group/condition.ts'
-import { partitionName } from '../../client/group/partitions.ts'
+import type { ConsumerBatch } from '../../client/index.ts'
+import { type Condition, isRetriableError, partitionName } from '../../client/internal.ts'
 import { backoffMs } from '../../common/backoff.ts'
 import type { Topology } from '../topology/topology.ts'
 import { ActiveTask, type TaskServices } from './active-task.ts'

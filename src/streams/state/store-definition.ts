@@ -1,5 +1,5 @@
 /** Declares stores. A definition is shared by all tasks, and each task opens its own partition of it. */
-import type { Serializer } from '../../client/topic.ts'
+import type { Serializer } from '../../client/index.ts'
 import { codecOf } from '../encoding/codec.ts'
 import { checkedInteger, TopologyError } from '../errors.ts'
 import type { BufferedStore } from './buffered-store.ts'

@@ -1,7 +1,6 @@
 /** Decides what happens to a record that cannot be decoded or processed. */
-import type { ConsumerRecord } from '../../client/consumer/consumer-record.ts'
-import { failedRecord } from '../../client/processing/failed-records.ts'
-import type { ProducerRecord } from '../../client/producer/records.ts'
+import type { ConsumerRecord, ProducerRecord } from '../../client/index.ts'
+import { failedRecord } from '../../client/internal.ts'
 import { type FailedStage, RecordError, StateError, TopologyError } from '../errors.ts'
 
 /** `deadLetter` names a topic that receives the input record's bytes, with the headers that `client.process` writes. */

@@ -1,7 +1,6 @@
 /** Decodes a task's input records. */
 
-import type { ConsumerRecord } from '../../client/consumer/consumer-record.ts'
-import type { Topic } from '../../client/topic.ts'
+import type { ConsumerRecord, Topic } from '../../client/index.ts'
 import { reportedElsewhere } from '../../common/errors.ts'
 import { derive, type StreamRecord } from '../record.ts'
 import { checkTimestamp } from '../state/codecs.ts'

@@ -1,6 +1,6 @@
 /** Serializes a task's output records, and holds them in order until they are sent. */
 
-import type { ProducerRecord } from '../../client/producer/records.ts'
+import type { ProducerRecord } from '../../client/index.ts'
 import { reportedElsewhere } from '../../common/errors.ts'
 import type { StreamRecord } from '../record.ts'
 import { type Sink, topicOf } from '../topology/graph.ts'

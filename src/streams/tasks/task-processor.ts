@@ -1,5 +1,5 @@
 /** Runs the nodes of one task. A record passes through all of them, depth first, before the next one starts. It does no I/O. */
-import type { ConsumerRecord } from '../../client/consumer/consumer-record.ts'
+import type { ConsumerRecord } from '../../client/index.ts'
 import type { FailedStage } from '../errors.ts'
 import type { StreamRecord } from '../record.ts'
 import type { BufferedStore } from '../state/buffered-store.ts'

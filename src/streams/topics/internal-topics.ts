@@ -1,8 +1,7 @@
 /** Checks an application's topics when it starts, and creates the missing ones. */
-import { existingOnly } from '../../client/admin/batch.ts'
-import type { NewTopic } from '../../client/admin/topics.ts'
-import type { Client } from '../../client/client.ts'
-import { ClientError } from '../../client/client-error.ts'
+
+import { type Client, ClientError, type NewTopic } from '../../client/index.ts'
+import { existingOnly } from '../../client/internal.ts'
 import { TopologyError } from '../errors.ts'
 import type { StreamsConfig } from '../runtime/options.ts'
 import { isInternal, type TopicName, topicOf } from '../topology/graph.ts'

@@ -3,7 +3,7 @@
  *
  * A changed topology is compared with it, so that state is neither left behind nor read in another layout unnoticed.
  */
-import type { Client } from '../../client/client.ts'
+import type { Client } from '../../client/index.ts'
 import { TopologyError } from '../errors.ts'
 import { STATE_FORMAT_VERSION } from '../state/state-directory.ts'
 import { isInternal } from '../topology/graph.ts'

@@ -1,6 +1,5 @@
 /** Returns an application to its start. Local state needs no cleanup, because it is tied to the ids of the deleted changelogs. */
-import type { Client } from '../../client/client.ts'
-import { ClientError } from '../../client/client-error.ts'
+import { type Client, ClientError } from '../../client/index.ts'
 import { TopologyError } from '../errors.ts'
 import { describeExisting } from './internal-topics.ts'
 import { manifestTopicOf, readManifest } from './manifest.ts'

@@ -1,5 +1,5 @@
 /** The nodes that the DSL adds, and what a running node receives from its task. */
-import type { Serializer, Topic } from '../../client/topic.ts'
+import type { Serializer, Topic } from '../../client/index.ts'
 import { TopologyError } from '../errors.ts'
 import type { StreamRecord } from '../record.ts'
 import type { Mark } from '../state/buffered-store.ts'

@@ -4,9 +4,7 @@
  * Tasks share the worker's event loop, so they must not block it. The worker never overlaps two calls to one sink task.
  */
 
-import type { Client } from '../../../client/client.ts'
-import type { RecordMetadata } from '../../../client/producer/records.ts'
-import type { PartitionOffset, TopicPartition } from '../../../client/types.ts'
+import type { Client, PartitionOffset, RecordMetadata, TopicPartition } from '../../../client/index.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { StreamingHttpClient } from '../../../runtime/http-client.ts'
 import type { Log } from '../../../runtime/log.ts'

@@ -1,8 +1,7 @@
 /** Runs a connector's task in a test, without a worker or a broker. */
 
 import { resolve } from 'node:path'
-import type { Client } from '../../../client/client.ts'
-import type { PartitionOffset, TopicPartition } from '../../../client/types.ts'
+import type { Client, PartitionOffset, TopicPartition } from '../../../client/index.ts'
 import { type Log, silentLog } from '../../../runtime/log.ts'
 import { createNodeClock } from '../../../runtime/node/clock.ts'
 import { nodeHttpClient } from '../../../runtime/node/http/client.ts'

@@ -1,7 +1,6 @@
 /** `sluice/connect`: what connectors, transforms, predicates and converters are written against. */
 
-export type { RecordMetadata } from '../../../client/producer/records.ts'
-export type { PartitionOffset, TopicPartition } from '../../../client/types.ts'
+export type { PartitionOffset, RecordMetadata, TopicPartition } from '../../../client/index.ts'
 export type { Clock } from '../../../runtime/clock.ts'
 export type { StreamingHttpClient } from '../../../runtime/http-client.ts'
 export type { Log } from '../../../runtime/log.ts'

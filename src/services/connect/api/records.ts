@@ -1,5 +1,5 @@
 /** The records that tasks, transforms and converters exchange. */
-import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
+import type { ConsumerRecord } from '../../../client/index.ts'
 import type { Data, Schema } from './schema.ts'
 
 export interface Header {

@@ -1,10 +1,13 @@
 /** A worker's membership in its group, which elects the leader and assigns the tasks. */
 
-import { sharedAbortController } from '../../../client/abort.ts'
-import { ClientError } from '../../../client/client-error.ts'
-import type { Cluster } from '../../../client/cluster.ts'
-import type { Generation, JoinedGroup } from '../../../client/group/classic-member.ts'
-import { ClassicMembership } from '../../../client/group/classic-membership.ts'
+import { ClientError } from '../../../client/index.ts'
+import {
+  ClassicMembership,
+  type Cluster,
+  type Generation,
+  type JoinedGroup,
+  sharedAbortController,
+} from '../../../client/internal.ts'
 import { reportedElsewhere } from '../../../common/errors.ts'
 import { timeoutSignal } from '../../../runtime/waiting.ts'
 import { NO_ASSIGNMENT, type Worker } from '../runtime/worker.ts'

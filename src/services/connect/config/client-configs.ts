@@ -1,6 +1,5 @@
 /** Kafka's producer and consumer configs, under `producer.` on a worker and `producer.override.` on a connector. */
-import type { ConsumerOptions } from '../../../client/consumer/consumer-options.ts'
-import type { ProducerOptions } from '../../../client/producer/producer-options.ts'
+import type { ConsumerOptions, ProducerOptions } from '../../../client/index.ts'
 import { type ConfigOf, defineConfig, key } from '../api/index.ts'
 
 const doc = "As in Kafka's client."

@@ -1,6 +1,5 @@
 /** Parses a connector's properties: its own keys, the worker's, and those of its converters, transforms and clients. */
-import type { ConsumerOptions } from '../../../client/consumer/consumer-options.ts'
-import type { ProducerOptions } from '../../../client/producer/producer-options.ts'
+import type { ConsumerOptions, ProducerOptions } from '../../../client/index.ts'
 import { keysOf } from '../api/config.ts'
 import {
   type ConfigDefinition,

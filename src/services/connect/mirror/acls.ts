@@ -1,5 +1,5 @@
 /** Decides which ACLs the target lacks. */
-import type { Acl } from '../../../client/admin/acl-names.ts'
+import type { Acl } from '../../../client/index.ts'
 import { type Link, noneIf } from './link.ts'
 import type { CopiedTopic } from './topics.ts'
 

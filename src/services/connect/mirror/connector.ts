@@ -4,7 +4,7 @@
  * It gets the flow from the process and not from its properties, so that no credential reaches the config topic.
  */
 
-import { abortable } from '../../../client/abort.ts'
+import { abortable } from '../../../client/internal.ts'
 import { Resources } from '../../../common/resources.ts'
 import { pause } from '../../../runtime/waiting.ts'
 import { ensureCompactedTopic } from '../../common/compacted-topic.ts'

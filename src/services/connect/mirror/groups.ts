@@ -4,11 +4,8 @@
  * The mirror replaces only offsets that it has committed itself, which it knows from a checkpoint. So it follows a group that is
  * reset in the source, and never disturbs one that has moved to the target.
  */
-import type { GroupListing } from '../../../client/admin/groups.ts'
-import type { Client } from '../../../client/client.ts'
-import { partitionName } from '../../../client/group/partitions.ts'
-import type { Producer } from '../../../client/producer/producer.ts'
-import type { PartitionOffset } from '../../../client/types.ts'
+import type { Client, GroupListing, PartitionOffset, Producer } from '../../../client/index.ts'
+import { partitionName } from '../../../client/internal.ts'
 import type { ConnectorContext } from '../api/index.ts'
 import { matcherOf, namesOf } from './flow-config.ts'
 import { type Link, noneIf, readTable } from './link.ts'

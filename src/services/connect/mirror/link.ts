@@ -1,7 +1,6 @@
 /** The two clusters of a flow, and the compacted topics in which it keeps state. */
 
-import { Client } from '../../../client/client.ts'
-import { ClientError } from '../../../client/client-error.ts'
+import { Client, ClientError } from '../../../client/index.ts'
 import type { Resources } from '../../../common/resources.ts'
 import { closeQuietly } from '../../../common/resources.ts'
 import type { Clock } from '../../../runtime/clock.ts'

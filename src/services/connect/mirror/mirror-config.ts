@@ -5,7 +5,7 @@
  * Every key must be understood.
  */
 
-import { Client } from '../../../client/client.ts'
+import { Client } from '../../../client/index.ts'
 import { ServiceConfig } from '../../common/config.ts'
 import { type KafkaConnection, kafkaConnection } from '../../common/service.ts'
 import type { ServiceWorld } from '../../common/world.ts'

@@ -1,7 +1,7 @@
 /** Assembles `sluice mirror`: a Connect worker in the target of each flow, and one HTTP server for their metrics. */
 
 import { isDeepStrictEqual } from 'node:util'
-import { Client } from '../../../client/client.ts'
+import { Client } from '../../../client/index.ts'
 import { messageOf, reportedElsewhere } from '../../../common/errors.ts'
 import { Resources } from '../../../common/resources.ts'
 import { pause } from '../../../runtime/waiting.ts'

@@ -1,8 +1,5 @@
 /** The topic that holds the pages of a mirror's offset maps. A page's address is its offset. */
-import type { Client } from '../../../client/client.ts'
-import { ClientError } from '../../../client/client-error.ts'
-import type { Consumer } from '../../../client/consumer/consumer.ts'
-import type { Producer } from '../../../client/producer/producer.ts'
+import { type Client, ClientError, type Consumer, type Producer } from '../../../client/index.ts'
 import { RetriableError } from '../api/index.ts'
 import type { PageStore } from './offset-map.ts'
 

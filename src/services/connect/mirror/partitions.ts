@@ -1,5 +1,5 @@
 /** What a mirror stores for each partition, as the offset of its Connect task, and when it must not copy one. */
-import type { TopicPartition } from '../../../client/types.ts'
+import type { TopicPartition } from '../../../client/index.ts'
 import type { SourceOffset, SourcePartition } from '../api/index.ts'
 import type { Link } from './link.ts'
 import { type CopiedTopic, foreignProblem } from './topics.ts'

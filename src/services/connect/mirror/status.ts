@@ -1,6 +1,6 @@
 /** Judges whether clients can move to the target. It only reads the two clusters, so it also works while the mirror is down. */
 
-import { partitionName } from '../../../client/group/partitions.ts'
+import { partitionName } from '../../../client/internal.ts'
 import { Resources } from '../../../common/resources.ts'
 import { pause } from '../../../runtime/waiting.ts'
 import type { ServiceWorld } from '../../common/world.ts'

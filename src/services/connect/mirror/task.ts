@@ -1,9 +1,7 @@
 /** Copies a share of a flow's partitions. Each poll's records, positions and offset maps commit in one transaction. */
 
-import type { Consumer } from '../../../client/consumer/consumer.ts'
-import { PartitionError } from '../../../client/consumer/consumer-record.ts'
-import type { Position } from '../../../client/consumer/record-set.ts'
-import { partitionName } from '../../../client/group/partitions.ts'
+import { type Consumer, PartitionError } from '../../../client/index.ts'
+import { type Position, partitionName } from '../../../client/internal.ts'
 import { pause } from '../../../runtime/waiting.ts'
 import {
   parseConfig,

@@ -1,5 +1,5 @@
 /** Compares the configs of topics with those of their copies. */
-import type { ResourceConfigs } from '../../../client/admin/configs.ts'
+import type { ResourceConfigs } from '../../../client/index.ts'
 import { type FlowConfig, matcherOf } from './flow-config.ts'
 import type { Link } from './link.ts'
 import { type CopiedTopic, reportTo } from './topics.ts'

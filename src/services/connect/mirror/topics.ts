@@ -5,11 +5,8 @@
  * that has one of its ancestors. That also holds for topics that keep their names, and for rings of any length.
  */
 
-import { existingOnly } from '../../../client/admin/batch.ts'
-import type { TopicDetails } from '../../../client/admin/topics.ts'
-import type { Client } from '../../../client/client.ts'
-import { ClientError } from '../../../client/client-error.ts'
-import type { Producer } from '../../../client/producer/producer.ts'
+import { type Client, ClientError, type Producer, type TopicDetails } from '../../../client/index.ts'
+import { existingOnly } from '../../../client/internal.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { type Flow, matcherOf, PREFIX_POLICY, STATE_PREFIX } from './flow-config.ts'

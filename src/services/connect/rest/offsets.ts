@@ -1,6 +1,6 @@
 /** Reads, alters and resets the offsets of a connector (KIP-875). */
 
-import { ClientError } from '../../../client/client-error.ts'
+import { ClientError } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { pause, timeoutSignal } from '../../../runtime/waiting.ts'
 import { HttpError } from '../../common/http/errors.ts'

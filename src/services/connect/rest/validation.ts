@@ -1,6 +1,6 @@
 /** Validates a submitted connector config, and describes config definitions as the REST API does. */
 
-import { abortable } from '../../../client/abort.ts'
+import { abortable } from '../../../client/internal.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { timeoutSignal } from '../../../runtime/waiting.ts'
 import { HttpError } from '../../common/http/errors.ts'

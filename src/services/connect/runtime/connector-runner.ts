@@ -2,7 +2,7 @@
 
 import { once } from 'node:events'
 import { isDeepStrictEqual } from 'node:util'
-import { abortable } from '../../../client/abort.ts'
+import { abortable } from '../../../client/internal.ts'
 import { reportedElsewhere } from '../../../common/errors.ts'
 import type { ConnectorInstance, Properties } from '../api/index.ts'
 import { configRecords } from '../storage/config-state.ts'

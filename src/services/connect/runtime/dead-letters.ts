@@ -1,6 +1,5 @@
 /** Writes the records that a sink could not process to its dead letter topic, as they were consumed. */
-import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
-import type { Producer } from '../../../client/producer/producer.ts'
+import type { ConsumerRecord, Producer } from '../../../client/index.ts'
 import { scrub } from '../config/secrets.ts'
 import type { Step } from './pipeline.ts'
 import { traceOf } from './supervisor.ts'

@@ -1,6 +1,6 @@
 /** Applies `errors.*`: which failures are retried, which records are skipped, and what is logged. */
 
-import { abortable } from '../../../client/abort.ts'
+import { abortable } from '../../../client/internal.ts'
 import { backoffMs } from '../../../common/backoff.ts'
 import { toError } from '../../../common/errors.ts'
 import type { Clock } from '../../../runtime/clock.ts'

@@ -1,7 +1,6 @@
 /** Passes single records through the converters and transforms. It makes a promise only if a converter does. */
 
-import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
-import type { ProducerRecord } from '../../../client/producer/records.ts'
+import type { ConsumerRecord, ProducerRecord } from '../../../client/index.ts'
 import type { PluginWorld } from '../api/connector.ts'
 import type {
   Awaitable,

@@ -1,6 +1,6 @@
 /** Prepares what a connector or a task needs to start. */
 
-import { Client } from '../../../client/client.ts'
+import { Client } from '../../../client/index.ts'
 import { closeQuietly } from '../../../common/resources.ts'
 import type { KafkaConnection } from '../../common/service.ts'
 import type { OffsetReader, PluginContext, Properties } from '../api/index.ts'

@@ -1,10 +1,12 @@
 /** Consumes for a sink task, and commits only the offsets that the task has flushed. */
 
-import { abortable, sharedAbortController } from '../../../client/abort.ts'
-import type { Consumer } from '../../../client/consumer/consumer.ts'
-import type { ConsumerBatch, ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
-import { isMembershipError } from '../../../client/group/membership.ts'
-import { partitionName } from '../../../client/group/partitions.ts'
+import type { Consumer, ConsumerBatch, ConsumerRecord } from '../../../client/index.ts'
+import {
+  abortable,
+  isMembershipError,
+  partitionName,
+  sharedAbortController,
+} from '../../../client/internal.ts'
 import { messageOf, reportedElsewhere } from '../../../common/errors.ts'
 import { nextTurn } from '../../../runtime/waiting.ts'
 import {

@@ -5,8 +5,8 @@
  * written in the batch's transaction.
  */
 
-import { abortable } from '../../../client/abort.ts'
-import type { Producer, Transaction } from '../../../client/producer/producer.ts'
+import type { Producer, Transaction } from '../../../client/index.ts'
+import { abortable } from '../../../client/internal.ts'
 import { reportedElsewhere } from '../../../common/errors.ts'
 import { nextTurn, pause } from '../../../runtime/waiting.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'

@@ -1,7 +1,7 @@
 /** Runs one connector or task, and restarts it with back-off after a failure that may pass. */
 
-import { abortable, sharedAbortController } from '../../../client/abort.ts'
-import { AbortableTransactionError, ProducerFencedError } from '../../../client/client-error.ts'
+import { AbortableTransactionError, ProducerFencedError } from '../../../client/index.ts'
+import { abortable, sharedAbortController } from '../../../client/internal.ts'
 import { backoffMs } from '../../../common/backoff.ts'
 import type { Clock, Timer } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'

@@ -1,7 +1,5 @@
 /** Creates the topics of a source by the rules in `topic.creation.*` (KIP-158), and the dead letter topic of a sink. */
-import type { Admin } from '../../../client/admin/admin.ts'
-import type { NewTopic } from '../../../client/admin/topics.ts'
-import { ClientError } from '../../../client/client-error.ts'
+import { type Admin, ClientError, type NewTopic } from '../../../client/index.ts'
 import { parseConfig, withPrefix } from '../api/index.ts'
 import { TOPIC_GROUP_CONFIG } from '../config/common-configs.ts'
 import type { ConnectorConfig } from '../config/connector-config.ts'

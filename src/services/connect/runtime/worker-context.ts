@@ -1,6 +1,6 @@
 /** What the parts of a worker share. */
 
-import type { Client } from '../../../client/client.ts'
+import type { Client } from '../../../client/index.ts'
 import type { Log } from '../../../runtime/log.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'
 import type { KafkaConnection } from '../../common/service.ts'

@@ -5,7 +5,7 @@
  * workers need no credentials to call each other.
  */
 
-import { abortable } from '../../../client/abort.ts'
+import { abortable } from '../../../client/internal.ts'
 import { reportedElsewhere } from '../../../common/errors.ts'
 import { SOFTWARE_VERSION } from '../../../protocol/software-version.ts'
 import type { Timer } from '../../../runtime/clock.ts'

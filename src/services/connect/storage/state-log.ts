@@ -1,7 +1,7 @@
 /** Where a store keeps its records: a compacted topic, or for a standalone worker memory or a file. */
 
 import { open, readFile, rename } from 'node:fs/promises'
-import type { Client } from '../../../client/client.ts'
+import type { Client } from '../../../client/index.ts'
 import { reportedElsewhere } from '../../../common/errors.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'

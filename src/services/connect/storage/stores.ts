@@ -1,6 +1,6 @@
 /** Opens the three stores of a distributed or a standalone worker. */
 
-import type { Client } from '../../../client/client.ts'
+import type { Client } from '../../../client/index.ts'
 import { reportedElsewhere } from '../../../common/errors.ts'
 import type { Resources } from '../../../common/resources.ts'
 import type { Clock } from '../../../runtime/clock.ts'

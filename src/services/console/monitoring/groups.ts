@@ -1,10 +1,15 @@
 /** Reads the groups that a user may describe, with their committed offsets and lag. */
-import { Admin } from '../../../client/admin/admin.ts'
-import { ONCE } from '../../../client/admin/batch.ts'
-import { type GroupPosition, lagOf, listPositions } from '../../../client/admin/group-types/positions.ts'
-import type { GroupListing } from '../../../client/admin/groups.ts'
-import type { Cluster } from '../../../client/cluster.ts'
-import { partitionName } from '../../../client/group/partitions.ts'
+
+import type { GroupListing } from '../../../client/index.ts'
+import {
+  Admin,
+  type Cluster,
+  type GroupPosition,
+  lagOf,
+  listPositions,
+  ONCE,
+  partitionName,
+} from '../../../client/internal.ts'
 import type { GroupSummary } from '../api/views.ts'
 import { orNull } from '../errors.ts'
 import { consoleLimits } from '../limits.ts'

@@ -1,7 +1,7 @@
 /** Samples the cluster through one session's connection, so that the charts show only what that user's ACLs allow. */
 
-import { ClientError } from '../../../client/client-error.ts'
-import type { Cluster } from '../../../client/cluster.ts'
+import { ClientError } from '../../../client/index.ts'
+import type { Cluster } from '../../../client/internal.ts'
 import { toError } from '../../../common/errors.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'

@@ -1,9 +1,6 @@
 /** Admin calls whose pages show what is available, also while a broker is down. */
-import type { Admin } from '../../../client/admin/admin.ts'
-import { AdminError, ONCE } from '../../../client/admin/batch.ts'
-import type { ListOffsetsOptions, OffsetSpec } from '../../../client/admin/offsets.ts'
-import { partitionName } from '../../../client/group/partitions.ts'
-import type { TopicPartition } from '../../../client/types.ts'
+import { type Admin, AdminError, type OffsetSpec, type TopicPartition } from '../../../client/index.ts'
+import { type ListOffsetsOptions, ONCE, partitionName } from '../../../client/internal.ts'
 
 /** The results of the items that succeeded. */
 export async function succeeded<Value>(call: Promise<Value[]>): Promise<Value[]> {

@@ -1,9 +1,14 @@
 /** Reads the brokers and the topics that a user may describe, with their offsets and sizes. */
-import { Admin } from '../../../client/admin/admin.ts'
-import { numberOrNull, ONCE } from '../../../client/admin/batch.ts'
-import type { LogDir } from '../../../client/admin/log-dirs.ts'
-import type { Cluster, TopicMetadata } from '../../../client/cluster.ts'
-import { partitionName } from '../../../client/group/partitions.ts'
+
+import type { LogDir } from '../../../client/index.ts'
+import {
+  Admin,
+  type Cluster,
+  numberOrNull,
+  ONCE,
+  partitionName,
+  type TopicMetadata,
+} from '../../../client/internal.ts'
 import type { BrokerView, PartitionView, TopicView } from '../api/views.ts'
 import { availableOffsets, succeeded, sum, sumOrNull } from './partial.ts'
 

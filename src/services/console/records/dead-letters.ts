@@ -1,7 +1,6 @@
 /** Recognizes the dead letters of `client.process` and of Kafka Connect by their headers. */
-import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
-import { FAILURE_HEADERS } from '../../../client/processing/failed-records.ts'
-import type { ProducerRecord } from '../../../client/producer/records.ts'
+import type { ConsumerRecord, ProducerRecord } from '../../../client/index.ts'
+import { FAILURE_HEADERS } from '../../../client/internal.ts'
 
 const CONNECT_PREFIX = '__connect.errors.'
 const SLUICE_HEADERS = new Set<string>(Object.values(FAILURE_HEADERS))

@@ -1,5 +1,5 @@
 /** The files that an export writes. */
-import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
+import type { ConsumerRecord } from '../../../client/index.ts'
 import { csvLine } from '../../../formats/csv.ts'
 import { headersJson, keyAndValueJson } from '../../../formats/record-json.ts'
 import type { Payloads } from './payloads.ts'

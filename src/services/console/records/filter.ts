@@ -7,7 +7,7 @@
 import { type ChildProcess, fork } from 'node:child_process'
 import { extname } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
+import type { ConsumerRecord } from '../../../client/index.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { consoleLimits } from '../limits.ts'
 import type { FilterReply, FilterRequest, FilterResult } from './filter-messages.ts'

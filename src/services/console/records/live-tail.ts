@@ -1,6 +1,6 @@
 /** Follows the end of a topic. It reports at most `limit` records per interval, and counts the others as skipped. */
 
-import type { Consumer } from '../../../client/consumer/consumer.ts'
+import type { Consumer } from '../../../client/index.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { pause } from '../../../runtime/waiting.ts'
 import type { RecordPreview } from '../api/records.ts'

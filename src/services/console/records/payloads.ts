@@ -1,6 +1,6 @@
 /** Converts keys and values between bytes and the text that a page shows: plain text, JSON, hexadecimal or a schema's JSON. */
 
-import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
+import type { ConsumerRecord } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { decodeBinary, utf8Of } from '../../../formats/bytes.ts'
 import type { Clock } from '../../../runtime/clock.ts'

@@ -1,10 +1,6 @@
 /** Finds and reads ranges of offsets in the partitions of one topic. */
-import type { Admin } from '../../../client/admin/admin.ts'
-import type { Client } from '../../../client/client.ts'
-import type { Consumer } from '../../../client/consumer/consumer.ts'
-import type { ConsumerOptions } from '../../../client/consumer/consumer-options.ts'
-import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
-import { partitionName } from '../../../client/group/partitions.ts'
+import type { Admin, Client, Consumer, ConsumerOptions, ConsumerRecord } from '../../../client/index.ts'
+import { partitionName } from '../../../client/internal.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { ScanInput } from '../api/records.ts'
 import { availableOffsets } from '../monitoring/partial.ts'

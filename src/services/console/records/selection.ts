@@ -1,5 +1,5 @@
 /** Applies a scan's filter, and counts its progress. */
-import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
+import type { ConsumerRecord } from '../../../client/index.ts'
 import type { ScanProgress } from '../api/records.ts'
 import type { Filter } from './filter.ts'
 

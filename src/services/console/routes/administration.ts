@@ -1,6 +1,7 @@
 /** Users, ACLs, quotas and transactions. */
-import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from '../../../client/admin/acl-names.ts'
-import type { QuotaAlteration } from '../../../client/admin/quotas.ts'
+
+import type { QuotaAlteration } from '../../../client/index.ts'
+import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from '../../../client/internal.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { acl, type Quota } from '../api/views.ts'
 import { succeeded } from '../monitoring/partial.ts'

@@ -1,9 +1,7 @@
 /** The cluster as a whole: health, brokers, the quorum, charts, replica placement, the balancer and configs. */
 
-import { callBalancer } from '../../../client/admin/balancer.ts'
-import type { QuorumReplica } from '../../../client/admin/cluster-details.ts'
-import { clusterHealth, healthProblems } from '../../../client/admin/health.ts'
-import type { Cluster } from '../../../client/cluster.ts'
+import type { QuorumReplica } from '../../../client/index.ts'
+import { type Cluster, callBalancer, clusterHealth, healthProblems } from '../../../client/internal.ts'
 import { type BalanceResponse, balance } from '../../../protocol/extensions/balance.ts'
 import { describeHealth } from '../../../protocol/extensions/describe-health.ts'
 import { explain } from '../../../protocol/extensions/explain.ts'

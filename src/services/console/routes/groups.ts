@@ -1,15 +1,16 @@
 /** Groups and their offsets. */
 
-import { byTopicAndPartition } from '../../../client/admin/batch.ts'
-import { explainGroup } from '../../../client/admin/explain/group.ts'
+import type { GroupDetails } from '../../../client/index.ts'
 import {
   alterPositions,
+  byTopicAndPartition,
+  explainGroup,
   type GroupPosition,
+  groupTypeOf,
   lagOf,
   listPositions,
-} from '../../../client/admin/group-types/positions.ts'
-import { type GroupDetails, groupTypeOf } from '../../../client/admin/groups.ts'
-import { partitionName } from '../../../client/group/partitions.ts'
+  partitionName,
+} from '../../../client/internal.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { ResetInput } from '../api/endpoints.ts'

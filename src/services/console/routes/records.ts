@@ -1,7 +1,6 @@
 /** Single records, and the commands that write records: produce, import, and sending dead letters back. */
 
-import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
-import type { ProducerRecord, RecordMetadata } from '../../../client/producer/records.ts'
+import type { ConsumerRecord, ProducerRecord, RecordMetadata } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { closeQuietly } from '../../../common/resources.ts'
 import { parseRecord } from '../../../formats/record-json.ts'

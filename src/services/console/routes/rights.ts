@@ -1,6 +1,5 @@
 /** A user's rights in Kafka, which also guard the services that have no ACLs of their own. */
-import { OPERATIONS } from '../../../client/admin/acl-names.ts'
-import type { Cluster } from '../../../client/cluster.ts'
+import { type Cluster, OPERATIONS } from '../../../client/internal.ts'
 import { describeCluster } from '../../../protocol/messages/describe-cluster.ts'
 
 /** `bits` is a response's field of authorized operations. If the broker has omitted it, it allows nothing. */

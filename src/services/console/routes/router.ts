@@ -1,8 +1,8 @@
 /** Adds endpoints under `/api`. All pass the same checks: the site, the CSRF token, the session and read-only mode. */
 import { timingSafeEqual } from 'node:crypto'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
-import type { Admin } from '../../../client/admin/admin.ts'
-import { isLoginRefused } from '../../../client/client-error.ts'
+import type { Admin } from '../../../client/index.ts'
+import { isLoginRefused } from '../../../client/internal.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { type Exchange, type RESPONDED, Routes, type Verbatim } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'

@@ -1,5 +1,5 @@
 /** Topics. */
-import { explainTopic } from '../../../client/admin/explain/partitions.ts'
+import { explainTopic } from '../../../client/internal.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { loadTopics } from '../monitoring/topics.ts'
 import type { Router } from './router.ts'

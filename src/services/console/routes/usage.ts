@@ -1,6 +1,6 @@
 /** Usage and its cost. */
 
-import type { UsageRow } from '../../../client/admin/usage.ts'
+import type { UsageRow } from '../../../client/index.ts'
 import { csv } from '../../../formats/csv.ts'
 import { costOf, lineFor, type PriceList } from '../../../formats/price-list.ts'
 import { Verbatim } from '../../common/http/api/routes.ts'

@@ -1,6 +1,6 @@
 /** The sessions of the logged-in users, or the one session that all visitors share if the cluster needs no login. */
 
-import { isLoginRefused } from '../../../client/client-error.ts'
+import { isLoginRefused } from '../../../client/internal.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { repeat } from '../../../runtime/waiting.ts'

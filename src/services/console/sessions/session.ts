@@ -1,9 +1,7 @@
 /** A Kafka connection with one user's rights, and everything that was read through it. Sessions share no data. */
 
-import { sharedAbortController } from '../../../client/abort.ts'
-import { Client } from '../../../client/client.ts'
-import type { Cluster } from '../../../client/cluster.ts'
-import type { Remedies } from '../../../client/network/remedies.ts'
+import { Client } from '../../../client/index.ts'
+import { type Cluster, type Remedies, sharedAbortController } from '../../../client/internal.ts'
 import { closeQuietly } from '../../../common/resources.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'

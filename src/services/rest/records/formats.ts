@@ -1,6 +1,6 @@
 /** The embedded formats: how keys and values appear in JSON. */
 
-import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
+import type { ConsumerRecord } from '../../../client/index.ts'
 import { decodeRecord } from '../../../serde/decode-record.ts'
 import { compactJson, type Json, JsonNumber, parseJsonExactly, printJson } from '../../../serde/json.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'

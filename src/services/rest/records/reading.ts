@@ -1,9 +1,7 @@
 /** Reads without a consumer instance: a page of one partition, and a live tail by server-sent events. Neither uses a group. */
 import { once } from 'node:events'
 import type { OutgoingHttpHeaders } from 'node:http'
-import type { Consumer } from '../../../client/consumer/consumer.ts'
-import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
-import type { PartitionOffset, TopicPartition } from '../../../client/types.ts'
+import type { Consumer, ConsumerRecord, PartitionOffset, TopicPartition } from '../../../client/index.ts'
 import { closeQuietly } from '../../../common/resources.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'

@@ -1,11 +1,12 @@
 /** One consumer instance of the v2 API. Its requests run one at a time. */
-import { Client } from '../../../client/client.ts'
-import type { Cluster } from '../../../client/cluster.ts'
-import type { Consumer } from '../../../client/consumer/consumer.ts'
-import type { ConsumerOptions } from '../../../client/consumer/consumer-options.ts'
-import type { ConsumerBatch } from '../../../client/consumer/consumer-record.ts'
-import { without } from '../../../client/group/partitions.ts'
-import type { TopicPartition } from '../../../client/types.ts'
+import {
+  Client,
+  type Consumer,
+  type ConsumerBatch,
+  type ConsumerOptions,
+  type TopicPartition,
+} from '../../../client/index.ts'
+import { type Cluster, without } from '../../../client/internal.ts'
 import { reportedElsewhere } from '../../../common/errors.ts'
 import { closeQuietly } from '../../../common/resources.ts'
 import type { Clock } from '../../../runtime/clock.ts'

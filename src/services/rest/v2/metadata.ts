@@ -1,5 +1,5 @@
 /** v2: brokers, topics and partitions. */
-import type { PartitionDetails } from '../../../client/admin/topics.ts'
+import type { PartitionDetails } from '../../../client/index.ts'
 import type { Routes } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { type Call, fetchPartition, fetchTopic, ofPartition } from '../router.ts'

@@ -1,6 +1,10 @@
 /** v2: produces a batch. Every record is validated before any is sent. */
-import { ClientError } from '../../../client/client-error.ts'
-import { DeliveryError, type ProducerRecord, type RecordMetadata } from '../../../client/producer/producer.ts'
+import {
+  ClientError,
+  DeliveryError,
+  type ProducerRecord,
+  type RecordMetadata,
+} from '../../../client/index.ts'
 import type { Routes } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'

@@ -1,12 +1,6 @@
 /** v3: ACLs. */
-import {
-  type Acl,
-  type AclFilter,
-  OPERATIONS,
-  PATTERN_TYPES,
-  PERMISSIONS,
-  RESOURCE_TYPES,
-} from '../../../client/admin/acl-names.ts'
+import type { Acl, AclFilter } from '../../../client/index.ts'
+import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from '../../../client/internal.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { type ClusterCall, type ClusterRoutes, kindOf } from './resources.ts'
 

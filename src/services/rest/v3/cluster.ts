@@ -1,5 +1,5 @@
 /** v3: the cluster and its brokers. */
-import type { BrokerDetails } from '../../../client/admin/cluster-details.ts'
+import type { BrokerDetails } from '../../../client/index.ts'
 import type { Routes } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
 import type { Call } from '../router.ts'

@@ -1,5 +1,5 @@
 /** v3: the configs of a topic, of a broker, and the defaults of all brokers. */
-import type { ConfigResource } from '../../../client/admin/configs.ts'
+import type { ConfigResource } from '../../../client/index.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { fetchBroker } from './cluster.ts'
 import { type ClusterCall, type ClusterRoutes, found, kindOf } from './resources.ts'

@@ -1,7 +1,6 @@
 /** v3: consumer groups, their members and their lag. */
-import type { GroupDetails, GroupMember } from '../../../client/admin/groups.ts'
-import { ClientError } from '../../../client/client-error.ts'
-import { partitionName } from '../../../client/group/partitions.ts'
+import { ClientError, type GroupDetails, type GroupMember } from '../../../client/index.ts'
+import { partitionName } from '../../../client/internal.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { ofPartition } from '../router.ts'
 import { type ClusterCall, type ClusterRoutes, found, kindOf, link, succeededOnly } from './resources.ts'

@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import type { OutgoingHttpHeaders } from 'node:http'
 import type { Readable } from 'node:stream'
-import type { TopicDetails } from '../../../client/admin/topics.ts'
+import type { TopicDetails } from '../../../client/index.ts'
 import { toError } from '../../../common/errors.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { errorBody } from '../../common/http/api/openapi.ts'

@@ -1,5 +1,5 @@
 /** The envelope of v3: every resource has a kind, its own URL, and links to related ones. */
-import { AdminError } from '../../../client/admin/batch.ts'
+import { AdminError } from '../../../client/index.ts'
 import type { Routes } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { restError } from '../errors.ts'

@@ -1,5 +1,5 @@
 /** v3: topics, partitions and replicas. */
-import type { NewTopic, PartitionDetails, TopicDetails } from '../../../client/admin/topics.ts'
+import type { NewTopic, PartitionDetails, TopicDetails } from '../../../client/index.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { fetchPartition, fetchTopic, ofPartition } from '../router.ts'
 import { type ClusterCall, type ClusterRoutes, found, kindOf, link, succeededOnly } from './resources.ts'

@@ -1,7 +1,7 @@
 /** Errors in the JSON of ksqlDB's API. */
 
 import type { FastifyInstance } from 'fastify'
-import { ClientError } from '../../../client/client-error.ts'
+import { ClientError } from '../../../client/index.ts'
 import { toError } from '../../../common/errors.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { RegistryError } from '../../../serde/registry/errors.ts'

@@ -1,6 +1,6 @@
 /** SHOW, DESCRIBE and EXPLAIN. */
 
-import { existingOnly } from '../../../client/admin/batch.ts'
+import { existingOnly } from '../../../client/internal.ts'
 import { type PersistentQuery, requireSource } from '../catalog/catalog.ts'
 import { SqlError } from '../errors.ts'
 import { buildTopology } from '../execution/topology.ts'

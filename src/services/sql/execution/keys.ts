@@ -1,5 +1,5 @@
 /** In a topology, a key of one column is its value, so that stores order it. A key of several columns is their row. */
-import type { Serializer } from '../../../client/topic.ts'
+import type { Serializer } from '../../../client/index.ts'
 import { whenReady, windowedSerializer } from '../../../streams/encoding/windowed.ts'
 import type { Windowed } from '../../../streams/record.ts'
 import { windows } from '../../../streams/windows.ts'

@@ -1,6 +1,6 @@
 /** The steps that need no state, as functions of a row. Topologies, push queries and pull queries all use them. */
 
-import type { RecordHeaders } from '../../../client/types.ts'
+import type { RecordHeaders } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { UTC } from '../../../common/time-zone.ts'
 import type { Config } from '../catalog/declared-source.ts'

@@ -1,5 +1,5 @@
 /** The topic of a stream or table, with its serializers. */
-import type { Topic } from '../../../client/topic.ts'
+import type { Topic } from '../../../client/index.ts'
 import { columnsOf, layoutOf, type Source } from '../catalog/source.ts'
 import type { RowSerializer } from '../formats/format.ts'
 import { noColumns } from '../formats/plain.ts'

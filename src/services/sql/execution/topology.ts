@@ -1,6 +1,7 @@
 /** Compiles a plan to a topology of `sluice/streams`. */
-import { partitionOfKey } from '../../../client/producer/partitioner.ts'
-import type { Serializer, Topic } from '../../../client/topic.ts'
+
+import type { Serializer, Topic } from '../../../client/index.ts'
+import { partitionOfKey } from '../../../client/internal.ts'
 import { DAY_MS } from '../../../common/time-zone.ts'
 import { StreamsBuilder } from '../../../streams/dsl/builder.ts'
 import type { KStream, KTable } from '../../../streams/dsl/fluent.ts'

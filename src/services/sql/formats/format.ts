@@ -1,5 +1,5 @@
 /** How the key or the value of a stream or table is serialized. */
-import type { Serializer } from '../../../client/topic.ts'
+import type { Serializer } from '../../../client/index.ts'
 import type { SchemaType } from '../../../serde/schema.ts'
 import { SqlError } from '../errors.ts'
 import {

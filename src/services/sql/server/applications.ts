@@ -2,9 +2,8 @@
 
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { Client } from '../../../client/client.ts'
-import type { Cluster } from '../../../client/cluster.ts'
-import type { PartitionOffset } from '../../../client/types.ts'
+import type { Client, PartitionOffset } from '../../../client/index.ts'
+import type { Cluster } from '../../../client/internal.ts'
 import { messageOf } from '../../../common/errors.ts'
 import type { Log } from '../../../runtime/log.ts'
 import type { StreamsOptions } from '../../../streams/runtime/options.ts'

@@ -5,9 +5,7 @@
  * every server ignores it, and its author plans it again.
  */
 
-import type { Client } from '../../../client/client.ts'
-import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
-import type { Producer } from '../../../client/producer/producer.ts'
+import type { Client, ConsumerRecord, Producer } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { randomUuid } from '../../../runtime/random.ts'
 import { timeoutSignal } from '../../../runtime/waiting.ts'

@@ -1,8 +1,6 @@
 /** What the API works on: the catalog, the running queries, and the statements that change them or write records. */
 
-import type { Client } from '../../../client/client.ts'
-import { ClientError } from '../../../client/client-error.ts'
-import type { Producer } from '../../../client/producer/producer.ts'
+import { type Client, ClientError, type Producer } from '../../../client/index.ts'
 import { reportedElsewhere } from '../../../common/errors.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { ServiceWorld } from '../../common/world.ts'

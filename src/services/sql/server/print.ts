@@ -1,6 +1,6 @@
 /** PRINT: the records of any topic, in the format that each seems to have. */
 import { isUtf8 } from 'node:buffer'
-import type { Client } from '../../../client/client.ts'
+import type { Client } from '../../../client/index.ts'
 import { escapeControls } from '../../../formats/escape-controls.ts'
 import { decodeRecord } from '../../../serde/decode-record.ts'
 import { isFramed } from '../../../serde/framing.ts'

@@ -1,6 +1,6 @@
 /** Runs a pull query on a table's store, wherever its partitions are, or on a stream's topic. */
 
-import type { Client } from '../../../client/client.ts'
+import type { Client } from '../../../client/index.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { pause } from '../../../runtime/waiting.ts'
 import { StoreUnavailableError } from '../../../streams/errors.ts'

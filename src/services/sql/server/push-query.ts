@@ -1,5 +1,5 @@
 /** Runs a push query: straight from its topic if it needs no state, and otherwise as an application of its own. */
-import type { Client } from '../../../client/client.ts'
+import type { Client } from '../../../client/index.ts'
 import { boundsOfKey, type Key, rowOfKey } from '../execution/keys.ts'
 import { baseOf, rowsAfterBase } from '../execution/rows.ts'
 import type { TopologyEnvironment } from '../execution/topology.ts'

@@ -1,6 +1,5 @@
 /** Reads a topic without a group, for the queries that need no state. */
-import type { Client } from '../../../client/client.ts'
-import type { ConsumerRecord } from '../../../client/consumer/consumer-record.ts'
+import type { Client, ConsumerRecord } from '../../../client/index.ts'
 import { RecordError } from '../../../streams/errors.ts'
 import { inputDecoder } from '../../../streams/tasks/input.ts'
 import type { Key } from '../execution/keys.ts'

@@ -1,6 +1,5 @@
 /** Runs statements and queries without a cluster, on the test driver of `sluice/streams`. Each record is processed to the end. */
-import type { Topic } from '../../../client/topic.ts'
-import type { RecordHeaders } from '../../../client/types.ts'
+import type { RecordHeaders, Topic } from '../../../client/index.ts'
 import { TestDriver } from '../../../streams/test-driver.ts'
 import {
   applyCommand,

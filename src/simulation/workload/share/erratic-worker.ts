@@ -2,8 +2,8 @@
  * A share consumer that speaks the protocol itself, so that it knows when each lock began. It accepts, releases,
  * rejects and renews at random, outstays its locks, and drops its connection. Any failure starts a new member.
  */
-import { ClientError } from '../../../client/client-error.ts'
-import type { Cluster, Lane } from '../../../client/cluster.ts'
+import { ClientError } from '../../../client/index.ts'
+import type { Cluster, Lane } from '../../../client/internal.ts'
 import { acknowledgeType } from '../../../coordination/share/partition/acknowledgements.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { shareAcknowledge } from '../../../protocol/messages/share-acknowledge.ts'

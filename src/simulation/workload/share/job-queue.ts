@@ -5,14 +5,18 @@
  * partitions. The workers need no assignment, so all of them can compete for one partition.
  */
 
-import { Admin } from '../../../client/admin/admin.ts'
-import { ONCE } from '../../../client/admin/batch.ts'
-import { alterConfigs } from '../../../client/admin/configs.ts'
-import { brokerError, ClientError } from '../../../client/client-error.ts'
-import type { Cluster } from '../../../client/cluster.ts'
-import { Consumer } from '../../../client/consumer/consumer.ts'
-import { LATEST, lookUpOffset } from '../../../client/consumer/list-offsets.ts'
-import { Producer } from '../../../client/producer/producer.ts'
+import { ClientError } from '../../../client/index.ts'
+import {
+  Admin,
+  alterConfigs,
+  brokerError,
+  type Cluster,
+  Consumer,
+  LATEST,
+  lookUpOffset,
+  ONCE,
+  Producer,
+} from '../../../client/internal.ts'
 import { readShareGroupStateSummary } from '../../../protocol/messages/read-share-group-state-summary.ts'
 import { shareGroupHeartbeat } from '../../../protocol/messages/share-group-heartbeat.ts'
 import type { SeededRandom } from '../../seeded-random.ts'

@@ -1,7 +1,7 @@
 /** A read_committed consumer that records everything it reads. */
-import type { Cluster } from '../../../client/cluster.ts'
-import { Consumer } from '../../../client/consumer/consumer.ts'
-import type { PartitionOffset } from '../../../client/types.ts'
+
+import type { PartitionOffset } from '../../../client/index.ts'
+import { type Cluster, Consumer } from '../../../client/internal.ts'
 import type { CommittedRead, TransactionHistory } from '../../transaction-history.ts'
 import { labelOf } from '../numbered-producer.ts'
 

@@ -1,10 +1,6 @@
 /** Waits for the last transactions to end, drains the pipeline, and records the final state of the transactions. */
-import { ClientError } from '../../../client/client-error.ts'
-import type { Cluster } from '../../../client/cluster.ts'
-import { LATEST, lookUpOffset } from '../../../client/consumer/list-offsets.ts'
-import { decodeRecordSet } from '../../../client/consumer/record-set.ts'
-import { Producer } from '../../../client/producer/producer.ts'
-import type { PartitionOffset } from '../../../client/types.ts'
+import { ClientError, type PartitionOffset } from '../../../client/index.ts'
+import { type Cluster, decodeRecordSet, LATEST, lookUpOffset, Producer } from '../../../client/internal.ts'
 import {
   BATCH_HEADER_BYTES,
   batchSizeBytes,

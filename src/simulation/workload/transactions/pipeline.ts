@@ -5,11 +5,9 @@
  * A process either owns fixed partitions, and its transactional id fences its predecessors, or it joins the group,
  * and the generation fences the previous owners of its partitions (KIP-447).
  */
-import type { Cluster } from '../../../client/cluster.ts'
-import { committedOffsets } from '../../../client/group/offsets.ts'
-import type { ProducerOptions } from '../../../client/producer/producer.ts'
-import type { ConsumerGroup } from '../../../client/producer/transaction-requests.ts'
-import type { PartitionOffset } from '../../../client/types.ts'
+
+import type { PartitionOffset, ProducerOptions } from '../../../client/index.ts'
+import { type Cluster, type ConsumerGroup, committedOffsets } from '../../../client/internal.ts'
 import { outputLabel, type TransactionHistory } from '../../transaction-history.ts'
 import { ManualMember } from '../manual-member.ts'
 import { LEDGER, OUTPUTS } from '../topics.ts'

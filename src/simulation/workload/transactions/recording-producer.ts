@@ -1,8 +1,11 @@
 /** A transactional producer that records every operation and its result in the history. */
-import { AbortableTransactionError, ClientError } from '../../../client/client-error.ts'
-import type { Cluster } from '../../../client/cluster.ts'
-import { Producer, type ProducerOptions, type Transaction } from '../../../client/producer/producer.ts'
-import { type ConsumerGroup, TransactionRequests } from '../../../client/producer/transaction-requests.ts'
+import {
+  AbortableTransactionError,
+  ClientError,
+  type ProducerOptions,
+  type Transaction,
+} from '../../../client/index.ts'
+import { type Cluster, type ConsumerGroup, Producer, TransactionRequests } from '../../../client/internal.ts'
 import type {
   RecordedTransaction,
   TransactionalWrite,

@@ -5,8 +5,8 @@
  * replaced process continues as a zombie until the broker fences it. At the end all processes are killed, which
  * leaves their transactions to the timeout.
  */
-import { ClientError } from '../../../client/client-error.ts'
-import type { Cluster } from '../../../client/cluster.ts'
+import { ClientError } from '../../../client/index.ts'
+import type { Cluster } from '../../../client/internal.ts'
 import type { SeededRandom } from '../../seeded-random.ts'
 import type { ClientProcess } from '../../simulation.ts'
 import type { ConsumerWorld } from '../group-consumer.ts'

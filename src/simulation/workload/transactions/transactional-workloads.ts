@@ -1,8 +1,6 @@
 /** Builds the transactional workloads of one seed: writers and pipelines on both protocols, and their observers. */
-import { ClientError } from '../../../client/client-error.ts'
-import type { Cluster } from '../../../client/cluster.ts'
-import { LATEST, lookUpOffset } from '../../../client/consumer/list-offsets.ts'
-import type { ProducerOptions } from '../../../client/producer/producer.ts'
+import { ClientError, type ProducerOptions } from '../../../client/index.ts'
+import { type Cluster, LATEST, lookUpOffset } from '../../../client/internal.ts'
 import type { History } from '../../history.ts'
 import type { Simulation } from '../../simulation.ts'
 import { TAIL_READER } from '../../transaction-history.ts'

@@ -2,8 +2,9 @@
  * A process that writes transactions to several partitions, one of them compacted. A transaction may read before
  * it ends, and it commits, aborts or outlasts its timeout.
  */
-import { LATEST, lookUpOffset } from '../../../client/consumer/list-offsets.ts'
-import type { ProducerOptions } from '../../../client/producer/producer.ts'
+
+import type { ProducerOptions } from '../../../client/index.ts'
+import { LATEST, lookUpOffset } from '../../../client/internal.ts'
 import type { SeededRandom } from '../../seeded-random.ts'
 import type { RecordedTransaction, TransactionHistory } from '../../transaction-history.ts'
 import { BALANCES, LEDGER, LEDGER_PARTITIONS } from '../topics.ts'

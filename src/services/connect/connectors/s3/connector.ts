@@ -1,5 +1,5 @@
 /** The S3 sink. Records wait in memory and in temporary files, and objects are uploaded one at a time. */
-import { partitionName } from '../../../../client/group/partitions.ts'
+import { partitionName } from '../../../../client/internal.ts'
 import {
   DataError,
   defineSink,

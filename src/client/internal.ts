@@ -1,0 +1,94 @@
+/** What the CLI, Streams, the services and the simulator need of the client beyond `index.ts`. It is not public. */
+
+export { abortable, sharedAbortController } from './abort.ts'
+export { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from './admin/acl-names.ts'
+export { createBindings, deleteBindings, listAcls, readAuthorizerConfigs } from './admin/acls.ts'
+export { Admin } from './admin/admin.ts'
+export { callBalancer } from './admin/balancer.ts'
+export { byTopicAndPartition, existingOnly, numberOrNull, ONCE } from './admin/batch.ts'
+export {
+  alterReassignments,
+  describeBrokers,
+  isCordoned,
+  listReassignments,
+  logDirectories,
+  quorumOf,
+  requestElections,
+  unfinished,
+} from './admin/cluster.ts'
+export {
+  alterConfigs,
+  type ConfigChange,
+  type ConfigEntry,
+  changeConfigs,
+  type ResourceKind,
+} from './admin/configs.ts'
+export type { Explanation, Finding } from './admin/explain/explanation.ts'
+export { explainGroup } from './admin/explain/group.ts'
+export { explainTopic } from './admin/explain/partitions.ts'
+export { describeFeatures, upgradeFeatures } from './admin/features.ts'
+export { endOffsets } from './admin/group-offsets.ts'
+export { GROUP_TYPES } from './admin/group-types/group-details.ts'
+export { alterPositions, type GroupPosition, lagOf, listPositions } from './admin/group-types/positions.ts'
+export { describeGroup, type GroupDescription, groupTypeOf, listAllGroups } from './admin/groups.ts'
+export { clusterHealth, healthProblems } from './admin/health.ts'
+export { addNode, cordon, drainPlan, removeNode, replicationFactorPlan } from './admin/node-changes.ts'
+export { deleteRecords, type ListOffsetsOptions, listOffsets } from './admin/offsets.ts'
+export { alterQuotas, listQuotas } from './admin/quotas.ts'
+export { formatReassignments, parseReassignments } from './admin/reassignment-file.ts'
+export {
+  type PartitionMove,
+  type PlacedPartition,
+  placesOf,
+  planMoves,
+  TooFewBrokers,
+} from './admin/reassignment-plan.ts'
+export { createToken, describeTokens, expireToken, renewToken } from './admin/tokens.ts'
+export {
+  createTopics,
+  describePartitions,
+  describeTopics,
+  type PartitionDescription,
+  type TopicLayout,
+} from './admin/topics.ts'
+export { abortTransaction, findHangingTransactions, listAllTransactions } from './admin/transactions.ts'
+export { describeUsage } from './admin/usage.ts'
+export { describeUsers, nameOfMechanism, setCredentials, type UserCredential } from './admin/users.ts'
+export { brokerError, isLoginRefused } from './client-error.ts'
+export { clusterOptionsOf } from './client-options.ts'
+export { type ClientWorld, Cluster, type ClusterOptions, type Lane, type TopicMetadata } from './cluster.ts'
+export { Consumer } from './consumer/consumer.ts'
+export { EARLIEST, LATEST, lookUpOffset } from './consumer/list-offsets.ts'
+export { decodeRecordSet, type Position } from './consumer/record-set.ts'
+export {
+  ClassicMember,
+  type Generation,
+  isFenced,
+  isRebalancing,
+  type JoinedGroup,
+  type JoinProtocol,
+} from './group/classic-member.ts'
+export { ClassicMembership } from './group/classic-membership.ts'
+export { Condition, isRetriableError } from './group/condition.ts'
+export {
+  assignPartitions,
+  CONSUMER_PROTOCOL_TYPE,
+  decodeAssignment,
+  decodeSubscriptions,
+  encodeSubscription,
+} from './group/consumer-protocol.ts'
+export { isMembershipError } from './group/membership.ts'
+export { commitOffsets, committedOffsets } from './group/offsets.ts'
+export { byTopic, partitionName, without } from './group/partitions.ts'
+export { optionRemedies, type Remedies } from './network/remedies.ts'
+export { createNodeClientWorld } from './node-world.ts'
+export { checkOptions, invalidOption, requireOptions } from './options.ts'
+export { FAILURE_HEADERS, failedRecord } from './processing/failed-records.ts'
+export { isTransient } from './processing/lifetime.ts'
+export { partitionOfKey, roundRobinPartitioner } from './producer/partitioner.ts'
+export { Producer } from './producer/producer.ts'
+export {
+  type ConsumerGroup,
+  type TransactionProtocol,
+  TransactionRequests,
+} from './producer/transaction-requests.ts'
