@@ -4,6 +4,7 @@
  * `retriable` means that the same call may succeed later. A code is Kafka's error name if it came from a
  * broker, and one of the client's own codes otherwise.
  */
+import type { Blame } from '../common/failures.ts'
 import { type ErrorName, errorName, isRetriable } from '../protocol/errors.ts'
 
 export type ClientErrorCode =
@@ -19,6 +20,14 @@ export type ClientErrorCode =
   | 'PROCESSING_FAILED'
   | 'CLOSED'
 
+/** The errors with which a broker or the producer refuses a record for its size or content. */
+const RECORD_REFUSALS: ReadonlySet<ClientErrorCode> = new Set([
+  'INVALID_RECORD',
+  'INVALID_TIMESTAMP',
+  'MESSAGE_TOO_LARGE',
+  'RECORD_LIST_TOO_LARGE',
+])
+
 export class ClientError extends Error {
   readonly code: ClientErrorCode
   /** The same call may succeed later. The client has already retried it for as long as its options allow. */
@@ -33,6 +42,13 @@ export class ClientError extends Error {
     this.name = 'ClientError'
     this.code = code
     this.retriable = retriable
+  }
+
+  /** What is at fault. Undefined if only the `cause` can tell, as for an aborted transaction or a serializer's error. */
+  get blame(): Blame | undefined {
+    if (this.retriable) return 'transient'
+    if (RECORD_REFUSALS.has(this.code)) return this.cause === undefined ? 'record' : undefined
+    return this.cause instanceof ClientError ? undefined : 'setup'
   }
 }
 

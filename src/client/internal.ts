@@ -85,6 +85,7 @@ export { createNodeClientWorld } from './node-world.ts'
 export { checkOptions, invalidOption, requireOptions } from './options.ts'
 export { FAILURE_HEADERS, failedRecord } from './processing/failed-records.ts'
 export { isTransient } from './processing/lifetime.ts'
+export { type Refusal, refusalsIn } from './producer/delivery-error.ts'
 export { partitionOfKey, roundRobinPartitioner } from './producer/partitioner.ts'
 export { Producer } from './producer/producer.ts'
 export {

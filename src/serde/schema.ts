@@ -1,4 +1,5 @@
 /** What the three schema formats have in common. The registry and the serializers use a schema only through this. */
+import type { Blame } from '../common/failures.ts'
 import type { Declarations } from './declarations.ts'
 
 export const SCHEMA_TYPES = ['AVRO', 'JSON', 'PROTOBUF'] as const
@@ -89,9 +90,17 @@ export type SchemaParser = (
 
 export class InvalidSchemaError extends Error {
   override readonly name = 'InvalidSchemaError'
+
+  get blame(): Blame {
+    return 'setup'
+  }
 }
 
 /** A value does not match its schema, or a payload cannot be decoded. */
 export class SerdeError extends Error {
   override readonly name = 'SerdeError'
+
+  get blame(): Blame {
+    return 'record'
+  }
 }

@@ -161,7 +161,9 @@ export class BrokerChannel {
       else {
         const details = result.recordErrors.flatMap((error) => error.batchIndexErrorMessage ?? [])
         const message = details.length > 0 ? details.join('; ') : result.errorMessage
-        this.#onFailed(each, brokerError(result.errorCode, queue.name, message), result.currentLeader)
+        const error = brokerError(result.errorCode, queue.name, message)
+        if (error.blame === 'record') queue.onAttemptFailed(batch, error, result.recordErrors.length > 0)
+        else this.#onFailed(each, error, result.currentLeader)
       }
     }
   }

@@ -1,11 +1,13 @@
 /** The error of a send that the producer accepted but could not complete. */
 import { messageOf } from '../../common/errors.ts'
-import { ClientError } from '../client-error.ts'
+import { AbortableTransactionError, ClientError } from '../client-error.ts'
 import type { RecordMetadata } from './records.ts'
 
 export class DeliveryError extends ClientError {
   /** If false, the record is not in the log and never will be, so sending it again cannot duplicate it. */
   readonly mayHaveBeenWritten: boolean
+  /** This very record was refused, for its size or content. False if it only shared a call or a transaction with one. */
+  readonly isRefused: boolean
   /** For an array of records: the result of each, in order. */
   readonly results: readonly (RecordMetadata | DeliveryError)[] | undefined
 
@@ -13,12 +15,42 @@ export class DeliveryError extends ClientError {
     { code, message, retriable, cause }: ClientError,
     mayHaveBeenWritten: boolean,
     results?: readonly (RecordMetadata | DeliveryError)[],
+    recordCount = results?.length ?? 1,
   ) {
     super(code, message, retriable, cause === undefined ? undefined : { cause })
     this.name = 'DeliveryError'
     this.mayHaveBeenWritten = mayHaveBeenWritten
+    this.isRefused = recordCount === 1 && this.blame === 'record'
     this.results = results
   }
+}
+
+/** How a transaction's `send` fails if it holds a refused record. Other sends get the error that aborted the transaction. */
+export class RefusedSendError extends AbortableTransactionError {
+  declare readonly cause: DeliveryError
+}
+
+export interface Refusal {
+  /** Among the records of the `send` call. */
+  readonly index: number
+  readonly error: DeliveryError
+}
+
+/** Finds the refused records in the error of a `send` call, in a transaction or outside. */
+export function refusalsIn(thrown: unknown): Refusal[] {
+  const failure = thrown instanceof RefusedSendError ? thrown.cause : thrown
+  if (!(failure instanceof DeliveryError)) return []
+  return (failure.results ?? [failure]).flatMap((error, index) =>
+    error instanceof DeliveryError && error.isRefused ? [{ index, error }] : [],
+  )
+}
+
+/** The error of an array of which no record was sent, because the one at `index` is invalid. */
+export function invalidAmong(count: number, index: number, invalid: ClientError): DeliveryError {
+  const unsent = new DeliveryError(invalid, false, undefined, count)
+  const results = new Array<DeliveryError>(count).fill(unsent)
+  results[index] = new DeliveryError(invalid, false)
+  return new DeliveryError(invalid, false, results)
 }
 
 /** `lastError` is the retriable error that kept the record from being delivered, if there was one. */

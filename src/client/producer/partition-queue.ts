@@ -44,6 +44,10 @@ const REFUSALS: ReadonlySet<ClientErrorCode> = new Set([
   'UNSUPPORTED_COMPRESSION_TYPE',
 ])
 
+function isTooLarge(code: ClientErrorCode): boolean {
+  return code === 'MESSAGE_TOO_LARGE' || code === 'RECORD_LIST_TOO_LARGE'
+}
+
 export class PartitionQueue {
   readonly topic: string
   readonly partition: number
@@ -135,7 +139,8 @@ export class PartitionQueue {
     batch.complete(baseOffset, logAppendTimeMs)
   }
 
-  onAttemptFailed(batch: ProducerBatch, error: ClientError): void {
+  /** `namesRecords` says that the broker blames certain records of the batch (KIP-467). */
+  onAttemptFailed(batch: ProducerBatch, error: ClientError, namesRecords = false): void {
     this.#inFlight--
     this.#mayPipeline = false
     if (batch.state === 'settled') return
@@ -144,8 +149,7 @@ export class PartitionQueue {
     const { code } = error
     if (code === 'OUT_OF_ORDER_SEQUENCE_NUMBER' || code === 'UNKNOWN_PRODUCER_ID')
       this.#onSequenceRejected(batch, error)
-    else if ((code === 'MESSAGE_TOO_LARGE' || code === 'RECORD_LIST_TOO_LARGE') && batch.encoder.count > 1)
-      this.#split(batch)
+    else if ((namesRecords || isTooLarge(code)) && batch.encoder.count > 1) this.#split(batch, code)
     else if (error.retriable) this.#retry(batch, error)
     else this.#fail(batch, error)
   }
@@ -253,13 +257,15 @@ export class PartitionQueue {
     if (isOwnFailure) this.#retry(batch, error)
   }
 
-  #split(batch: ProducerBatch): void {
+  /** A broker refuses a whole batch for one record. Halving it isolates that record, so that the others are delivered. */
+  #split(batch: ProducerBatch, code: ClientErrorCode): void {
     const halves = batch.split()
     this.batches.splice(this.batches.indexOf(batch), 1, ...halves)
     for (const half of halves) this.#context.batchedBytes += half.bufferedBytes
     this.#context.batchedBytes -= batch.bufferedBytes
     // The topic's limit may have been lowered after an earlier attempt appended the whole batch.
     if (batch.mayHaveBeenWritten && this.#sequenceState !== 'rejected') this.#sequenceState = 'unknown'
+    if (!isTooLarge(code)) return
     // One oversized record says nothing about the limit, so it must not shrink later batches to nothing.
     if (halves.every(({ encoder }) => encoder.sizeBytes > batch.encoder.sizeBytes / 4))
       this.#batchBytes = Math.min(this.#batchBytes, batch.encoder.sizeBytes >> 1)

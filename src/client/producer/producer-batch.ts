@@ -107,7 +107,8 @@ export class ProducerBatch {
   }
 
   fail(cause: ClientError): DeliveryError {
-    const error = new DeliveryError(cause, this.mayHaveBeenWritten || this.state === 'in-flight')
+    const mayHaveBeenWritten = this.mayHaveBeenWritten || this.state === 'in-flight'
+    const error = new DeliveryError(cause, mayHaveBeenWritten, undefined, this.encoder.count)
     this.state = 'settled'
     this.receipt.settle({
       first: this.#first,

@@ -13,7 +13,7 @@ import type { Cluster } from '../cluster.ts'
 import { invalidOption } from '../options.ts'
 import type { Topic } from '../topic.ts'
 import { BufferPool } from './buffer-pool.ts'
-import { DeliveryError, toClientError } from './delivery-error.ts'
+import { DeliveryError, invalidAmong, toClientError } from './delivery-error.ts'
 import { IdempotentEpochs } from './idempotent-epochs.ts'
 import type { ProducerContext } from './producer-context.ts'
 import { type ProducerConfig, type ProducerOptions, producerConfig } from './producer-options.ts'
@@ -232,7 +232,10 @@ export class Producer {
       const nowMs = this.#cluster.world.clock.wallMs()
       if (Array.isArray(records)) {
         if (records.length === 0) return Promise.resolve([])
-        const send = accumulator.enqueue(serializeAll(topic, records, nowMs), records.length)
+        const serialized = serializeAll(topic, records, nowMs, (index, error) =>
+          invalidAmong(records.length, index, toClientError(error, 'cannot send')),
+        )
+        const send = accumulator.enqueue(serialized, records.length)
         return this.#settled(accumulator, send, signal).then(() => send.results())
       }
       const record = serialize(topic, records as AnyRecord, nowMs)
@@ -240,6 +243,7 @@ export class Producer {
         return this.#sendLater(accumulator, record, signal)
       return abortable(accumulator.append(record, null).promiseOfLast(), signal)
     } catch (error) {
+      if (error instanceof DeliveryError) return Promise.reject(error)
       return Promise.reject(new DeliveryError(toClientError(error, 'cannot send'), false))
     }
   }

@@ -182,11 +182,12 @@ export function serialize(
   return Promise.all([key, value]).then((bytes) => assemble(name, record, bytes[0], bytes[1], nowMs))
 }
 
-/** Fails as a whole if any record is invalid. */
+/** Fails as a whole if any record is invalid, with the error from `onInvalid` unless a serializer rejects later. */
 export function serializeAll(
   topic: AnyTopic,
   records: readonly AnyRecord[],
   nowMs: number,
+  onInvalid: (index: number, error: unknown) => Error,
 ): SerializedRecord[] | Promise<SerializedRecord[]> {
   const results: ReturnType<typeof serialize>[] = []
   let isAsync = false
@@ -198,7 +199,7 @@ export function serializeAll(
     }
   } catch (error) {
     results.forEach(abandon)
-    throw error
+    throw onInvalid(results.length, error)
   }
   return isAsync ? Promise.all(results) : (results as SerializedRecord[])
 }

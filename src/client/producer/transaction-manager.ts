@@ -18,7 +18,7 @@ import {
 } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { OffsetToCommit, TopicPartition } from '../types.ts'
-import { toClientError } from './delivery-error.ts'
+import { RefusedSendError, refusalsIn, toClientError } from './delivery-error.ts'
 import type { EpochSource } from './producer-context.ts'
 import type { ProducerConfig } from './producer-options.ts'
 import type { Sender } from './sender.ts'
@@ -296,7 +296,9 @@ export class TransactionManager implements EpochSource {
       transaction.failure = new AbortableTransactionError(cause)
       this.#sender.failWhere((batch) => batch.state !== 'in-flight', transaction.failure)
     }
-    return this.#fatalError ?? (error === cause ? transaction.failure : error)
+    if (this.#fatalError !== null) return this.#fatalError
+    if (refusalsIn(error).length > 0) return new RefusedSendError(cause)
+    return error === cause ? transaction.failure : error
   }
 
   /** Makes the producer unusable, unless the error is retriable. Returns the error for the caller. */

@@ -44,7 +44,7 @@ export class WaitingSend {
   }
 
   failRest(error: ClientError): void {
-    const receipt = Receipt.failed(new DeliveryError(error, false))
+    const receipt = Receipt.failed(new DeliveryError(error, false, undefined, this.count - this.placed))
     while (this.placed < this.count) this.place(receipt)
   }
 

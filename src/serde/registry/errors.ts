@@ -1,5 +1,7 @@
 /** The errors of a schema registry. */
 
+import type { Blame } from '../../common/failures.ts'
+
 /** Confluent's `error_code` values that callers commonly handle. */
 export const REGISTRY_ERROR_CODES = {
   subjectNotFound: 40401,
@@ -31,5 +33,11 @@ export class RegistryError extends Error {
   /** Whether the same request may succeed later. */
   get retriable(): boolean {
     return this.status === null || this.status >= 500 || this.status === 408 || this.status === 429
+  }
+
+  /** Only an unknown schema id is a record's fault. A refused login or a proxy's error page would fail every record. */
+  get blame(): Blame {
+    if (this.retriable) return 'transient'
+    return this.errorCode === REGISTRY_ERROR_CODES.schemaNotFound ? 'record' : 'setup'
   }
 }

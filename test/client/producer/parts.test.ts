@@ -86,7 +86,9 @@ describe('a record', () => {
     expect(() => serialize(topic, { key: 1, value: 0.5 }, 0)).toThrow(
       'has a value that cannot be serialized: 0.5 is not an integer',
     )
-    expect(() => serializeAll(topic, [{ key: 1, value: 1 }, {}], 0)).toThrow('has no value')
+    expect(() => serializeAll(topic, [{ key: 1, value: 1 }, {}], 0, (_, error) => error)).toThrow(
+      'has no value',
+    )
     await expect(serializeAll(topic, [{ key: 1, value: 1 }, { value: 1 }], 0)).rejects.toThrow(
       'has a key that cannot be serialized: late',
     )
