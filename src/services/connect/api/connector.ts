@@ -65,11 +65,20 @@ export interface TaskContext extends PluginContext {
   readonly taskId: number
   /** Exports `sluice_connect_NAME` with the labels `connector` and `task`, until the task stops. */
   setGauge(name: string, help: string, value: number, labels?: Properties): void
+  /** Shows a lasting problem that stops nothing in the status, the log and a metric. Null withdraws the one about `subject`. */
+  setWarning(subject: string, message: string | null): void
+  /** Returns the result of `work`. If that takes long, the status says that the task is waiting for `what`. */
+  watch<Result>(what: string, work: Promise<Result>): Promise<Result>
 }
 
 export interface SourceTaskContext extends TaskContext, OffsetReader {
   /** Records and their offsets commit in one transaction. */
   readonly isExactlyOnce: boolean
+  /**
+   * Reports that the task has stopped reading one source partition, such as a table that it may not read, and continues with the
+   * others. The status is FAILED until the task is restarted.
+   */
+  halt(partition: SourcePartition, error: Error): void
 }
 
 export interface SourceTask {
@@ -94,6 +103,11 @@ export interface SourceTask {
     records: readonly SourceRecord[],
     results: readonly (RecordMetadata | null)[],
   ): Awaitable<void>
+  /**
+   * The worker has stopped a source partition before a record that failed, and discards its later records. The task should stop
+   * reading it. Without this method, such a record stops the whole task.
+   */
+  onHalted?(partition: SourcePartition): void
   /** Called when the offsets of all acknowledged batches are stored. It may run while `poll` is pending. */
   onOffsetsCommitted?(): Awaitable<void>
   /** Called last, also after a failure. */
@@ -108,6 +122,12 @@ export interface SinkTaskContext extends TaskContext {
    * succeeded. Unless errors are tolerated, it throws, which fails the task.
    */
   reportError(record: SinkRecord, error: Error): void
+  /**
+   * Like `reportError`, but a failure stops only the record's partition. A DataError is skipped if errors are tolerated. Otherwise,
+   * and for any other error, the partition halts: the task must not write its records from this one on, and receives no more.
+   * Earlier records are still flushed and committed. A transient error is thrown, so that `put` is repeated.
+   */
+  handleFailure(record: Pick<SinkRecord, 'original'>, error: Error): 'skipped' | 'halted'
   /** Consumes an assigned partition from `offset`, for a sink that keeps its own offsets. Usually called in `open`. */
   seek(position: PartitionOffset): void
   pause(partitions: readonly TopicPartition[]): void

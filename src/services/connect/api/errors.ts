@@ -1,4 +1,5 @@
 /** The errors with which a plugin tells the worker how to react. Any other error fails the task. */
+import { type Blame, blameOf } from '../../../common/failures.ts'
 
 /** The same call may succeed later. The worker retries it with back-off, or restarts the task. */
 export class RetriableError extends Error {
@@ -18,14 +19,13 @@ export class ConfigError extends Error {
     super(`${key}: ${reason}`)
     this.key = key
   }
+
+  get blame(): Blame {
+    return 'setup'
+  }
 }
 
-const NETWORK_CODES =
-  /^(ECONN(REFUSED|RESET|ABORTED)|ETIMEDOUT|EPIPE|E(HOST|NET)UNREACH|EAI_AGAIN|ENOSPC|EMFILE)$/
-
-/** Goes by name, because a plugin may have its own copy of this package. */
+/** True for a RetriableError, a timeout or a network error, also as the cause of another error. */
 export function isRetriable(error: unknown): boolean {
-  if (!(error instanceof Error)) return false
-  const { retriable, code } = error as { retriable?: unknown; code?: unknown }
-  return error.name === 'RetriableError' || retriable === true || NETWORK_CODES.test(String(code))
+  return blameOf(error) === 'transient'
 }

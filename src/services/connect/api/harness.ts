@@ -2,6 +2,8 @@
 
 import { resolve } from 'node:path'
 import type { Client, PartitionOffset, TopicPartition } from '../../../client/index.ts'
+import { partitionName } from '../../../client/internal.ts'
+import { blameOf } from '../../../common/failures.ts'
 import { type Log, silentLog } from '../../../runtime/log.ts'
 import { createNodeClock } from '../../../runtime/node/clock.ts'
 import { nodeHttpClient } from '../../../runtime/node/http/client.ts'
@@ -11,6 +13,7 @@ import type {
   OffsetReader,
   PluginWorld,
   SinkConnector,
+  SinkTaskContext,
   SourceConnector,
   TaskContext,
 } from './connector.ts'
@@ -18,6 +21,7 @@ import {
   type ConnectRecord,
   type SinkRecord,
   type SourceOffset,
+  type SourcePartition,
   type SourceRecord,
   sourcePartitionKey,
 } from './records.ts'
@@ -33,6 +37,8 @@ export interface HarnessOptions extends Partial<PluginWorld> {
 interface Harness extends AsyncDisposable {
   /** What the connector returned. */
   readonly taskConfigs: readonly Properties[]
+  /** The task's current warnings, by subject. */
+  readonly warnings: ReadonlyMap<string, string>
   /** Does not flush or commit, so a new harness continues as after a crash. */
   stop(): Promise<void>
 }
@@ -40,6 +46,8 @@ interface Harness extends AsyncDisposable {
 export interface SourceHarness extends Harness {
   /** Pass it to the next harness to test a restart. */
   readonly offsets: Map<string, SourceOffset>
+  /** What the task passed to `context.halt`. */
+  readonly halts: readonly { readonly partition: SourcePartition; readonly error: Error }[]
   /** Polls once, acknowledges the records and stores their offsets. */
   poll(): Promise<readonly SourceRecord[]>
   /** Polls until there are at least `count` records. */
@@ -48,11 +56,15 @@ export interface SourceHarness extends Harness {
 
 export interface SinkHarness extends Harness {
   readonly errors: readonly { readonly record: SinkRecord; readonly error: Error }[]
+  /** The records at which `context.handleFailure` halted a partition. Its later records are not delivered. */
+  readonly halts: readonly { readonly record: Pick<SinkRecord, 'original'>; readonly error: Error }[]
   readonly seeks: readonly PartitionOffset[]
   /** What the task passed to `context.commit`, by `TOPIC-PARTITION`. Pass it to the next harness to test a restart. */
   readonly committed: Map<string, PartitionOffset>
   /** Opens new partitions first. The defaults are topic `test`, partition 0 and the next offset. */
-  put(records: readonly (Partial<ConnectRecord> & { readonly offset?: number })[]): Promise<void>
+  put(
+    records: readonly (Partial<ConnectRecord> & { readonly offset?: number; readonly topicId?: string })[],
+  ): Promise<void>
   /** Returns the offsets that the worker would commit. */
   commit(isClosing?: boolean): Promise<readonly PartitionOffset[]>
   close(partitions: readonly TopicPartition[]): Promise<void>
@@ -67,6 +79,7 @@ async function prepare<Config>(
 ) {
   const { clock = createNodeClock({ keepsAlive: true }), http = nodeHttpClient } = options
   const stopping = new AbortController()
+  const warnings = new Map<string, string>()
   const contextOf = (own: Properties): TaskContext & OffsetReader => ({
     ...reader,
     clock,
@@ -82,6 +95,9 @@ async function prepare<Config>(
     },
     resolvePath: async (path) => resolve(path),
     setGauge() {},
+    setWarning: (subject, message) =>
+      void (message === null ? warnings.delete(subject) : warnings.set(subject, message)),
+    watch: (_, work) => work,
   })
   const instance = await connector.start?.(
     parseConfig(connector.config, properties),
@@ -100,7 +116,7 @@ async function prepare<Config>(
         await task.stop?.()
         await instance?.stop?.()
       })())
-    return { taskConfigs, stop, [Symbol.asyncDispose]: stop }
+    return { taskConfigs, warnings, stop, [Symbol.asyncDispose]: stop }
   }
   return { config: parseConfig(connector.config, merged, () => true), context: contextOf(merged), lifecycle }
 }
@@ -115,7 +131,9 @@ export async function testSource<Config>(
     readOffset: async (partition) => offsets.get(sourcePartitionKey(partition)) ?? null,
     readOffsets: async (partitions) => partitions.map((one) => offsets.get(sourcePartitionKey(one)) ?? null),
   })
-  const task = await connector.startTask(config, Object.assign(context, { isExactlyOnce: false }))
+  const halts: SourceHarness['halts'][number][] = []
+  const halt = (partition: SourcePartition, error: Error): void => void halts.push({ partition, error })
+  const task = await connector.startTask(config, Object.assign(context, { isExactlyOnce: false, halt }))
   let nextOffset = 0
   const poll = async (): Promise<readonly SourceRecord[]> => {
     const records = await task.poll()
@@ -139,7 +157,56 @@ export async function testSource<Config>(
     while (records.length < count && !context.signal.aborted) records = records.concat(await poll())
     return records
   }
-  return { ...lifecycle(task), offsets, poll, take }
+  return { ...lifecycle(task), offsets, halts, poll, take }
+}
+
+/** What a sink task's context records. */
+class SinkEffects {
+  readonly errors: SinkHarness['errors'][number][] = []
+  readonly halts: SinkHarness['halts'][number][] = []
+  readonly seeks: PartitionOffset[] = []
+  readonly positions = new Map<string, PartitionOffset>()
+
+  /** The offset before which a partition has halted. */
+  limitOf(partition: TopicPartition): number {
+    const halted = this.halts
+      .map(({ record }) => record.original)
+      .filter((one) => partitionName(one) === partitionName(partition))
+    return Math.min(...halted.map(({ offset }) => offset))
+  }
+
+  contextOf(
+    toleratesErrors: boolean,
+    committed: Map<string, PartitionOffset>,
+  ): Omit<SinkTaskContext, keyof TaskContext> {
+    return {
+      toleratesErrors,
+      reportError: (record, error) => {
+        if (!toleratesErrors) throw error
+        this.errors.push({ record, error })
+      },
+      handleFailure: (record, error) => {
+        const blame = blameOf(error)
+        if (blame === 'transient') throw error
+        const isSkipped = blame === 'record' && toleratesErrors
+        if (isSkipped) this.errors.push({ record: record as SinkRecord, error })
+        else this.halts.push({ record, error })
+        return isSkipped ? 'skipped' : 'halted'
+      },
+      seek: (position) => {
+        this.seeks.push(position)
+        this.positions.set(partitionName(position), position)
+      },
+      pause() {},
+      resume() {},
+      requestCommit() {},
+      async commit(offsets) {
+        for (const offset of offsets) committed.set(partitionName(offset), offset)
+        return true
+      },
+      committed: async (partitions) => partitions.flatMap((one) => committed.get(partitionName(one)) ?? []),
+    }
+  }
 }
 
 export async function testSink<Config>(
@@ -153,34 +220,19 @@ export async function testSink<Config>(
     readOffset: async () => null,
     readOffsets: async (partitions) => partitions.map(() => null),
   })
-  const errors: SinkHarness['errors'][number][] = []
-  const seeks: PartitionOffset[] = []
-  const positions = new Map<string, PartitionOffset>()
-  const nameOf = ({ topic, partition }: TopicPartition): string => `${topic}-${partition}`
-  const sinkContext = Object.assign(context, {
-    toleratesErrors,
-    reportError(record: SinkRecord, error: Error) {
-      if (!toleratesErrors) throw error
-      errors.push({ record, error })
-    },
-    seek(position: PartitionOffset) {
-      seeks.push(position)
-      positions.set(nameOf(position), position)
-    },
-    pause() {},
-    resume() {},
-    requestCommit() {},
-    async commit(offsets: readonly PartitionOffset[]) {
-      for (const offset of offsets) committed.set(nameOf(offset), offset)
-      return true
-    },
-    committed: async (partitions: readonly TopicPartition[]) =>
-      partitions.flatMap((one) => committed.get(nameOf(one)) ?? []),
-  })
-  const task = await connector.startTask(config, sinkContext)
+  const effects = new SinkEffects()
+  const { errors, halts, seeks, positions } = effects
+  const task = await connector.startTask(
+    config,
+    Object.assign(context, effects.contextOf(toleratesErrors, committed)),
+  )
+  const capped = (offsets: Iterable<PartitionOffset>): PartitionOffset[] =>
+    [...offsets].map((one) => ({ ...one, offset: Math.min(one.offset, effects.limitOf(one)) }))
+
   return {
     ...lifecycle(task),
     errors,
+    halts,
     seeks,
     committed,
     async put(inputs) {
@@ -193,24 +245,26 @@ export async function testSink<Config>(
           key = null,
           value = null,
         } = input
-        const name = nameOf({ topic, partition })
+        const name = partitionName({ topic, partition })
         if (!positions.has(name)) await task.open?.([{ topic, partition }])
         const offset = input.offset ?? positions.get(name)?.offset ?? 0
         positions.set(name, { topic, partition, offset: offset + 1 })
+
         const place = { topic, partition, offset, timestampMs }
         const original = { ...place, leaderEpoch: -1, key: null, value: null, headers: [] }
-        const { keySchema = null, valueSchema = null, headers = [] } = input
-        records.push({ ...place, key, keySchema, value, valueSchema, headers, original })
+        const { keySchema = null, valueSchema = null, headers = [], topicId } = input
+        if (offset < effects.limitOf(place))
+          records.push({ ...place, topicId, key, keySchema, value, valueSchema, headers, original })
       }
       await task.put(records)
     },
     async commit(isClosing = false) {
-      if (task.preCommit) return await task.preCommit([...positions.values()], isClosing)
+      if (task.preCommit) return capped(await task.preCommit(capped(positions.values()), isClosing))
       await task.flush?.()
-      return [...positions.values()]
+      return capped(positions.values())
     },
     async close(partitions) {
-      for (const partition of partitions) positions.delete(nameOf(partition))
+      for (const partition of partitions) positions.delete(partitionName(partition))
       await task.close?.(partitions)
     },
   }

@@ -33,11 +33,18 @@ export interface SourceRecord extends ConnectRecord {
    * the last record of each source partition in a poll needs one.
    */
   readonly sourceOffset?: SourceOffset | undefined
+  /**
+   * Marks a row that cannot be read, in place of its record. Nothing is written for it, and a DataError follows `errors.tolerance`.
+   * The message says which row it is. `value` may hold its text for the dead letter topic.
+   */
+  readonly error?: Error | undefined
 }
 
 export interface SinkRecord extends ConnectRecord {
   readonly partition: number
   readonly offset: number
+  /** The id of `original.topic`, which changes when that is deleted and created again. Undefined if the broker has no ids. */
+  readonly topicId?: string | undefined
   readonly key: Data
   readonly keySchema: Schema | null
   readonly valueSchema: Schema | null

@@ -8,6 +8,7 @@ import {
   sharedAbortController,
 } from '../../../client/internal.ts'
 import { messageOf, reportedElsewhere } from '../../../common/errors.ts'
+import { blameOf } from '../../../common/failures.ts'
 import { nextTurn } from '../../../runtime/waiting.ts'
 import {
   type Awaitable,
@@ -82,6 +83,11 @@ export class SinkRunner {
       signal: this.#ended.signal,
       toleratesErrors: errors.toleratesErrors,
       reportError: ({ original }, error) => this.#deadLetters.report(original, step, error),
+      handleFailure: ({ original }, error) => {
+        if (blameOf(error) !== 'record') throw error
+        this.#deadLetters.report(original, step, error)
+        return 'skipped'
+      },
       seek: (position) => {
         this.#consumer.seek(position)
         this.#current.set(partitionName(position), position)

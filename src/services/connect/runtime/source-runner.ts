@@ -272,7 +272,11 @@ export async function runSource(plugin: SourceConnector, env: TaskEnvironment): 
     if (!env.isCurrent()) throw new RetriableError('The connector has newer task configs')
   }
 
-  const task = await plugin.startTask(config.config, { ...context, isExactlyOnce })
+  const task = await plugin.startTask(config.config, {
+    ...context,
+    isExactlyOnce,
+    halt: (_, error) => run.fail(error),
+  })
   run.onRunning()
   await new SourceRunner(env, task, producer).run().catch(run.fail)
 

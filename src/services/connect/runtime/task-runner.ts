@@ -52,7 +52,13 @@ export async function runTask(
     const environment: TaskEnvironment = {
       worker,
       config,
-      context: { ...context, taskId: task, setGauge: metrics.setGauge },
+      context: {
+        ...context,
+        taskId: task,
+        setGauge: metrics.setGauge,
+        setWarning: (_, message) => void (message && run.log.warn(message)),
+        watch: (_, work) => work,
+      },
       run,
       pipeline,
       errors: new ErrorPolicy(config.common, run, metrics, worker.world.clock),
