@@ -1,17 +1,15 @@
 /** Rolling upgrades to this checkout from the two releases that call themselves 0.1.0. Both are built from git history. */
-import { execFile, execFileSync } from 'node:child_process'
-import { mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
+import { execFile } from 'node:child_process'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import kafkajs, { type Admin, type Kafka } from 'kafkajs'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { BrokerCluster, type ClusterOptions } from '../cluster/support/broker-cluster.ts'
 import { PROGRAM } from '../cluster/support/broker-process.ts'
 import { kafkaOf, startConsumer } from '../cluster/support/kafkajs-client.ts'
+import { buildRelease, FIRST_RELEASE, SECOND_RELEASE } from '../support/releases.ts'
 
-const FIRST_RELEASE = 'e1ed427'
-const SECOND_RELEASE = '0710a407'
-const ROOT = resolve(import.meta.dirname, '../..')
 const TOPIC = 'orders'
 const PARTITIONS = [0, 1, 2]
 const WAIT = { timeout: 30_000, interval: 100 }
@@ -19,22 +17,9 @@ const TEST_MS = 180_000
 
 const releasesDirectory = mkdtempSync(join(tmpdir(), 'sluice-releases-'))
 
-function buildRelease(commit: string): void {
-  const directory = join(releasesDirectory, commit)
-  const archive = `${directory}.tar`
-  try {
-    execFileSync('git', ['archive', '--output', archive, commit], { cwd: ROOT, stdio: 'pipe' })
-  } catch (cause) {
-    const advice = 'Run this test in a git clone, after `git fetch --unshallow` if the clone is shallow.'
-    throw new Error(`Cannot read commit ${commit} (Sluice 0.1.0). ${advice}`, { cause })
-  }
-  mkdirSync(directory)
-  execFileSync('tar', ['xf', archive], { cwd: directory })
-  symlinkSync(join(ROOT, 'node_modules'), join(directory, 'node_modules'))
-  execFileSync('npm', ['run', '--silent', 'build'], { cwd: directory, stdio: 'pipe' })
-}
-
-beforeAll(() => [FIRST_RELEASE, SECOND_RELEASE].forEach(buildRelease), TEST_MS)
+beforeAll(() => {
+  for (const release of [FIRST_RELEASE, SECOND_RELEASE]) buildRelease(release, releasesDirectory)
+}, TEST_MS)
 
 afterAll(() => rmSync(releasesDirectory, { recursive: true, force: true }))
 

@@ -1,0 +1,28 @@
+/** Builds earlier releases from git history, for the tests of upgrades. */
+import { execFileSync } from 'node:child_process'
+import { mkdirSync, symlinkSync } from 'node:fs'
+import { join, resolve } from 'node:path'
+
+/** Both call themselves 0.1.0. Only the second has the services. */
+export const FIRST_RELEASE = 'e1ed427'
+export const SECOND_RELEASE = '0710a407'
+
+const ROOT = resolve(import.meta.dirname, '../..')
+
+/** Builds the release in `parent/COMMIT`, and returns that directory. It has `bin/sluice.js`, `dist` and `src`. */
+export function buildRelease(commit: string, parent: string): string {
+  const directory = join(parent, commit)
+  const archive = `${directory}.tar`
+  try {
+    execFileSync('git', ['archive', '--output', archive, commit], { cwd: ROOT, stdio: 'pipe' })
+  } catch (cause) {
+    const advice = 'Run this test in a git clone, after `git fetch --unshallow` if the clone is shallow.'
+    throw new Error(`Cannot read commit ${commit} (Sluice 0.1.0). ${advice}`, { cause })
+  }
+
+  mkdirSync(directory)
+  execFileSync('tar', ['xf', archive], { cwd: directory })
+  symlinkSync(join(ROOT, 'node_modules'), join(directory, 'node_modules'))
+  execFileSync('npm', ['run', '--silent', 'build'], { cwd: directory, stdio: 'pipe' })
+  return directory
+}
