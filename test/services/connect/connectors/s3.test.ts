@@ -416,9 +416,13 @@ describe('formats', () => {
     [schemas.boolean(), true, 'BOOLEAN', true],
     [schemas.bytes(), Buffer.from('a'), 'BYTE_ARRAY', 'a'],
     [schemas.string({ optional: true }), null, 'BYTE_ARRAY UTF8', null],
-    [schemas.decimal(1, { precision: 2 }), Decimal.from('1.5'), 'BYTE_ARRAY DECIMAL 2 1', 1.5],
-    [schemas.decimal(-2, { precision: 1 }), Decimal.from('5e2'), 'BYTE_ARRAY DECIMAL 3 0', 500],
-    [schemas.decimal(1), Decimal.from('1.5'), 'BYTE_ARRAY DECIMAL 38 1', 1.5],
+    [schemas.decimal(1, { precision: 2 }), Decimal.from('1.5'), 'INT32 DECIMAL 2 1', 1.5],
+    [schemas.decimal(-2, { precision: 1 }), Decimal.from('5e2'), 'INT32 DECIMAL 3 0', 500],
+    [schemas.decimal(1), Decimal.from('1.5'), 'FIXED_LEN_BYTE_ARRAY DECIMAL 38 1', 1.5],
+    [schemas.decimal(2, { precision: 9 }), Decimal.from('0.00'), 'INT32 DECIMAL 9 2', 0],
+    [schemas.decimal(2, { precision: 18 }), Decimal.from('0.00'), 'INT64 DECIMAL 18 2', 0],
+    [schemas.decimal(2, { precision: 76 }), Decimal.from('0.00'), 'FIXED_LEN_BYTE_ARRAY DECIMAL 76 2', 0],
+    [schemas.decimal(2, { precision: 77 }), Decimal.from('-1.5'), 'BYTE_ARRAY UTF8', '-1.50'],
     [schemas.date(), new Timestamp(86_400_000_000_000n), 'INT32 DATE', new Date(86_400_000)],
     [schemas.time(), new Timestamp(5_000_000n), 'INT32 TIME_MILLIS', 5],
     [schemas.time('micros'), new Timestamp(5_000n), 'INT64 TIME_MICROS', 5n],
@@ -452,6 +456,12 @@ describe('formats', () => {
     await expect(write(PARQUET, struct({ c: schema }), { c })).rejects.toThrow(
       new RegExp(`^Field "c": .*${message}`),
     )
+  })
+
+  it('keep the sign of a zero among repeated floats in Parquet', async () => {
+    const values = range(0, 100).map((n) => ({ c: n % 2 ? -0 : 0 }))
+    const [, bytes] = await write(PARQUET, struct({ c: schemas.float64() }), ...values)
+    expect(await parquetReadObjects({ file: fileOf(bytes) })).toEqual(values)
   })
 
   it('write Parquet in row groups of 2 MiB', async () => {

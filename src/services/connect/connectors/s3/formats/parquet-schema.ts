@@ -25,6 +25,8 @@ type Type = Omit<SchemaElement, 'name'>
 
 /** The most that Spark, Athena and DuckDB read as a decimal. */
 const DEFAULT_PRECISION = 38
+/** Arrow refuses a whole file for one wider decimal, so such a column is written as text. */
+const PRECISION_MAX = 76
 
 const PRIMITIVES = {
   int8: { type: 'INT32', converted_type: 'INT_8' },
@@ -47,9 +49,18 @@ function decimalOf(logical: LogicalType & { kind: 'decimal' }): { precision: num
   }
 }
 
+/** Never BYTE_ARRAY, for which the writer stores zero as no bytes. Arrow and Java refuse that. */
+function decimalType({ precision, scale }: { precision: number; scale: number }): Type {
+  if (precision > PRECISION_MAX) return PRIMITIVES.string
+  const annotation = { converted_type: 'DECIMAL', precision, scale } as const
+  if (precision <= 9) return { type: 'INT32', ...annotation }
+  if (precision <= 18) return { type: 'INT64', ...annotation }
+  const largest = new Decimal(10n ** BigInt(precision) - 1n)
+  return { type: 'FIXED_LEN_BYTE_ARRAY', type_length: largest.toBytes().length, ...annotation }
+}
+
 function logicalType(logical: LogicalType): Type {
-  if (logical.kind === 'decimal')
-    return { type: 'BYTE_ARRAY', converted_type: 'DECIMAL', ...decimalOf(logical) }
+  if (logical.kind === 'decimal') return decimalType(decimalOf(logical))
   if (logical.kind === 'date') return { type: 'INT32', converted_type: 'DATE' }
   const unit = ({ millis: 'MILLIS', micros: 'MICROS', nanos: 'NANOS' } as const)[logical.unit]
   const type = logical.kind === 'time' ? 'TIME' : 'TIMESTAMP'
@@ -111,7 +122,7 @@ function toParquet(schema: Schema, given: Data): unknown {
     const { precision, scale } = decimalOf(logical)
     const decimal = present.withScale(scale)
     if (decimal.precision > precision) throw new DataError(`The decimal has more than ${precision} digits`)
-    return decimal.unscaled
+    return precision > PRECISION_MAX ? String(decimal) : decimal.unscaled
   }
   const value = toPrimitive(schema, present)
   switch (schema.type) {

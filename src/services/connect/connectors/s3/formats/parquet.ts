@@ -2,7 +2,7 @@
 import { deserialize, serialize } from 'node:v8'
 import { gzipSync } from 'node:zlib'
 import { ByteWriter, ParquetWriter } from 'hyparquet-writer'
-import { DataError, type Schema } from '../../../api/index.ts'
+import { DataError, type Field, type Schema } from '../../../api/index.ts'
 import { perSchema } from '../../../converters/values.ts'
 import type { S3Config } from '../config.ts'
 import { asDataError, type Block, type Encoder, type Format, requireSchema } from './format.ts'
@@ -30,10 +30,17 @@ async function* rowGroupsOf(blocks: AsyncIterable<Block>): AsyncIterable<unknown
   if (rows.length > 0) yield rows
 }
 
+/** The writer's dictionaries take -0 and 0 for one value, so floats do without them. */
+function columnOf({ name, schema }: Field): { name: string; encoding?: 'PLAIN' } {
+  const hasFloats = elementsOf(name, schema).some(({ type }) => type === 'FLOAT' || type === 'DOUBLE')
+  return hasFloats ? { name, encoding: 'PLAIN' } : { name }
+}
+
 function parquetEncoder(schema: Schema, config: S3Config): Encoder {
   if (schema.type !== 'struct')
     throw new DataError('A Parquet file needs structs; use the HoistField transform')
   const elements = elementsOf('root', { ...schema, optional: false })
+  const columns = schema.fields.map(columnOf)
   return {
     identity: JSON.stringify(elements),
     encode({ value }) {
@@ -58,8 +65,8 @@ function parquetEncoder(schema: Schema, config: S3Config): Encoder {
         compressors: { GZIP: (bytes) => gzipSync(bytes) },
       })
       for await (const rows of rowGroupsOf(blocks)) {
-        const columnData = schema.fields.map(({ name }, index) => ({
-          name,
+        const columnData = columns.map((column, index) => ({
+          ...column,
           data: rows.map((row) => row[index]),
         }))
         await writer.write({ columnData, rowGroupSize: rows.length })
