@@ -58,6 +58,7 @@ export {
   DecodeError,
   PartitionError,
   type PartitionProgress,
+  type PositionReset,
 } from './consumer/consumer-record.ts'
 export type {
   Assignor,

@@ -6,7 +6,7 @@ import { assignors } from '../group/assignors.ts'
 import { checkOptions, invalidOption } from '../options.ts'
 import type { Serializer, Topic } from '../topic.ts'
 import type { TopicPartition } from '../types.ts'
-import type { DecodeError } from './consumer-record.ts'
+import type { DecodeError, PositionReset } from './consumer-record.ts'
 
 /** It is awaited, and never runs while the application works on a record. It must not await `poll` or `close`. */
 export type RebalanceCallback = (partitions: readonly TopicPartition[]) => unknown
@@ -74,6 +74,8 @@ export interface ConsumerOptions<Key = Buffer, Value = Buffer> {
   readonly onLost?: RebalanceCallback | undefined
   /** Receives a record that a serializer rejected. Returning skips it, and throwing stops the partition there. */
   readonly onDecodeError?: ((error: DecodeError) => unknown) | undefined
+  /** Reports that `offsetReset` has replaced an invalid position, before any record from the new one. `poll` throws what it throws. */
+  readonly onReset?: ((reset: PositionReset) => void) | undefined
 }
 
 const MiB = 1024 * 1024
@@ -141,6 +143,7 @@ export const CONSUMER_RULES: OptionRules<ConsumerOptions<unknown, unknown>> = {
   onRevoked: rule.function,
   onLost: rule.function,
   onDecodeError: rule.function,
+  onReset: rule.function,
 }
 
 /** The names in kafkajs, Java and librdkafka that `checkOptions` would not guess. */

@@ -38,6 +38,30 @@ export interface PartitionProgress extends TopicPartition {
   readonly paused: boolean
 }
 
+/** The consumer's position had become invalid, and `offsetReset` has replaced it. */
+export interface PositionReset extends TopicPartition {
+  /**
+   * - `deleted`: the log starts after the position, so records were deleted before they were read.
+   * - `truncated`: the log has lost records that were read already, and their offsets will be used again.
+   * - `recreated`: the topic was deleted and created again, and whatever was not read is gone.
+   */
+  readonly cause: 'deleted' | 'truncated' | 'recreated'
+  /** The former position. */
+  readonly offset: number
+  /** Where the consumer continues. */
+  readonly nextOffset: number
+}
+
+/** For a log or a status. */
+export function describeReset({ topic, partition, cause, offset, nextOffset }: PositionReset): string {
+  const loss = {
+    deleted: `offsets ${offset} to ${nextOffset - 1} were deleted or passed over before they were read`,
+    truncated: `the log has lost records before offset ${offset}, which were read already`,
+    recreated: `the topic was deleted and created again, so any records from offset ${offset} on were not read`,
+  }
+  return `${topic}-${partition}: ${loss[cause]}. Continued at offset ${nextOffset}`
+}
+
 /** The consumer cannot continue in a partition. `poll` keeps throwing this until you `seek` or `pause`. */
 export class PartitionError extends ClientError {
   readonly topic: string

@@ -1,6 +1,8 @@
 /** The public consumer. It checks arguments, and connects the parts that fetch, deliver, commit and rebalance. */
+
 import { Readable } from 'node:stream'
 import { rule } from '../../common/options.ts'
+import type { CompressionCodec } from '../../protocol/records/compression.ts'
 import { ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { Condition, closedError, isRetriableError } from '../group/condition.ts'
@@ -215,6 +217,11 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
   position(partition: TopicPartition): number | null {
     const { deliveredOffset } = this.#requireAssigned(partition)
     return deliveredOffset < 0 ? null : deliveredOffset
+  }
+
+  /** @internal The codec that the producer of a partition's last delivered records used, for a copy of them. */
+  compressionOf(partition: TopicPartition): CompressionCodec {
+    return this.#context.assignment.get(partition)?.compression ?? 'none'
   }
 
   /** The position and lag of every assigned partition, as of its last fetch. It sends no request. */

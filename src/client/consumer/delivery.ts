@@ -208,6 +208,7 @@ export class Delivery {
       const [records] = state.buffer
       if (records === undefined) break
       const decoded = records.decode(config.maxPollRecords)
+      state.compression = records.compression
       if (records.isExhausted) assignment.shift(state)
       const using = this.topicSerializers.get(state.topic) ?? this.#defaultSerializers
       const result = deserialize(decoded, state.topic, using, config.onDecodeError)

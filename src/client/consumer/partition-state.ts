@@ -3,6 +3,7 @@
  *
  * A partition that is revoked and assigned again gets a new state, so identity proves uninterrupted ownership.
  */
+import type { CompressionCodec } from '../../protocol/records/compression.ts'
 import { partitionName } from '../group/partitions.ts'
 import type { OffsetToCommit, TopicPartition } from '../types.ts'
 import type { ConsumerRecord } from './consumer-record.ts'
@@ -26,6 +27,8 @@ export class PartitionState implements TopicPartition {
   /** Changes whenever the position jumps, which invalidates the requests and the decoding in flight. */
   version = 0
   fetched: Position = { offset: -1, leaderEpoch: -1 }
+  /** The invalid position that the pending lookup replaces, and the `version` of that lookup. */
+  replaced: { readonly offset: number; readonly isRecreated: boolean; readonly version: number } | null = null
   /** Plain fields, because they change with every record. */
   deliveredOffset = -1
   deliveredEpoch = -1
@@ -40,6 +43,8 @@ export class PartitionState implements TopicPartition {
   /** The next record of `decoded` to deliver. */
   decodedIndex = 0
   isDecoding = false
+  /** Of the records that were decoded last. */
+  compression: CompressionCodec = 'none'
   /** Stops fetching. `poll` throws it after the buffered records. */
   error: unknown = null
 

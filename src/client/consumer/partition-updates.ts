@@ -13,7 +13,7 @@ import { brokerError, ClientError, type ClientErrorCode } from '../client-error.
 import type { Leadership } from '../cluster.ts'
 import { isRetriableError } from '../group/condition.ts'
 import type { ConsumerContext } from './consumer-context.ts'
-import { PartitionError } from './consumer-record.ts'
+import { PartitionError, type PositionReset } from './consumer-record.ts'
 import type { SessionPartition } from './fetch-session.ts'
 import { NO_NODE, type PartitionState } from './partition-state.ts'
 import { RecordSet } from './record-set.ts'
@@ -47,8 +47,10 @@ export class PartitionUpdates {
         state.committedOffset = -1
         // Without a position in the old topic, the group's offset for the new one applies.
         if (state.lookup !== 'committed') {
+          const offset = state.deliveredOffset
           this.#context.assignment.seek(state, 'earliest')
           this.reset(state, 'OFFSET_OUT_OF_RANGE', 'the topic was deleted and created again')
+          if (offset >= 0) state.replaced = { offset, isRecreated: true, version: state.version }
         }
       }
       state.topicId = topicId
@@ -74,6 +76,7 @@ export class PartitionUpdates {
     }
     cluster.world.publish?.('consumer:reset', () => ({ topic, partition, offset, reason: problem }))
     assignment.seek(state, config.offsetReset)
+    if (offset >= 0) state.replaced = { offset, isRecreated: false, version: state.version }
   }
 
   onListedOffset(state: PartitionState, { errorCode: code, offset }: ListedOffset): void {
@@ -82,10 +85,17 @@ export class PartitionUpdates {
       return
     }
     this.#onSuccess(state)
+    // A `seek` by the application changes the version, and is no reset.
+    const replaced = state.replaced?.version === state.version ? state.replaced : null
+    state.replaced = null
     // No record is as recent as the timestamp.
     if (offset < 0n) this.#context.assignment.seek(state, 'latest')
     else this.#context.assignment.seek(state, { offset: Number(offset), leaderEpoch: -1 })
     this.#listener.onReset()
+
+    if (replaced === null || this.#context.config.offsetReset === 'none') return
+    const cause = offset > replaced.offset ? 'deleted' : 'truncated'
+    this.#report(state, replaced.isRecreated ? 'recreated' : cause, replaced.offset)
   }
 
   onFetched({ state, from, version }: SessionPartition, part: FetchedPartition): void {
@@ -168,11 +178,25 @@ export class PartitionUpdates {
     if (config.offsetReset === 'none') this.reset(state, 'OFFSET_OUT_OF_RANGE', reason)
     else {
       cluster.world.publish?.('consumer:reset', () => ({ topic, partition, offset, reason }))
-      if (end < offset) assignment.seek(state, { offset: end, leaderEpoch: epoch })
-      else {
+      if (end < offset) {
+        assignment.seek(state, { offset: end, leaderEpoch: epoch })
+        this.#report(state, 'truncated', offset)
+      } else {
         state.deliveredEpoch = epoch
         assignment.discard(state)
       }
+    }
+  }
+
+  #report(
+    { topic, partition, deliveredOffset: nextOffset }: PartitionState,
+    cause: PositionReset['cause'],
+    offset: number,
+  ): void {
+    try {
+      this.#context.config.onReset?.({ topic, partition, cause, offset, nextOffset })
+    } catch (error) {
+      this.#context.errors.report(error)
     }
   }
 

@@ -2,11 +2,13 @@
  * The records of one partition in a Fetch response. They stay encoded until the application needs them, so that
  * compressed data does not multiply in the prefetch buffer. Control batches and aborted transactions are omitted.
  */
+
 import { messageOf } from '../../common/errors.ts'
 import {
   BATCH_HEADER_BYTES,
   baseOffset,
   batchSizeBytes,
+  compressionCode,
   isControl,
   isCrcValid,
   isTransactional,
@@ -16,6 +18,7 @@ import {
   magicOf,
   producerId,
 } from '../../protocol/records/batch.ts'
+import { type CompressionCodec, codecOfCode } from '../../protocol/records/compression.ts'
 import { controlTypeOf } from '../../protocol/records/control.ts'
 import { batchPayload, readRecordSet } from '../../protocol/records/record-set.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -45,6 +48,8 @@ export interface DecodedRecords<Key = Buffer, Value = Buffer> {
 
 /** Up to the magic byte, which all message formats have in the same place. */
 const PREFIX_BYTES = 17
+/** Of the attributes of a legacy message, which follow the magic byte. */
+const LEGACY_CODEC_MASK = 7
 /** `decode` starts no further batch after this much uncompressed data. */
 const DECODE_BYTES_MAX = 1024 * 1024
 
@@ -53,6 +58,8 @@ export class RecordSet {
   readonly end: Position
   /** Excludes a partial batch at the end, which the next fetch repeats. */
   readonly sizeBytes: number
+  /** The codec of the last compressed batch that `decode` has returned records of. */
+  compression: CompressionCodec = 'none'
   readonly #source: TopicPartition
   /** Sorted by descending first offset. */
   readonly #aborted: AbortedTransaction[]
@@ -146,8 +153,15 @@ export class RecordSet {
       decoder.decode(bytes, at, this.#source, 0, markers)
       const key = markers[0]?.key
       if (key != null && controlTypeOf(key) === 'abort') this.#aborting.delete(producerId(bytes, at))
-    } else decoder.decode(bytes, at, this.#source, this.#offset, records)
+    } else {
+      decoder.decode(bytes, at, this.#source, this.#offset, records)
+      this.#noteCompression(compressionCode(bytes, at))
+    }
     return payload.value.length
+  }
+
+  #noteCompression(code: number): void {
+    if (code !== 0) this.compression = codecOfCode(code) ?? 'none'
   }
 
   /** Whether the current batch belongs to an aborted transaction. */
@@ -169,6 +183,7 @@ export class RecordSet {
     if (!read.ok) throw new Error(read.error.message)
     const found = read.value.batches[0]?.records
     if (found == null) throw new Error('invalid checksum')
+    this.#noteCompression((message[PREFIX_BYTES] ?? 0) & LEGACY_CODEC_MASK)
     const { topic, partition } = this.#source
     let sizeBytes = 0
     for (const { key, value, ...stamps } of found) {

@@ -1,6 +1,6 @@
 /** The error of a send that the producer accepted but could not complete. */
 import { messageOf } from '../../common/errors.ts'
-import { AbortableTransactionError, ClientError } from '../client-error.ts'
+import { AbortableTransactionError, ClientError, type ClientErrorCode } from '../client-error.ts'
 import type { RecordMetadata } from './records.ts'
 
 export class DeliveryError extends ClientError {
@@ -25,7 +25,7 @@ export class DeliveryError extends ClientError {
   }
 }
 
-/** How a transaction's `send` fails if it holds a refused record. Other sends get the error that aborted the transaction. */
+/** How a transaction's `send` fails if it is to blame for the abort. Other sends get the error that aborted the transaction. */
 export class RefusedSendError extends AbortableTransactionError {
   declare readonly cause: DeliveryError
 }
@@ -36,13 +36,30 @@ export interface Refusal {
   readonly error: DeliveryError
 }
 
-/** Finds the refused records in the error of a `send` call, in a transaction or outside. */
-export function refusalsIn(thrown: unknown): Refusal[] {
+/** The errors that concern one topic, and leave the producer usable for others. */
+const TOPIC_REFUSALS: ReadonlySet<ClientErrorCode> = new Set([
+  'INVALID_TOPIC_EXCEPTION',
+  'POLICY_VIOLATION',
+  'TOPIC_AUTHORIZATION_FAILED',
+  'UNKNOWN_TOPIC_OR_PARTITION',
+  'UNSUPPORTED_COMPRESSION_TYPE',
+])
+
+/** Finds the records in the error of a `send` call that were refused for themselves or for their topic. */
+export function failuresIn(thrown: unknown): Refusal[] {
   const failure = thrown instanceof RefusedSendError ? thrown.cause : thrown
   if (!(failure instanceof DeliveryError)) return []
   return (failure.results ?? [failure]).flatMap((error, index) =>
-    error instanceof DeliveryError && error.isRefused ? [{ index, error }] : [],
+    error instanceof DeliveryError &&
+    (error.isRefused || (error.blame === 'setup' && TOPIC_REFUSALS.has(error.code)))
+      ? [{ index, error }]
+      : [],
   )
+}
+
+/** Finds the records in the error of a `send` call that were refused for their size or content, in a transaction or outside. */
+export function refusalsIn(thrown: unknown): Refusal[] {
+  return failuresIn(thrown).filter(({ error }) => error.isRefused)
 }
 
 /** The error of an array of which no record was sent, because the one at `index` is invalid. */

@@ -9,6 +9,7 @@
  * - A failed batch leaves a gap in the sequence, or fills it at an unknown time. The next batch without numbers
  *   starts a new epoch (KIP-360). Brokers check epochs per partition, so the other partitions keep theirs.
  */
+import type { CompressionCodec } from '../../protocol/records/compression.ts'
 import type { ClientError, ClientErrorCode } from '../client-error.ts'
 import type { BrokerConnection } from '../network/connection.ts'
 import { BatchEncoder, type ProducerEpoch, RECORD_HEAD_BYTES_MAX } from './batch-encoder.ts'
@@ -90,7 +91,8 @@ export class PartitionQueue {
   /** Returns the last batch if the record fits into it. */
   openBatchFor(record: SerializedRecord): ProducerBatch | null {
     const batch = this.batches.at(-1)
-    if (batch === undefined || batch.state !== 'open') return null
+    if (batch === undefined || batch.state !== 'open' || batch.compression !== this.#codecFor(record))
+      return null
     return batch.encoder.sizeBytes + RECORD_HEAD_BYTES_MAX + record.fieldsBytes <= this.#batchBytes
       ? batch
       : null
@@ -98,7 +100,7 @@ export class PartitionQueue {
 
   /** `sentMs` is the time of the `send` call, or null for now. */
   append(record: SerializedRecord, sentMs: number | null): Receipt {
-    const { encoder, receipt } = this.openBatchFor(record) ?? this.#startBatch(sentMs)
+    const { encoder, receipt } = this.openBatchFor(record) ?? this.#startBatch(sentMs, this.#codecFor(record))
     const sizeBytesBefore = encoder.sizeBytes
     encoder.append(record)
     receipt.add(record.timestampMs)
@@ -184,12 +186,22 @@ export class PartitionQueue {
     for (const batch of this.batches.filter(isAffected)) this.#fail(batch, error)
   }
 
-  #startBatch(sentMs: number | null): ProducerBatch {
+  #codecFor({ preferredCodec = 'none' }: SerializedRecord): CompressionCodec {
+    const { compression } = this.#context.config
+    return compression === 'none' ? preferredCodec : compression
+  }
+
+  #startBatch(sentMs: number | null, compression: CompressionCodec): ProducerBatch {
     const { buffers, cluster } = this.#context
     this.#closeLastBatch()
     const encoder = new BatchEncoder(buffers, this.#expectedBytes)
     const receipt = new Receipt(this.topic, this.partition)
-    const batch = new ProducerBatch(encoder, receipt, sentMs ?? cluster.world.clock.monotonicMs())
+    const batch = new ProducerBatch(
+      encoder,
+      receipt,
+      sentMs ?? cluster.world.clock.monotonicMs(),
+      compression,
+    )
     this.batches.push(batch)
     this.#context.batchedBytes += batch.bufferedBytes
     this.#context.wake()

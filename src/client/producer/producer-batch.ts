@@ -1,6 +1,6 @@
 /** A batch from its first record until it is acknowledged or has failed. */
 import { TRANSACTIONAL_BIT } from '../../protocol/records/batch.ts'
-import { codeOfCodec, compress } from '../../protocol/records/compression.ts'
+import { type CompressionCodec, codeOfCodec, compress } from '../../protocol/records/compression.ts'
 import type { CodecPool } from '../../runtime/codec-pool.ts'
 import type { ClientError } from '../client-error.ts'
 import type { BatchEncoder, ProducerEpoch } from './batch-encoder.ts'
@@ -34,6 +34,7 @@ export class ProducerBatch {
   readonly receipt: Receipt
   /** When its first record was passed to `send`, on the monotonic clock. */
   readonly createdMs: number
+  readonly compression: CompressionCodec
   /** Only an open batch accepts records. */
   state: 'open' | 'closed' | 'compressing' | 'ready' | 'in-flight' | 'settled' = 'open'
   baseSequence = NO_SEQUENCE
@@ -44,10 +45,17 @@ export class ProducerBatch {
   readonly #first: number
   #compressed: Buffer | null = null
 
-  constructor(encoder: BatchEncoder, receipt: Receipt, createdMs: number, first = 0) {
+  constructor(
+    encoder: BatchEncoder,
+    receipt: Receipt,
+    createdMs: number,
+    compression: CompressionCodec,
+    first = 0,
+  ) {
     this.encoder = encoder
     this.receipt = receipt
     this.createdMs = createdMs
+    this.compression = compression
     this.#first = first
   }
 
@@ -56,10 +64,8 @@ export class ProducerBatch {
   }
 
   /** Makes an open or closed batch ready. Returns a promise if that happens on another thread. */
-  compress(
-    { compression, compressionLevel }: ProducerConfig,
-    pool: CodecPool | undefined,
-  ): Promise<void> | null {
+  compress({ compressionLevel }: ProducerConfig, pool: CodecPool | undefined): Promise<void> | null {
+    const { compression } = this
     this.state = 'ready'
     if (compression === 'none') return null
     const { payload } = this.encoder
@@ -75,8 +81,8 @@ export class ProducerBatch {
     })
   }
 
-  toWire({ compression, transactionalId }: ProducerConfig, producer: ProducerEpoch | null): Buffer {
-    const attributes = codeOfCodec(compression) | (transactionalId === null ? 0 : TRANSACTIONAL_BIT)
+  toWire({ transactionalId }: ProducerConfig, producer: ProducerEpoch | null): Buffer {
+    const attributes = codeOfCodec(this.compression) | (transactionalId === null ? 0 : TRANSACTIONAL_BIT)
     return this.encoder.finish(this.#compressed, attributes, producer, this.baseSequence)
   }
 
@@ -84,7 +90,13 @@ export class ProducerBatch {
   split(): ProducerBatch[] {
     let before = 0
     return this.encoder.split().map((encoder) => {
-      const half = new ProducerBatch(encoder, this.receipt, this.createdMs, this.#first + before)
+      const half = new ProducerBatch(
+        encoder,
+        this.receipt,
+        this.createdMs,
+        this.compression,
+        this.#first + before,
+      )
       half.state = 'closed'
       half.mayHaveBeenWritten = this.mayHaveBeenWritten
       if (this.baseSequence !== NO_SEQUENCE) half.baseSequence = (this.baseSequence + before) % 2 ** 31

@@ -101,6 +101,11 @@ export class Producer {
     return this.#sender.hasRoom
   }
 
+  /** @internal Before the first send to a topic: sends fail once the topic with this id is gone, instead of going to a new one. */
+  pinTopic(topic: string, topicId: string): void {
+    this.#sender.topic(topic).leaders.pinnedId = topicId
+  }
+
   /** @internal The simulator records these. */
   get transactionSession(): ProducerSession & { readonly needsEpochBump: boolean } {
     const { session, needsEpochBump } = this.#transactionManager

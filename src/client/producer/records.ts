@@ -1,5 +1,7 @@
 /** The records that callers send, and their validated and serialized form. */
+
 import { bestEffort, messageOf } from '../../common/errors.ts'
+import type { CompressionCodec } from '../../protocol/records/compression.ts'
 import { limits } from '../../runtime/limits.ts'
 import { ClientError } from '../client-error.ts'
 import type { Serializer, Topic } from '../topic.ts'
@@ -18,6 +20,8 @@ export interface ProducerRecord<Key = Bytes, Value = Bytes> {
   readonly partition?: number | undefined
   /** Defaults to the time of the `send` call. */
   readonly timestampMs?: number | undefined
+  /** @internal The codec to use if the producer has none. */
+  readonly preferredCodec?: CompressionCodec | undefined
 }
 
 export interface RecordMetadata extends TopicPartition {
@@ -40,6 +44,7 @@ export interface SerializedRecord {
   readonly headers: readonly SerializedHeader[]
   readonly partition: number | undefined
   readonly timestampMs: number
+  readonly preferredCodec?: CompressionCodec | undefined
   /** The encoded size of the key, the value and the headers. */
   readonly fieldsBytes: number
 }
@@ -129,8 +134,8 @@ function assemble(
     const message = `a record for topic ${topic} has ${fieldsBytes} bytes; the limit is ${limits.frameSizeBytesMax}`
     throw new ClientError('MESSAGE_TOO_LARGE', message, false)
   }
-  const { partition, timestampMs = nowMs } = record
-  return { key, keyBytes, value, valueBytes, headers, partition, timestampMs, fieldsBytes }
+  const { partition, timestampMs = nowMs, preferredCodec } = record
+  return { key, keyBytes, value, valueBytes, headers, partition, timestampMs, preferredCodec, fieldsBytes }
 }
 
 function serializeField(

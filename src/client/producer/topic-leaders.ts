@@ -1,5 +1,7 @@
 /** Keeps the partition count and the leaders of one topic current, with one metadata lookup at a time. */
+
 import { errorCode } from '../../protocol/errors.ts'
+import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { brokerError, ClientError, noLeaderError } from '../client-error.ts'
 import type { Leadership, TopicMetadata } from '../cluster.ts'
 import { toClientError } from './delivery-error.ts'
@@ -17,6 +19,8 @@ export class TopicLeaders {
   partitionCount = 0
   /** The error of the last lookup. */
   lastError: ClientError | null = null
+  /** If set, the topic is never created, and a successor of the same name is never written to. */
+  pinnedId: string | null = null
   readonly #context: ProducerContext
   readonly #name: string
   readonly #onUnavailable: (error: ClientError) => void
@@ -57,7 +61,8 @@ export class TopicLeaders {
   /** Starts a lookup if one is needed. Returns the time at which to call again. */
   update(nowMs: number, isLeaderMissing: boolean): number {
     const { cluster, config } = this.#context
-    const cached = cluster.cachedTopic(this.#name)
+    const known = cluster.cachedTopic(this.#name)
+    const cached = known !== undefined && this.#isOtherTopic(known) ? undefined : known
     if (cached !== undefined && cached !== this.#metadata) {
       this.#apply(cached)
       this.#context.wake()
@@ -100,12 +105,23 @@ export class TopicLeaders {
   /** `Cluster.topic` alone would retry an outage by itself, also after the producer has closed. */
   async #fetch(): Promise<TopicMetadata> {
     const { cluster } = this.#context
-    const { topics } = await cluster.refresh([this.#name], true)
+    const mayCreate = this.pinnedId === null
+    const { topics } = await cluster.refresh([this.#name], mayCreate)
     const code = topics[0]?.errorCode ?? 0
     if (code !== 0 && code !== errorCode.UNKNOWN_TOPIC_OR_PARTITION)
       throw brokerError(code, `topic ${this.#name}`)
     // Returns the cached response, or asks the other brokers for an unknown topic.
-    return cluster.topic(this.#name, true)
+    const metadata = await cluster.topic(this.#name, mayCreate)
+    if (!this.#isOtherTopic(metadata)) return metadata
+    throw new ClientError(
+      'UNKNOWN_TOPIC_OR_PARTITION',
+      `topic ${this.#name} was deleted and created again`,
+      false,
+    )
+  }
+
+  #isOtherTopic({ topicId }: TopicMetadata): boolean {
+    return this.pinnedId !== null && topicId !== ZERO_UUID && topicId !== this.pinnedId
   }
 
   #apply(metadata: TopicMetadata): void {

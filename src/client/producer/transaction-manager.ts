@@ -18,7 +18,7 @@ import {
 } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { OffsetToCommit, TopicPartition } from '../types.ts'
-import { RefusedSendError, refusalsIn, toClientError } from './delivery-error.ts'
+import { failuresIn, RefusedSendError, toClientError } from './delivery-error.ts'
 import type { EpochSource } from './producer-context.ts'
 import type { ProducerConfig } from './producer-options.ts'
 import type { Sender } from './sender.ts'
@@ -297,7 +297,7 @@ export class TransactionManager implements EpochSource {
       this.#sender.failWhere((batch) => batch.state !== 'in-flight', transaction.failure)
     }
     if (this.#fatalError !== null) return this.#fatalError
-    if (refusalsIn(error).length > 0) return new RefusedSendError(cause)
+    if (failuresIn(error).length > 0) return new RefusedSendError(cause)
     return error === cause ? transaction.failure : error
   }
 

@@ -1,7 +1,7 @@
 /** A refused record can be told from the records that shared its batch, call or transaction. */
 import { describe, expect, it } from 'vitest'
-import { AbortableTransactionError } from '../../../src/client/index.ts'
-import { Producer, refusalsIn } from '../../../src/client/internal.ts'
+import { AbortableTransactionError, Client } from '../../../src/client/index.ts'
+import { failuresIn, Producer, refusalsIn } from '../../../src/client/internal.ts'
 import { blameOf } from '../../../src/common/failures.ts'
 import { startSimulation } from '../../../src/embedded/start-simulation.ts'
 import { sluiceIn } from '../../cli/simulated-terminal.ts'
@@ -58,4 +58,35 @@ it('blames no record of a batch if the broker names none', async () => {
   world.fail('Produce', { code: 'INVALID_RECORD', times: 1 })
   const error = await failureOf(world, new Producer(world.client(), {}).send('t', [good('a'), good('b')]))
   expect([error.code, refused(error)]).toEqual(['INVALID_RECORD', []])
+})
+
+describe('a pinned topic', () => {
+  it.each([
+    ['deleted', false],
+    ['created again', true],
+  ])('receives nothing once it was %s, and only its own records fail', async (_, isRecreated) => {
+    await using world = await startSimulation({ topics: ['t', 'u'] })
+    const client = new Client(world.client())
+    const producer = client.producer({ transactionalId: 'app' })
+    const [{ topicId }] = await world.settled(client.admin.describeTopics(['t']))
+    producer.pinTopic('t', topicId)
+    await world.settled(producer.transaction((transaction) => transaction.send('t', good('a'))))
+    await world.settled(client.admin.deleteTopics(['t']))
+    if (isRecreated) await world.settled(client.admin.createTopics([{ name: 't', partitions: 1 }]))
+
+    const transaction = await world.settled(producer.beginTransaction())
+    const errors = await world.settled(
+      Promise.all(['t', 'u'].map((topic) => transaction.send(topic, good('b')).catch((error) => error))),
+    )
+    expect(errors.map((error) => failuresIn(error).map(({ error }) => error.code))).toEqual([
+      ['UNKNOWN_TOPIC_OR_PARTITION'],
+      [],
+    ])
+    const ends = await world.settled(
+      client.admin.listOffsets(await world.settled(client.admin.listTopics()), 'latest'),
+    )
+    expect(ends.filter(({ topic }) => topic === 't').map(({ offset }) => offset)).toEqual(
+      isRecreated ? [0] : [],
+    )
+  })
 })
