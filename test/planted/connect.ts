@@ -13,8 +13,8 @@ export const bugs = [
   {
     name: 'a source collects its offsets before the acknowledgement',
     file: `${SOURCE}/runtime/source-runner.ts`,
-    from: 'await this.#acknowledge(batch)\n      this.#collectOffsets(records)',
-    to: 'this.#collectOffsets(records)\n      await this.#acknowledge(batch)',
+    from: 'await run.health.watch(ACKNOWLEDGEMENTS, this.#settle(batch))',
+    to: 'await this.#collectOffsets(batch)\n      await this.#settle(batch)',
     tests: [`${TESTS}/runtime/source-runner.test.ts`],
   },
   {

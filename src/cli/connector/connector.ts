@@ -1,6 +1,8 @@
 /** `sluice connector`: the commands for Connect's REST API. */
+
 import type { Command } from 'commander'
 import { parseProperties } from '../../common/properties.ts'
+import { overallState } from '../../formats/connector-state.ts'
 import { type CliContext, collectPair, outputOption } from '../context.ts'
 import { escapeControls, type OutputFormat, printResult, printRows, type Row } from '../output.ts'
 import { readText } from '../schema/schema-file.ts'
@@ -24,6 +26,7 @@ interface State {
   readonly state: string
   readonly worker_id: string
   readonly trace?: string
+  readonly problems?: readonly { readonly kind: string; readonly subject: string; readonly message: string }[]
 }
 
 interface Status {
@@ -68,10 +71,13 @@ async function list({ terminal, connect, flags }: Call): Promise<void> {
   )
   const rows = Object.values(all).map(({ status: { name, type, connector, tasks } }): Row => {
     const count = (...states: string[]): number => tasks.filter(({ state }) => states.includes(state)).length
+    const overall = overallState({ connector, tasks })
     return {
       name,
       type,
-      state: connector.state,
+      // Programs know `state` as that of the connector alone.
+      state: flags.output === 'table' ? overall : connector.state,
+      overall,
       tasks: tasks.length,
       running: count('RUNNING'),
       failing: count('FAILED', 'RESTARTING'),
@@ -82,14 +88,24 @@ async function list({ terminal, connect, flags }: Call): Promise<void> {
 
 async function status({ terminal, connect, flags }: Call, name: string): Promise<void> {
   const { connector, tasks }: Status = JSON.parse(await connect('GET', pathOf(name, '/status')))
-  const rows = [connector, ...tasks].map(({ id, state, worker_id: worker, trace = null }) => ({
+  const rows = [connector, ...tasks].map(({ id, state, worker_id: worker, trace = null, problems = [] }) => ({
     part: id === undefined ? 'connector' : `task ${id}`,
     state,
     worker,
     error: trace?.split('\n')[0] ?? null,
     trace,
+    problems,
   }))
-  await printRows(terminal, flags.output, rows, ['part', 'state', 'worker', 'error'])
+  const withAllProblems = rows.flatMap((row): Row[] => [
+    row,
+    ...row.problems.slice(1).map(({ message }) => ({ part: '', state: '', worker: '', error: message })),
+  ])
+  await printRows(terminal, flags.output, flags.output === 'table' ? withAllProblems : rows, [
+    'part',
+    'state',
+    'worker',
+    'error',
+  ])
   if (rows.some(({ state }) => state === 'FAILED')) terminal.setExitCode(1)
 }
 

@@ -159,7 +159,12 @@ export class PartitionUpdates {
       state.leaderEpoch = currentLeader.leaderEpoch
       state.readReplica = null
       this.#listener.onMoved()
-    } else if (code === errorCode.UNKNOWN_SERVER_ERROR)
+    } else if (code === errorCode.TOPIC_AUTHORIZATION_FAILED)
+      this.onError(
+        state,
+        new PartitionError('TOPIC_AUTHORIZATION_FAILED', state, -1, 'not authorized to access the topic'),
+      )
+    else if (code === errorCode.UNKNOWN_SERVER_ERROR)
       this.onError(state, new ClientError('UNKNOWN_SERVER_ERROR', `${state.name}: the fetch failed`, true))
     else this.onError(state, brokerError(code, state.name))
   }

@@ -4,11 +4,9 @@ import { type Client, ClientError } from '../../client/index.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Log } from '../../runtime/log.ts'
 import { pause, timeoutSignal } from '../../runtime/waiting.ts'
+import type { StateTopic } from './state-replicas.ts'
 
-export interface CompactedTopic {
-  readonly name: string
-  /** Lowered to the number of brokers. */
-  readonly replicationFactor: number
+export interface CompactedTopic extends StateTopic {
   /** For a new topic whose records need no total order. An existing one may then have any number. */
   readonly partitions?: number
 }

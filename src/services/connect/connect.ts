@@ -19,6 +19,7 @@ import {
   type ServiceContext,
   type ServiceDefinition,
 } from '../common/service.ts'
+import { watchReplicas } from '../common/state-replicas.ts'
 import { ConfigError, validateConfig } from './api/index.ts'
 import { WorkerGroup } from './cluster/worker-group.ts'
 import { ConfigProviders } from './config/providers.ts'
@@ -127,6 +128,10 @@ export function startConnect(service: ServiceContext): Promise<RunningService> {
       config.offsetFile === null
         ? await openDistributedStores({ client, clock: world.clock, config, log }, background)
         : await openStandaloneStores(config.offsetFile)
+    if (config.offsetFile === null) {
+      const stateTopics = [config.configTopic, config.offsetTopic, config.statusTopic]
+      background.add(watchReplicas({ client, clock: world.clock, log, metrics: server.metrics }, stateTopics))
+    }
     const metrics = new ConnectMetrics(server.metrics)
     const context = {
       ...stores,

@@ -1,4 +1,5 @@
 /** Assembles the Schema Registry. It serves reads once it has loaded `_schemas`, and writes once there is a leader. */
+
 import { Gauge } from 'prom-client'
 import { Client } from '../../client/index.ts'
 import { messageOf } from '../../common/errors.ts'
@@ -18,6 +19,7 @@ import {
   type ServiceContext,
   type ServiceDefinition,
 } from '../common/service.ts'
+import { watchReplicas } from '../common/state-replicas.ts'
 import { TopicReader } from '../common/topic-reader.ts'
 import { mapRegistryError } from './errors.ts'
 import { registryLimits } from './limits.ts'
@@ -106,9 +108,14 @@ export function startRegistry(context: ServiceContext): Promise<RunningService> 
       }),
     )
     server.checkConfigs()
-    const ensureTopic = (): Promise<number> =>
-      ensureCompactedTopic(client, { name: topic, replicationFactor: options.replicationFactor }, log)
-    await whenReachable(ensureTopic, options.startTimeoutMs, clock, log)
+    const stateTopic = { name: topic, replicationFactor: options.replicationFactor }
+    await whenReachable(
+      () => ensureCompactedTopic(client, stateTopic, log),
+      options.startTimeoutMs,
+      clock,
+      log,
+    )
+    background.add(watchReplicas({ client, clock, log, metrics: server.metrics }, [stateTopic]))
     const state = new RegistryState()
     const reader = background.add(readInto(state, client, topic, context))
     await reader.catchUp(timeoutSignal(clock, options.startTimeoutMs))

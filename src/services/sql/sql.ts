@@ -1,5 +1,6 @@
 /** Assembles a SQL server. */
 
+import type { Registry } from 'prom-client'
 import { Client } from '../../client/index.ts'
 import { messageOf } from '../../common/errors.ts'
 import type { Resources } from '../../common/resources.ts'
@@ -16,6 +17,7 @@ import {
   type ServiceContext,
   type ServiceDefinition,
 } from '../common/service.ts'
+import { watchReplicas } from '../common/state-replicas.ts'
 import { ConnectorStatements } from './api/connectors.ts'
 import { createRoutes, mapError } from './api/errors.ts'
 import { addInfoRoutes } from './api/info-routes.ts'
@@ -65,11 +67,12 @@ async function loadDependencies(context: ServiceContext, config: SqlConfig) {
 async function loadCommands(
   client: Client,
   config: SqlConfig,
-  { log, world }: ServiceContext,
+  { log, world, metrics }: ServiceContext & { readonly metrics: Registry },
   resources: Resources,
 ): Promise<CommandLog> {
   const topic = { name: `${config.prefix}commands`, replicationFactor: config.replicationFactor }
   await whenReachable(() => ensureCompactedTopic(client, topic, log), START_TIMEOUT_MS, world.clock, log)
+  resources.add(watchReplicas({ client, clock: world.clock, log, metrics }, [topic]))
   const commands = resources.add(new CommandLog(client, world, topic.name))
   await commands.load()
   return commands
@@ -109,7 +112,7 @@ async function open(
 
   const cluster = resources.add(world.connect({ ...connection, clientId: 'sluice-sql' }))
   const client = resources.add(new Client(cluster))
-  const commands = await loadCommands(client, config, context, resources)
+  const commands = await loadCommands(client, config, { ...context, metrics: http.metrics }, resources)
 
   const { app } = http
   acceptJson(app, /^application\/(json|vnd\.ksql)/)

@@ -80,6 +80,9 @@ describe.concurrent('the commands', () => {
       code: 1,
       output: expect.stringContaining('Not valid JSON'),
     })
+    const [table, json] = await Promise.all([connector('list'), connector('list', '-o', 'json')])
+    expect(table.output).toMatch(/^sink +sink +FAILED/m)
+    expect(JSON.parse(json.output)).toMatchObject([{ state: 'RUNNING', overall: 'FAILED' }])
     await change('update', 'sink', '--set', 'value.converter=StringConverter')
     await eventually(() => readFileSync(out, 'utf8') === 'a\nb\n')
     const [list, config] = await Promise.all([

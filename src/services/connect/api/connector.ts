@@ -79,6 +79,8 @@ export interface SourceTaskContext extends TaskContext, OffsetReader {
    * others. The status is FAILED until the task is restarted.
    */
   halt(partition: SourcePartition, error: Error): void
+  /** Withdraws a halt, to try the partition again from where it halted. Call it only at the start of `poll`. */
+  resume(partition: SourcePartition): void
 }
 
 export interface SourceTask {
@@ -95,6 +97,8 @@ export interface SourceTask {
     records: readonly SourceRecord[],
     results: readonly (RecordMetadata | null)[],
   ): Awaitable<readonly SourcePosition[]>
+  /** Says where a record is from, such as `The record at offset 7 of orders-0`, for a task whose records have no offsets. */
+  describe?(record: SourceRecord): string
   /**
    * Called once for each batch, in order, when Kafka has it; with exactly-once, when its transaction has committed. `results[i]`
    * locates `records[i]`, and is null if that was filtered out or skipped. It may run while `poll` is pending.
@@ -105,9 +109,10 @@ export interface SourceTask {
   ): Awaitable<void>
   /**
    * The worker has stopped a source partition before a record that failed, and discards its later records. The task should stop
-   * reading it. Without this method, such a record stops the whole task.
+   * reading it, and `offsetsOf` must not pass that record. It may be called again with an earlier record, and while `poll` is
+   * pending. Without this method, such a record stops the whole task.
    */
-  onHalted?(partition: SourcePartition): void
+  onHalted?(partition: SourcePartition, record: SourceRecord, error: Error): void
   /** Called when the offsets of all acknowledged batches are stored. It may run while `poll` is pending. */
   onOffsetsCommitted?(): Awaitable<void>
   /** Called last, also after a failure. */
@@ -158,6 +163,11 @@ export interface SinkTask {
    * these partitions are about to be closed.
    */
   preCommit?(current: readonly PartitionOffset[], isClosing: boolean): Awaitable<readonly PartitionOffset[]>
+  /**
+   * Called before `close` if the partitions' topic was deleted. What is still buffered for them is the last copy, so write it, and
+   * commit nothing. After a RetriableError it is called again.
+   */
+  onTopicDeleted?(partitions: readonly TopicPartition[]): Awaitable<void>
   /** The partitions are gone, after a last commit if one was possible. Discard what is still buffered for them. */
   close?(partitions: readonly TopicPartition[]): Awaitable<void>
   /** Called last, also after a failure. */

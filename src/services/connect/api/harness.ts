@@ -133,7 +133,10 @@ export async function testSource<Config>(
   })
   const halts: SourceHarness['halts'][number][] = []
   const halt = (partition: SourcePartition, error: Error): void => void halts.push({ partition, error })
-  const task = await connector.startTask(config, Object.assign(context, { isExactlyOnce: false, halt }))
+  const task = await connector.startTask(
+    config,
+    Object.assign(context, { isExactlyOnce: false, halt, resume() {} }),
+  )
   let nextOffset = 0
   const poll = async (): Promise<readonly SourceRecord[]> => {
     const records = await task.poll()

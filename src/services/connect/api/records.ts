@@ -38,6 +38,8 @@ export interface SourceRecord extends ConnectRecord {
    * The message says which row it is. `value` may hold its text for the dead letter topic.
    */
   readonly error?: Error | undefined
+  /** The id that `topic` must have. The topic is then never created, and a later topic of that name receives nothing. */
+  readonly topicId?: string | undefined
 }
 
 export interface SinkRecord extends ConnectRecord {
@@ -58,4 +60,11 @@ export function sourcePartitionKey(partition: SourcePartition): string {
   const fields = Object.entries(partition).sort(([a], [b]) => (a < b ? -1 : 1))
   const text = (value: unknown): string => (typeof value === 'bigint' ? String(value) : JSON.stringify(value))
   return `{${fields.map(([name, value]) => `${text(name)}:${text(value)}`).join(',')}}`
+}
+
+/** Such as `table=orders`. */
+export function describeFields(fields: SourcePartition): string {
+  return Object.entries(fields)
+    .map((field) => field.join('='))
+    .join()
 }

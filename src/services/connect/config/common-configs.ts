@@ -34,7 +34,7 @@ export const COMMON_CONFIG = defineConfig(
     transforms: key.list({ doc: 'Aliases of the transforms, in order.', default: [], check: aliasesProblem }),
     predicates: key.list({ doc: 'Aliases of the predicates.', default: [], check: aliasesProblem }),
     'errors.tolerance': key.choice(['none', 'all'], {
-      doc: 'Whether a record that cannot be processed fails the task or is skipped.',
+      doc: 'Whether a record that cannot be processed halts its partition or is skipped.',
       default: 'none',
     }),
     'errors.retry.timeout': key.long({
@@ -63,6 +63,23 @@ export const COMMON_CONFIG = defineConfig(
   },
 )
 
+const DEAD_LETTER_KEYS = {
+  'errors.deadletterqueue.topic.name': key.string({
+    doc: 'Receives the records that fail.',
+    default: '',
+    check: topicProblem,
+  }),
+  'errors.deadletterqueue.topic.replication.factor': key.int({
+    doc: 'For creating that topic. It is lowered to the number of brokers.',
+    default: 3,
+    min: -1,
+  }),
+  'errors.deadletterqueue.context.headers.enable': key.boolean({
+    doc: 'Adds the origin and the error to a dead letter, as __connect.errors.* headers.',
+    default: false,
+  }),
+}
+
 export const SINK_CONFIG = defineConfig(
   {
     topics: key.list({
@@ -76,20 +93,7 @@ export const SINK_CONFIG = defineConfig(
       default: '',
       check: patternProblem,
     }),
-    'errors.deadletterqueue.topic.name': key.string({
-      doc: 'Receives the records that fail.',
-      default: '',
-      check: topicProblem,
-    }),
-    'errors.deadletterqueue.topic.replication.factor': key.int({
-      doc: 'For creating that topic. It is lowered to the number of brokers.',
-      default: 3,
-      min: -1,
-    }),
-    'errors.deadletterqueue.context.headers.enable': key.boolean({
-      doc: 'Adds the origin and the error to a dead letter, as __connect.errors.* headers.',
-      default: false,
-    }),
+    ...DEAD_LETTER_KEYS,
   },
   {
     check({ topics, 'topics.regex': pattern, 'errors.deadletterqueue.topic.name': deadLetters }) {
@@ -125,16 +129,12 @@ export const SOURCE_CONFIG = defineConfig(
       default: [],
       check: aliasesProblem,
     }),
+    ...DEAD_LETTER_KEYS,
   },
   {
-    accepted: [
-      'topic.creation.enable',
-      'errors.deadletterqueue.context.headers.enable',
-      'errors.deadletterqueue.topic.replication.factor',
-    ],
+    accepted: ['topic.creation.enable'],
     unsupported: {
       'offsets.storage.topic': { reason: "offsets are stored in the worker's offset.storage.topic" },
-      'errors.deadletterqueue.topic.name': { reason: 'only a sink has a dead letter topic, as in Kafka' },
     },
   },
 )

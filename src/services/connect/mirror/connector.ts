@@ -21,12 +21,11 @@ import {
   type SourceTask,
   type SourceTaskContext,
 } from '../api/index.ts'
-import { isTimeout } from '../runtime/supervisor.ts'
 import { createIfMissing } from '../runtime/topic-creator.ts'
 import { syncAcls } from './acls.ts'
-import { type Flow, namesOf } from './flow-config.ts'
+import { type Flow, namesOf, STATE_REPLICAS } from './flow-config.ts'
 import { GroupSync } from './groups.ts'
-import { type Link, openClient } from './link.ts'
+import { type Link, openClient, retriableIfTopicChanged } from './link.ts'
 import { partitionsOf } from './partitions.ts'
 import { MirrorTask } from './task.ts'
 import { syncConfigs } from './topic-configs.ts'
@@ -41,7 +40,6 @@ import {
   selectTopics,
 } from './topics.ts'
 
-const STATE_REPLICAS = 3
 const PAGE_SEGMENT_BYTES = 64 * 1024 * 1024
 
 /** Opens the source for `start`, and closes it if that fails. */
@@ -61,7 +59,7 @@ async function withLink<Started>(
     )
   } catch (error) {
     await resources.close()
-    throw error
+    return retriableIfTopicChanged(error)
   }
 }
 
@@ -107,9 +105,9 @@ async function repeat(
   while (!signal.aborted) {
     await pause(clock, seconds * 1_000, signal)
     if (signal.aborted) return
-    await abortable(round(), signal).catch((error: Error) => {
+    await abortable(round().catch(retriableIfTopicChanged), signal).catch((error: Error) => {
       if (signal.aborted) return
-      if (isRetriable(error) || isTimeout(error)) log.warn(`Retrying in ${seconds} s: ${error.message}`)
+      if (isRetriable(error)) log.warn(`Retrying in ${seconds} s: ${error.message}`)
       else fail(error)
     })
   }

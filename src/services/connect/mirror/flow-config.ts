@@ -5,7 +5,7 @@ import { type ConfigOf, defineConfig, key, type Properties } from '../api/index.
 import { compilePattern, patternsProblem } from '../config/patterns.ts'
 
 const POLICY_PACKAGE = 'org.apache.kafka.connect.mirror.'
-export const PREFIX_POLICY = `${POLICY_PACKAGE}DefaultReplicationPolicy`
+const PREFIX_POLICY = `${POLICY_PACKAGE}DefaultReplicationPolicy`
 export const IDENTITY_POLICY = `${POLICY_PACKAGE}IdentityReplicationPolicy`
 
 /** Such a pattern would silently match nothing. */
@@ -29,6 +29,18 @@ const bytesOnly = only(
   'records are copied as bytes',
   'org.apache.kafka.connect.converters.ByteArrayConverter',
 )
+
+interface Naming {
+  readonly 'replication.policy.class': string
+  readonly 'replication.policy.separator': string
+  readonly 'source.cluster.alias': string | null
+}
+
+/** An empty alias and separator did this in MirrorMaker 2 before it had a policy for it. */
+export function keepsNames(config: Naming): boolean {
+  const hasNoPrefix = config['source.cluster.alias'] === '' && config['replication.policy.separator'] === ''
+  return config['replication.policy.class'] === IDENTITY_POLICY || hasNoPrefix
+}
 
 export const FLOW_CONFIG = defineConfig(
   {
@@ -65,7 +77,7 @@ export const FLOW_CONFIG = defineConfig(
     'replication.policy.separator': key.string({
       doc: 'Follows the alias.',
       default: '.',
-      check: (text) => (/^[\w.-]+$/.test(text) ? undefined : 'must be valid in a topic name'),
+      check: (text) => (/^[\w.-]*$/.test(text) ? undefined : 'must be valid in a topic name'),
     }),
     'replication.factor': key.int({
       doc: "Of new topics. -1 is the broker's default.",
@@ -84,6 +96,13 @@ export const FLOW_CONFIG = defineConfig(
     'sync.group.offsets.enabled': key.boolean({ doc: 'Commits translated offsets.', default: false }),
     'sync.group.offsets.interval.seconds': seconds('How often group offsets are translated.', 5),
     'offset.map.retention.bytes': key.long({ doc: 'Limits the offset map.', default: 2 ** 30, min: 2 ** 20 }),
+    'emit.heartbeats.enabled': key.boolean({ doc: 'Has no effect.', default: false }),
+    'emit.checkpoints.enabled': key.boolean({ doc: 'Has no effect.', default: false }),
+    'source.cluster.alias': key.string({
+      doc: "Replaces the source's alias in the names of the copies.",
+      default: null,
+      check: (alias) => (alias === '' ? undefined : aliasProblem(alias)),
+    }),
     'on.data.loss': key.choice(['halt', 'skip'], {
       doc: 'What a partition does if the source has deleted records before they were copied.',
       default: 'halt',
@@ -103,11 +122,6 @@ export const FLOW_CONFIG = defineConfig(
       'admin.timeout.ms',
     ],
     unsupported: {
-      'emit.heartbeats.enabled': only('there is no heartbeats topic; use the metrics', 'false'),
-      'emit.checkpoints.enabled': only(
-        'there is no checkpoints topic; set sync.group.offsets.enabled',
-        'false',
-      ),
       'refresh.topics.enabled': only('new topics are always followed; narrow topics instead', 'true'),
       'refresh.groups.enabled': only('new groups are always followed; narrow groups instead', 'true'),
       'topic.filter.class': javaClass('DefaultTopicFilter'),
@@ -125,7 +139,7 @@ export const FLOW_CONFIG = defineConfig(
       'header.converter': bytesOnly,
     },
     check: (config) =>
-      config['sync.acls.scope'] === 'all' && config['replication.policy.class'] !== IDENTITY_POLICY
+      config['sync.acls.scope'] === 'all' && !keepsNames(config)
         ? { 'sync.acls.scope': 'all needs topics that keep their names' }
         : {},
   },
@@ -151,6 +165,18 @@ export interface Flow {
 }
 
 export const STATE_PREFIX = 'sluice-mirror-'
+export const STATE_REPLICAS = 3
+
+/** For the configs that are MirrorMaker 2's defaults, so that leaving them out means the same. */
+export function warningsOf({ config }: Flow): string[] {
+  const warnings = {
+    'emit.heartbeats.enabled': 'there is no heartbeats topic; use the metrics',
+    'emit.checkpoints.enabled': 'there is no checkpoints topic; set sync.group.offsets.enabled',
+  } as const
+  return Object.entries(warnings).flatMap(([name, reason]) =>
+    config[name as keyof typeof warnings] ? [`${name} has no effect: ${reason}`] : [],
+  )
+}
 
 /** The names of a flow's state in the target. */
 export function namesOf({ name }: Flow) {
@@ -159,6 +185,7 @@ export function namesOf({ name }: Flow) {
     groupId,
     connector: name,
     offsetTopic: `${groupId}-offsets`,
+    statusTopic: `${groupId}-status`,
     pageTopic: `${groupId}-map`,
     checkpointTopic: `${groupId}-groups`,
   }

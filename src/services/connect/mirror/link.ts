@@ -8,6 +8,7 @@ import { timeoutSignal } from '../../../runtime/waiting.ts'
 import type { KafkaConnection } from '../../common/service.ts'
 import { TopicReader } from '../../common/topic-reader.ts'
 import type { ServiceWorld } from '../../common/world.ts'
+import { RetriableError } from '../api/index.ts'
 import type { Flow } from './flow-config.ts'
 
 export interface Link {
@@ -18,12 +19,19 @@ export interface Link {
 }
 
 const READ_TIMEOUT_MS = 60_000
+const TOPIC_CHANGES = ['UNKNOWN_TOPIC_OR_PARTITION', 'UNKNOWN_TOPIC_ID']
 
 export function openClient(world: ServiceWorld, connection: KafkaConnection, resources: Resources): Client {
   const client = new Client(resources.add(world.connect({ ...connection, clientId: 'sluice-mirror' })))
   // Writers have waited for their own records, and the cluster may be down.
   resources.defer(() => closeQuietly({ close: () => client.close({ signal: AbortSignal.abort() }) }))
   return client
+}
+
+/** A topic that is deleted fails the calls that name it, until the next refresh drops it from the flow. */
+export function retriableIfTopicChanged(error: unknown): never {
+  const isChange = error instanceof ClientError && TOPIC_CHANGES.includes(error.code)
+  throw isChange ? new RetriableError(error.message, { cause: error }) : error
 }
 
 /** For a `catch` that turns one error code into an empty list. */

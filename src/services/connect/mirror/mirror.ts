@@ -9,6 +9,7 @@ import { ServiceConfig } from '../../common/config.ts'
 import { createHttpServer } from '../../common/http/server.ts'
 import type { ServiceContext } from '../../common/service.ts'
 import { type RunningService, runService } from '../../common/service.ts'
+import { watchReplicas } from '../../common/state-replicas.ts'
 import { WorkerGroup } from '../cluster/worker-group.ts'
 import { ConfigProviders } from '../config/providers.ts'
 import { workerConfigOf } from '../config/worker-config.ts'
@@ -19,7 +20,8 @@ import type { WorkerContext } from '../runtime/worker-context.ts'
 import { configRecords } from '../storage/config-state.ts'
 import { openDistributedStores } from '../storage/stores.ts'
 import { mirrorConnector } from './connector.ts'
-import { type Flow, namesOf } from './flow-config.ts'
+import { type Flow, namesOf, STATE_REPLICAS, warningsOf } from './flow-config.ts'
+import { ORIGIN_TOPIC } from './topics.ts'
 
 const RETRY_MS = 1_000
 
@@ -69,6 +71,15 @@ async function startFlow(
     { client, clock: world.clock, config, log },
     resources,
   )
+  for (const warning of warningsOf(flow)) log.warn(warning)
+  const { pageTopic, checkpointTopic } = namesOf(flow)
+  const ownTopics = [ORIGIN_TOPIC, pageTopic, checkpointTopic].map((name) => ({
+    name,
+    replicationFactor: STATE_REPLICAS,
+  }))
+  const stateTopics = [config.configTopic, config.offsetTopic, config.statusTopic, ...ownTopics]
+  resources.add(watchReplicas({ client, clock: world.clock, log, metrics: metrics.registry }, stateTopics))
+
   const context: WorkerContext = {
     ...stores,
     world,

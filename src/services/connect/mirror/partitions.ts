@@ -2,7 +2,7 @@
 import type { TopicPartition } from '../../../client/index.ts'
 import type { SourceOffset, SourcePartition } from '../api/index.ts'
 import type { Link } from './link.ts'
-import { type CopiedTopic, foreignProblem } from './topics.ts'
+import { type CopiedTopic, foreignProblem, startOverAdvice } from './topics.ts'
 
 export type Progress = {
   /** Every committed record of the source before it has been copied. */
@@ -72,7 +72,7 @@ export async function inspectPartitions(
     const targetEnd = targetEnds[index]?.offset ?? 0
 
     const progress = progressOf(partition, stored[index])
-    const restart = `delete topic ${partition.target.topic} in the target to copy it anew`
+    const restart = startOverAdvice(partition.target.topic)
     const problemOf = (): string | null => {
       if (progress === null)
         return partition.topic.isForeign || targetEnd > targetStart ? foreignProblem(partition.topic) : null

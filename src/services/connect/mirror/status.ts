@@ -4,7 +4,9 @@ import { partitionName } from '../../../client/internal.ts'
 import { Resources } from '../../../common/resources.ts'
 import { pause } from '../../../runtime/waiting.ts'
 import type { ServiceWorld } from '../../common/world.ts'
+import { describeFields } from '../api/records.ts'
 import { OffsetState as StoredOffsets } from '../storage/offset-state.ts'
+import { StatusState } from '../storage/status-state.ts'
 import { missingAcls } from './acls.ts'
 import { type Flow, namesOf } from './flow-config.ts'
 import { inspectGroups, type MirroredGroup, type OffsetState } from './groups.ts'
@@ -76,6 +78,17 @@ async function recordBlockers(
   )
 }
 
+/** Only a task learns that the target refuses a record. Returns the reasons by `describeFields` of the source partition. */
+async function readHalts({ flow, target, clock }: Link): Promise<Map<string, string>> {
+  const stored = new StatusState()
+  for (const [key, value] of await readTable(target, clock, namesOf(flow).statusTopic))
+    stored.apply({ key, value })
+  const problems = [...stored.statuses.values()].flatMap(({ problems = [] }) => problems)
+  return new Map(
+    problems.filter(({ kind }) => kind === 'halted').map(({ subject, message }) => [subject, message]),
+  )
+}
+
 async function inspect(link: Link, options: StatusOptions) {
   const { flow, target, clock } = link
   const names = namesOf(flow)
@@ -114,9 +127,11 @@ async function inspect(link: Link, options: StatusOptions) {
   )
   const groups = all.filter(({ groupId }) => isWhole || options.groups.includes(groupId))
   const read = new Set(groups.flatMap(({ offsets }) => offsets.map(({ partition }) => partition.topic.name)))
-  for (const { source, problem } of facts)
-    if (problem !== null && (isWhole || read.has(source.topic)))
-      blockers.push(`Partition ${partitionName(source)} is halted: ${problem}`)
+  const halts = await readHalts(link)
+  for (const one of facts.filter(({ source }) => isWhole || read.has(source.topic))) {
+    const problem = one.problem ?? (lagOf(one) > 0 ? halts.get(describeFields(one.source)) : undefined)
+    if (problem !== undefined) blockers.push(`Partition ${partitionName(one.source)} is halted: ${problem}`)
+  }
   for (const groupId of options.groups)
     if (!groups.some((one) => one.groupId === groupId))
       blockers.push(`Group ${groupId} is not selected, or has no offsets for the copied topics`)

@@ -1,12 +1,18 @@
-/** Copies a share of a flow's partitions. Each poll's records, positions and offset maps commit in one transaction. */
+/**
+ * Copies a share of a flow's partitions. Each poll's records, positions and offset maps commit in one transaction.
+ *
+ * A partition that cannot be read or written halts alone. No operator can restart it here, so it is tried again with back-off.
+ */
 
-import { type Consumer, PartitionError } from '../../../client/index.ts'
+import { ClientError, type Consumer, PartitionError } from '../../../client/index.ts'
 import { type Position, partitionName } from '../../../client/internal.ts'
+import { backoffMs } from '../../../common/backoff.ts'
 import { pause } from '../../../runtime/waiting.ts'
 import {
   parseConfig,
   type RecordMetadata,
   RetriableError,
+  type SourcePartition,
   type SourcePosition,
   type SourceRecord,
   type SourceTask,
@@ -14,7 +20,8 @@ import {
 } from '../api/index.ts'
 import { CONSUMER_CONFIG, consumerOptions } from '../config/client-configs.ts'
 import { namesOf } from './flow-config.ts'
-import type { Link } from './link.ts'
+import { startGauges } from './gauges.ts'
+import { type Link, retriableIfTopicChanged } from './link.ts'
 import { OffsetMap } from './offset-map.ts'
 import { PageTopic } from './page-topic.ts'
 import {
@@ -23,13 +30,14 @@ import {
   type PartitionFacts,
   type Progress,
 } from './partitions.ts'
+import { makeRoomFor } from './topic-configs.ts'
 
 const POLL_RECORDS = 5_000
 const POLL_TIMEOUT_MS = 500
 /** Each transaction costs a marker and a run of the map in each partition, so a task without a backlog limits their rate. */
 const TRANSACTION_INTERVAL_MS = 100
-const GAUGE_INTERVAL_MS = 1_000
-const HALTED_HELP = '1 if a partition cannot be copied.'
+/** A retry that is refused again aborts a transaction, whose other records then take space twice. */
+const RETRY_BACKOFF = { initialMs: 1_000, maxMs: 60_000 }
 
 interface Copy extends MirroredPartition {
   readonly map: OffsetMap
@@ -37,11 +45,50 @@ interface Copy extends MirroredPartition {
   polled: number
   /** The end of the last batch. Its epoch says nothing about a position beyond it. */
   batchEnd: Position
+  committed: number
+  sourceEnd: number
+  /** It stays set during a retry, until the committed position has moved on. */
+  isHalted: boolean
+  /** The halts since then. */
+  failures: number
 }
 
 interface CopiedRecord extends SourceRecord {
   readonly copy: Copy
   readonly offset: number
+  readonly preferredCodec: ReturnType<Consumer['compressionOf']>
+}
+
+interface Retry {
+  readonly atMs: number
+  /** The record that the target has refused for its size. */
+  readonly tooLarge: CopiedRecord | null
+}
+
+function copyOf({
+  topic,
+  source,
+  target,
+  progress,
+  sourceStart,
+  sourceEnd,
+  targetEnd,
+  problem,
+}: PartitionFacts): Copy {
+  const { offset, leaderEpoch } =
+    progress !== null && progress.offset >= sourceStart ? progress : { offset: sourceStart, leaderEpoch: -1 }
+  return {
+    topic,
+    source,
+    target,
+    map: progress === null ? OffsetMap.startingAt(targetEnd) : new OffsetMap(progress.map),
+    polled: progress?.offset ?? -1,
+    batchEnd: { offset, leaderEpoch },
+    committed: offset,
+    sourceEnd,
+    isHalted: problem !== null,
+    failures: 0,
+  }
 }
 
 export class MirrorTask implements SourceTask {
@@ -51,11 +98,11 @@ export class MirrorTask implements SourceTask {
   readonly #pages: PageTopic
   /** By the name of the source partition. */
   readonly #copies = new Map<string, Copy>()
-  /** The positions that each poll has changed. */
-  readonly #positions = new WeakMap<readonly SourceRecord[], Map<Copy, Position>>()
+  /** The positions that each poll has changed, until it has committed. */
+  readonly #positions = new Map<readonly SourceRecord[], Map<Copy, Position>>()
+  readonly #retries = new Map<Copy, Retry>()
   #hasPolled = false
   #nextPollMs = 0
-  #nextGaugesMs = 0
 
   private constructor(link: Link, context: SourceTaskContext, facts: readonly PartitionFacts[]) {
     const { flow, source, target } = link
@@ -70,34 +117,20 @@ export class MirrorTask implements SourceTask {
       ...consumerOptions(config),
       offsetReset: 'none',
       isolation: 'read_committed',
+      // A deleted topic leaves the flow with the next refresh.
+      waitForTopics: true,
     })
 
-    const assignment = facts.flatMap((one) => {
+    for (const one of facts) {
       const { progress, problem, sourceStart } = one
-      const name = partitionName(one.source)
-      this.#setGauge('halted', HALTED_HELP, problem === null ? 0 : 1, one.source)
-      if (problem !== null) {
-        context.log.error(`Not copying ${name}: ${problem}`)
-        return []
-      }
-      if (progress !== null && progress.offset < sourceStart)
-        context.log.warn(
-          `Skipping offsets ${progress.offset} to ${sourceStart - 1} of ${name}: the source has deleted them`,
-        )
-      const map = progress === null ? OffsetMap.startingAt(one.targetEnd) : new OffsetMap(progress.map)
-      const { offset, leaderEpoch } =
-        progress !== null && progress.offset >= sourceStart
-          ? progress
-          : { offset: sourceStart, leaderEpoch: -1 }
-      this.#copies.set(name, {
-        ...one,
-        map,
-        polled: progress?.offset ?? -1,
-        batchEnd: { offset, leaderEpoch },
-      })
-      return [{ ...one.source, offset, leaderEpoch }]
-    })
-    this.#consumer.assign(assignment)
+      const copy = copyOf(one)
+      this.#copies.set(partitionName(one.source), copy)
+      if (problem !== null) context.halt(one.source, new Error(problem))
+      else if (progress !== null && progress.offset < sourceStart) this.#warnOfSkip(copy, sourceStart)
+    }
+    const copies = [...this.#copies.values()]
+    this.#assign(copies.filter(({ isHalted }) => !isHalted))
+    startGauges(context, source, copies)
   }
 
   static async start(
@@ -109,21 +142,18 @@ export class MirrorTask implements SourceTask {
   }
 
   async poll(): Promise<readonly SourceRecord[]> {
+    if (this.#retries.size > 0) await this.#retryHalted()
     // The first poll only stores where each copy starts. Otherwise, after a crash in the first transaction, its aborted records
     // would look like another producer's.
-    const records = this.#hasPolled ? await this.#fetch() : []
+    const records = this.#hasPolled ? await this.#fetch().catch(retriableIfTopicChanged) : []
     this.#hasPolled = true
 
-    const positions = new Map<Copy, Position>()
-    const nowMs = this.#context.clock.monotonicMs()
-    const updatesGauges = nowMs >= this.#nextGaugesMs
-    if (updatesGauges) this.#nextGaugesMs = nowMs + GAUGE_INTERVAL_MS
     // A position also advances without records, over markers and aborted transactions.
+    const positions = new Map<Copy, Position>()
     for (const progress of this.#consumer.progress()) {
-      const { position, lag } = progress
+      const { position, lastStableOffset } = progress
       const copy = this.#copies.get(partitionName(progress)) as Copy
-      if (updatesGauges && lag !== null)
-        this.#setGauge('lag', 'Offsets of the source that have not been read.', lag, progress)
+      copy.sourceEnd = Math.max(copy.sourceEnd, lastStableOffset ?? 0)
       if (position === null || position === copy.polled) continue
       copy.polled = position
       positions.set(
@@ -139,13 +169,14 @@ export class MirrorTask implements SourceTask {
     records: readonly SourceRecord[],
     results: readonly (RecordMetadata | null)[],
   ): Promise<SourcePosition[]> {
-    for (let index = 0; index < records.length; index++) {
+    for (const [index, result] of results.entries()) {
+      // Its partition has halted.
+      if (result === null) continue
       const { copy, offset } = records[index] as CopiedRecord
-      const written = results[index]?.offset ?? -1
       // The restart aborts the transaction.
-      if (written < 0)
+      if (result.offset < 0)
         throw new RetriableError(`${partitionName(copy.target)}: the broker reported no offset`)
-      copy.map.add(offset, written)
+      copy.map.add(offset, result.offset)
     }
     return await Promise.all(
       [...(this.#positions.get(records) ?? [])].map(async ([{ topic, source, target, map }, position]) => {
@@ -156,30 +187,62 @@ export class MirrorTask implements SourceTask {
     )
   }
 
+  onAcknowledged(records: readonly SourceRecord[]): void {
+    for (const [copy, { offset }] of this.#positions.get(records) ?? []) {
+      // After a halt, the position that the partition has been stopped at is committed too.
+      if (offset > copy.committed && this.#isAssigned(copy))
+        Object.assign(copy, { isHalted: false, failures: 0 })
+      copy.committed = offset
+    }
+    this.#positions.delete(records)
+  }
+
+  describe(record: SourceRecord): string {
+    const { copy, offset } = record as CopiedRecord
+    return `The record at offset ${offset} of ${partitionName(copy.source)}`
+  }
+
+  onHalted(_partition: SourcePartition, refused: SourceRecord, error: Error): void {
+    const record = refused as CopiedRecord
+    const { copy, offset } = record
+    const position = { offset, leaderEpoch: -1 }
+    for (const positions of this.#positions.values())
+      if ((positions.get(copy)?.offset ?? -1) > offset) positions.set(copy, position)
+    copy.polled = offset
+
+    const isTooLarge = error.cause instanceof ClientError && error.cause.code === 'MESSAGE_TOO_LARGE'
+    this.#stop(copy)
+    this.#scheduleRetry(copy, isTooLarge ? record : null)
+  }
+
   async #fetch(): Promise<CopiedRecord[]> {
     const { signal, clock } = this.#context
     if (clock.monotonicMs() < this.#nextPollMs)
       await pause(clock, this.#nextPollMs - clock.monotonicMs(), signal)
     const batches = await this.#consumer
       .poll({ timeoutMs: POLL_TIMEOUT_MS, signal })
-      .catch((error: unknown) => {
-        if (!(error instanceof PartitionError) || error.code !== 'OFFSET_OUT_OF_RANGE') throw error
-        return this.#onLogChanged(error)
-      })
+      .catch((error: unknown) =>
+        error instanceof PartitionError ? this.#onUnreadable(error) : Promise.reject(error),
+      )
 
     const records: CopiedRecord[] = []
     for (const batch of batches) {
       const copy = this.#copies.get(partitionName(batch)) as Copy
       const { topic, partition } = copy.target
+      const topicId = copy.topic.target.id
+      const preferredCodec = this.#consumer.compressionOf(batch)
       copy.batchEnd = { offset: batch.nextOffset, leaderEpoch: batch.leaderEpoch }
       for (const { offset, timestampMs, key, value, headers } of batch.records)
         records.push({
           topic,
+          topicId,
           partition,
           timestampMs,
           key,
           value,
           headers: headers.length > 0 ? headers : undefined,
+          preferredCodec,
+          sourcePartition: copy.source,
           copy,
           offset,
         })
@@ -194,34 +257,70 @@ export class MirrorTask implements SourceTask {
   }
 
   /** Only this partition stops, unless its log has merely lost its start and that is allowed. */
-  async #onLogChanged(error: PartitionError): Promise<[]> {
+  async #onUnreadable(error: PartitionError): Promise<[]> {
     const copy = this.#copies.get(partitionName(error)) as Copy
-    const { log } = this.#context
-    const [start] = await this.#link.source.admin.listOffsets([copy.source], 'earliest')
-    const isDeleted = start !== undefined && start.offset > copy.polled
-    if (isDeleted && this.#link.flow.config['on.data.loss'] === 'skip') {
-      log.warn(
-        `Skipping offsets ${copy.polled} to ${start.offset - 1} of ${partitionName(error)}: the source has deleted them`,
-      )
-      this.#consumer.seek(start)
-      return []
+    const hasLogChanged = error.code === 'OFFSET_OUT_OF_RANGE'
+    if (hasLogChanged && this.#link.flow.config['on.data.loss'] === 'skip') {
+      const [start] = await this.#link.source.admin.listOffsets([copy.source], 'earliest')
+      if (!this.#isAssigned(copy)) return []
+      if (start !== undefined && start.offset > copy.polled) {
+        this.#warnOfSkip(copy, start.offset)
+        this.#consumer.seek(start)
+        return []
+      }
     }
-    log.error(
-      `Stopped copying ${partitionName(error)} at offset ${copy.polled}: the source has deleted or lost records there. Run sluice mirror status`,
-    )
-    this.#consumer.assign(
-      this.#consumer.assignment.filter((one) => partitionName(one) !== partitionName(error)),
-    )
-    this.#setGauge('halted', HALTED_HELP, 1, copy.source)
+
+    this.#stop(copy)
+    // A log that has changed may grow past the position again, with other records.
+    if (!hasLogChanged) this.#scheduleRetry(copy, null)
+    const loss = `the source has deleted or lost records at offset ${copy.polled}. Run sluice mirror status`
+    this.#context.halt(copy.source, hasLogChanged ? new Error(loss) : error)
     return []
   }
 
-  #setGauge(
-    name: string,
-    help: string,
-    value: number,
-    { topic, partition }: MirroredPartition['target'],
-  ): void {
-    this.#context.setGauge(`mirror_${name}`, help, value, { topic, partition: String(partition) })
+  #warnOfSkip({ source, polled }: Copy, start: number): void {
+    const name = partitionName(source)
+    this.#context.setWarning(
+      name,
+      `Skipping offsets ${polled} to ${start - 1} of ${name}: the source has deleted them`,
+    )
+  }
+
+  #scheduleRetry(copy: Copy, tooLarge: CopiedRecord | null): void {
+    const atMs = this.#context.clock.monotonicMs() + backoffMs(RETRY_BACKOFF, copy.failures++)
+    this.#retries.set(copy, { atMs, tooLarge })
+  }
+
+  async #retryHalted(): Promise<void> {
+    for (const [copy, retry] of this.#retries) {
+      if (retry.atMs > this.#context.clock.monotonicMs()) continue
+      if (retry.tooLarge !== null) await makeRoomFor(this.#link, retry.tooLarge, this.#context.log)
+      // It may have halted again meanwhile, at an earlier record.
+      if (this.#retries.get(copy) !== retry) continue
+
+      this.#retries.delete(copy)
+      if (copy.polled >= 0 && copy.polled !== copy.batchEnd.offset)
+        copy.batchEnd = { offset: copy.polled, leaderEpoch: -1 }
+      this.#context.resume(copy.source)
+      this.#assign([copy])
+    }
+  }
+
+  #isAssigned(copy: Copy): boolean {
+    return (
+      !copy.isHalted ||
+      this.#consumer.assignment.some((one) => partitionName(one) === partitionName(copy.source))
+    )
+  }
+
+  #assign(added: readonly Copy[]): void {
+    const positions = added.map(({ source, batchEnd }) => ({ ...source, ...batchEnd }))
+    this.#consumer.assign([...this.#consumer.assignment, ...positions])
+  }
+
+  #stop(copy: Copy): void {
+    const name = partitionName(copy.source)
+    copy.isHalted = true
+    this.#consumer.assign(this.#consumer.assignment.filter((one) => partitionName(one) !== name))
   }
 }

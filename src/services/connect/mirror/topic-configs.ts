@@ -1,5 +1,7 @@
 /** Compares the configs of topics with those of their copies. */
 import type { ResourceConfigs } from '../../../client/index.ts'
+import { messageOf } from '../../../common/errors.ts'
+import type { Log, SourceRecord } from '../api/index.ts'
 import { type FlowConfig, matcherOf } from './flow-config.ts'
 import type { Link } from './link.ts'
 import { type CopiedTopic, reportTo } from './topics.ts'
@@ -9,6 +11,13 @@ const NEVER_COPIED = /\.replication\.throttled\.replicas$|^message\.timestamp\./
 /** A copy would lose or refuse records if these came from other defaults than the source's. */
 const INHERITED =
   /^(cleanup\.policy|retention\.(ms|bytes)|delete\.retention\.ms|min\.compaction\.lag\.ms|max\.message\.bytes)$/
+
+/** The source has accepted the records with their timestamps, so the copy must too. */
+const TIMESTAMP_LIMITS = ['message.timestamp.before.max.ms', 'message.timestamp.after.max.ms']
+const NO_LIMIT = String(2n ** 63n - 1n)
+/** For the batch's header, and for a codec that cannot shrink the record. */
+const ROOM_FACTOR = 1.25
+const ROOM_BYTES = 1_024
 
 export interface ConfigDifference {
   readonly topic: string
@@ -32,6 +41,7 @@ function changesOf(
     if (isCopied(name) && (entry.source === 'topic' || isInherited)) wanted.set(name, entry.value)
   }
   wanted.set('message.timestamp.type', 'CreateTime')
+  for (const name of TIMESTAMP_LIMITS) if (name in target) wanted.set(name, NO_LIMIT)
   return new Map([...wanted].filter(([name, value]) => value !== (target[name]?.value ?? null)))
 }
 
@@ -76,5 +86,39 @@ export async function syncConfigs(
       for (const change of changes)
         await alter([change]).catch(reportTo(problems, `Cannot set ${change[0]} on topic ${topic}`))
     })
+  }
+}
+
+/**
+ * Raises `max.message.bytes` of a copy until the next refresh restores it. A source can hold a record above its own limit: the
+ * limit may have been lowered since, or the producer compressed harder. A limit that is not copied is the target's to decide.
+ */
+export async function makeRoomFor(
+  { flow: { config }, target }: Link,
+  record: SourceRecord,
+  log: Log,
+): Promise<void> {
+  const name = 'max.message.bytes'
+  const isCopied = matcherOf(['.*'], config['config.properties.exclude'])(name)
+  if (!isCopied || !config['sync.topic.configs.enabled'] || config['use.defaults.from'] !== null) return
+
+  const fields = [
+    record.key,
+    record.value,
+    ...(record.headers ?? []).flatMap(({ key, value }) => [key, value]),
+  ]
+  const rawBytes = fields.reduce(
+    (sum: number, field) => sum + Buffer.byteLength((field ?? '') as Buffer | string),
+    0,
+  )
+  const limit = Math.ceil(rawBytes * ROOM_FACTOR) + ROOM_BYTES
+  try {
+    await target.admin.alterConfigs([{ type: 'topic', name: record.topic, set: { [name]: limit } }])
+    log.info(
+      `Raised ${name} of topic ${record.topic} to ${limit} until the next refresh, for one large record`,
+    )
+  } catch (error) {
+    // The partition halts again, and its status says why.
+    log.warn(`Cannot raise ${name} of topic ${record.topic}: ${messageOf(error)}`)
   }
 }

@@ -9,7 +9,7 @@ import { type Client, ClientError, type Producer, type TopicDetails } from '../.
 import { existingOnly } from '../../../client/internal.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import { type Flow, matcherOf, PREFIX_POLICY, STATE_PREFIX } from './flow-config.ts'
+import { type Flow, keepsNames, matcherOf, STATE_PREFIX } from './flow-config.ts'
 import { type Link, readTable } from './link.ts'
 
 export const ORIGIN_TOPIC = `${STATE_PREFIX}origins`
@@ -46,17 +46,22 @@ interface Origin {
 export const isCopied = (topic: MirroredTopic): topic is CopiedTopic =>
   (topic.target?.partitionCount ?? 0) >= topic.source.partitionCount
 
+/** The records in the target may exist nowhere else. */
+export const startOverAdvice = (targetName: string): string =>
+  `exclude the topic, or save the records of topic ${targetName} in the target and then delete it, to copy the source anew`
+
 export const foreignProblem = ({ targetName }: MirroredTopic): string =>
-  `the target has records that this mirror did not write; exclude the topic, or delete topic ${targetName} in the target to copy it anew`
+  `the target has records of another origin, or of an earlier topic of that name; ${startOverAdvice(targetName)}`
 
 function namingOf({ config, source, target }: Flow) {
   const separator = config['replication.policy.separator']
-  const isPrefixed = config['replication.policy.class'] === PREFIX_POLICY
+  const isPrefixed = !keepsNames(config)
+  const alias = config['source.cluster.alias'] ?? source.alias
   return {
-    targetNameOf: (name: string): string => (isPrefixed ? source.alias + separator + name : name),
+    targetNameOf: (name: string): string => (isPrefixed ? alias + separator + name : name),
     /** MirrorMaker 2's rule, for the copies that it has made. */
     cameFromTarget: (name: string): boolean =>
-      isPrefixed && name.split(separator).slice(0, -1).includes(target.alias),
+      isPrefixed && separator !== '' && name.split(separator).slice(0, -1).includes(target.alias),
   }
 }
 

@@ -55,9 +55,10 @@ export class Connectors {
         state = 'UNASSIGNED',
         worker_id = '',
         trace,
+        problems,
         version = null,
-      } = this.#worker.statuses.statuses.get(key) ?? {}
-      return { state, worker_id, ...(trace && { trace }), version }
+      } = this.#worker.statuses.get(key) ?? {}
+      return { state, worker_id, ...(trace && { trace }), ...(problems && { problems }), version }
     }
     const tasks = stored.tasks.map((_, id) => ({ id, ...statusOf(statusKeys.task(name, id)) }))
     return { name, connector: statusOf(statusKeys.connector(name)), tasks, type: this.typeOf(stored) }

@@ -1,4 +1,5 @@
 /** The bodies of Kafka Connect's REST API. The readers of requests refuse with Kafka's messages. */
+
 import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { Properties } from '../api/config.ts'
@@ -6,6 +7,7 @@ import type { SourceOffset } from '../api/records.ts'
 import { isStruct } from '../api/schema.ts'
 import type { TargetState } from '../storage/config-state.ts'
 import type { OffsetEntry } from '../storage/offset-state.ts'
+import { PROBLEM_KINDS } from '../storage/status-state.ts'
 
 const KEYS_MAX = 1_000
 const INITIAL_STATES = new Map<string, TargetState>([
@@ -91,10 +93,15 @@ export const connector = s.named(
   s.object({ name: s.string, config, tasks: s.array(taskId), type: s.string }),
 )
 
+const problem = s.named(
+  'Problem',
+  s.object({ kind: s.choice(PROBLEM_KINDS), subject: s.string, message: s.string }),
+)
 const state = {
   state: s.choice(['UNASSIGNED', 'RUNNING', 'PAUSED', 'STOPPED', 'FAILED', 'RESTARTING']),
   worker_id: s.string,
   trace: s.optional(s.string),
+  problems: s.optional(s.array(problem)),
   version: s.nullable(s.string),
 }
 export const taskStatus = s.named('TaskStatus', s.object({ id: s.natural, ...state }))

@@ -60,16 +60,13 @@ export async function runConnector(
 
   const connection = { ...worker.connections.admin, clientId: `connector-adminclient-${name}` }
   await withPluginContext(worker, config, run, connection, async (context) => {
-    const instance = await plugin.start?.(config.config, {
-      ...context,
-      requestTaskReconfiguration,
-      fail: run.fail,
-    })
+    const starting = plugin.start?.(config.config, { ...context, requestTaskReconfiguration, fail: run.fail })
+    const instance = await run.health.watch('the connector to start', Promise.resolve(starting))
     try {
       while (!run.signal.aborted) {
         isStale = false
-        await abortable(reconfigure(instance), run.signal)
-        run.onRunning()
+        await run.health.watch('the task configs', abortable(reconfigure(instance), run.signal))
+        run.health.onRunning()
         // A stop rejects it with an error of its own, which is no failure.
         if (!isStale) await reportedElsewhere(once(events, 'stale', { signal: run.signal }))
       }

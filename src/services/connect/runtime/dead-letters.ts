@@ -1,72 +1,103 @@
-/** Writes the records that a sink could not process to its dead letter topic, as they were consumed. */
-import type { ConsumerRecord, Producer } from '../../../client/index.ts'
+/** The dead letter topic, and how a sink writes the records that it could not process to it, as they were consumed. */
+import type { ConsumerRecord, HeadersInput, Producer } from '../../../client/index.ts'
+import { messageOf } from '../../../common/errors.ts'
+import { blameOf } from '../../../common/failures.ts'
+import { describeMissingReplicas } from '../../common/state-replicas.ts'
 import { scrub } from '../config/secrets.ts'
 import type { Step } from './pipeline.ts'
-import { traceOf } from './supervisor.ts'
+import { traceOf } from './run-health.ts'
 import type { TaskEnvironment } from './task-environment.ts'
 import { createIfMissing } from './topic-creator.ts'
 
 const HEADER_LENGTH_MAX = 4_000
+/** A larger record may have fitted into its own topic only because it was compressed. */
+const UNCOMPRESSED_BYTES_MAX = 256 * 1024
 
-export class DeadLetters {
+/** Empty if there is none. Sources and sinks have the same configs for it. */
+export function deadLetterTopicOf({ config }: TaskEnvironment): string {
+  return config.sink['errors.deadletterqueue.topic.name']
+}
+
+export async function createDeadLetterTopic(env: TaskEnvironment): Promise<void> {
+  const name = deadLetterTopicOf(env)
+  if (name === '') return
+  const { admin } = env.context.client
+  const wanted = env.config.sink['errors.deadletterqueue.topic.replication.factor']
+  const possible = Math.min(wanted, (await admin.describeCluster()).brokers.length)
+  const found = await createIfMissing(admin, {
+    name,
+    partitions: 1,
+    ...(wanted > 0 && { replicationFactor: possible }),
+  })
+  env.run.health.note('warning', name, found && describeMissingReplicas(found, possible))
+}
+
+/** `origin` has the fields that locate the record. */
+export function contextHeaders(
+  { context, run }: TaskEnvironment,
+  origin: Readonly<Record<string, string | number>>,
+  step: Step,
+  error: Error,
+): { key: string; value: string }[] {
+  const fields = {
+    ...origin,
+    'connector.name': context.connectorName,
+    'task.id': context.taskId,
+    stage: step.stage,
+    'class.name': step.className,
+    'exception.class.name': error.name,
+    'exception.message': scrub(error.message, run.secrets),
+    'exception.stacktrace': scrub(traceOf(error), run.secrets),
+  }
+  return Object.entries(fields).map(([name, value]) => ({
+    key: `__connect.errors.${name}`,
+    value: String(value).slice(0, HEADER_LENGTH_MAX),
+  }))
+}
+
+export class SinkDeadLetters {
   readonly #env: TaskEnvironment
-  readonly #topic: string
   readonly #producer: Producer
+  readonly #onRefused: (record: ConsumerRecord, error: Error) => void
   /** It stays rejected after a failure, so that no offset is committed past a lost record. */
   #written: Promise<unknown> = Promise.resolve()
 
-  constructor(env: TaskEnvironment) {
+  /** `onRefused` is called for a record that the topic will never take. No offset may then be committed past it. */
+  constructor(env: TaskEnvironment, onRefused: (record: ConsumerRecord, error: Error) => void) {
     this.#env = env
-    this.#topic = env.config.sink['errors.deadletterqueue.topic.name']
     this.#producer = env.context.client.producer(env.config.producer)
+    this.#onRefused = onRefused
   }
 
-  async createTopic(): Promise<void> {
-    if (this.#topic === '') return
-    const { admin } = this.#env.context.client
-    const wanted = this.#env.config.sink['errors.deadletterqueue.topic.replication.factor']
-    const replicationFactor = Math.min(wanted, (await admin.describeCluster()).brokers.length)
-    await createIfMissing(admin, {
-      name: this.#topic,
-      partitions: 1,
-      ...(wanted > 0 && { replicationFactor }),
-    })
-  }
+  write(record: ConsumerRecord, step: Step, error: Error): void {
+    const { config, metrics, run } = this.#env
+    const deadLetterTopic = deadLetterTopicOf(this.#env)
+    if (deadLetterTopic === '') return
 
-  /** Throws unless errors are tolerated. */
-  report(record: ConsumerRecord, step: Step, error: Error): void {
-    const { errors, config, metrics, run } = this.#env
     const { topic, partition, offset, key, value, timestampMs } = record
-    errors.tolerate(`The record at offset ${offset} of ${topic}-${partition}`, step, error)
-    if (this.#topic === '') return
-    const hasContext = config.sink['errors.deadletterqueue.context.headers.enable']
-    const headers = [...record.headers, ...(hasContext ? this.#contextOf(record, step, error) : [])]
-    const sent = this.#producer.send(this.#topic, { key, value, headers, timestampMs })
-    this.#written = Promise.all([this.#written, sent]).then(() => metrics.count('dead_letters_total'))
+    const context = config.sink['errors.deadletterqueue.context.headers.enable']
+      ? contextHeaders(this.#env, { topic, partition, offset }, step, error)
+      : []
+    const headers: HeadersInput = [...record.headers, ...context]
+    const preferredCodec = (value?.length ?? 0) > UNCOMPRESSED_BYTES_MAX ? 'gzip' : undefined
+    const sent = this.#producer
+      .send(deadLetterTopic, { key, value, headers, timestampMs, preferredCodec })
+      .then(
+        () => metrics.count('dead_letters_total'),
+        (cause: unknown) => {
+          if (blameOf(cause) === 'transient') throw cause
+          const place = `the record at offset ${offset} of ${topic}-${partition}`
+          this.#onRefused(
+            record,
+            new Error(`Cannot write the dead letter of ${place}: ${messageOf(cause)}`, { cause }),
+          )
+        },
+      )
+    this.#written = Promise.all([this.#written, sent])
     this.#written.catch(run.fail)
   }
 
   async flush(): Promise<void> {
     await this.#written
-  }
-
-  #contextOf({ topic, partition, offset }: ConsumerRecord, step: Step, error: Error) {
-    const { context, run } = this.#env
-    const fields = {
-      topic,
-      partition,
-      offset,
-      'connector.name': context.connectorName,
-      'task.id': context.taskId,
-      stage: step.stage,
-      'class.name': step.className,
-      'exception.class.name': error.name,
-      'exception.message': scrub(error.message, run.secrets),
-      'exception.stacktrace': scrub(traceOf(error), run.secrets),
-    }
-    return Object.entries(fields).map(([name, value]) => ({
-      key: `__connect.errors.${name}`,
-      value: String(value).slice(0, HEADER_LENGTH_MAX),
-    }))
   }
 }

@@ -3,6 +3,7 @@
 import { abortable } from '../../../client/internal.ts'
 import { backoffMs } from '../../../common/backoff.ts'
 import { toError } from '../../../common/errors.ts'
+import { blameOf } from '../../../common/failures.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { pause } from '../../../runtime/waiting.ts'
 import { type Awaitable, DataError, isRetriable } from '../api/index.ts'
@@ -41,7 +42,7 @@ export class ErrorPolicy {
     for (let failures = 0; ; failures++)
       try {
         const result = await abortable(Promise.resolve(work()), run.abandon)
-        if (failures > 0) run.onRunning()
+        if (failures > 0) run.health.onRunning()
         return result
       } catch (thrown) {
         const error = toError(thrown)
@@ -50,7 +51,7 @@ export class ErrorPolicy {
 
         const delayMs = backoffMs(backoff, failures)
         run.log.warn(`Retrying in ${delayMs} ms: ${error.message}`)
-        run.onRunning(error)
+        run.health.onRunning(error)
         await pause(this.#clock, delayMs, run.signal)
         run.signal.throwIfAborted()
       }
@@ -59,22 +60,22 @@ export class ErrorPolicy {
   /** An outage, such as a registry's, says nothing about a record. It restarts the task and never reaches `onBadRecord`. */
   async convertAll<Input, Output>(
     inputs: readonly Input[],
-    convert: (input: Input) => Awaitable<Output | null>,
-    onBadRecord: (input: Input, error: Error) => void,
+    convert: (input: Input, index: number) => Awaitable<Output | null>,
+    onBadRecord: (input: Input, error: Error, index: number) => void,
   ): Promise<(Output | null)[]> {
     const outputs: (Output | null)[] = []
-    for (const input of inputs)
+    for (const [index, input] of inputs.entries())
       try {
-        const output = convert(input)
+        const output = convert(input, index)
         outputs.push(output instanceof Promise ? await output : output)
       } catch (first) {
         const retried = isRetriable(first)
-          ? this.retrying(() => convert(input), this.#config['errors.retry.timeout'])
+          ? this.retrying(() => convert(input, index), this.#config['errors.retry.timeout'])
           : Promise.reject(first)
         outputs.push(
           await retried.catch((error: unknown) => {
             if (isRetriable(error) || error === this.#run.signal.reason) throw error
-            onBadRecord(input, toError(error))
+            onBadRecord(input, toError(error), index)
             return null
           }),
         )
@@ -82,16 +83,23 @@ export class ErrorPolicy {
     return outputs
   }
 
-  /** Throws unless errors are tolerated. `record` says which record it is, without its content. */
-  tolerate(record: string, { stage, className }: Step, error: Error): void {
+  /**
+   * Returns null if the record is skipped, and otherwise the error that stops its partition or task. Throws a transient error.
+   * `record` says which record it is, without its content.
+   */
+  judge(record: string, { stage, className, unclaimed }: Step, error: Error): Error | null {
+    const blame = blameOf(error, unclaimed)
+    if (blame === 'transient') throw error
     const message = `${record} failed in ${stage} (${className}): ${error.message}`
-    if (!this.toleratesErrors)
-      throw new DataError(`${message}. errors.tolerance=all would skip it`, { cause: error })
+    if (blame === 'setup') return new Error(message, { cause: error })
+    if (!this.toleratesErrors) return new DataError(message, { cause: error })
 
     this.#metrics.count('records_skipped_total')
     this.#skippedCount++
-    if (!this.#config['errors.log.enable'] && this.#clock.monotonicMs() < this.#nextLogMs) return
-    this.#nextLogMs = this.#clock.monotonicMs() + LOG_INTERVAL_MS
-    this.#run.log.warn(`${message}. Skipped so far: ${this.#skippedCount}`)
+    if (this.#config['errors.log.enable'] || this.#clock.monotonicMs() >= this.#nextLogMs) {
+      this.#nextLogMs = this.#clock.monotonicMs() + LOG_INTERVAL_MS
+      this.#run.log.warn(`${message}. Skipped so far: ${this.#skippedCount}`)
+    }
+    return null
   }
 }

@@ -7,6 +7,7 @@ const COUNTERS = {
   records_written_total: 'Records that Kafka has acknowledged or a sink has accepted.',
   records_skipped_total: 'Records that failed and were tolerated.',
   dead_letters_total: 'Records written to the dead letter topic.',
+  input_resets_total: "Times that a sink's position was lost, because records or their topic were deleted.",
   commit_failures_total: 'Offset commits that failed.',
   task_restarts_total: 'Automatic restarts.',
 } as const
@@ -18,13 +19,13 @@ export interface TaskMetrics {
 }
 
 export class ConnectMetrics {
-  readonly #registry: Registry
+  readonly registry: Registry
   readonly #counters: ReadonlyMap<string, Counter>
   readonly #readers = new Map<string, (() => [Properties, number][])[]>()
   readonly #gauges = new Map<string, Gauge>()
 
   constructor(registry: Registry) {
-    this.#registry = registry
+    this.registry = registry
     this.#counters = new Map(
       Object.entries(COUNTERS).map(([name, help]) => [
         name,
@@ -47,7 +48,7 @@ export class ConnectMetrics {
       name: `sluice_connect_${name}`,
       help,
       labelNames,
-      registers: [this.#registry],
+      registers: [this.registry],
       collect() {
         this.reset()
         for (const [labels, value] of readers.flatMap((one) => one())) this.inc(labels, value)
@@ -68,7 +69,7 @@ export class ConnectMetrics {
             name: `sluice_connect_${name}`,
             help,
             labelNames: Object.keys(labels),
-            registers: [this.#registry],
+            registers: [this.registry],
           })
         this.#gauges.set(name, gauge)
         gauge.set(labels, value)

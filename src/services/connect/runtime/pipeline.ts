@@ -22,6 +22,8 @@ export interface EncodedRecord extends ProducerRecord {
 export interface Step {
   readonly stage: string
   readonly className: string
+  /** Whom an error blames that does not say. Converters and transforms are functions of one record, so theirs blame the record. */
+  readonly unclaimed: 'record' | 'setup'
 }
 
 const NO_HEADERS: readonly Header[] = []
@@ -44,11 +46,12 @@ export class Pipeline {
     const stepOf = (role: ConverterRole): Step => ({
       stage: `${role.toUpperCase()}_CONVERTER`,
       className: config.converters[role].plugin.name,
+      unclaimed: 'record',
     })
     this.#converters = converters
     this.#steps = { key: stepOf('key'), value: stepOf('value'), header: stepOf('header') }
     this.#transforms = config.stages.map((stage) => ({
-      step: { stage: 'TRANSFORMATION', className: stage.plugin.name },
+      step: { stage: 'TRANSFORMATION', className: stage.plugin.name, unclaimed: 'record' },
       apply: transformOf(stage),
     }))
     this.#isRaw = config.plugin.usesRawBytes === true && config.stages.length === 0
@@ -77,11 +80,11 @@ export class Pipeline {
       : this.#encodeValue(record, key)
   }
 
-  readonly decode = (original: ConsumerRecord): Awaitable<SinkRecord | null> => {
+  decode(original: ConsumerRecord, topicId: string | undefined): Awaitable<SinkRecord | null> {
     const key = this.#use('key').deserialize(original.topic, original.key)
     return key instanceof Promise
-      ? key.then((data) => this.#decodeValue(original, data))
-      : this.#decodeValue(original, key)
+      ? key.then((data) => this.#decodeValue(original, topicId, data))
+      : this.#decodeValue(original, topicId, key)
   }
 
   close(): void {
@@ -120,10 +123,14 @@ export class Pipeline {
     })()
   }
 
-  #decodeValue(original: ConsumerRecord, key: SchemaAndValue): Awaitable<SinkRecord | null> {
+  #decodeValue(
+    original: ConsumerRecord,
+    topicId: string | undefined,
+    key: SchemaAndValue,
+  ): Awaitable<SinkRecord | null> {
     const value = this.#use('value').deserialize(original.topic, original.value)
     if (!(value instanceof Promise) && original.headers.length === 0)
-      return this.#assemble(original, key, value, NO_HEADERS)
+      return this.#assemble(original, topicId, key, value, NO_HEADERS)
     return (async () => {
       const decoded = await value
       const headers: Header[] = []
@@ -132,12 +139,13 @@ export class Pipeline {
           key: header.key,
           ...(await this.#use('header').deserialize(original.topic, header.value)),
         })
-      return this.#assemble(original, key, decoded, headers)
+      return this.#assemble(original, topicId, key, decoded, headers)
     })()
   }
 
   #assemble(
     original: ConsumerRecord,
+    topicId: string | undefined,
     key: SchemaAndValue,
     value: SchemaAndValue,
     headers: readonly Header[],
@@ -147,6 +155,7 @@ export class Pipeline {
       topic,
       partition,
       offset,
+      topicId,
       timestampMs: timestampMs < 0 ? undefined : timestampMs,
       key: key.value,
       keySchema: key.schema,
@@ -159,6 +168,6 @@ export class Pipeline {
     // A transform cannot change which offset is committed.
     return result === record || result === null
       ? (result as SinkRecord | null)
-      : ({ ...record, ...result, partition, offset, original } as SinkRecord)
+      : ({ ...record, ...result, partition, offset, topicId, original } as SinkRecord)
   }
 }

@@ -1,6 +1,6 @@
 /** Runs one connector or task, and restarts it with back-off after a failure that may pass. */
 
-import { AbortableTransactionError, ProducerFencedError } from '../../../client/index.ts'
+import { ClientError, type ClientErrorCode } from '../../../client/index.ts'
 import { abortable, sharedAbortController } from '../../../client/internal.ts'
 import { backoffMs } from '../../../common/backoff.ts'
 import type { Clock, Timer } from '../../../runtime/clock.ts'
@@ -10,7 +10,7 @@ import { WriteError } from '../../common/fenced-writer.ts'
 import { isRetriable } from '../api/index.ts'
 import { scrub } from '../config/secrets.ts'
 import type { WorkerConfig } from '../config/worker-config.ts'
-import type { State } from '../storage/status-state.ts'
+import { publicTrace, type Report, RunHealth, traceOf } from './run-health.ts'
 
 /** One attempt to run. */
 export interface Run {
@@ -21,37 +21,35 @@ export interface Run {
   /** The texts that traces and logs must not contain. The run adds to it. */
   readonly secrets: string[]
   readonly log: Log
-  /** `error` is being retried without a restart. */
-  onRunning(error?: Error): void
+  readonly health: RunHealth
   fail(error: unknown): void
 }
 
 export interface Supervised {
   readonly log: Log
   run(run: Run): Promise<void>
-  report(state: State, trace: string | null): void
+  readonly report: Report
 }
 
-const TRACE_LENGTH_MAX = 8_000
 /** After `abandon`, a run only closes its connections. */
 const CLEANUP_MS = 1_000
-/** A producer that was fenced or timed out is replaced, if this worker still owns the task by then. */
-const RESTARTABLE = [ProducerFencedError, AbortableTransactionError, WriteError]
 
-/** A signal's timeout has no class of its own, and libraries use the same name. */
-export function isTimeout(error: unknown): boolean {
-  return error instanceof Error && error.name === 'TimeoutError'
-}
+/** The producer was fenced, or its transaction timed out. It is replaced, if this worker still owns the task by then. */
+const LOST_SESSION: ReadonlySet<ClientErrorCode> = new Set([
+  'INVALID_PRODUCER_EPOCH',
+  'INVALID_PRODUCER_ID_MAPPING',
+  'INVALID_TXN_STATE',
+  'OUT_OF_ORDER_SEQUENCE_NUMBER',
+  'PRODUCER_FENCED',
+  'TRANSACTION_ABORTABLE',
+  'UNKNOWN_PRODUCER_ID',
+])
 
+/** A failed write or an aborted transaction is judged by its cause, because a restart would meet a refusal again. */
 function isRestartable(error: unknown): boolean {
-  return isRetriable(error) || isTimeout(error) || RESTARTABLE.some((type) => error instanceof type)
-}
-
-export function traceOf(error: unknown, depth = 0): string {
-  if (!(error instanceof Error)) return String(error)
-  const cause =
-    error.cause === undefined || depth > 4 ? '' : `\nCaused by: ${traceOf(error.cause, depth + 1)}`
-  return `${error.name}: ${error.message}${(error.stack ?? '').match(/\n {4}at .*/g)?.join('') ?? ''}${cause}`
+  if (isRetriable(error)) return true
+  if (error instanceof WriteError) return !(error.cause instanceof ClientError) || isRestartable(error.cause)
+  return error instanceof ClientError && LOST_SESSION.has(error.code)
 }
 
 function scrubbedLog(log: Log, secrets: readonly string[]): Log {
@@ -101,7 +99,7 @@ export class Supervisor {
       const failure = await this.#attempt(secrets)
       if (failure === null) return
 
-      const trace = scrub(traceOf(failure.error), secrets).slice(0, TRACE_LENGTH_MAX)
+      const trace = publicTrace(traceOf(failure.error), secrets)
       const [summary] = trace.split('\n')
       if (signal.aborted) return log.warn(`Did not stop cleanly: ${summary}`)
       if (!isRestartable(failure.error)) {
@@ -136,16 +134,13 @@ export class Supervisor {
       if (!ending.signal.aborted || error !== ending.signal.reason) failure ??= { error }
       end()
     }
-    const onRunning = (error?: Error): void => {
-      const trace = error
-        ? scrub(`Retrying after ${traceOf(error)}`, secrets).slice(0, TRACE_LENGTH_MAX)
-        : null
-      if (!ending.signal.aborted) this.#unit.report('RUNNING', trace)
-    }
 
     this.#stop.signal.addEventListener('abort', end)
     const log = scrubbedLog(this.#unit.log, secrets)
-    const run = { signal: ending.signal, abandon: abandon.signal, secrets, log, onRunning, fail }
+    const health = new RunHealth(this.#clock, log, secrets, (...status) => {
+      if (!ending.signal.aborted) this.#unit.report(...status)
+    })
+    const run = { signal: ending.signal, abandon: abandon.signal, secrets, log, health, fail }
     await abortable(this.#unit.run(run), cutOff.signal).catch(fail)
 
     end()

@@ -1,17 +1,18 @@
-/** Creates the topics of a source by the rules in `topic.creation.*` (KIP-158), and the dead letter topic of a sink. */
-import { type Admin, ClientError, type NewTopic } from '../../../client/index.ts'
+/** Creates the topics of a source by the rules in `topic.creation.*` (KIP-158), and the dead letter topic. */
+import { type Admin, ClientError, type NewTopic, type TopicDetails } from '../../../client/index.ts'
 import { parseConfig, withPrefix } from '../api/index.ts'
 import { TOPIC_GROUP_CONFIG } from '../config/common-configs.ts'
 import type { ConnectorConfig } from '../config/connector-config.ts'
 import { compilePattern } from '../config/patterns.ts'
 
-/** Looking first spares a user without the CREATE right an error. */
-export async function createIfMissing(admin: Admin, topic: NewTopic): Promise<void> {
+/** Returns the topic if it existed. Looking first spares a user without the CREATE right an error. */
+export async function createIfMissing(admin: Admin, topic: NewTopic): Promise<TopicDetails | null> {
   try {
-    await admin.describeTopics([topic.name])
+    return (await admin.describeTopics([topic.name]))[0] ?? null
   } catch (error) {
     if (!(error instanceof ClientError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION')) throw error
     await admin.createTopics([topic], { ifNotExists: true })
+    return null
   }
 }
 

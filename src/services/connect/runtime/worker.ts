@@ -17,9 +17,10 @@ import {
   type TargetState,
   taskKey,
 } from '../storage/config-state.ts'
-import { type State, type Status, statusKeys } from '../storage/status-state.ts'
+import { PROBLEM_KINDS, type Problem, type Status, statusKeys } from '../storage/status-state.ts'
 import { runConnector } from './connector-runner.ts'
 import type { TaskMetrics } from './metrics.ts'
+import type { Report } from './run-health.ts'
 import { type Run, Supervisor } from './supervisor.ts'
 import { runTask } from './task-runner.ts'
 import type { WorkerContext } from './worker-context.ts'
@@ -49,10 +50,13 @@ interface Unit {
   readonly metrics: TaskMetrics
   supervisor: Supervisor | null
   status: Status | null
+  problems: readonly Problem[]
 }
 
 /** A former owner's last write can overwrite a status, so the owner compares and repeats its own. */
 const STATUS_CHECK_MS = 2_000
+/** A status must fit in a record. The log and the metric have the rest. */
+const STORED_PROBLEMS_MAX = 100
 
 export class Worker {
   /** Called when this worker becomes the leader. */
@@ -86,6 +90,18 @@ export class Worker {
           { connector: spec.connector, task: String(spec.task ?? ''), state: status?.state ?? 'UNASSIGNED' },
           1,
         ]),
+    )
+    context.metrics.observe(
+      'problems',
+      'Halted partitions, retried and stalled calls, and warnings of each task on this worker.',
+      ['connector', 'task', 'kind'],
+      () =>
+        [...this.#units.values()].flatMap(({ spec, problems }) =>
+          PROBLEM_KINDS.map((kind): [Properties, number] => [
+            { connector: spec.connector, task: String(spec.task ?? ''), kind },
+            problems.filter((problem) => problem.kind === kind).length,
+          ]),
+        ),
     )
   }
 
@@ -148,25 +164,30 @@ export class Worker {
   }
 
   #start(key: string, spec: Spec): void {
-    const { log, config, metrics, world } = this.#context
+    const { log, config, metrics, world, statuses } = this.#context
     const { connector, task, target, version } = spec
     const unit: Unit = {
       spec,
       metrics: metrics.forTask(connector, task ?? -1),
       supervisor: null,
       status: null,
+      problems: [],
     }
-    const report = (state: State, trace: string | null): void => {
+    const report: Report = (state, trace, problems = []) => {
       if (state === 'RESTARTING' && task !== null) unit.metrics.count('task_restarts_total')
-      if (state === 'FAILED') this.onFailed(trace ?? '')
+      if (state === 'FAILED' && problems.length === 0) this.onFailed(trace ?? '')
+      unit.problems = problems
       unit.status = {
         state,
         trace,
+        ...(problems.length > 0 && { problems: problems.slice(0, STORED_PROBLEMS_MAX) }),
         worker_id: this.#workerId,
         generation: this.#assignment.generation,
         version,
       }
-      if (this.#units.get(key) === unit) void this.#publish(key, unit.status)
+      if (this.#units.get(key) !== unit) return
+      statuses.own.set(key, unit.status)
+      void this.#publish(key, unit.status)
     }
 
     // Pausing stops a task, which commits its offsets and releases its connections.
@@ -181,6 +202,7 @@ export class Worker {
     const unit = this.#units.get(key)
     if (!unit?.supervisor) return
     this.#units.delete(key)
+    this.#context.statuses.own.delete(key)
     const stopped = unit.supervisor.stop().then(async () => {
       unit.metrics.remove()
       await this.#publishStopped(key, unit)
@@ -201,7 +223,10 @@ export class Worker {
 
     const isRestarting = successor?.inputs.every((input, index) => input === spec.inputs[index])
     const state = isRestarting ? 'RESTARTING' : 'UNASSIGNED'
-    const published = this.#publish(key, exists ? { ...status, state, trace: null } : null)
+    const published = this.#publish(
+      key,
+      exists ? { ...status, state, trace: null, problems: undefined } : null,
+    )
     await reportedElsewhere(abortable(published, timeoutSignal(this.#context.world.clock, STATUS_CHECK_MS)))
   }
 
@@ -219,7 +244,10 @@ export class Worker {
   #repairStatuses(): void {
     for (const [key, { status }] of this.#units) {
       const stored = this.#context.statuses.statuses.get(key)
-      const isStored = stored?.state === status?.state && stored?.worker_id === this.#workerId
+      const isStored =
+        stored?.state === status?.state &&
+        stored?.trace === status?.trace &&
+        stored?.worker_id === this.#workerId
       if (status !== null && !isStored && !this.#publishing.has(key)) void this.#publish(key, status)
     }
   }

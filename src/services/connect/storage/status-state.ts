@@ -4,9 +4,22 @@ import { taskKey } from './config-state.ts'
 
 export type State = 'UNASSIGNED' | 'RUNNING' | 'PAUSED' | 'STOPPED' | 'FAILED' | 'RESTARTING'
 
+/** The worst first. */
+export const PROBLEM_KINDS = ['halted', 'retrying', 'stalled', 'warning'] as const
+export type ProblemKind = (typeof PROBLEM_KINDS)[number]
+
+export interface Problem {
+  readonly kind: ProblemKind
+  /** A partition, a table, or what the task is waiting for. */
+  readonly subject: string
+  readonly message: string
+}
+
 export interface Status {
   readonly state: State
   readonly trace: string | null
+  /** Only if there are any. Kafka's workers ignore it. */
+  readonly problems?: readonly Problem[] | undefined
   readonly worker_id: string
   readonly generation: number
   readonly version: string | null
@@ -22,7 +35,13 @@ const TOPIC_KEY = /^status-topic-([^:]*):connector-(.*)$/s
 
 export class StatusState {
   readonly statuses = new Map<string, Status>()
+  /** The statuses of what this worker runs. They are true even while the status topic cannot be written. */
+  readonly own = new Map<string, Status>()
   readonly #topics = new Map<string, Set<string>>()
+
+  get(key: string): Status | undefined {
+    return this.own.get(key) ?? this.statuses.get(key)
+  }
 
   topicsOf(connector: string): ReadonlySet<string> {
     return this.#topics.get(connector) ?? new Set()

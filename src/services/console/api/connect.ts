@@ -13,6 +13,7 @@ export const connectorSummary = s.object({
   type: s.string,
   plugin: s.string,
   ...unitState,
+  overall: s.described('The state of the connector and its tasks together.', s.string),
   tasks: s.array(s.object({ id: s.integer, ...unitState })),
 })
 export type ConnectorSummary = s.Infer<typeof connectorSummary>

@@ -1,5 +1,7 @@
 /** Reads and writes connectors. Kafka's worker returns passwords, so they are hidden here, and put back when a config returns. */
+
 import { connectorPath } from '../../../formats/connect-client.ts'
+import { overallState, type UnitStatus } from '../../../formats/connector-state.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { defineConfig, HIDDEN, key, Secrets, scrub } from '../../connect/console-entry.ts'
 import type {
@@ -12,8 +14,7 @@ import type {
 } from '../api/connect.ts'
 import type { CallConnect } from './connect-client.ts'
 
-interface WireState {
-  readonly state: string
+interface WireState extends UnitStatus {
   readonly worker_id: string
   readonly trace?: string
 }
@@ -58,6 +59,7 @@ function summaryOf(
     type,
     plugin,
     ...stateOf(connector),
+    overall: overallState({ connector, tasks }),
     tasks: tasks.map((task) => ({ id: task.id, ...stateOf(task) })),
   }
 }

@@ -294,7 +294,7 @@ it.each([
   [{ offset: 10 }, 0, 'the source has lost offsets 9 to 9'],
   [{ offset: 2 }, 0, 'the source deleted offsets 2 to 2'],
   [null, 0, null],
-  [null, 1, 'the target has records that this mirror did not write'],
+  [null, 1, 'the target has records of another origin'],
 ])(
   'with the progress %j in a source of offsets 3 to 8, and %i records in the copy, the problem is: %s',
   async (progress, count, problem) => {

@@ -214,7 +214,7 @@ it('halts only the partitions that it cannot copy faithfully', async () => {
 })
 
 it.each([
-  ['halt', ['a'], /^error: Stopped copying t-0 at offset 1:/, '1'],
+  ['halt', ['a'], /^error: Halted topic=t,partition=0: .* at offset 1\./, '1'],
   ['skip', ['a', 'd'], /^warn: Skipping offsets 1 to 2 of t-0:/, '0'],
 ])(
   'with on.data.loss=%s, handles records that are deleted while it runs',
@@ -246,7 +246,7 @@ it.each([
   },
 )
 
-it('copies each record once through a kill in its first transaction and an outage of each cluster, and ends if it loses its rights', async () => {
+it('copies each record once through a kill in its first transaction and an outage of each cluster, and ends if it may not store its offsets', async () => {
   await using clusters = await startClusters({ records: { t: ['a', 'b'] } })
   const { virtual, a, b } = clusters
   const unacknowledged = b.cluster.fail('Produce', {
@@ -279,7 +279,8 @@ it('copies each record once through a kill in its first transaction and an outag
     'd',
   ])
 
-  a.cluster.fail('Fetch', { code: 'TOPIC_AUTHORIZATION_FAILED', topic: 't' })
+  const offsetTopic = (await b.admin.listTopics()).find((name) => /mirror.*-offsets$/.test(name))
+  b.cluster.fail('Produce', { code: 'TOPIC_AUTHORIZATION_FAILED', topic: offsetTopic })
   await a.send('t', { value: 'e' })
   await expect(virtual.run(second.failure, 20_000)).rejects.toThrow('not authorized')
 })

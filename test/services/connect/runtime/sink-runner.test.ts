@@ -31,6 +31,7 @@ async function startSink({ task = {}, properties = {}, ...options } = {}) {
     void calls.push(places ? `${name} ${print([places].flat())}` : name)
   const consumer = {
     assignment: [at(0), at(1)],
+    isSessionLive: true,
     poll: ({ timeoutMs, signal }) => feed.take(clock, signal, timeoutMs),
     ...Object.fromEntries(['commit', 'seek', 'pause', 'resume'].map((name) => [name, note(name)])),
     close: note('close consumer'),
@@ -283,13 +284,13 @@ describe('bad records', () => {
     })
   })
 
-  it('commits nothing after a dead letter was refused', async () => {
+  it('halts a partition before a record whose dead letter was refused', async () => {
     const sink = await startSink({ properties: tolerant })
     await sink.deliver(batch(0, 0, ['{']))
     await sink.refuse(new ClientError('MESSAGE_TOO_LARGE', 'too large', false))
     expect([sink.calls, sink.state]).toEqual([
-      ['flush', 'stop', 'close consumer'],
-      'FAILED ClientError: too large',
+      ['pause 0', 'flush', 'commit 0@0'],
+      'FAILED Error: Cannot write the dead letter of the record at offset 0 of t-0: too large',
     ])
   })
 
@@ -364,14 +365,14 @@ describe('bad records', () => {
     ['KEY_CONVERTER', { 'key.converter': 'IntegerConverter' }],
     ['HEADER_CONVERTER', { 'header.converter': 'IntegerConverter' }],
     ['TRANSFORMATION', { transforms: 'f', 'transforms.f.type': 'Flatten$Value' }],
-  ])('fails in %s, and commits only the earlier polls', async (stage, properties) => {
+  ])('halts in %s, and commits only the earlier records', async (stage, properties) => {
     const sink = await startSink({ properties })
     await sink.deliver({ ...batch(0, 0, []), nextOffset: 4 })
     await sink.deliver(
       batch(0, 4, ['a'], { key: Buffer.of(1), headers: [{ key: 'h', value: Buffer.of(1) }] }),
     )
     expect(sink.state).toContain(`FAILED DataError: The record at offset 4 of t-0 failed in ${stage}`)
-    expect(sink.calls).toEqual(['flush', 'commit 0@4', 'close 0,1', 'stop', 'close consumer'])
+    expect(sink.calls).toEqual(['pause 0', 'flush', 'commit 0@4'])
   })
 })
 

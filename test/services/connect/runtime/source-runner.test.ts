@@ -60,6 +60,7 @@ async function startSource({ task = {}, ...options } = {}) {
           name,
           false,
         )
+      return [{ name }]
     },
     createTopics: async (created) => topics.push(...created),
   }
@@ -311,8 +312,11 @@ describe('exactly once', () => {
   })
 
   it('never commits half a batch', async () => {
-    const source = await startSource({ configs, properties: { 'topic.creation.default.partitions': 1 } })
-    await source.poll([record(1), record(2, { topic: 'denied' })])
+    const source = await startSource({ configs })
+    const room = [true, false]
+    Object.defineProperty(source.producer, 'hasRoom', { get: () => room.shift() })
+    source.producer.ready = () => Promise.reject(new ClientError('CLOSED', 'denied', false))
+    await source.poll([record(1), record(2, { topic: 'u' })])
     await source.acknowledge()
     expect([source.calls, source.sends]).toEqual([['begin', 'stop', 'close producer'], []])
     expect(source.state).toBe('FAILED ClientError: denied')

@@ -7,7 +7,8 @@ import {
 } from '../../../../src/client/client-error.ts'
 import { WriteError } from '../../../../src/services/common/fenced-writer.ts'
 import { RetriableError } from '../../../../src/services/connect/api/index.ts'
-import { Supervisor, traceOf } from '../../../../src/services/connect/runtime/supervisor.ts'
+import { traceOf } from '../../../../src/services/connect/runtime/run-health.ts'
+import { Supervisor } from '../../../../src/services/connect/runtime/supervisor.ts'
 import { recordingLog, TestClock } from '../test-clock.ts'
 import { workerConfig } from './support.ts'
 
@@ -27,6 +28,7 @@ describe('the supervisor', () => {
     return { clock, log, states, supervisor }
   }
   const cause = new ClientError('PRODUCER_FENCED', 'x', false)
+  const refusal = new ClientError('MESSAGE_TOO_LARGE', 'x', false)
 
   it.each([
     [new RetriableError('x'), 'RESTARTING'],
@@ -37,7 +39,12 @@ describe('the supervisor', () => {
     [Object.assign(new Error('x'), { name: 'RetriableError' }), 'RESTARTING'],
     [Object.assign(new Error('x'), { code: 'ECONNREFUSED' }), 'RESTARTING'],
     [Object.assign(new Error('x'), { code: 'EACCES' }), 'FAILED'],
-    [cause, 'FAILED'],
+    [refusal, 'FAILED'],
+    [new AbortableTransactionError(refusal), 'FAILED'],
+    [new AbortableTransactionError(new ClientError('TOPIC_AUTHORIZATION_FAILED', 'x', false)), 'FAILED'],
+    [new AbortableTransactionError(new ClientError('TIMED_OUT', 'x', true)), 'RESTARTING'],
+    [new WriteError('x', { cause }), 'RESTARTING'],
+    [new WriteError('x', { cause: refusal }), 'FAILED'],
     [{ name: 'TimeoutError', retriable: true }, 'FAILED'],
     [null, 'FAILED'],
   ])('after %s reports %s', async (error, state) => {
@@ -82,7 +89,7 @@ describe('the supervisor', () => {
     const { clock, states } = supervise((run, own) => {
       run.abandon.addEventListener('abort', () => events.push(own.nowMs))
       run.fail(new Error('first'))
-      run.onRunning()
+      run.health.onRunning()
       own.schedule(100, () => run.fail(new Error('second')))
       return new Promise(() => {})
     })

@@ -7,7 +7,7 @@ import { Card, Figures, Page, Tabs } from '../../ui/layout.tsx'
 import { Empty, Loaded, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { ConnectorActions, ResetOffsets, RestartTask } from './actions.tsx'
-import { overallState, runningTasks, StateBadge, shortName } from './states.tsx'
+import { runningTasks, StateBadge, shortName } from './states.tsx'
 
 type Props = { readonly connector: ConnectorView }
 
@@ -25,7 +25,7 @@ function Trace({ title, unit: { state, trace } }: { readonly title: string; read
       {summary}
       {stack.length > 0 && (
         <details className="trace">
-          <summary>Stack trace</summary>
+          <summary>Details</summary>
           <pre>{stack.join('\n')}</pre>
         </details>
       )}
@@ -114,7 +114,7 @@ export function ConnectorPage({ name, tab }: { readonly name: string; readonly t
     <Page
       title={name}
       parent={{ title: 'Connectors', path: '/connectors' }}
-      badges={query.data && <StateBadge state={overallState(query.data)} />}
+      badges={query.data && <StateBadge state={query.data.overall} />}
       actions={query.data && <ConnectorActions connector={query.data} />}
     >
       <Loaded query={query}>

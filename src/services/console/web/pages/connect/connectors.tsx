@@ -10,7 +10,7 @@ import { Empty, Loaded } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { NameLink } from '../links.tsx'
 import { EditConnector } from './edit.tsx'
-import { overallState, runningTasks, StateBadge, shortName } from './states.tsx'
+import { runningTasks, StateBadge, shortName } from './states.tsx'
 
 const COLUMNS: readonly Column<ConnectorSummary>[] = [
   {
@@ -21,8 +21,8 @@ const COLUMNS: readonly Column<ConnectorSummary>[] = [
   {
     title: 'State',
     width: 130,
-    value: overallState,
-    cell: (one) => <StateBadge state={overallState(one)} />,
+    value: ({ overall }) => overall,
+    cell: ({ overall }) => <StateBadge state={overall} />,
   },
   { title: 'Running tasks', width: 140, isOptional: true, value: runningTasks },
   { title: 'Type', width: 100, isOptional: true, value: ({ type }) => type },
