@@ -14,7 +14,6 @@ import { type Api, hasVersion, isFlexible } from './schema/message.ts'
 import { catchWireFault, type Decoded, WireFault } from './wire-error.ts'
 
 const API_VERSIONS_KEY = 18
-const CORRELATION_ID_OFFSET = 4
 
 export interface RequestHeader {
   readonly apiKey: number
@@ -95,11 +94,6 @@ export function encodeRequest<Q extends Fields, R extends Fields>(
   compile(api.request, version).encode(body, writer)
   writer.patchInt32(0, writer.sizeBytes - 4)
   return writer.finish()
-}
-
-/** Takes a frame without its size prefix. Returns null if the frame is too short. */
-export function responseCorrelationId(frame: Buffer): number | null {
-  return frame.length < CORRELATION_ID_OFFSET ? null : frame.readInt32BE(0)
 }
 
 /** Decodes a response frame without its size prefix. */

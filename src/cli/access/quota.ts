@@ -1,7 +1,7 @@
 /** `sluice quota …`: lists, sets and removes the quotas of users, client ids and addresses. */
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { QuotaEntity } from '../../client/index.ts'
-import { alterQuotas, listQuotas } from '../../client/internal.ts'
+import { alterEntityQuotas, listQuotas, ONCE } from '../../client/internal.ts'
 import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
 import { escapeControls, printResult, printRows } from '../output.ts'
 
@@ -134,7 +134,7 @@ export function addQuotaCommands(program: Command, context: CliContext): void {
       )
       if (values.length === 0)
         throw new Error(`nothing to set; use ${QUOTAS.map(({ flag }) => `--${flag}`).join(', ')}`)
-      await alterQuotas(cluster, entity, Object.fromEntries(values))
+      await alterEntityQuotas(cluster, [{ entity, values: Object.fromEntries(values) }], ONCE)
       const text = `Set ${values.map((pair) => pair.join('=')).join(', ')} for ${entityText(entity)}`
       await printResult(context.terminal, flags.output, text, { entity, set: Object.fromEntries(values) })
     }),
@@ -156,7 +156,8 @@ export function addQuotaCommands(program: Command, context: CliContext): void {
         (key) => named.length === 0 || named.includes(key),
       )
       if (keys.length === 0) throw new Error(`${entityText(entity)} has no such quota`)
-      await alterQuotas(cluster, entity, Object.fromEntries(keys.map((key) => [key, null])))
+      const values = Object.fromEntries(keys.map((key) => [key, null]))
+      await alterEntityQuotas(cluster, [{ entity, values }], ONCE)
       const text = `Removed ${keys.join(', ')} from ${entityText(entity)}`
       await printResult(context.terminal, flags.output, text, { entity, removed: keys })
     }),

@@ -8,7 +8,7 @@ import {
   describeTopics,
   isCordoned,
   quorumOf,
-  upgradeFeatures,
+  updateFeatures,
 } from '../../client/internal.ts'
 import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
 import { printRows, type Row } from '../output.ts'
@@ -52,6 +52,7 @@ async function brokers(cluster: Cluster, { terminal }: CliContext) {
   const partitions = topics.flatMap((topic) => topic.partitions)
   const health = await healthIfServed(cluster)
   warnIfStale(terminal, health)
+
   // Without the health report, only a running broker can tell whether it is cordoned.
   const cordons = await Promise.all(
     // A broker that cannot be asked shows as unknown.
@@ -61,6 +62,7 @@ async function brokers(cluster: Cluster, { terminal }: CliContext) {
         (isFenced ? null : isCordoned(cluster, brokerId).catch(() => null)),
     ),
   )
+
   const rows = registered.map((broker, index) => ({
     broker: broker.brokerId,
     host: broker.host,
@@ -159,7 +161,8 @@ async function upgrade(
   if (plan.length === 0 && isTable)
     return terminal.write('Every feature is at the newest level that the brokers support\n')
   await printRows(terminal, flags.output, plan, ['feature', 'finalized', 'target'])
-  if (plan.length > 0) await upgradeFeatures(cluster, plan, flags.dryRun === true)
+  const updates = plan.map(({ feature, target }) => ({ name: feature, level: target }))
+  if (plan.length > 0) await updateFeatures(cluster, updates, { validateOnly: flags.dryRun === true })
   if (!isTable) return
   await terminal.write(
     flags.dryRun === true
@@ -183,6 +186,7 @@ export function addClusterCommands(program: Command, context: CliContext): void 
   command(parent, context, 'quorum', 'list the voters and observers of the metadata quorum', (cluster) =>
     withQuorum(context.terminal, cluster, () => quorum(cluster)),
   )
+
   addHealthCommand(parent, context)
   addBalanceCommand(parent, context)
   command(parent, context, 'describe', 'count brokers, topics and partitions by state', (cluster) =>
@@ -195,6 +199,7 @@ export function addClusterCommands(program: Command, context: CliContext): void 
     'list the finalized and the newest supported level of each feature',
     features,
   )
+
   withClusterFlags(
     parent.command('upgrade').description('finalize the newest feature levels once every node is upgraded'),
     context,

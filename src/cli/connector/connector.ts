@@ -45,7 +45,7 @@ function report({ terminal, flags }: Call, name: string, action: string, sentenc
 }
 
 /** A file has a body of `POST /connectors`, a JSON config, or properties. */
-async function configOf(
+async function readConfig(
   { terminal, flags }: Call,
   name: string | undefined,
 ): Promise<Record<string, string> & { name: string }> {
@@ -120,13 +120,13 @@ async function showConfig({ terminal, connect, flags }: Call, name: string): Pro
 }
 
 async function create(call: Call, name?: string): Promise<void> {
-  const config = await configOf(call, name)
+  const config = await readConfig(call, name)
   await call.connect('POST', '/connectors', JSON.stringify({ name: config.name, config }))
   await report(call, config.name, 'create', `Created connector ${config.name}.`)
 }
 
 async function update(call: Call, name?: string): Promise<void> {
-  const config = await configOf(call, name)
+  const config = await readConfig(call, name)
   await call.connect(
     call.flags.file === undefined ? 'PATCH' : 'PUT',
     pathOf(config.name, '/config'),
@@ -136,7 +136,7 @@ async function update(call: Call, name?: string): Promise<void> {
 }
 
 async function validate(call: Call, name?: string): Promise<void> {
-  const config = await configOf(call, name)
+  const config = await readConfig(call, name)
   const plugin = config['connector.class']
   if (plugin === undefined) throw new Error('connector.class: is required')
   const path = `/connector-plugins/${encodeURIComponent(plugin)}/config/validate`
@@ -211,6 +211,7 @@ export function addConnectorCommands(program: Command, context: CliContext): voi
       )
     })
   }
+
   add('list', 'list the connectors, with the states of their tasks', list)
   add(
     'status <name>',
@@ -218,6 +219,7 @@ export function addConnectorCommands(program: Command, context: CliContext): voi
     status,
   )
   add('config <name>', "show a connector's config", showConfig)
+
   for (const command of [
     add('create [name]', 'create a connector', create),
     add(
@@ -230,6 +232,7 @@ export function addConnectorCommands(program: Command, context: CliContext): voi
     command
       .option('-f, --file <path>', 'JSON or properties; - is standard input')
       .option('--set <key=value>', 'set a config, repeatable; overrides the file', collectPair)
+
   add('pause <name>', 'pause the tasks', simple('PUT', '/pause', 'pause', 'Pausing'))
   add('resume <name>', 'resume a paused or stopped connector', simple('PUT', '/resume', 'resume', 'Resuming'))
   add(
@@ -242,6 +245,7 @@ export function addConnectorCommands(program: Command, context: CliContext): voi
     'only what has failed',
   )
   add('delete <name>', 'delete a connector, and keep its offsets', simple('DELETE', '', 'delete', 'Deleted'))
+
   add('offsets <name>', 'print the offsets as JSON', showOffsets)
   add('set-offsets <name> <file>', 'alter the offsets of a stopped connector, from such JSON', setOffsets)
   add(

@@ -3,7 +3,7 @@ import type { Command } from 'commander'
 import {
   alterPositions,
   type Cluster,
-  groupTypeOf,
+  fetchGroupType,
   listPositions,
   partitionName,
 } from '../../client/internal.ts'
@@ -19,11 +19,11 @@ import {
 } from '../context.ts'
 import { printRows, table, warn } from '../output.ts'
 import {
+  fetchPartitions,
   offsetsAt,
   POSITION_HELP,
   type Position,
   parsePosition,
-  partitionsOf,
   timePosition,
 } from '../records/positions.ts'
 
@@ -64,7 +64,7 @@ async function reset(
   flags: ResetFlags,
 ): Promise<void> {
   const target = targetOf(flags, world.clock.wallMs())
-  const type = await groupTypeOf(cluster, groupId)
+  const type = await fetchGroupType(cluster, groupId)
   if (flags.share && type !== null && type !== 'share')
     throw new Error(`group ${groupId} is a ${type} group; omit --share`)
   const group = { groupId, type: type ?? (flags.share ? 'share' : 'classic') }
@@ -72,7 +72,7 @@ async function reset(
   const topics = flags.topic ?? committed.map(({ topic }) => topic)
   if (topics.length === 0)
     throw new Error(`group ${groupId} has no committed offsets; name a topic with --topic`)
-  const offsets = await offsetsAt(cluster, await partitionsOf(cluster, topics, flags.partition), target)
+  const offsets = await offsetsAt(cluster, await fetchPartitions(cluster, topics, flags.partition), target)
   const previous = new Map(committed.map((one) => [partitionName(one), one.offset]))
   const rows = offsets.map((one) => ({ ...one, previousOffset: previous.get(partitionName(one)) ?? null }))
   if (committed.length === 0 && type === null)

@@ -22,7 +22,7 @@ function stateOf({ errorCode, isCordoned }: DescribeLogDirsResponse['results'][n
 }
 
 /** A broker that cannot report its directories gets one row that says why. */
-async function rowsOf(
+async function fetchRows(
   { terminal }: CliContext,
   cluster: Cluster,
   { brokerId: broker, isFenced }: { readonly brokerId: number; readonly isFenced: boolean },
@@ -60,7 +60,7 @@ export function addLogDirsCommand(log: Command, context: CliContext): void {
   ).action((flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
       const brokers = [...(await describeBrokers(cluster))].sort((a, b) => a.brokerId - b.brokerId)
-      const rows = (await Promise.all(brokers.map((broker) => rowsOf(context, cluster, broker)))).flat()
+      const rows = (await Promise.all(brokers.map((broker) => fetchRows(context, cluster, broker)))).flat()
       await printRows(context.terminal, flags.output, rows, DIRECTORY_COLUMNS)
     }),
   )

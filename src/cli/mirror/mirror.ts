@@ -84,7 +84,7 @@ function connectionOf({ terminal, world }: CliContext, flags: Flags, side: Side)
   return connectionOptions(own, environment, { readFile: () => null, ...world })
 }
 
-async function optionsOf(
+async function loadOptions(
   context: CliContext,
   flags: Flags,
   file: string | undefined,
@@ -133,7 +133,7 @@ async function status(
     terminal,
     world: { clock },
   } = context
-  const options = await optionsOf(context, flags, file)
+  const options = await loadOptions(context, flags, file)
   const query = { groups: flags.group ?? [], quietMs: flags.quietFor }
   const deadlineMs = clock.monotonicMs() + (flags.wait ?? 0)
   let flows = await host.status(options, query)
@@ -183,7 +183,7 @@ export function addMirrorCommands(program: Command, context: CliContext, host: M
   )
     .enablePositionalOptions()
     .option('--listen <host:port>', 'address of /metrics; port 0 picks a free one (default: 127.0.0.1:8084)')
-    .action(async (file?: string) => host.run(await optionsOf(context, mirror.opts(), file)))
+    .action(async (file?: string) => host.run(await loadOptions(context, mirror.opts(), file)))
   const command: Command = withFlowFlags(
     mirror
       .command('status')

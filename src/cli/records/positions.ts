@@ -28,7 +28,7 @@ export function parsePosition(text: string, nowMs: number): Position | null {
 }
 
 /** The partitions of the topics, or only those in `wanted`, which every topic must have. */
-export async function partitionsOf(
+export async function fetchPartitions(
   cluster: Cluster,
   topics: readonly string[],
   wanted?: readonly number[],

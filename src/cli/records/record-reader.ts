@@ -1,7 +1,7 @@
 /** Reads topics up to their end, standalone or in a consumer group. `consume` and `perf consume` share it. */
 import { ClientError, type ConsumerRecord, type PartitionOffset } from '../../client/index.ts'
 import { type Cluster, Consumer, isRetriableError, partitionName } from '../../client/internal.ts'
-import { LATEST, offsetsAt, type Position, partitionsOf } from './positions.ts'
+import { fetchPartitions, LATEST, offsetsAt, type Position } from './positions.ts'
 
 /** How long to retry without `follow`. Long enough for a leader failover. */
 const RETRY_TIMEOUT_MS = 30_000
@@ -29,10 +29,11 @@ export interface ReadOptions {
 
 export async function readRecords(cluster: Cluster, options: ReadOptions): Promise<void> {
   const { topics, start, group, follow, isolation } = options
-  const partitions = await partitionsOf(cluster, topics, options.partitions)
+  const partitions = await fetchPartitions(cluster, topics, options.partitions)
   const positions = group === undefined ? await offsetsAt(cluster, partitions, start, isolation) : null
   const endOffsets = follow ? [] : await offsetsAt(cluster, partitions, LATEST, isolation)
   const ends = new Map(endOffsets.map((end) => [partitionName(end), end.offset]))
+
   let hasAssignment = false
   const onAssigned = (): void => {
     hasAssignment = true
@@ -53,6 +54,7 @@ export async function readRecords(cluster: Cluster, options: ReadOptions): Promi
     onRevoked: () => (hasAssignment = false),
     onLost: () => (hasAssignment = false),
   })
+
   // Compares positions, because the last records may never arrive: they may be deleted or be control records.
   const isDone = (): boolean =>
     !follow &&
@@ -63,6 +65,7 @@ export async function readRecords(cluster: Cluster, options: ReadOptions): Promi
         (one) =>
           one.position !== null && (one.lag === 0 || one.position >= (ends.get(partitionName(one)) ?? 0)),
       )
+
   try {
     if (positions !== null) {
       consumer.assign(positions)

@@ -47,7 +47,7 @@ export function parseServiceNames(text: string): ServiceName[] {
 
 const connectConfigOf = (name: ServiceName): string => (name === 'sql' ? 'ksql.connect.url' : 'connect.url')
 
-async function optionsOf(
+async function loadOptions(
   { terminal, world }: CliContext,
   name: ServiceName,
   flags: Flags,
@@ -84,7 +84,7 @@ export function addServiceCommands(program: Command, context: CliContext, start:
         'set a config, repeatable; overrides the file and the environment',
         collectPair,
       )
-      .action(async () => start(name, await optionsOf(context, name, command.opts(), command.args)))
+      .action(async () => start(name, await loadOptions(context, name, command.opts(), command.args)))
     if (name === 'connect')
       command.argument(
         '[connectors...]',

@@ -71,15 +71,3 @@ export async function updateFeatures(
   }
   await cluster.retrying(send, retryMs, signal)
 }
-
-export function upgradeFeatures(
-  cluster: Cluster,
-  levels: readonly { readonly feature: string; readonly target: number }[],
-  validateOnly: boolean,
-): Promise<void> {
-  return updateFeatures(
-    cluster,
-    levels.map(({ feature, target }) => ({ name: feature, level: target })),
-    { validateOnly },
-  )
-}

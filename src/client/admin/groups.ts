@@ -88,7 +88,7 @@ async function listOnce(cluster: Cluster): Promise<GroupListing[]> {
   return (await Promise.all(perNode)).flat().sort((a, b) => (a.groupId < b.groupId ? -1 : 1))
 }
 
-function partitionsOf(assignment: Buffer): TopicPartition[] {
+function decodeAssignedPartitions(assignment: Buffer): TopicPartition[] {
   if (assignment.length < 2) return []
   const decoded = compile(
     consumerProtocolAssignment,
@@ -114,7 +114,7 @@ function fromClassic(group: DescribeGroupsResponse['groups'][number], coordinato
       instanceId: member.groupInstanceId,
       clientId: member.clientId,
       host: member.clientHost,
-      assignment: group.protocolType === 'consumer' ? partitionsOf(member.memberAssignment) : [],
+      assignment: group.protocolType === 'consumer' ? decodeAssignedPartitions(member.memberAssignment) : [],
       targetAssignment: null,
     })),
   }
@@ -239,7 +239,7 @@ export async function describeGroup(cluster: Cluster, groupId: string): Promise<
 }
 
 /** Null if the group does not exist. */
-export async function groupTypeOf(cluster: Cluster, groupId: string): Promise<string | null> {
+export async function fetchGroupType(cluster: Cluster, groupId: string): Promise<string | null> {
   try {
     return (await describeGroups(cluster, [groupId]))[0]?.type ?? null
   } catch (error) {

@@ -3,7 +3,7 @@ import { alterClientQuotas } from '../../protocol/messages/alter-client-quotas.t
 import { describeClientQuotas } from '../../protocol/messages/describe-client-quotas.ts'
 import { brokerError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import { type ChangeOptions, checked, ONCE, runBatch } from './batch.ts'
+import { type ChangeOptions, checked, runBatch } from './batch.ts'
 
 /** A user, a client id, both, or an address. Null stands for the default entity of that type. */
 export interface QuotaEntity {
@@ -86,13 +86,4 @@ export async function alterEntityQuotas(
       return ({ entity }) => void checked(results.get(keyOf(partsOf(entity))), 'quotas')
     },
   })
-}
-
-/** One attempt. */
-export function alterQuotas(
-  cluster: Cluster,
-  entity: QuotaEntity,
-  values: QuotaAlteration['values'],
-): Promise<void> {
-  return alterEntityQuotas(cluster, [{ entity, values }], ONCE)
 }

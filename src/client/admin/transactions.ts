@@ -197,7 +197,7 @@ export async function findHangingTransactions(
   const producerIds = [...new Set(candidates.map(({ producerId }) => producerId))]
   const tracked = new Set<string>()
   for (const { transactionalId, producerId } of await listAllTransactions(cluster, { producerIds }))
-    for (const { topic, partition } of await partitionsOf(cluster, transactionalId))
+    for (const { topic, partition } of await fetchPartitions(cluster, transactionalId))
       tracked.add(`${producerId} ${topic}-${partition}`)
   return candidates.filter(
     ({ producerId, topic, partition }) => !tracked.has(`${producerId} ${topic}-${partition}`),
@@ -205,7 +205,10 @@ export async function findHangingTransactions(
 }
 
 /** Returns no partitions if the id has expired since it was listed. */
-async function partitionsOf(cluster: Cluster, transactionalId: string): Promise<readonly TopicPartition[]> {
+async function fetchPartitions(
+  cluster: Cluster,
+  transactionalId: string,
+): Promise<readonly TopicPartition[]> {
   try {
     return (await describeTransactions(cluster, [transactionalId])).flatMap(({ partitions }) => partitions)
   } catch (error) {

@@ -4,18 +4,12 @@
  * Every decision uses the same precedence (`configs/resolve.ts`). Some defaults depend on the cluster size.
  */
 import { hasFlag } from '../balancer/marks.ts'
-import {
-  brokerDefinition,
-  configResourceType,
-  groupDefinitions,
-  topicDefinitions,
-} from '../configs/definition.ts'
+import { brokerDefinition, configResourceType, topicDefinitions } from '../configs/definition.ts'
 import {
   type BrokerConfigLayers,
   type ConfigLookup,
   type ResolvedConfig,
   resolveBrokerConfig,
-  resolveGroupConfig,
   resolveTopicConfig,
 } from '../configs/resolve.ts'
 import { configsOf, type MetadataImage } from './image/image.ts'
@@ -68,17 +62,4 @@ export function topicConfig(
   if (definition === undefined) throw new Error(`Unknown topic config ${name}`)
   const own = configsOf(image, { type: configResourceType.topic, name: topic })
   return resolveTopicConfig(definition, own, brokerLayers(image, node))
-}
-
-/** Resolves a group config. The group need not exist. Throws if Kafka does not define `name`. */
-export function groupConfig(
-  image: MetadataImage,
-  node: NodeFacts,
-  groupId: string,
-  name: string,
-): ResolvedConfig {
-  const definition = groupDefinitions.get(name)
-  if (definition === undefined) throw new Error(`Unknown group config ${name}`)
-  const own = configsOf(image, { type: configResourceType.group, name: groupId })
-  return resolveGroupConfig(definition, own, brokerLayers(image, node))
 }

@@ -8,7 +8,6 @@ export type {
   DelegationTokenRecord,
   FeatureLevelRecord,
   MetadataRecord,
-  MetadataRecordType,
   PartitionChangeRecord,
   PartitionRecord,
   ProducerIdsRecord,

@@ -19,7 +19,7 @@ import { ObserverRole } from './roles/observer.ts'
 import { PreCandidateRole } from './roles/pre-candidate.ts'
 import { handlePreVote, handleVote, isRecipient, type VoteRequest } from './voting.ts'
 
-export type { RaftInitialState, RaftMachine, RaftRole, RaftStatus, ReplicaProgress } from './raft-machine.ts'
+export type { RaftInitialState, RaftMachine, RaftStatus, ReplicaProgress } from './raft-machine.ts'
 
 class RaftNode implements RaftMachine {
   readonly #node: NodeState
@@ -124,6 +124,7 @@ class RaftNode implements RaftMachine {
       if (isRecipient(node, message.voter)) this.#onVoteRequest(message)
       return
     }
+
     if (message.epoch > node.epoch) {
       const isLeader = message.type === 'append-request' || message.type === 'snapshot-chunk'
       this.#enterEpoch(message.epoch, isLeader ? message.leaderId : null)
@@ -132,6 +133,7 @@ class RaftNode implements RaftMachine {
       this.#onStaleMessage(from, message)
       return
     }
+
     switch (message.type) {
       case 'append-request':
       case 'snapshot-chunk':

@@ -1,5 +1,5 @@
 /** ReportLoad (1000): a broker tells the controller its disk usage and the load of the partitions that it leads. */
-import { array, float64, type Input, int16, int32, int64, struct, uuid, type Value } from '../schema/field.ts'
+import { array, float64, int16, int32, int64, struct, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const reportLoad = api({
@@ -24,4 +24,3 @@ export const reportLoad = api({
 })
 
 export type ReportLoadRequest = Value<typeof reportLoad.request>
-export type ReportLoadRequestInput = Input<typeof reportLoad.request>

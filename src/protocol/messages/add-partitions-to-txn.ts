@@ -51,6 +51,5 @@ export const addPartitionsToTxn = api({
 })
 
 export type AddPartitionsToTxnRequest = Value<typeof addPartitionsToTxn.request>
-export type AddPartitionsToTxnRequestInput = Input<typeof addPartitionsToTxn.request>
 export type AddPartitionsToTxnResponse = Value<typeof addPartitionsToTxn.response>
 export type AddPartitionsToTxnResponseInput = Input<typeof addPartitionsToTxn.response>

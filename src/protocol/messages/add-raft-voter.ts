@@ -1,16 +1,5 @@
 /** AddRaftVoter (80): adds a voter to the metadata quorum (KIP-853). */
-import {
-  array,
-  bool,
-  type Input,
-  int16,
-  int32,
-  string,
-  struct,
-  uint16,
-  uuid,
-  type Value,
-} from '../schema/field.ts'
+import { array, bool, int16, int32, string, struct, uint16, uuid, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const addRaftVoter = api({
@@ -35,6 +24,3 @@ export const addRaftVoter = api({
 })
 
 export type AddRaftVoterRequest = Value<typeof addRaftVoter.request>
-export type AddRaftVoterRequestInput = Input<typeof addRaftVoter.request>
-export type AddRaftVoterResponse = Value<typeof addRaftVoter.response>
-export type AddRaftVoterResponseInput = Input<typeof addRaftVoter.response>

@@ -13,6 +13,4 @@ export const allocateProducerIds = api({
 })
 
 export type AllocateProducerIdsRequest = Value<typeof allocateProducerIds.request>
-export type AllocateProducerIdsRequestInput = Input<typeof allocateProducerIds.request>
-export type AllocateProducerIdsResponse = Value<typeof allocateProducerIds.response>
 export type AllocateProducerIdsResponseInput = Input<typeof allocateProducerIds.response>

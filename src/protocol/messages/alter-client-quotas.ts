@@ -40,6 +40,4 @@ export const alterClientQuotas = api({
 })
 
 export type AlterClientQuotasRequest = Value<typeof alterClientQuotas.request>
-export type AlterClientQuotasRequestInput = Input<typeof alterClientQuotas.request>
-export type AlterClientQuotasResponse = Value<typeof alterClientQuotas.response>
 export type AlterClientQuotasResponseInput = Input<typeof alterClientQuotas.response>

@@ -32,6 +32,4 @@ export const alterConfigs = api({
 })
 
 export type AlterConfigsRequest = Value<typeof alterConfigs.request>
-export type AlterConfigsRequestInput = Input<typeof alterConfigs.request>
-export type AlterConfigsResponse = Value<typeof alterConfigs.response>
 export type AlterConfigsResponseInput = Input<typeof alterConfigs.response>

@@ -37,6 +37,4 @@ export const alterPartitionReassignments = api({
 })
 
 export type AlterPartitionReassignmentsRequest = Value<typeof alterPartitionReassignments.request>
-export type AlterPartitionReassignmentsRequestInput = Input<typeof alterPartitionReassignments.request>
-export type AlterPartitionReassignmentsResponse = Value<typeof alterPartitionReassignments.response>
 export type AlterPartitionReassignmentsResponseInput = Input<typeof alterPartitionReassignments.response>

@@ -53,6 +53,4 @@ export const alterPartition = api({
 })
 
 export type AlterPartitionRequest = Value<typeof alterPartition.request>
-export type AlterPartitionRequestInput = Input<typeof alterPartition.request>
-export type AlterPartitionResponse = Value<typeof alterPartition.response>
 export type AlterPartitionResponseInput = Input<typeof alterPartition.response>

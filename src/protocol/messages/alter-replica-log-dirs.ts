@@ -1,5 +1,5 @@
 /** AlterReplicaLogDirs (34): moves replicas between the log directories of a broker (KIP-113). */
-import { array, type Input, int16, int32, string, struct, type Value } from '../schema/field.ts'
+import { array, type Input, int16, int32, string, struct } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const alterReplicaLogDirs = api({
@@ -24,7 +24,4 @@ export const alterReplicaLogDirs = api({
   },
 })
 
-export type AlterReplicaLogDirsRequest = Value<typeof alterReplicaLogDirs.request>
-export type AlterReplicaLogDirsRequestInput = Input<typeof alterReplicaLogDirs.request>
-export type AlterReplicaLogDirsResponse = Value<typeof alterReplicaLogDirs.response>
 export type AlterReplicaLogDirsResponseInput = Input<typeof alterReplicaLogDirs.response>

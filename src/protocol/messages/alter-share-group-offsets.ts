@@ -38,6 +38,4 @@ export const alterShareGroupOffsets = api({
 })
 
 export type AlterShareGroupOffsetsRequest = Value<typeof alterShareGroupOffsets.request>
-export type AlterShareGroupOffsetsRequestInput = Input<typeof alterShareGroupOffsets.request>
-export type AlterShareGroupOffsetsResponse = Value<typeof alterShareGroupOffsets.response>
 export type AlterShareGroupOffsetsResponseInput = Input<typeof alterShareGroupOffsets.response>

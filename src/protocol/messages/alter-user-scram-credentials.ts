@@ -28,5 +28,4 @@ export const alterUserScramCredentials = api({
 
 export type AlterUserScramCredentialsRequest = Value<typeof alterUserScramCredentials.request>
 export type AlterUserScramCredentialsRequestInput = Input<typeof alterUserScramCredentials.request>
-export type AlterUserScramCredentialsResponse = Value<typeof alterUserScramCredentials.response>
 export type AlterUserScramCredentialsResponseInput = Input<typeof alterUserScramCredentials.response>

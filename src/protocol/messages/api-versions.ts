@@ -2,7 +2,7 @@
  * ApiVersions (18): returns the supported APIs and versions, and the features of the cluster (KIP-35,
  * KIP-511, KIP-584).
  */
-import { array, bool, type Input, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
+import { array, bool, type Input, int16, int32, int64, string, struct } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const apiVersions = api({
@@ -42,7 +42,4 @@ export const apiVersions = api({
   },
 })
 
-export type ApiVersionsRequest = Value<typeof apiVersions.request>
-export type ApiVersionsRequestInput = Input<typeof apiVersions.request>
-export type ApiVersionsResponse = Value<typeof apiVersions.response>
 export type ApiVersionsResponseInput = Input<typeof apiVersions.response>

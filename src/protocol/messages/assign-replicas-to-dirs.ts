@@ -36,6 +36,4 @@ export const assignReplicasToDirs = api({
 })
 
 export type AssignReplicasToDirsRequest = Value<typeof assignReplicasToDirs.request>
-export type AssignReplicasToDirsRequestInput = Input<typeof assignReplicasToDirs.request>
-export type AssignReplicasToDirsResponse = Value<typeof assignReplicasToDirs.response>
 export type AssignReplicasToDirsResponseInput = Input<typeof assignReplicasToDirs.response>

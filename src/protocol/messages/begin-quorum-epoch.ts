@@ -1,5 +1,5 @@
 /** BeginQuorumEpoch (53): announces the leader of a quorum epoch (KIP-595). */
-import { array, type Input, int16, int32, string, struct, uint16, uuid, type Value } from '../schema/field.ts'
+import { array, int16, int32, string, struct, uint16, uuid } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const beginQuorumEpoch = api({
@@ -45,8 +45,3 @@ export const beginQuorumEpoch = api({
     ),
   },
 })
-
-export type BeginQuorumEpochRequest = Value<typeof beginQuorumEpoch.request>
-export type BeginQuorumEpochRequestInput = Input<typeof beginQuorumEpoch.request>
-export type BeginQuorumEpochResponse = Value<typeof beginQuorumEpoch.response>
-export type BeginQuorumEpochResponseInput = Input<typeof beginQuorumEpoch.response>

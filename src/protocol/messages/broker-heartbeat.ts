@@ -27,6 +27,4 @@ export const brokerHeartbeat = api({
 })
 
 export type BrokerHeartbeatRequest = Value<typeof brokerHeartbeat.request>
-export type BrokerHeartbeatRequestInput = Input<typeof brokerHeartbeat.request>
-export type BrokerHeartbeatResponse = Value<typeof brokerHeartbeat.response>
 export type BrokerHeartbeatResponseInput = Input<typeof brokerHeartbeat.response>

@@ -35,6 +35,4 @@ export const brokerRegistration = api({
 })
 
 export type BrokerRegistrationRequest = Value<typeof brokerRegistration.request>
-export type BrokerRegistrationRequestInput = Input<typeof brokerRegistration.request>
-export type BrokerRegistrationResponse = Value<typeof brokerRegistration.response>
 export type BrokerRegistrationResponseInput = Input<typeof brokerRegistration.response>

@@ -56,7 +56,5 @@ export const consumerGroupDescribe = api({
   },
 })
 
-export type ConsumerGroupDescribeRequest = Value<typeof consumerGroupDescribe.request>
-export type ConsumerGroupDescribeRequestInput = Input<typeof consumerGroupDescribe.request>
 export type ConsumerGroupDescribeResponse = Value<typeof consumerGroupDescribe.response>
 export type ConsumerGroupDescribeResponseInput = Input<typeof consumerGroupDescribe.response>

@@ -1,16 +1,5 @@
 /** ControllerRegistration (70): registers a controller with the active one (KIP-919). */
-import {
-  array,
-  bool,
-  type Input,
-  int16,
-  int32,
-  string,
-  struct,
-  uint16,
-  uuid,
-  type Value,
-} from '../schema/field.ts'
+import { array, bool, int16, int32, string, struct, uint16, uuid } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const controllerRegistration = api({
@@ -28,8 +17,3 @@ export const controllerRegistration = api({
   },
   response: { throttleTimeMs: int32(), errorCode: int16(), errorMessage: string({ nullable: true }) },
 })
-
-export type ControllerRegistrationRequest = Value<typeof controllerRegistration.request>
-export type ControllerRegistrationRequestInput = Input<typeof controllerRegistration.request>
-export type ControllerRegistrationResponse = Value<typeof controllerRegistration.response>
-export type ControllerRegistrationResponseInput = Input<typeof controllerRegistration.response>

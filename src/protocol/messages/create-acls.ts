@@ -29,5 +29,4 @@ export const createAcls = api({
 
 export type CreateAclsRequest = Value<typeof createAcls.request>
 export type CreateAclsRequestInput = Input<typeof createAcls.request>
-export type CreateAclsResponse = Value<typeof createAcls.response>
 export type CreateAclsResponseInput = Input<typeof createAcls.response>

@@ -30,6 +30,4 @@ export const createDelegationToken = api({
 })
 
 export type CreateDelegationTokenRequest = Value<typeof createDelegationToken.request>
-export type CreateDelegationTokenRequestInput = Input<typeof createDelegationToken.request>
-export type CreateDelegationTokenResponse = Value<typeof createDelegationToken.response>
 export type CreateDelegationTokenResponseInput = Input<typeof createDelegationToken.response>

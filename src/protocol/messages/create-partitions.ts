@@ -28,6 +28,4 @@ export const createPartitions = api({
 })
 
 export type CreatePartitionsRequest = Value<typeof createPartitions.request>
-export type CreatePartitionsRequestInput = Input<typeof createPartitions.request>
-export type CreatePartitionsResponse = Value<typeof createPartitions.response>
 export type CreatePartitionsResponseInput = Input<typeof createPartitions.response>

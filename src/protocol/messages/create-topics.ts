@@ -62,6 +62,4 @@ export const createTopics = api({
 })
 
 export type CreateTopicsRequest = Value<typeof createTopics.request>
-export type CreateTopicsRequestInput = Input<typeof createTopics.request>
-export type CreateTopicsResponse = Value<typeof createTopics.response>
 export type CreateTopicsResponseInput = Input<typeof createTopics.response>

@@ -47,5 +47,4 @@ export const deleteAcls = api({
 
 export type DeleteAclsRequest = Value<typeof deleteAcls.request>
 export type DeleteAclsRequestInput = Input<typeof deleteAcls.request>
-export type DeleteAclsResponse = Value<typeof deleteAcls.response>
 export type DeleteAclsResponseInput = Input<typeof deleteAcls.response>

@@ -1,5 +1,5 @@
 /** DeleteGroups (42): deletes empty groups (KIP-229). */
-import { array, type Input, int16, int32, string, struct, type Value } from '../schema/field.ts'
+import { array, type Input, int16, int32, string, struct } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const deleteGroups = api({
@@ -21,7 +21,4 @@ export const deleteGroups = api({
   },
 })
 
-export type DeleteGroupsRequest = Value<typeof deleteGroups.request>
-export type DeleteGroupsRequestInput = Input<typeof deleteGroups.request>
-export type DeleteGroupsResponse = Value<typeof deleteGroups.response>
 export type DeleteGroupsResponseInput = Input<typeof deleteGroups.response>

@@ -25,6 +25,4 @@ export const deleteShareGroupOffsets = api({
 })
 
 export type DeleteShareGroupOffsetsRequest = Value<typeof deleteShareGroupOffsets.request>
-export type DeleteShareGroupOffsetsRequestInput = Input<typeof deleteShareGroupOffsets.request>
-export type DeleteShareGroupOffsetsResponse = Value<typeof deleteShareGroupOffsets.response>
 export type DeleteShareGroupOffsetsResponseInput = Input<typeof deleteShareGroupOffsets.response>

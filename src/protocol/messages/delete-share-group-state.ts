@@ -1,5 +1,5 @@
 /** DeleteShareGroupState (86): deletes a share partition's state, between brokers (KIP-932). */
-import { array, type Input, int16, int32, string, struct, uuid, type Value } from '../schema/field.ts'
+import { array, int16, int32, string, struct, uuid } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const deleteShareGroupState = api({
@@ -27,8 +27,3 @@ export const deleteShareGroupState = api({
     ),
   },
 })
-
-export type DeleteShareGroupStateRequest = Value<typeof deleteShareGroupState.request>
-export type DeleteShareGroupStateRequestInput = Input<typeof deleteShareGroupState.request>
-export type DeleteShareGroupStateResponse = Value<typeof deleteShareGroupState.response>
-export type DeleteShareGroupStateResponseInput = Input<typeof deleteShareGroupState.response>

@@ -30,6 +30,4 @@ export const deleteTopics = api({
 })
 
 export type DeleteTopicsRequest = Value<typeof deleteTopics.request>
-export type DeleteTopicsRequestInput = Input<typeof deleteTopics.request>
-export type DeleteTopicsResponse = Value<typeof deleteTopics.response>
 export type DeleteTopicsResponseInput = Input<typeof deleteTopics.response>

@@ -36,5 +36,4 @@ export const describeAcls = api({
 
 export type DescribeAclsRequest = Value<typeof describeAcls.request>
 export type DescribeAclsRequestInput = Input<typeof describeAcls.request>
-export type DescribeAclsResponse = Value<typeof describeAcls.response>
 export type DescribeAclsResponseInput = Input<typeof describeAcls.response>

@@ -38,6 +38,4 @@ export const describeClientQuotas = api({
 })
 
 export type DescribeClientQuotasRequest = Value<typeof describeClientQuotas.request>
-export type DescribeClientQuotasRequestInput = Input<typeof describeClientQuotas.request>
-export type DescribeClientQuotasResponse = Value<typeof describeClientQuotas.response>
 export type DescribeClientQuotasResponseInput = Input<typeof describeClientQuotas.response>

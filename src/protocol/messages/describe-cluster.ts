@@ -34,6 +34,5 @@ export const describeCluster = api({
 })
 
 export type DescribeClusterRequest = Value<typeof describeCluster.request>
-export type DescribeClusterRequestInput = Input<typeof describeCluster.request>
 export type DescribeClusterResponse = Value<typeof describeCluster.response>
 export type DescribeClusterResponseInput = Input<typeof describeCluster.response>

@@ -47,6 +47,4 @@ export const describeConfigs = api({
 })
 
 export type DescribeConfigsRequest = Value<typeof describeConfigs.request>
-export type DescribeConfigsRequestInput = Input<typeof describeConfigs.request>
-export type DescribeConfigsResponse = Value<typeof describeConfigs.response>
 export type DescribeConfigsResponseInput = Input<typeof describeConfigs.response>

@@ -1,5 +1,5 @@
 /** DescribeDelegationToken (41): lists delegation tokens (KIP-48). */
-import { array, bytes, type Input, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
+import { array, bytes, type Input, int16, int32, int64, string, struct } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const describeDelegationToken = api({
@@ -31,7 +31,4 @@ export const describeDelegationToken = api({
   },
 })
 
-export type DescribeDelegationTokenRequest = Value<typeof describeDelegationToken.request>
-export type DescribeDelegationTokenRequestInput = Input<typeof describeDelegationToken.request>
-export type DescribeDelegationTokenResponse = Value<typeof describeDelegationToken.response>
 export type DescribeDelegationTokenResponseInput = Input<typeof describeDelegationToken.response>

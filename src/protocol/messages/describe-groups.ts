@@ -35,7 +35,5 @@ export const describeGroups = api({
   },
 })
 
-export type DescribeGroupsRequest = Value<typeof describeGroups.request>
-export type DescribeGroupsRequestInput = Input<typeof describeGroups.request>
 export type DescribeGroupsResponse = Value<typeof describeGroups.response>
 export type DescribeGroupsResponseInput = Input<typeof describeGroups.response>

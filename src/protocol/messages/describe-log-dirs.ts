@@ -38,6 +38,5 @@ export const describeLogDirs = api({
 })
 
 export type DescribeLogDirsRequest = Value<typeof describeLogDirs.request>
-export type DescribeLogDirsRequestInput = Input<typeof describeLogDirs.request>
 export type DescribeLogDirsResponse = Value<typeof describeLogDirs.response>
 export type DescribeLogDirsResponseInput = Input<typeof describeLogDirs.response>

@@ -1,5 +1,5 @@
 /** DescribeProducers (61): describes active producers of partitions (KIP-664). */
-import { array, type Input, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
+import { array, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const describeProducers = api({
@@ -36,7 +36,4 @@ export const describeProducers = api({
   },
 })
 
-export type DescribeProducersRequest = Value<typeof describeProducers.request>
-export type DescribeProducersRequestInput = Input<typeof describeProducers.request>
 export type DescribeProducersResponse = Value<typeof describeProducers.response>
-export type DescribeProducersResponseInput = Input<typeof describeProducers.response>

@@ -64,6 +64,5 @@ export const describeQuorum = api({
 })
 
 export type DescribeQuorumRequest = Value<typeof describeQuorum.request>
-export type DescribeQuorumRequestInput = Input<typeof describeQuorum.request>
 export type DescribeQuorumResponse = Value<typeof describeQuorum.response>
 export type DescribeQuorumResponseInput = Input<typeof describeQuorum.response>

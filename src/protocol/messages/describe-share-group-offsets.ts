@@ -45,6 +45,4 @@ export const describeShareGroupOffsets = api({
 })
 
 export type DescribeShareGroupOffsetsRequest = Value<typeof describeShareGroupOffsets.request>
-export type DescribeShareGroupOffsetsRequestInput = Input<typeof describeShareGroupOffsets.request>
-export type DescribeShareGroupOffsetsResponse = Value<typeof describeShareGroupOffsets.response>
 export type DescribeShareGroupOffsetsResponseInput = Input<typeof describeShareGroupOffsets.response>

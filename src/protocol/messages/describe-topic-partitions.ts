@@ -42,6 +42,5 @@ export const describeTopicPartitions = api({
 })
 
 export type DescribeTopicPartitionsRequest = Value<typeof describeTopicPartitions.request>
-export type DescribeTopicPartitionsRequestInput = Input<typeof describeTopicPartitions.request>
 export type DescribeTopicPartitionsResponse = Value<typeof describeTopicPartitions.response>
 export type DescribeTopicPartitionsResponseInput = Input<typeof describeTopicPartitions.response>

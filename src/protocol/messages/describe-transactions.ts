@@ -1,5 +1,5 @@
 /** DescribeTransactions (65): describes transactions by their ids (KIP-664). */
-import { array, type Input, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
+import { array, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const describeTransactions = api({
@@ -26,7 +26,4 @@ export const describeTransactions = api({
   },
 })
 
-export type DescribeTransactionsRequest = Value<typeof describeTransactions.request>
-export type DescribeTransactionsRequestInput = Input<typeof describeTransactions.request>
 export type DescribeTransactionsResponse = Value<typeof describeTransactions.response>
-export type DescribeTransactionsResponseInput = Input<typeof describeTransactions.response>

@@ -25,6 +25,4 @@ export const describeUserScramCredentials = api({
 })
 
 export type DescribeUserScramCredentialsRequest = Value<typeof describeUserScramCredentials.request>
-export type DescribeUserScramCredentialsRequestInput = Input<typeof describeUserScramCredentials.request>
-export type DescribeUserScramCredentialsResponse = Value<typeof describeUserScramCredentials.response>
 export type DescribeUserScramCredentialsResponseInput = Input<typeof describeUserScramCredentials.response>

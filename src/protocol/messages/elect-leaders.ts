@@ -28,6 +28,4 @@ export const electLeaders = api({
 })
 
 export type ElectLeadersRequest = Value<typeof electLeaders.request>
-export type ElectLeadersRequestInput = Input<typeof electLeaders.request>
-export type ElectLeadersResponse = Value<typeof electLeaders.response>
 export type ElectLeadersResponseInput = Input<typeof electLeaders.response>

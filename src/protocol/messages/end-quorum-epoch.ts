@@ -1,5 +1,5 @@
 /** EndQuorumEpoch (54): resigns from the leadership of the quorum (KIP-595). */
-import { array, type Input, int16, int32, string, struct, uint16, uuid, type Value } from '../schema/field.ts'
+import { array, int16, int32, string, struct, uint16, uuid } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const endQuorumEpoch = api({
@@ -48,8 +48,3 @@ export const endQuorumEpoch = api({
     ),
   },
 })
-
-export type EndQuorumEpochRequest = Value<typeof endQuorumEpoch.request>
-export type EndQuorumEpochRequestInput = Input<typeof endQuorumEpoch.request>
-export type EndQuorumEpochResponse = Value<typeof endQuorumEpoch.response>
-export type EndQuorumEpochResponseInput = Input<typeof endQuorumEpoch.response>

@@ -1,5 +1,5 @@
 /** Envelope (58): carries a client's request from a broker to the controller (KIP-590). */
-import { bytes, type Input, int16, type Value } from '../schema/field.ts'
+import { bytes, int16 } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const envelope = api({
@@ -11,8 +11,3 @@ export const envelope = api({
   request: { requestData: bytes(), requestPrincipal: bytes({ nullable: true }), clientHostAddress: bytes() },
   response: { responseData: bytes({ nullable: true, default: null }), errorCode: int16() },
 })
-
-export type EnvelopeRequest = Value<typeof envelope.request>
-export type EnvelopeRequestInput = Input<typeof envelope.request>
-export type EnvelopeResponse = Value<typeof envelope.response>
-export type EnvelopeResponseInput = Input<typeof envelope.response>

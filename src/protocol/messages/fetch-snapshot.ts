@@ -1,17 +1,5 @@
 /** FetchSnapshot (59): reads a snapshot of the metadata log in chunks (KIP-630). */
-import {
-  array,
-  type Input,
-  int16,
-  int32,
-  int64,
-  records,
-  string,
-  struct,
-  uint16,
-  uuid,
-  type Value,
-} from '../schema/field.ts'
+import { array, int16, int32, int64, records, string, struct, uint16, uuid } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const fetchSnapshot = api({
@@ -64,8 +52,3 @@ export const fetchSnapshot = api({
     ),
   },
 })
-
-export type FetchSnapshotRequest = Value<typeof fetchSnapshot.request>
-export type FetchSnapshotRequestInput = Input<typeof fetchSnapshot.request>
-export type FetchSnapshotResponse = Value<typeof fetchSnapshot.response>
-export type FetchSnapshotResponseInput = Input<typeof fetchSnapshot.response>

@@ -38,6 +38,4 @@ export const findCoordinator = api({
 })
 
 export type FindCoordinatorRequest = Value<typeof findCoordinator.request>
-export type FindCoordinatorRequestInput = Input<typeof findCoordinator.request>
-export type FindCoordinatorResponse = Value<typeof findCoordinator.response>
 export type FindCoordinatorResponseInput = Input<typeof findCoordinator.response>

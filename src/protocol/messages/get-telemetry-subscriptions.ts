@@ -1,5 +1,5 @@
 /** GetTelemetrySubscriptions (71): returns the metrics that a client should push (KIP-714). */
-import { array, bool, type Input, int8, int16, int32, string, uuid, type Value } from '../schema/field.ts'
+import { array, bool, int8, int16, int32, string, uuid } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const getTelemetrySubscriptions = api({
@@ -21,8 +21,3 @@ export const getTelemetrySubscriptions = api({
     requestedMetrics: array(string()),
   },
 })
-
-export type GetTelemetrySubscriptionsRequest = Value<typeof getTelemetrySubscriptions.request>
-export type GetTelemetrySubscriptionsRequestInput = Input<typeof getTelemetrySubscriptions.request>
-export type GetTelemetrySubscriptionsResponse = Value<typeof getTelemetrySubscriptions.response>
-export type GetTelemetrySubscriptionsResponseInput = Input<typeof getTelemetrySubscriptions.response>

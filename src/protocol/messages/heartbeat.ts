@@ -18,6 +18,4 @@ export const heartbeat = api({
 })
 
 export type HeartbeatRequest = Value<typeof heartbeat.request>
-export type HeartbeatRequestInput = Input<typeof heartbeat.request>
-export type HeartbeatResponse = Value<typeof heartbeat.response>
 export type HeartbeatResponseInput = Input<typeof heartbeat.response>

@@ -36,6 +36,4 @@ export const incrementalAlterConfigs = api({
 })
 
 export type IncrementalAlterConfigsRequest = Value<typeof incrementalAlterConfigs.request>
-export type IncrementalAlterConfigsRequestInput = Input<typeof incrementalAlterConfigs.request>
-export type IncrementalAlterConfigsResponse = Value<typeof incrementalAlterConfigs.response>
 export type IncrementalAlterConfigsResponseInput = Input<typeof incrementalAlterConfigs.response>

@@ -31,6 +31,4 @@ export const initProducerId = api({
 })
 
 export type InitProducerIdRequest = Value<typeof initProducerId.request>
-export type InitProducerIdRequestInput = Input<typeof initProducerId.request>
-export type InitProducerIdResponse = Value<typeof initProducerId.response>
 export type InitProducerIdResponseInput = Input<typeof initProducerId.response>

@@ -1,5 +1,5 @@
 /** InitializeShareGroupState (83): initializes a share partition's state, between brokers (KIP-932). */
-import { array, type Input, int16, int32, int64, string, struct, uuid, type Value } from '../schema/field.ts'
+import { array, int16, int32, int64, string, struct, uuid } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const initializeShareGroupState = api({
@@ -32,8 +32,3 @@ export const initializeShareGroupState = api({
     ),
   },
 })
-
-export type InitializeShareGroupStateRequest = Value<typeof initializeShareGroupState.request>
-export type InitializeShareGroupStateRequestInput = Input<typeof initializeShareGroupState.request>
-export type InitializeShareGroupStateResponse = Value<typeof initializeShareGroupState.response>
-export type InitializeShareGroupStateResponseInput = Input<typeof initializeShareGroupState.response>

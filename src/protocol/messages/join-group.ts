@@ -38,6 +38,5 @@ export const joinGroup = api({
 })
 
 export type JoinGroupRequest = Value<typeof joinGroup.request>
-export type JoinGroupRequestInput = Input<typeof joinGroup.request>
 export type JoinGroupResponse = Value<typeof joinGroup.response>
 export type JoinGroupResponseInput = Input<typeof joinGroup.response>

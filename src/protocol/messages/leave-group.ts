@@ -35,6 +35,4 @@ export const leaveGroup = api({
 })
 
 export type LeaveGroupRequest = Value<typeof leaveGroup.request>
-export type LeaveGroupRequestInput = Input<typeof leaveGroup.request>
-export type LeaveGroupResponse = Value<typeof leaveGroup.response>
 export type LeaveGroupResponseInput = Input<typeof leaveGroup.response>

@@ -19,6 +19,4 @@ export const listConfigResources = api({
 })
 
 export type ListConfigResourcesRequest = Value<typeof listConfigResources.request>
-export type ListConfigResourcesRequestInput = Input<typeof listConfigResources.request>
-export type ListConfigResourcesResponse = Value<typeof listConfigResources.response>
 export type ListConfigResourcesResponseInput = Input<typeof listConfigResources.response>

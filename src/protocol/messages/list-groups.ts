@@ -24,6 +24,4 @@ export const listGroups = api({
 })
 
 export type ListGroupsRequest = Value<typeof listGroups.request>
-export type ListGroupsRequestInput = Input<typeof listGroups.request>
-export type ListGroupsResponse = Value<typeof listGroups.response>
 export type ListGroupsResponseInput = Input<typeof listGroups.response>

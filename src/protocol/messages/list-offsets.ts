@@ -48,6 +48,5 @@ export const listOffsets = api({
 })
 
 export type ListOffsetsRequest = Value<typeof listOffsets.request>
-export type ListOffsetsRequestInput = Input<typeof listOffsets.request>
 export type ListOffsetsResponse = Value<typeof listOffsets.response>
 export type ListOffsetsResponseInput = Input<typeof listOffsets.response>

@@ -36,6 +36,5 @@ export const listPartitionReassignments = api({
 })
 
 export type ListPartitionReassignmentsRequest = Value<typeof listPartitionReassignments.request>
-export type ListPartitionReassignmentsRequestInput = Input<typeof listPartitionReassignments.request>
 export type ListPartitionReassignmentsResponse = Value<typeof listPartitionReassignments.response>
 export type ListPartitionReassignmentsResponseInput = Input<typeof listPartitionReassignments.response>

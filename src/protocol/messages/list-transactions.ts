@@ -1,5 +1,5 @@
 /** ListTransactions (66): lists transactions (KIP-664). */
-import { array, type Input, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
+import { array, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const listTransactions = api({
@@ -25,6 +25,4 @@ export const listTransactions = api({
 })
 
 export type ListTransactionsRequest = Value<typeof listTransactions.request>
-export type ListTransactionsRequestInput = Input<typeof listTransactions.request>
 export type ListTransactionsResponse = Value<typeof listTransactions.response>
-export type ListTransactionsResponseInput = Input<typeof listTransactions.response>

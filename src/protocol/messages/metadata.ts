@@ -55,6 +55,5 @@ export const metadata = api({
 })
 
 export type MetadataRequest = Value<typeof metadata.request>
-export type MetadataRequestInput = Input<typeof metadata.request>
 export type MetadataResponse = Value<typeof metadata.response>
 export type MetadataResponseInput = Input<typeof metadata.response>

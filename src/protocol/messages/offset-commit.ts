@@ -42,6 +42,4 @@ export const offsetCommit = api({
 })
 
 export type OffsetCommitRequest = Value<typeof offsetCommit.request>
-export type OffsetCommitRequestInput = Input<typeof offsetCommit.request>
-export type OffsetCommitResponse = Value<typeof offsetCommit.response>
 export type OffsetCommitResponseInput = Input<typeof offsetCommit.response>

@@ -21,6 +21,4 @@ export const offsetDelete = api({
 })
 
 export type OffsetDeleteRequest = Value<typeof offsetDelete.request>
-export type OffsetDeleteRequestInput = Input<typeof offsetDelete.request>
-export type OffsetDeleteResponse = Value<typeof offsetDelete.response>
 export type OffsetDeleteResponseInput = Input<typeof offsetDelete.response>

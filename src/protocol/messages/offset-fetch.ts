@@ -90,6 +90,5 @@ export const offsetFetch = api({
 })
 
 export type OffsetFetchRequest = Value<typeof offsetFetch.request>
-export type OffsetFetchRequestInput = Input<typeof offsetFetch.request>
 export type OffsetFetchResponse = Value<typeof offsetFetch.response>
 export type OffsetFetchResponseInput = Input<typeof offsetFetch.response>

@@ -1,7 +1,7 @@
 /**
  * ReadShareGroupStateSummary (87): reads the start offset of a share partition, between brokers (KIP-932).
  */
-import { array, type Input, int16, int32, int64, string, struct, uuid, type Value } from '../schema/field.ts'
+import { array, int16, int32, int64, string, struct, uuid } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const readShareGroupStateSummary = api({
@@ -35,8 +35,3 @@ export const readShareGroupStateSummary = api({
     ),
   },
 })
-
-export type ReadShareGroupStateSummaryRequest = Value<typeof readShareGroupStateSummary.request>
-export type ReadShareGroupStateSummaryRequestInput = Input<typeof readShareGroupStateSummary.request>
-export type ReadShareGroupStateSummaryResponse = Value<typeof readShareGroupStateSummary.response>
-export type ReadShareGroupStateSummaryResponseInput = Input<typeof readShareGroupStateSummary.response>

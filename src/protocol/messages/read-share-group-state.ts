@@ -1,16 +1,5 @@
 /** ReadShareGroupState (84): reads a share partition's state, between brokers (KIP-932). */
-import {
-  array,
-  type Input,
-  int8,
-  int16,
-  int32,
-  int64,
-  string,
-  struct,
-  uuid,
-  type Value,
-} from '../schema/field.ts'
+import { array, int8, int16, int32, int64, string, struct, uuid } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const readShareGroupState = api({
@@ -50,8 +39,3 @@ export const readShareGroupState = api({
     ),
   },
 })
-
-export type ReadShareGroupStateRequest = Value<typeof readShareGroupState.request>
-export type ReadShareGroupStateRequestInput = Input<typeof readShareGroupState.request>
-export type ReadShareGroupStateResponse = Value<typeof readShareGroupState.response>
-export type ReadShareGroupStateResponseInput = Input<typeof readShareGroupState.response>

@@ -1,5 +1,5 @@
 /** RemoveRaftVoter (81): removes a voter from the metadata quorum (KIP-853). */
-import { type Input, int16, int32, string, uuid, type Value } from '../schema/field.ts'
+import { int16, int32, string, uuid } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const removeRaftVoter = api({
@@ -15,8 +15,3 @@ export const removeRaftVoter = api({
     errorMessage: string({ nullable: true, ignorable: true }),
   },
 })
-
-export type RemoveRaftVoterRequest = Value<typeof removeRaftVoter.request>
-export type RemoveRaftVoterRequestInput = Input<typeof removeRaftVoter.request>
-export type RemoveRaftVoterResponse = Value<typeof removeRaftVoter.response>
-export type RemoveRaftVoterResponseInput = Input<typeof removeRaftVoter.response>

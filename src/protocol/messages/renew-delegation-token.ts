@@ -1,5 +1,5 @@
 /** RenewDelegationToken (39): renews a delegation token (KIP-48). */
-import { bytes, type Input, int16, int32, int64, type Value } from '../schema/field.ts'
+import { bytes, int16, int32, int64 } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const renewDelegationToken = api({
@@ -11,8 +11,3 @@ export const renewDelegationToken = api({
   request: { hmac: bytes(), renewPeriodMs: int64() },
   response: { errorCode: int16(), expiryTimestampMs: int64(), throttleTimeMs: int32() },
 })
-
-export type RenewDelegationTokenRequest = Value<typeof renewDelegationToken.request>
-export type RenewDelegationTokenRequestInput = Input<typeof renewDelegationToken.request>
-export type RenewDelegationTokenResponse = Value<typeof renewDelegationToken.response>
-export type RenewDelegationTokenResponseInput = Input<typeof renewDelegationToken.response>

@@ -1,5 +1,5 @@
 /** SaslAuthenticate (36): carries one step of a SASL exchange (KIP-152, KIP-368). */
-import { bytes, type Input, int16, int64, string, type Value } from '../schema/field.ts'
+import { bytes, type Input, int16, int64, string } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const saslAuthenticate = api({
@@ -17,7 +17,4 @@ export const saslAuthenticate = api({
   },
 })
 
-export type SaslAuthenticateRequest = Value<typeof saslAuthenticate.request>
-export type SaslAuthenticateRequestInput = Input<typeof saslAuthenticate.request>
-export type SaslAuthenticateResponse = Value<typeof saslAuthenticate.response>
 export type SaslAuthenticateResponseInput = Input<typeof saslAuthenticate.response>

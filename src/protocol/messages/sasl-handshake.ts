@@ -1,5 +1,5 @@
 /** SaslHandshake (17): chooses a SASL mechanism (KIP-43, KIP-152). */
-import { array, type Input, int16, string, type Value } from '../schema/field.ts'
+import { array, type Input, int16, string } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const saslHandshake = api({
@@ -11,7 +11,4 @@ export const saslHandshake = api({
   response: { errorCode: int16(), mechanisms: array(string()) },
 })
 
-export type SaslHandshakeRequest = Value<typeof saslHandshake.request>
-export type SaslHandshakeRequestInput = Input<typeof saslHandshake.request>
-export type SaslHandshakeResponse = Value<typeof saslHandshake.response>
 export type SaslHandshakeResponseInput = Input<typeof saslHandshake.response>

@@ -1,17 +1,5 @@
 /** ShareAcknowledge (79): acknowledges records of a share group (KIP-932). */
-import {
-  array,
-  bool,
-  type Input,
-  int8,
-  int16,
-  int32,
-  int64,
-  string,
-  struct,
-  uuid,
-  type Value,
-} from '../schema/field.ts'
+import { array, bool, type Input, int8, int16, int32, int64, string, struct, uuid } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const shareAcknowledge = api({
@@ -68,7 +56,4 @@ export const shareAcknowledge = api({
   },
 })
 
-export type ShareAcknowledgeRequest = Value<typeof shareAcknowledge.request>
 export type ShareAcknowledgeRequestInput = Input<typeof shareAcknowledge.request>
-export type ShareAcknowledgeResponse = Value<typeof shareAcknowledge.response>
-export type ShareAcknowledgeResponseInput = Input<typeof shareAcknowledge.response>

@@ -41,7 +41,5 @@ export const shareGroupDescribe = api({
   },
 })
 
-export type ShareGroupDescribeRequest = Value<typeof shareGroupDescribe.request>
-export type ShareGroupDescribeRequestInput = Input<typeof shareGroupDescribe.request>
 export type ShareGroupDescribeResponse = Value<typeof shareGroupDescribe.response>
 export type ShareGroupDescribeResponseInput = Input<typeof shareGroupDescribe.response>

@@ -29,6 +29,4 @@ export const shareGroupHeartbeat = api({
 })
 
 export type ShareGroupHeartbeatRequest = Value<typeof shareGroupHeartbeat.request>
-export type ShareGroupHeartbeatRequestInput = Input<typeof shareGroupHeartbeat.request>
-export type ShareGroupHeartbeatResponse = Value<typeof shareGroupHeartbeat.response>
 export type ShareGroupHeartbeatResponseInput = Input<typeof shareGroupHeartbeat.response>

@@ -124,7 +124,5 @@ export const streamsGroupDescribe = api({
   },
 })
 
-export type StreamsGroupDescribeRequest = Value<typeof streamsGroupDescribe.request>
-export type StreamsGroupDescribeRequestInput = Input<typeof streamsGroupDescribe.request>
 export type StreamsGroupDescribeResponse = Value<typeof streamsGroupDescribe.response>
 export type StreamsGroupDescribeResponseInput = Input<typeof streamsGroupDescribe.response>

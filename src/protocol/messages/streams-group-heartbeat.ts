@@ -112,6 +112,4 @@ export const streamsGroupHeartbeat = api({
 })
 
 export type StreamsGroupHeartbeatRequest = Value<typeof streamsGroupHeartbeat.request>
-export type StreamsGroupHeartbeatRequestInput = Input<typeof streamsGroupHeartbeat.request>
-export type StreamsGroupHeartbeatResponse = Value<typeof streamsGroupHeartbeat.response>
 export type StreamsGroupHeartbeatResponseInput = Input<typeof streamsGroupHeartbeat.response>

@@ -2,7 +2,7 @@
  * StreamsGroupTopologyDescriptionUpdate (93): sends a streams application's topology to the broker
  * (KIP-1331).
  */
-import { array, type Input, int8, int16, int32, string, struct, type Value } from '../schema/field.ts'
+import { array, int8, int16, int32, string, struct } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 const topologyDescriptionNode = struct({
@@ -47,16 +47,3 @@ export const streamsGroupTopologyDescriptionUpdate = api({
     errorMessage: string({ nullable: true, default: null }),
   },
 })
-
-export type StreamsGroupTopologyDescriptionUpdateRequest = Value<
-  typeof streamsGroupTopologyDescriptionUpdate.request
->
-export type StreamsGroupTopologyDescriptionUpdateRequestInput = Input<
-  typeof streamsGroupTopologyDescriptionUpdate.request
->
-export type StreamsGroupTopologyDescriptionUpdateResponse = Value<
-  typeof streamsGroupTopologyDescriptionUpdate.response
->
-export type StreamsGroupTopologyDescriptionUpdateResponseInput = Input<
-  typeof streamsGroupTopologyDescriptionUpdate.response
->

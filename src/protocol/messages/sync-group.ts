@@ -27,6 +27,4 @@ export const syncGroup = api({
 })
 
 export type SyncGroupRequest = Value<typeof syncGroup.request>
-export type SyncGroupRequestInput = Input<typeof syncGroup.request>
-export type SyncGroupResponse = Value<typeof syncGroup.response>
 export type SyncGroupResponseInput = Input<typeof syncGroup.response>

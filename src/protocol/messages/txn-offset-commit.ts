@@ -44,6 +44,4 @@ export const txnOffsetCommit = api({
 })
 
 export type TxnOffsetCommitRequest = Value<typeof txnOffsetCommit.request>
-export type TxnOffsetCommitRequestInput = Input<typeof txnOffsetCommit.request>
-export type TxnOffsetCommitResponse = Value<typeof txnOffsetCommit.response>
 export type TxnOffsetCommitResponseInput = Input<typeof txnOffsetCommit.response>

@@ -13,6 +13,4 @@ export const unregisterBroker = api({
 })
 
 export type UnregisterBrokerRequest = Value<typeof unregisterBroker.request>
-export type UnregisterBrokerRequestInput = Input<typeof unregisterBroker.request>
-export type UnregisterBrokerResponse = Value<typeof unregisterBroker.response>
 export type UnregisterBrokerResponseInput = Input<typeof unregisterBroker.response>

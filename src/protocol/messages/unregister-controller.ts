@@ -1,5 +1,5 @@
 /** UnregisterController (94): unregisters a controller. */
-import { type Input, int16, int32, string, type Value } from '../schema/field.ts'
+import { int16, int32, string } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const unregisterController = api({
@@ -11,8 +11,3 @@ export const unregisterController = api({
   request: { controllerId: int32() },
   response: { throttleTimeMs: int32(), errorCode: int16(), errorMessage: string({ nullable: true }) },
 })
-
-export type UnregisterControllerRequest = Value<typeof unregisterController.request>
-export type UnregisterControllerRequestInput = Input<typeof unregisterController.request>
-export type UnregisterControllerResponse = Value<typeof unregisterController.response>
-export type UnregisterControllerResponseInput = Input<typeof unregisterController.response>

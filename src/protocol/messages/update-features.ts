@@ -32,6 +32,4 @@ export const updateFeatures = api({
 })
 
 export type UpdateFeaturesRequest = Value<typeof updateFeatures.request>
-export type UpdateFeaturesRequestInput = Input<typeof updateFeatures.request>
-export type UpdateFeaturesResponse = Value<typeof updateFeatures.response>
 export type UpdateFeaturesResponseInput = Input<typeof updateFeatures.response>

@@ -1,5 +1,5 @@
 /** UpdateRaftVoter (82): changes the endpoints of a voter (KIP-853). */
-import { array, type Input, int16, int32, string, struct, uint16, uuid, type Value } from '../schema/field.ts'
+import { array, int16, int32, string, struct, uint16, uuid } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const updateRaftVoter = api({
@@ -30,8 +30,3 @@ export const updateRaftVoter = api({
     ),
   },
 })
-
-export type UpdateRaftVoterRequest = Value<typeof updateRaftVoter.request>
-export type UpdateRaftVoterRequestInput = Input<typeof updateRaftVoter.request>
-export type UpdateRaftVoterResponse = Value<typeof updateRaftVoter.response>
-export type UpdateRaftVoterResponseInput = Input<typeof updateRaftVoter.response>

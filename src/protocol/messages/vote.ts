@@ -1,17 +1,5 @@
 /** Vote (52): requests a vote or pre-vote from a voter (KIP-595, KIP-996). */
-import {
-  array,
-  bool,
-  type Input,
-  int16,
-  int32,
-  int64,
-  string,
-  struct,
-  uint16,
-  uuid,
-  type Value,
-} from '../schema/field.ts'
+import { array, bool, int16, int32, int64, string, struct, uint16, uuid } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const vote = api({
@@ -63,8 +51,3 @@ export const vote = api({
     ),
   },
 })
-
-export type VoteRequest = Value<typeof vote.request>
-export type VoteRequestInput = Input<typeof vote.request>
-export type VoteResponse = Value<typeof vote.response>
-export type VoteResponseInput = Input<typeof vote.response>

@@ -1,16 +1,5 @@
 /** WriteShareGroupState (85): changes a share partition's state, between brokers (KIP-932). */
-import {
-  array,
-  type Input,
-  int8,
-  int16,
-  int32,
-  int64,
-  string,
-  struct,
-  uuid,
-  type Value,
-} from '../schema/field.ts'
+import { array, int8, int16, int32, int64, string, struct, uuid } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const writeShareGroupState = api({
@@ -59,8 +48,3 @@ export const writeShareGroupState = api({
     ),
   },
 })
-
-export type WriteShareGroupStateRequest = Value<typeof writeShareGroupState.request>
-export type WriteShareGroupStateRequestInput = Input<typeof writeShareGroupState.request>
-export type WriteShareGroupStateResponse = Value<typeof writeShareGroupState.response>
-export type WriteShareGroupStateResponseInput = Input<typeof writeShareGroupState.response>

@@ -1,16 +1,5 @@
 /** WriteTxnMarkers (27): writes commit and abort markers into partitions, between brokers (KIP-98). */
-import {
-  array,
-  bool,
-  type Input,
-  int8,
-  int16,
-  int32,
-  int64,
-  string,
-  struct,
-  type Value,
-} from '../schema/field.ts'
+import { array, bool, int8, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const writeTxnMarkers = api({
@@ -47,6 +36,4 @@ export const writeTxnMarkers = api({
 })
 
 export type WriteTxnMarkersRequest = Value<typeof writeTxnMarkers.request>
-export type WriteTxnMarkersRequestInput = Input<typeof writeTxnMarkers.request>
 export type WriteTxnMarkersResponse = Value<typeof writeTxnMarkers.response>
-export type WriteTxnMarkersResponseInput = Input<typeof writeTxnMarkers.response>

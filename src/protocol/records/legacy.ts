@@ -10,8 +10,6 @@ import { WireFault } from '../wire-error.ts'
 import { COMPRESSION_MASK, LOG_APPEND_TIME_BIT } from './batch.ts'
 import { codecOfCode, decompress } from './compression.ts'
 
-/** Offset and size before each message. */
-export const LEGACY_OVERHEAD_BYTES = 12
 /** CRC, magic, attributes, two lengths. */
 const MESSAGE_SIZE_BYTES_MIN = 14
 

@@ -56,7 +56,7 @@ import {
   streamsGroupTopologyKey,
   streamsGroupTopologyValue,
 } from './groups/streams-group.ts'
-import { type RecordInputOf, type RecordOf, recordFamily } from './record-family.ts'
+import { type RecordOf, recordFamily } from './record-family.ts'
 
 export type * from './groups/classic-group.ts'
 export type * from './groups/consumer-group.ts'
@@ -150,8 +150,6 @@ export const groupRecordKinds = {
 }
 
 export type GroupRecord = RecordOf<typeof groupRecordKinds>
-export type GroupRecordInput = RecordInputOf<typeof groupRecordKinds>
-export type GroupRecordType = GroupRecord['type']
 
 const groupRecords = recordFamily(groupRecordKinds)
 

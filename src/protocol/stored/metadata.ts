@@ -5,7 +5,7 @@
  * Records are written at the version for this broker's metadata.version, and read at any known version.
  */
 
-import { type FramedInputOf, type FramedOf, framedRecords } from './framed-record.ts'
+import { type FramedOf, framedRecords } from './framed-record.ts'
 import {
   abortTransactionRecord,
   beginTransactionRecord,
@@ -76,8 +76,6 @@ export const metadataRecordTypes = {
 }
 
 export type MetadataRecord = FramedOf<typeof metadataRecordTypes>
-export type MetadataRecordInput = FramedInputOf<typeof metadataRecordTypes>
-export type MetadataRecordType = MetadataRecord['type']
 
 const metadataRecords = framedRecords(metadataRecordTypes)
 

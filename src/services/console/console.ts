@@ -16,7 +16,7 @@ import {
 } from '../common/service.ts'
 import { SqlClient } from '../sql/console-entry.ts'
 import { addAssetRoutes } from './assets.ts'
-import { connectClientOf } from './connect/connect-client.ts'
+import { loadConnectClient } from './connect/connect-client.ts'
 import { mapConsoleError } from './errors.ts'
 import { consoleLimits } from './limits.ts'
 import { ScanSlots } from './records/scan-slots.ts'
@@ -32,7 +32,7 @@ import { addSchemaRoutes } from './routes/schemas.ts'
 import { addSqlRoutes } from './routes/sql.ts'
 import { addTopicRoutes } from './routes/topics.ts'
 import { addUsageRoutes } from './routes/usage.ts'
-import { serviceAddressOf } from './service-address.ts'
+import { loadServiceAddress } from './service-address.ts'
 import { kafkaAccess } from './sessions/kafka-access.ts'
 import { SessionStore } from './sessions/session-store.ts'
 
@@ -56,8 +56,8 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
     const { config, log, world } = context
     const access = await kafkaAccess(context)
     const registry = await registryClientOf(config, world)
-    const connect = await connectClientOf(config, world.http)
-    const sql = await serviceAddressOf(config, 'sql', 8088)
+    const connect = await loadConnectClient(config, world.http)
+    const sql = await loadServiceAddress(config, 'sql', 8088)
     const prices = readPrices(config)
     const isReadOnly = config.boolean('read.only', false)
 

@@ -6,7 +6,7 @@ import { clientTlsOptions } from '../../security/tls/client-options.ts'
 import type { ServiceConfig } from '../common/config.ts'
 
 /** Null if `NAME.url` is not set. */
-export async function serviceAddressOf(
+export async function loadServiceAddress(
   config: ServiceConfig,
   name: string,
   usualPort: number,

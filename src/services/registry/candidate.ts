@@ -17,7 +17,7 @@ function sortedByName(references: readonly SchemaReference[]): SchemaReference[]
 }
 
 /** Throws `InvalidSchemaError`. An import may reference soft-deleted versions. */
-export async function candidateOf(
+export async function parseCandidate(
   { parser, settings }: RegistryView,
   subject: Subject,
   requested: SchemaContent,

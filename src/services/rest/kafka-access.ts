@@ -22,7 +22,7 @@ function producerOptionsOf(config: ServiceConfig): ProducerOptions {
   }
 }
 
-export async function kafkaAccessOf(context: ServiceContext): Promise<KafkaAccess> {
+export async function loadKafkaAccess(context: ServiceContext): Promise<KafkaAccess> {
   const { config } = context
   const producer = producerOptionsOf(config)
   const protocol = config.text('client.security.protocol')?.toUpperCase()

@@ -13,7 +13,7 @@ import {
 } from '../common/service.ts'
 import { Callers } from './callers.ts'
 import { mapRestError } from './errors.ts'
-import { kafkaAccessOf } from './kafka-access.ts'
+import { loadKafkaAccess } from './kafka-access.ts'
 import { restLimits } from './limits.ts'
 import { parseExactly } from './records/formats.ts'
 import { addReadingRoutes } from './records/reading.ts'
@@ -51,7 +51,7 @@ function consumerDefaultsOf(config: ServiceConfig): ConsumerDefaults {
 export function startRestProxy(context: ServiceContext): Promise<RunningService> {
   return runService(async (resources) => {
     const { config, log, world } = context
-    const access = await kafkaAccessOf(context)
+    const access = await loadKafkaAccess(context)
     const registry = await registryClientOf(config, world)
     const encoders = registry && new SchemaEncoders(registry)
     const callers = resources.add(new Callers(access, world))

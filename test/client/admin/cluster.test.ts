@@ -2,7 +2,6 @@
 import { expect, it } from 'vitest'
 import { callBalancer } from '../../../src/client/admin/balancer.ts'
 import { unfinished } from '../../../src/client/admin/cluster.ts'
-import { upgradeFeatures } from '../../../src/client/admin/features.ts'
 import { clusterHealth, healthProblems } from '../../../src/client/admin/health.ts'
 import {
   addNode,
@@ -62,7 +61,7 @@ it('describes the brokers, the quorum, the features and the log directories', as
 })
 
 it('lowers a feature only with allowDowngrade, and not with validateOnly', async () => {
-  const { admin, cluster, settled } = await startAdmin()
+  const { admin } = await startAdmin()
   const level = async () =>
     (await admin.describeFeatures()).find(({ name }) => name === 'group.version').level
   const update = { name: 'group.version', level: 0 }
@@ -70,9 +69,9 @@ it('lowers a feature only with allowDowngrade, and not with validateOnly', async
   await admin.updateFeatures([{ ...update, allowDowngrade: true }], { validateOnly: true })
   expect(await level()).toBe(1)
   await admin.updateFeatures([{ ...update, allowDowngrade: true }])
-  await settled(upgradeFeatures(cluster, [{ feature: 'group.version', target: 1 }], true))
+  await admin.updateFeatures([{ ...update, level: 1 }], { validateOnly: true })
   expect(await level()).toBe(0)
-  await settled(upgradeFeatures(cluster, [{ feature: 'group.version', target: 1 }], false))
+  await admin.updateFeatures([{ ...update, level: 1 }])
   expect(await level()).toBe(1)
 })
 

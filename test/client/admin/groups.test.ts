@@ -1,7 +1,7 @@
 /** The admin's methods for groups of each type, and for transactions. */
 import { describe, expect, it } from 'vitest'
 import { alterPositions, lagOf, listPositions } from '../../../src/client/admin/group-types/positions.ts'
-import { describeGroup, groupTypeOf } from '../../../src/client/admin/groups.ts'
+import { describeGroup, fetchGroupType } from '../../../src/client/admin/groups.ts'
 import { TransactionRequests } from '../../../src/client/producer/transaction-requests.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { streamsGroupHeartbeat } from '../../../src/protocol/messages/streams-group-heartbeat.ts'
@@ -57,10 +57,10 @@ describe.each(['classic', 'consumer'])('a %s group', (protocol) => {
         { ...at(1), committedOffset: null, logEndOffset: 0, lag: null, memberId },
       ],
     })
-    expect([await settled(groupTypeOf(cluster, 'g')), await settled(groupTypeOf(cluster, 'none'))]).toEqual([
-      protocol,
-      null,
-    ])
+    expect([
+      await settled(fetchGroupType(cluster, 'g')),
+      await settled(fetchGroupType(cluster, 'none')),
+    ]).toEqual([protocol, null])
   })
 
   it('protects its offsets until its member is removed', async () => {

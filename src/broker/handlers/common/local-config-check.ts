@@ -17,7 +17,7 @@ interface RequestedResource {
 
 const DELETE = 1
 
-async function problemOf(
+async function findProblem(
   { config, tls }: BrokerServices,
   resource: RequestedResource,
 ): Promise<string | null> {
@@ -43,7 +43,7 @@ export async function checkLocally<
   const rejected = []
   for (const resource of resources) {
     const { resourceType, resourceName } = resource
-    const errorMessage = await problemOf(broker, resource)
+    const errorMessage = await findProblem(broker, resource)
     if (errorMessage === null) accepted.push(resource)
     else rejected.push({ resourceType, resourceName, errorCode: errorCode.INVALID_REQUEST, errorMessage })
   }

@@ -68,7 +68,7 @@ export async function initialUserRecords(
 ): Promise<UserScramCredentialRecord[]> {
   const records: UserScramCredentialRecord[] = []
   for (const [index, entry] of parseInitialUsers(statics.get(INITIAL_USERS_CONFIG)?.trim() ?? '').entries()) {
-    const record = await recordOf(entry, random).catch((error: Error) => {
+    const record = await deriveRecord(entry, random).catch((error: Error) => {
       throw invalidEntry(index, error.message)
     })
     if (records.some(({ name, mechanism }) => name === record.name && mechanism === record.mechanism))
@@ -78,7 +78,10 @@ export async function initialUserRecords(
   return records.length === 0 ? [] : [decoySecretRecord(random.bytes(DECOY_SECRET_BYTES)), ...records]
 }
 
-async function recordOf({ mechanism, fields }: Entry, random: Random): Promise<UserScramCredentialRecord> {
+async function deriveRecord(
+  { mechanism, fields }: Entry,
+  random: Random,
+): Promise<UserScramCredentialRecord> {
   const password = fields.get('password')
   const salted = base64Field(fields, 'saltedpassword')
   if (Boolean(password) === (salted !== undefined) || (salted !== undefined && !fields.has('salt')))

@@ -25,7 +25,7 @@ export function addressOf(host: string, port: number): string {
   return `${isIP(host) === 6 ? `[${host}]` : host}:${port}`
 }
 
-async function tlsOf(config: ServiceConfig, prefix: string): Promise<HttpListener['tls']> {
+async function loadTls(config: ServiceConfig, prefix: string): Promise<HttpListener['tls']> {
   const settings = parseTlsSettings((name) => config.text(prefix + name))
   const identity = await loadIdentity(settings, readHostFile)
   const trust = await loadTrust(settings, readHostFile)
@@ -64,6 +64,6 @@ export async function listenerOf(
   return {
     host: ipv6 ?? (name || '0.0.0.0'),
     port: Number(port),
-    tls: isTls ? await tlsOf(config, tlsPrefix) : null,
+    tls: isTls ? await loadTls(config, tlsPrefix) : null,
   }
 }

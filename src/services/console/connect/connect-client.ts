@@ -5,7 +5,7 @@ import type { HttpClient, HttpRequest } from '../../../runtime/http-client.ts'
 import type { ServiceConfig } from '../../common/config.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { parseExactJson } from '../../connect/console-entry.ts'
-import { serviceAddressOf } from '../service-address.ts'
+import { loadServiceAddress } from '../service-address.ts'
 
 export type CallConnect = <Result = unknown>(
   method: HttpRequest['method'],
@@ -27,8 +27,11 @@ function responseTo({ status, message }: ConnectError, origin: string): HttpErro
 }
 
 /** Null if `connect.url` is not set. */
-export async function connectClientOf(config: ServiceConfig, http: HttpClient): Promise<CallConnect | null> {
-  const address = await serviceAddressOf(config, 'connect', 8083)
+export async function loadConnectClient(
+  config: ServiceConfig,
+  http: HttpClient,
+): Promise<CallConnect | null> {
+  const address = await loadServiceAddress(config, 'connect', 8083)
   if (address === null) return null
 
   const client = new ConnectClient(http, address)

@@ -19,7 +19,7 @@ const QUORUM_TIMEOUT_MS = 5_000
 const PLACEMENT_TOPICS_MAX = 40
 const PLACEMENT_PARTITIONS_MAX = 64
 
-async function extensionsOf(cluster: Cluster): Promise<Feature[]> {
+async function fetchExtensions(cluster: Cluster): Promise<Feature[]> {
   const connection = await cluster.retrying(() => cluster.connection(null))
   return Object.entries(EXTENSIONS).flatMap(([name, api]) =>
     connection.versionOf(api) === null ? [] : [name as Feature],
@@ -100,7 +100,7 @@ function balancerView(response: BalanceResponse): BalancerView {
 }
 
 export function addClusterRoutes(router: Router, services: readonly Feature[]): void {
-  router.add('features', async ({ session }) => [...(await extensionsOf(session.cluster)), ...services])
+  router.add('features', async ({ session }) => [...(await fetchExtensions(session.cluster)), ...services])
   router.add('cluster', clusterView)
   router.add('cluster/quorum', async ({ admin, session }) => {
     const quorum = await admin.describeQuorum({ signal: timeoutSignal(session.clock, QUORUM_TIMEOUT_MS) })

@@ -5,8 +5,8 @@ import {
   alterPositions,
   byTopicAndPartition,
   explainGroup,
+  fetchGroupType,
   type GroupPosition,
-  groupTypeOf,
   lagOf,
   listPositions,
   partitionName,
@@ -26,7 +26,7 @@ const byName = (offsets: readonly GroupPosition[]) =>
 /** A reset creates a missing group as a classic one. */
 async function findGroup({ session, input }: GroupCall): Promise<{ groupId: string; type: string }> {
   const groupId = input.group
-  return { groupId, type: (await groupTypeOf(session.cluster, groupId)) ?? 'classic' }
+  return { groupId, type: (await fetchGroupType(session.cluster, groupId)) ?? 'classic' }
 }
 
 async function groupView({ admin, session, input }: GroupCall): Promise<GroupView> {

@@ -1,6 +1,6 @@
 /** Decides on a new version of a subject, and on its id. */
 import type { Decision } from '../../common/fenced-writer.ts'
-import { type Candidate, candidateOf, findVersion } from '../candidate.ts'
+import { type Candidate, findVersion, parseCandidate } from '../candidate.ts'
 import { compatibilityProblems } from '../compatibility.ts'
 import { registryError } from '../errors.ts'
 import { registryLimits as limits } from '../limits.ts'
@@ -67,7 +67,7 @@ export async function decideRegistration(
   request: Registration,
 ): Promise<Decision<SchemaVersion>> {
   const { state } = view
-  const candidate = await candidateOf(view, subject, request, request.normalize)
+  const candidate = await parseCandidate(view, subject, request, request.normalize)
   const repeated = await findRepeat(view, candidate, request)
   if (repeated !== undefined) return { records: [], result: repeated }
   checkMode(view, subject, request)

@@ -2,7 +2,7 @@
 import { Verbatim } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { isObject } from '../../common/http/json-body.ts'
-import { candidateOf, findVersion } from '../candidate.ts'
+import { findVersion, parseCandidate } from '../candidate.ts'
 import { compatibilityProblems } from '../compatibility.ts'
 import { decideSubjectDeletion, decideVersionDeletion } from '../decide/delete.ts'
 import { decideRegistration, findRepeat, type Registration } from '../decide/register.ts'
@@ -151,7 +151,7 @@ function addLookups({ view, current }: RouteContext): void {
     async ({ params, query, body }) => {
       const wanted = registrationOf(body, query.normalize)
       requireVersions(view, params.subject, query.deleted)
-      const candidate = await candidateOf(view, params.subject, wanted, wanted.normalize)
+      const candidate = await parseCandidate(view, params.subject, wanted, wanted.normalize)
       return await respondWith(await findVersion(view, candidate, query.deleted), query.format)
     },
   )
@@ -174,7 +174,7 @@ function addChanges({ view, store, current }: RouteContext): void {
       const wanted = registrationOf(body, query.normalize)
 
       // Producers register their schema whenever they start, which must work without a leader.
-      const candidate = await candidateOf(view, params.subject, wanted, wanted.normalize)
+      const candidate = await parseCandidate(view, params.subject, wanted, wanted.normalize)
       const repeated = await findRepeat(view, candidate, wanted)
       if (repeated !== undefined) return versionBody(repeated)
 
@@ -228,7 +228,12 @@ function addCompatibility({ view, current }: RouteContext): void {
     body: s.Infer<typeof newSchema>,
     versions?: readonly SchemaVersion[],
   ) => {
-    const candidate = await candidateOf(view, target, registrationOf(body, query.normalize), query.normalize)
+    const candidate = await parseCandidate(
+      view,
+      target,
+      registrationOf(body, query.normalize),
+      query.normalize,
+    )
     const messages = await compatibilityProblems(view, candidate, versions)
     return { is_compatible: messages.length === 0, ...(query.verbose && { messages }) }
   }

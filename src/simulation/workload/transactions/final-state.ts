@@ -62,7 +62,7 @@ export async function fenceProducers(admin: Cluster, history: TransactionHistory
 
 /** Runs one more pipeline process until it has processed the whole ledger. Its predecessors must be fenced. */
 export async function drainPipeline(admin: Cluster, history: TransactionHistory): Promise<void> {
-  const ends = await endsOf(
+  const ends = await fetchEnds(
     admin,
     LEDGER_PARTITIONS.map((partition) => ({ topic: LEDGER, partition })),
   )
@@ -89,7 +89,7 @@ export async function drainPipeline(admin: Cluster, history: TransactionHistory)
 }
 
 /** The last stable offsets. */
-async function endsOf(admin: Cluster, partitions: readonly TopicPartition[]): Promise<PartitionOffset[]> {
+async function fetchEnds(admin: Cluster, partitions: readonly TopicPartition[]): Promise<PartitionOffset[]> {
   const ends: PartitionOffset[] = []
   for (const { topic, partition } of partitions)
     ends.push({ topic, partition, offset: await lookUpOffset(admin, topic, partition, LATEST, true) })
@@ -113,7 +113,7 @@ export async function recordTransactions(
     history.finalOffsets.set(partition, offset)
   const reader = new CommittedReader(admin, history, FINAL_READER, { maxWaitMs: POLL_MS, maxBytes: 2_000 })
   reader.assign(partitions.map((partition) => ({ ...partition, offset: 0 })))
-  const ends = await endsOf(admin, partitions)
+  const ends = await fetchEnds(admin, partitions)
   while (isBehind(reader.positions, ends)) await reader.poll()
   await reader.close()
   for (const { topic, partition } of partitions)
