@@ -59,11 +59,13 @@ function inserted<K extends OrderedKey, V>(node: Node<K, V>, key: K, value: V): 
       { leaf: true, keys: keys.slice(half), values: values.slice(half) },
     ]
   }
+
   const at = childIndex(node.keys, key)
   const child = node.children[at]
   if (child === undefined) throw new Error('OrderedMap branch has a key without a child')
   const replacement = inserted(child, key, value)
   if (replacement.length === 1 && replacement[0] === child) return [node]
+
   const children = node.children.toSpliced(at, 1, ...replacement)
   const keys = node.keys.toSpliced(at, 1, ...replacement.map(smallestKey))
   if (children.length <= NODE_ENTRIES_MAX) return [{ leaf: false, keys, children }]

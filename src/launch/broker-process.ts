@@ -85,10 +85,12 @@ export async function startBrokerProcess(
   const logThreshold = { level: logLevel(terminal, config.statics.get('log.level')) }
   const log = await createNodeLog(logThreshold, terminal.errorIsTerminal, { nodeId: config.nodeId })
   logConfig(log, loaded)
+
   const world = createNodeWorld(log, hasPeers(config) ? await connectPeers() : noPeers)
   const { createBroker } = await import('../broker/node/broker.ts')
   const broker = createBroker(config, { ...world, logThreshold })
   terminal.stayAlive()
+
   let stoppingSinceMs: number | null = null
   const stop = (signal: string, exitCode = 0): void => {
     const nowMs = world.clock.monotonicMs()
@@ -109,6 +111,7 @@ export async function startBrokerProcess(
         },
       )
   }
+
   terminal.onSignal('SIGTERM', () => stop('SIGTERM'))
   terminal.onSignal('SIGINT', () => stop('SIGINT'))
   onSupervisorExit(terminal, () => {
@@ -118,6 +121,7 @@ export async function startBrokerProcess(
     log.error('Halting: this node can no longer take part in the quorum', { reason: error.message })
     fail(terminal, [error.message])
   })
+
   try {
     await broker.start()
   } catch (error) {
@@ -125,6 +129,7 @@ export async function startBrokerProcess(
     if (stoppingSinceMs !== null) return
     fail(terminal, [messageOf(error)])
   }
+
   for (const { host, port } of broker.endpoints)
     await terminal.write(`listening on ${host === '' ? '0.0.0.0' : host}:${port}\n`)
   if (broker.endpoints.length === 0) await terminal.write(`node ${config.nodeId} takes part in the quorum\n`)

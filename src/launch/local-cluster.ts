@@ -40,12 +40,14 @@ function supervise(
   const ready = new Set<number>()
   let exitCode = 0
   let isStopping = false
+
   const stopAll = (): void => {
     isStopping = true
     void services.stop().then(() => {
       for (const child of children.values()) child.signal('SIGTERM')
     })
   }
+
   const onAllReady = async ({ isSecured }: LocalNode): Promise<void> => {
     const addresses = nodes.map(({ address }) => address)
     if (await services.start(addresses.map(connectable)))
@@ -53,6 +55,7 @@ function supervise(
     exitCode = 1
     stopAll()
   }
+
   const onUnexpectedExit = (node: LocalNode, cause: string): void => {
     if (ready.has(node.id)) {
       const restart = shellCommand(node.arguments.map(redactSecret))
@@ -65,6 +68,7 @@ function supervise(
     exitCode = 1
     stopAll()
   }
+
   terminal.onSignal('SIGINT', stopAll)
   terminal.onSignal('SIGTERM', stopAll)
   return new Promise((resolve) => {

@@ -157,6 +157,7 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
   const disks = new QuorumDisks(() => simulation.machines)
   const quorum = new QuorumObserver(history, nowMs, observe, disks)
   const proposals = new IsrObserver(history, nowMs, observe)
+
   const simulation: Simulation = new Simulation({
     seed,
     nodes,
@@ -168,10 +169,12 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
     },
     hostTurn,
   })
+
   const atlas = new FaultAtlas(sizeOf(nodes))
   const nemesis = new Nemesis(simulation, atlas, faults)
   const topics = topicsOf(simulation.random.stream('topics'))
   const loads = workloadsOf(simulation, history, topics, atlas)
+
   const violations: string[] = []
   try {
     seedRun = new SeedRun(simulation, history, topics)
@@ -193,6 +196,7 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
   } catch (error) {
     violations.push(`run aborted: ${stackOf(error)}`)
   }
+
   return {
     seed,
     violations,
@@ -291,6 +295,7 @@ class SeedRun {
     await simulation.settled(nemesis.heal())
     this.#history.corruptions = nemesis.corruptions
     this.#history.healedMs = simulation.queue.nowMs
+
     const admin = this.#admin
     const names = [...this.#topics.map(({ name }) => name), OFFSETS.name]
     const fullIsr = () => final.awaitFullIsr(simulation, admin, names)
@@ -303,6 +308,7 @@ class SeedRun {
     )
       return false
     if (!(await this.#awaitMilestone('every ISR is full', fullIsr(), FULL_ISR_MS_MAX))) return false
+
     this.#stopsWorkloads = true
     if (!(await this.#awaitMilestone('every request has completed', this.#running, RESOLVED_MS_MAX)))
       return false
@@ -311,10 +317,12 @@ class SeedRun {
     )
       return false
     if (hasTransactions(this.#topics) && !(await this.#endTransactions())) return false
+
     if (await this.#writeDuringLastingFault(nemesis)) {
       const what = 'every ISR is full after the lasting fault'
       if (!(await this.#awaitMilestone(what, this.#probing.then(fullIsr), RESOLVED_MS_MAX))) return false
     }
+
     const read = final.awaitConsumers(
       admin,
       this.#history,
@@ -324,6 +332,7 @@ class SeedRun {
     const delivered = final.awaitGroupDelivery(admin, this.#history)
     if (!(await this.#awaitMilestone('the consumer group has received every record', delivered, READ_MS_MAX)))
       return false
+
     this.#stopsConsumers = true
     return await this.#awaitMilestone('every consumer has stopped', this.#consuming, RESOLVED_MS_MAX)
   }
@@ -406,12 +415,14 @@ class SeedRun {
     const plain = this.#partitions('plain')
     const logs = this.#partitions('plain', 'reassigned', 'short-retention')
     const group = new CommittingGroup(admin, history, simulation.random.stream('look'), GROUP, TOPIC)
+
     const stopped = final.stopBalancer(admin)
     if (!(await this.#awaitMilestone("the balancer's moves are complete", stopped, FULL_ISR_MS_MAX)))
       return false
     const converged = final.awaitConvergence(simulation, admin, partitionsOf(this.#topics))
     if (!(await this.#awaitMilestone('replicas have converged', converged, FULL_ISR_MS_MAX))) return false
     this.#stopsObserving = true
+
     const selected = async (): Promise<void> => {
       await this.#watching
       await admin.retrying(() => group.fetchOffset())
@@ -424,10 +435,12 @@ class SeedRun {
     }
     if (!(await this.#awaitMilestone('the final queries have completed', selected(), QUERIES_MS_MAX)))
       return false
+
     final.recordKeyedLogs(simulation, history, this.#partitions('compacted'))
     const compacted = this.#partitions('compacted', 'transactional-compacted')
     history.committedStates = committedStates(simulation.nodes, compacted)
     final.recordMetadata(simulation.nodes, this.#observer, history)
+
     if (!(await this.#awaitMilestone('every node has stopped', final.stopAll(simulation), STOPPED_MS_MAX)))
       return false
     final.recordStoppedReplicas(simulation, history, this.#observedPartitions())

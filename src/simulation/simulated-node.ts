@@ -124,6 +124,7 @@ export class SimulatedNode {
     const endpoint = { host: this.host, source }
     const machine = new VirtualClock(queue, source, this.clockErrors)
     const clocks = hooks.wrapClocks?.(machine) ?? { clock: machine, calendar: machine, end() {} }
+
     const world: World = {
       clock: clocks.clock,
       calendar: clocks.calendar,
@@ -134,6 +135,7 @@ export class SimulatedNode {
       log: logOf(this.host),
       descriptorsMax: DESCRIPTORS,
     }
+
     const broker = createBroker(this.#config(), world, hooks.brokerOptions?.(this.id))
     const incarnation: Incarnation = { endpoint, source, clocks, broker, isStopping: false }
     this.#incarnation = incarnation
@@ -142,6 +144,7 @@ export class SimulatedNode {
       world.log.error('Node halted', { reason: error.message })
       source.endOfTurn(() => this.kill())
     })
+
     try {
       await incarnation.broker.start()
     } catch (error) {

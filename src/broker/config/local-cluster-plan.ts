@@ -41,11 +41,13 @@ export function planLocalCluster(count: number, sources: Required<ConfigSources>
   // Each node logs the warnings about its sources.
   const entries = effectiveEntries(sources, { problems, warnings: [] })
   problems.push(...singleNodeConfigProblems(entries))
+
   const secured = securedListeners(entries, count, problems)
   const first = secured[0] ?? firstAddress(entries, isContainerImage(sources.environment), problems)
   const directory = baseDirectory(entries, sources.readFile, diagnostics)
   const mismatch = storedClusterProblem(directory, count, first, entries.has('cluster.id'), sources.readFile)
   if (mismatch !== null) problems.push(`${mismatch}, or choose another --data-dir`)
+
   const observability = observabilityOf(valuesOf(entries), problems)
   const metadataDirectory = entries.get('metadata.log.dir')?.value
   const voters = votersOf(count, first).map((voter) => `${voter.id}@${formatAddress(voter)}`)

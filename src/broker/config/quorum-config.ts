@@ -80,6 +80,7 @@ export function quorumConfig(
       `process.roles: "${roles.join(',')}", but node ${nodeId} ${is} among controller.quorum.voters`,
     )
   }
+
   const bootstrapServers =
     voters.length > 0
       ? []
@@ -92,6 +93,7 @@ export function quorumConfig(
     problems.push(
       `process.roles: a ${roles[0]}-only node needs controller.quorum.voters or controller.quorum.bootstrap.servers`,
     )
+
   const [listenerName = DEFAULT_LISTENER_NAME] = configList(statics.get('controller.listener.names') ?? '')
   const opened = listeners.find(({ name }) => name === listenerName.toUpperCase())
   const ownEntry = self === undefined ? null : { name: listenerName, host: self.host, port: self.port }

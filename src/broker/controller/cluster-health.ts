@@ -94,6 +94,7 @@ export class ClusterHealth {
     const voters = status.voters.map(({ id }) => id)
     const downVoters = this.#downVoters()
     const quorumProblem = this.#quorumProblem()
+
     // Only what passes by waiting is an obstacle. A single voter or replica would otherwise never be safe to restart.
     const restartObstacle = (id: number): string | null => {
       const othersDown = downVoters.filter((other) => other !== id)
@@ -105,6 +106,7 @@ export class ClusterHealth {
       const count = dependentCounts.get(id)
       return count === undefined ? null : `partitions that need it for their min ISR: ${count}`
     }
+
     const ids = [...new Set([...image.brokers.keys(), ...voters])].sort((a, b) => a - b)
     const nodes = ids.map((nodeId) => {
       const broker = image.brokers.get(nodeId)

@@ -36,6 +36,7 @@ export class ControllerMetrics {
       registry.gauge(`${CONTROLLER}${name}`, help, read)
     const count = (name: string, help: string, key: keyof Counts): void =>
       gauge(name, help, () => counts.counts[key])
+
     gauge('activecontrollercount', '1 on the active controller, otherwise 0.', () =>
       quorum.isActive ? 1 : 0,
     )
@@ -49,6 +50,7 @@ export class ControllerMetrics {
     gauge('metadataerrorcount', '1 if this node has left the quorum after an error.', () =>
       quorum.failure === null ? 0 : 1,
     )
+
     gauge(
       'lastappliedrecordoffset',
       'Offset of the last applied metadata record.',
@@ -64,6 +66,7 @@ export class ControllerMetrics {
       'Milliseconds for which a committed metadata record has been waiting to be applied.',
       lagMs,
     )
+
     this.#elections = registry.counter(
       'sluice_controller_leader_elections_total',
       'Partition leader elections.',

@@ -141,11 +141,13 @@ export class FetchSessions {
       const created = wantsSession ? this.#create(byKey, apiVersion, nowMs, replicaId, principal) : null
       return { kind: 'full', session: created, wanted }
     }
+
     if (session === undefined) return { kind: 'error', errorCode: errorCode.FETCH_SESSION_ID_NOT_FOUND }
     if (session.epoch !== sessionEpoch)
       return { kind: 'error', errorCode: errorCode.INVALID_FETCH_SESSION_EPOCH }
     if (session.usesTopicIds !== apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS)
       return { kind: 'error', errorCode: errorCode.FETCH_SESSION_TOPIC_ID_ERROR }
+
     const { named, forgotten } = this.#update(session, request)
     // As in Kafka, a consumer that forgets its last partition gives up its cache slot.
     if (replicaId === CONSUMER && session.wanted.size === 0)
@@ -201,6 +203,7 @@ export class FetchSessions {
         cached.partitionMaxBytes = wanted.partitionMaxBytes
       }
     }
+
     for (const topic of request.forgottenTopicsData) {
       for (const index of topic.partitions) {
         const key = keyOf(topic.topic, topic.topicId, index)
@@ -210,6 +213,7 @@ export class FetchSessions {
         forgotten.push(cached)
       }
     }
+
     if (forgotten.length === 0) return { named, forgotten }
     // As in Kafka, a partition that is both listed and forgotten is forgotten.
     const removed = new Set(forgotten)

@@ -235,6 +235,7 @@ class FetchRead {
     const { log } = partition
     const { reader } = this.#params
     const fetchOffset = Number(wanted.fetchOffset)
+
     // An offset between the high watermark and the log end is in range, and the fetch waits.
     if (fetchOffset > log.logEndOffset || fetchOffset < log.logStartOffset) {
       // A follower may not have reached the offset for which the leader redirected the consumer (KIP-392).
@@ -247,11 +248,13 @@ class FetchRead {
       this.#fail(wanted, errorCode.OFFSET_OUT_OF_RANGE, next)
       return
     }
+
     const positionCode = reader.kind === 'replica' ? reader.onPosition(partition, wanted) : 0
     if (positionCode !== 0) {
       this.#fail(wanted, positionCode, next)
       return
     }
+
     const upperBoundOffset =
       reader.kind === 'replica'
         ? log.writtenOffset
@@ -267,6 +270,7 @@ class FetchRead {
       next()
       return
     }
+
     log.read(
       fetchOffset,
       {

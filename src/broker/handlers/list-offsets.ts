@@ -145,6 +145,7 @@ function respond(request: ListOffsetsRequest, call: Call<ListOffsetsResponseInpu
   const settled = (): void => {
     if (--pending === 0) call.reply({ throttleTimeMs: 0, topics })
   }
+
   // Kafka rejects every occurrence of a repeated partition. Each one would otherwise cost a read.
   const isRepeated = repeatedPartitions(request.topics)
   request.topics.forEach((topic, topicIndex) => {

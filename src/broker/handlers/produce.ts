@@ -105,6 +105,7 @@ class ProduceInFlight {
     }
     this.#parts.push(part)
     if (topicCode !== 0) return
+
     const { broker, apiVersion } = this.#call
     const partition =
       apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
@@ -114,6 +115,7 @@ class ProduceInFlight {
       part.errorCode = partition
       return
     }
+
     part.topicName = partition.topic
     if (isInternalTopic(partition.topic)) {
       part.errorCode = errorCode.INVALID_TOPIC_EXCEPTION
@@ -137,12 +139,14 @@ class ProduceInFlight {
       this.#recordOutcome(part, partition, headers)
       return
     }
+
     const nowMs = broker.clusterClock.nearestWallMs(headers.batches[0]?.maxTimestampMs ?? 0)
     const verification = this.#beginVerification(partition, headers)
     if (typeof verification === 'number') {
       part.errorCode = verification
       return
     }
+
     const validation =
       verification === null && appendOrder.isIdle(connection, partition)
         ? validateInline(headers, config, nowMs, this.#budget)
@@ -151,6 +155,7 @@ class ProduceInFlight {
       this.#appendValidated(part, partition, records, validation, null)
       return
     }
+
     this.#frameReferences++
     const append = async (): Promise<void> => {
       if (!this.#isWritable(part, partition)) return
@@ -250,6 +255,7 @@ class ProduceInFlight {
       })
       return
     }
+
     part.baseOffset = outcome.baseOffset
     part.logAppendTimeMs = outcome.logAppendTimeMs
     part.logStartOffset = outcome.logStartOffset
@@ -258,6 +264,7 @@ class ProduceInFlight {
       broker.traffic.onAppended(partition.topic, outcome.recordCount, outcome.sizeBytes)
       broker.usage.onProduced(partition.topic, connection.principal, outcome.sizeBytes)
     }
+
     if (this.#acks === ACKS_NONE) return
     this.#unsettled++
     part.isWaiting = true

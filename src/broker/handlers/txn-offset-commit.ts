@@ -50,11 +50,13 @@ async function commit(
       })),
     })),
   })
+
   const { transactionalId, groupId, producerId, producerEpoch } = request
   if (groupId === '') return fail(errorCode.INVALID_GROUP_ID)
   const coordinator = broker.groups.of(groupId)
   if (typeof coordinator === 'number') return fail(coordinator)
   if (coordinator.unavailableCode !== 0) return fail(coordinator.unavailableCode)
+
   // Without an offset to write, the verification must not begin a transaction.
   const hasOffsets = request.topics.some(({ name, partitions }) =>
     partitions.some(({ partitionIndex }) => exists(name, partitionIndex)),
@@ -63,6 +65,7 @@ async function commit(
   // With verification disabled, nothing else would stop such a batch from reaching the log.
   if (producerId < 0n) return fail(errorCode.INVALID_PRODUCER_ID_MAPPING)
   if (producerEpoch < 0) return fail(errorCode.INVALID_PRODUCER_EPOCH)
+
   const verification = broker.transactions.verifier
     .begin(transactionalId, apiVersion >= FIRST_VERSION_THAT_ADDS_PARTITIONS)
     .add(coordinator.partition, { producerId, producerEpoch, baseSequence: 0 })
@@ -70,6 +73,7 @@ async function commit(
   await verification?.done
   const code = groupErrorCode(verification?.errorCode() ?? 0) || coordinator.unavailableCode
   if (code !== 0) return fail(code)
+
   return new Promise((resolve) =>
     coordinator.request(
       (token) => ({ type: 'txn-offset-commit', token, apiVersion, request }),

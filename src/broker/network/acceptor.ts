@@ -113,6 +113,7 @@ export class Acceptor {
       this.#start(accepted, socket, { principal: ANONYMOUS, sasl: null })
       return
     }
+
     const address = socket.remoteAddress
     const recordFailure = (mechanism: string, reason: string): void =>
       security.audit.loginFailed({ listener: listenerName, address, mechanism, user: null, reason })
@@ -126,6 +127,7 @@ export class Acceptor {
       return
     }
     accepted.endAuthentication = endAuthentication
+
     const start = ({ connection, principal }: TlsSession): void => {
       const sasl = usesSasl(protocol)
         ? new SaslSession(security.sasl, listenerName, address, endAuthentication)

@@ -71,6 +71,7 @@ export class Listeners {
     this.#connectionLimits = connectionLimits
     this.#dispatcher = dispatcher
     this.#metrics = metrics
+
     this.#host = {
       clock: world.clock,
       log: world.log,
@@ -92,6 +93,7 @@ export class Listeners {
       onLongRequest: (connection) => this.#pauseAfter(connection),
       connectionClosed: (connection) => this.#connections.delete(connection),
     }
+
     this.#acceptor = new Acceptor(
       {
         clock: world.clock,
@@ -103,6 +105,7 @@ export class Listeners {
       connectionLimits,
       security,
     )
+
     metrics.gauge('kafka_network_connections', 'Open client connections.', () => this.#connections.size)
     metrics.gauge(
       'kafka_network_request_memory_bytes',

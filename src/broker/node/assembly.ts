@@ -58,6 +58,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   // The broker's registration is a change too, so the ACLs are indexed before the first client is admitted.
   quorum.listen(async () => context.authorizer.refresh())
   logConfigWarnings(quorum, config, brokerEpoch, world.log)
+
   const isrChanges = createIsrChangeLog(context)
   const proposals = createAlterPartitionManager(context, controller, isrChanges, brokerEpoch)
   const suspectedLeaders = new SuspectedLeaders(world.clock)
@@ -72,11 +73,13 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     { controller: proposals, following: fetchers },
     world.log,
   )
+
   const reporter = reportLoad(context, controller, partitions, brokerEpoch)
   const majority = new MajorityContact(config.nodeId, quorum, world.clock)
   const lease = createControllerLease(quorum, majority)
   const health: HealthParts = assembleHealth(context, { controller, lease, majority, partitions, fetchers })
   const slabs = new SlabPool()
+
   const services: BrokerServices = {
     world,
     config,
@@ -107,6 +110,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     traffic: new TopicTraffic(metrics, () => quorum.image),
     rejectedBatches: new RateLimitedWarning(world.clock, world.log, 'Rejected a record batch'),
   }
+
   startMonitoring(services, quorum)
   return {
     services,

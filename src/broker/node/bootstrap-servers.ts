@@ -27,6 +27,7 @@ export async function resolveBootstrapServers(
   if (bootstrapServers.length === 0) return config
   const { peerCodec: codec } = await import('../quorum/transport/peer-codec.ts')
   const transport = { codec, tls }
+
   // The random directory id lets this node recognize itself behind any address.
   const self = { clusterId: '', sender: { id: config.nodeId, directoryId: randomUuid(world.random) } }
   const server =
@@ -35,6 +36,7 @@ export async function resolveBootstrapServers(
     address.host === listener?.host && address.port === listener.port
       ? { hello: self, claim: null }
       : await discoverPeer(world, transport, address)
+
   try {
     for (let warnAtMs = world.clock.monotonicMs() + WARNING_INTERVAL_MS; ; ) {
       const found = await Promise.all(bootstrapServers.map(discover))

@@ -100,6 +100,7 @@ export async function openStorage(
   manager.format(config.nodeId, clusterId)
   const loaded = await manager.load()
   world.log.info(`Loaded ${loaded.logCount} logs`, { logs: loaded.logCount, clean: loaded.wasClean })
+
   const close = (brokerEpoch: bigint): Promise<void> =>
     // A broker that stops before it registers still has everything it had in its last epoch.
     manager.stop(brokerEpoch < 0n ? loaded.brokerEpochAtStop : Number(brokerEpoch))

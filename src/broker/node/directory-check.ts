@@ -56,6 +56,7 @@ export function checkDirectories(disk: Disk, config: CheckedConfig): StoredNode 
       failures.push(`${path} cannot be used: ${error.message}`)
     }
   }
+
   const formatted = directories.flatMap(({ path, properties }) =>
     typeof properties === 'string' ? [] : [{ ...properties, path }],
   )
@@ -63,6 +64,7 @@ export function checkDirectories(disk: Disk, config: CheckedConfig): StoredNode 
     history === undefined ? [] : [decodeHistory(history)],
   )
   const history = histories.find((one) => histories.every((other) => continues(one, other))) ?? null
+
   const isBlank =
     histories.length === 0 &&
     directories.every(({ metadataLog, partitions }) => metadataLog !== 'present' && partitions.length === 0)
@@ -74,6 +76,7 @@ export function checkDirectories(disk: Disk, config: CheckedConfig): StoredNode 
       : null) ??
     missingDirectoryProblem(directories, formatted) ??
     (isBlank ? null : metadataLogProblem(directories, config))
+
   if (problem !== null) throw new Error([...failures, problem].join('\n'))
   return { directories, clusterId: formatted[0]?.clusterId ?? null, history, isBlank }
 }

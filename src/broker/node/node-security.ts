@@ -53,6 +53,7 @@ export async function openSecurity(context: SecurityContext): Promise<NodeSecuri
     tls.close()
     throw error
   })
+
   const protocolOf = (listenerName: string): SecurityProtocol => {
     const protocol = config.securityProtocols.get(listenerName)
     if (protocol === undefined) throw new Error(`Listener ${listenerName} has no security protocol`)
@@ -61,6 +62,7 @@ export async function openSecurity(context: SecurityContext): Promise<NodeSecuri
   const toBrokers =
     config.listeners.find(({ name }) => name === config.interBrokerListener) ?? config.listeners[0]
   const login = sasl.interBroker
+
   return {
     tls,
     listeners: {

@@ -117,11 +117,13 @@ async function recoverNode(
   const stored = readMetadata(disk, path, snapshots)
   const unsupported = unsupportedLevelProblem(stored.image)
   if (unsupported !== null) throw new Error(unsupported)
+
   const self = stored.voters?.find(({ id }) => id === nodeId)
   if (stored.voters === null || self === undefined)
     throw new Error(`The metadata log does not list node ${nodeId} as a voter. Run the recovery on a voter.`)
   const bound = boundHistory === undefined ? LEGACY_HISTORY : decodeHistory(boundHistory)
   const previous = stored.history ?? bound
+
   // The start after a recovery binds the directories to the new history.
   const pending = previous.id === bound.id ? null : previous.recovery
   const otherVoters = stored.voters
@@ -132,6 +134,7 @@ async function recoverNode(
   if (pending === null && unknown !== undefined)
     throw new Error(`--keep ${unknown}: the other voters are ${otherVoters.join(', ') || 'none'}`)
   const lostNodes = pending?.lostNodes ?? otherVoters.filter((id) => !keep.includes(id))
+
   const partitions = describePartitions(disk, directories, stored.image, nodeId, lostNodes)
   if (execute && pending === null) {
     const history = { id: randomUuid(random), recovery: { previousId: previous.id, lostNodes } }
@@ -145,6 +148,7 @@ async function recoverNode(
       votersRecords([{ ...self, directoryId }], false, history),
     )
   }
+
   return {
     nodeId,
     clusterId,

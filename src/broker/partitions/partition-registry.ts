@@ -345,6 +345,7 @@ export class PartitionRegistry {
       }
       return null
     }
+
     this.#unplaced.delete(key)
     const partition = new Partition(log, {
       nodeId: this.#nodeId,
@@ -360,6 +361,7 @@ export class PartitionRegistry {
       setAside: (replaced) => this.#setAside(replaced),
       impairments: () => this.#impairments,
     })
+
     this.#getOrAddTopic(topicName, topicId).partitions.set(index, partition)
     return partition
   }

@@ -399,6 +399,7 @@ export class Partition implements LogListener {
     // A leader with a corrupt or offline log resigns in any case.
     if (this.#unverified === null || log.corruption !== null || log.isOffline)
       return !this.#requests.hasPendingProposal
+
     const verdict = this.#unverified.decide(log, {
       partition: this.#assigned,
       brokerEpochs: this.#brokerEpochs,
@@ -406,12 +407,14 @@ export class Partition implements LogListener {
       nowMs,
     })
     this.#isYielding = verdict.kind !== 'lead'
+
     // A pending AlterPartition may still change the ISR, so the leader waits for its result before it yields or serves.
     if (this.#requests.hasPendingProposal) return false
     if (verdict.kind === 'lead') {
       if (verdict.isVerified) this.#unverified = null
       return true
     }
+
     if (this.#leader !== null)
       this.#execute({ type: 'fail-acks', errorCode: errorCode.NOT_LEADER_OR_FOLLOWER })
     if (verdict.kind === 'transfer') {

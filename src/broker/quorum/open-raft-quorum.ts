@@ -34,6 +34,7 @@ export async function openRaftQuorum(
   // The previous process may have died between a rename and its sync. Sync before truncating the log for that
   // snapshot, or repeating that vote.
   world.disk.syncDirectorySync(folder)
+
   const newest = snapshots.latest()
   const snapshot = newest === null ? null : loadedSnapshot(newest)
   await finishSnapshotInstall(log, snapshot)
@@ -41,6 +42,7 @@ export async function openRaftQuorum(
     throw new Error(
       `The metadata log in ${folder} starts at offset ${log.logStartOffset}, and no snapshot covers the earlier records`,
     )
+
   await syncLog(log)
   const scanned = await scan(log, snapshot?.id.endOffset ?? 0)
   const voters = new VoterLog(configuredVoters(options), [...votersOfSnapshot(snapshot), ...scanned.voters])
@@ -49,6 +51,7 @@ export async function openRaftQuorum(
     throw new Error(
       `The metadata log in ${folder} belongs to another cluster than the log directories. Restore this node's own metadata log.`,
     )
+
   const self = { id: options.nodeId, directoryId: options.directoryId }
   const spans = epochSpans(log)
   const logEpoch = Math.max(spans.at(-1)?.epoch ?? 0, snapshot?.id.epoch ?? 0)
@@ -62,6 +65,7 @@ export async function openRaftQuorum(
     logStartOffset: log.logStartOffset,
     voters: voters.sets,
   }
+
   return new RaftQuorum(options, storage, world, {
     initialState,
     voters,

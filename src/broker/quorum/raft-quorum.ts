@@ -95,10 +95,12 @@ export class RaftQuorum implements ClusterQuorum {
       () => this.#driver.status,
       (reason) => this.#fail(reason),
     )
+
     const { clusterId, tls, clocks, versions = ownVersions() } = options
     this.#features = new FeatureGuard(versions.features, (reason) => this.#fail(reason))
     const hello = { clusterId, sender: this.#self, versions }
     this.#peerContext = { hello, codec: opened.codec, gate: this.#features.around(this.#guard), tls, clocks }
+
     this.#log = new RaftLog(storage.log, world, {
       written: () => this.#applier.wake(),
       persisted: (endOffset) => this.#driver.receive({ type: 'log-persisted', endOffset }),
@@ -109,6 +111,7 @@ export class RaftQuorum implements ClusterQuorum {
     this.#timers = new RaftTimers(world, options.timeouts, (timer) =>
       this.#driver.receive({ type: 'timer', timer }),
     )
+
     this.#links = new PeerLinks(world, this.#peerContext, this.#linksOwner())
     this.#targets = new DialTargets(this.#links, options.voters, opened.voters)
     const { snapshot } = opened.initialState
@@ -120,12 +123,14 @@ export class RaftQuorum implements ClusterQuorum {
       snapshot,
       opened.bytesSinceSnapshot,
     )
+
     this.#leadership = new Leadership(world, this.#leadershipHost())
     const { proposals } = this.#leadership
     this.#applier = new ImageApplier(this.#log, proposals, opened.image, opened.appliedOffset, {
       onApplied: (offset, sizeBytes) => this.#onApplied(offset, sizeBytes),
       onFailed: (error) => this.#fail(error),
     })
+
     this.#driver = new RaftDriver({
       machine: createRaftNode(opened.initialState),
       self: this.#self,

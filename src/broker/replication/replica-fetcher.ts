@@ -262,11 +262,13 @@ export class ReplicaFetcher {
       await fetchLeaderOffsets(connection, nodeId, [...this.#outOfRange])
       if (generation !== this.#generation) return 0
     }
+
     const fetchable = this.#fetchableNow()
     if (fetchable.size === 0) return 0
     const partitionBytesMax = settings.number('replica.fetch.max.bytes')
     const request = this.#session.request(fetchable, this.#changed, partitionBytesMax)
     this.#changed.clear()
+
     const waitsForSync = request.hasUnpersisted || this.#unpersisted.size > 0
     const maxWaitMs = waitsForSync ? 0 : settings.number('replica.fetch.wait.max.ms')
     this.#metrics.requests.add()
@@ -281,6 +283,7 @@ export class ReplicaFetcher {
       ...session,
       _unknownTaggedFields: writeFetchSequence(this.#nextSequence()),
     }
+
     const { clock } = this.#environment.world
     const inTimeMs = clock.monotonicMs() + maxWaitMs + limits.leaderResponseTimeoutMsMin
     const onResponse = (response: FetchResponse, memory: RecordsMemory): number => {

@@ -34,6 +34,7 @@ export class ReplicationMetrics {
       'sluice_replication_recopied_logs_total',
       'Compacted logs that were copied again because they may have missed tombstones or transaction markers.',
     )
+
     registry.gauge(
       'kafka_server_replicafetchermanager_maxlag',
       'Records by which the slowest followed partition is behind its leader.',

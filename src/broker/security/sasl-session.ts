@@ -160,11 +160,13 @@ export class SaslSession {
         authBytes: NO_TOKEN,
       }
     }
+
     const response = { errorCode: errorCode.NONE, errorMessage: null, authBytes: step.token }
     if (step.kind === 'challenge') {
       if (step.refusal !== undefined) this.#audit(mechanism, null, step.refusal)
       return response
     }
+
     const lifetimeMs = Math.min(
       // To a client, 0 means that the session does not expire.
       Math.max(1, Math.floor(step.lifetimeMs ?? Number.POSITIVE_INFINITY)),

@@ -112,6 +112,7 @@ export async function checkAccess(
       operation: one,
     })),
   )
+
   const decide = await decider(terminal, cluster, { principal, host: canonicalHost(flags.host ?? WILDCARD) })
   const rows = attempts.map((attempt) => {
     const decision = decide(attempt)
@@ -135,6 +136,7 @@ export async function checkAccess(
       fix: isImplied ? null : fixFor(principal, attempt, decision),
     }
   })
+
   await printRows(terminal, flags.output, rows, ['operation', 'resourceType', 'name', 'allowed', 'reason'])
   const fixes = [...new Set(rows.flatMap(({ fix }) => fix ?? []))]
   if (fixes.length === 0) return

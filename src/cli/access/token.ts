@@ -87,19 +87,23 @@ export function addTokenCommands(program: Command, context: CliContext): void {
         : `Token ${tokenId} expires at ${timeText(expiresMs)}`
       await printResult(terminal, flags.output, text, { tokenId, expiresMs })
     })
+
   command('create', 'create a token, and print how to log in with it')
     .option('--owner <user>', 'the user whose rights the token has (default: you)')
     .option('--renewer <user>', 'another user who may renew and expire it, repeatable', collectText)
     .option('--max-lifetime <duration>', "for example 12h (default: the broker's maximum)", parseDuration)
     .action(running(create))
+
   command('list', 'list the tokens that you may see')
     .alias('ls')
     .option('--owner <user>', 'only those that this user owns, requested or may renew')
     .option('--show-hmac', 'include the HMACs, which are passwords')
     .action(running(list))
+
   command('renew <id>', "extend a token's expiry time")
     .option('--period <duration>', "from now (default: the broker's maximum)", parseDuration)
     .action(changing(renewToken))
+
   command('expire <id>', 'revoke a token; its open connections last until they re-authenticate')
     .option('--period <duration>', 'let it expire after this time, instead of now', parseDuration)
     .action(changing(expireToken))

@@ -40,6 +40,7 @@ function statusText(status: BalanceResponse): string {
     leaders: change(before.leaders, after.leaders),
     size: change(sizeText(before.bytes), sizeText(after.bytes)),
   }))
+
   const moveRows = moves.map(({ topic, partition, before, after, reason, sizeBytes }) => ({
     topic,
     partition,
@@ -48,6 +49,7 @@ function statusText(status: BalanceResponse): string {
     reason,
     copy: sizeText(sizeBytes),
   }))
+
   const summary =
     moves.length > 0 ? `${progressText(status)}.` : obstacles.length === 0 ? 'Nothing needs to move.' : ''
   const notes = [
@@ -57,6 +59,7 @@ function statusText(status: BalanceResponse): string {
       ? [`Manual assignments stay until --release: ${manualTopics.join(', ')}`]
       : []),
   ]
+
   return [
     table(brokerRows, ['broker', 'replicas', 'leaders', 'size']),
     ...(moves.length > 0

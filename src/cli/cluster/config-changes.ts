@@ -75,6 +75,7 @@ export async function alterConfigs(
       ? brokerDefinition(config)
       : (type === 'topic' ? topicDefinitions : groupDefinitions).get(config)
   const subject = type === 'broker' && name === '' ? 'all brokers' : `${type} ${name}`
+
   // A broker accepts the deletion of any name, so a typo would leave the real config in place.
   for (const config of flags.unset ?? [])
     if (
@@ -82,8 +83,10 @@ export async function alterConfigs(
       !(await fetchConfigs(cluster, type, name)).some((entry) => entry.name === config)
     )
       throw new Error(`${subject} has no config named ${config}`)
+
   const changes = changesOf(flags)
   await changeConfigs(cluster, type, name, changes)
+
   // A config that is not known here may hold a secret.
   const shown = changes.map((change) => ({
     operation: change.kind === 'delete' ? 'unset' : change.kind,

@@ -30,6 +30,7 @@ export async function withQuorum<T>(
   const deadlineMs = clock.monotonicMs() + PATIENCE_MS
   const first = await healthIfServed(cluster)
   if (first === null) return read()
+
   // A broker serves a connection's requests in order, so a health request would wait behind the one that hangs.
   // For the same reason, the lane must know the broker's address beforehand.
   await cluster.retrying(() => cluster.refresh([]))
@@ -40,6 +41,7 @@ export async function withQuorum<T>(
   const reading = read().finally(() => {
     isPending = false
   })
+
   const watch = async (): Promise<T> => {
     while (isPending) {
       await cluster.pause(POLL_MS)
@@ -50,6 +52,7 @@ export async function withQuorum<T>(
     }
     return reading
   }
+
   try {
     const result = await Promise.race([reading, watch()])
     // A controller that has lost its followers still responds until it resigns.

@@ -171,20 +171,24 @@ export function addTransactionCommands(program: Command, context: CliContext): v
     ) =>
     (flags: Flags) =>
       withCluster(context, flags, (cluster) => run(context, cluster, flags))
+
   command('list', 'list transactional ids')
     .option('--state <name>', 'only ids in this state, such as Ongoing (repeatable)', collectText)
     .option('--duration-filter <ms>', 'only transactions that have been running for longer', parseWholeNumber)
     .option('--transactional-id-pattern <regex>', 'only ids that match this regular expression')
     .action(action(list))
+
   command('describe <transactional-id>', 'show the state and partitions of a transactional id').action(
     (id: string, flags: ClusterFlags) =>
       withCluster(context, flags, (cluster) => describe(context, cluster, id, flags)),
   )
+
   command('describe-producers', 'show the active producers of a partition')
     .requiredOption('-t, --topic <name>', 'topic of the partition')
     .requiredOption('-p, --partition <n>', 'partition number', parseWholeNumber)
     .option('--broker-id <id>', "inspect this broker's replica instead of the leader", parseWholeNumber)
     .action(action(describeProducers))
+
   command('find-hanging', 'find open transactions that no coordinator will end')
     .option('-t, --topic <name>', 'search only this topic')
     .option('-p, --partition <n>', 'search only this partition of --topic', parseWholeNumber)
@@ -196,6 +200,7 @@ export function addTransactionCommands(program: Command, context: CliContext): v
       TIMEOUT_MINUTES_MAX,
     )
     .action(action(findHanging))
+
   command('abort', 'abort a hanging transaction in one partition')
     .requiredOption('-t, --topic <name>', 'topic of the partition')
     .requiredOption('-p, --partition <n>', 'partition number', parseWholeNumber)

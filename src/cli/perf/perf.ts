@@ -168,6 +168,7 @@ async function perfConsume(
   // Neither joining nor leaving a group counts as time spent reading.
   let startMs: number | null = null
   let elapsedMs = 0
+
   const timer = flags.duration === undefined ? null : clock.schedule(flags.duration, () => stop.abort())
   const read = (): Promise<void> =>
     readRecords(cluster, {
@@ -184,6 +185,7 @@ async function perfConsume(
         return true
       },
     })
+
   await withProgress(context, () => rateText(totals, elapsedMs), read).finally(() => timer?.cancel())
   if (totals.records === 0)
     throw new Error(`no records to read; write some with: sluice perf produce ${topics[0]}`)

@@ -120,6 +120,7 @@ async function consume(
   // Seeking would move the committed offsets of the whole group.
   if (group !== undefined && (partitions !== undefined || (start !== EARLIEST && start !== LATEST)))
     throw new Error('--group cannot be combined with --partition, --offset or --timestamp')
+
   const printer = new RecordPrinter(context, flags)
   const stop = stopOnSignal(context)
   let isOutputOpen = true
@@ -128,6 +129,7 @@ async function consume(
     isOutputOpen = false
     stop.abort()
   })
+
   let isJoining = group !== undefined
   const status = (elapsedMs: number): string | null => {
     if (isJoining) return `Joining group ${group}`

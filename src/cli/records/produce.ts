@@ -85,6 +85,7 @@ async function sendInput(
   const isTyped = flags.file === '-' && terminal.inputIsTerminal
   const status = (elapsedMs: number): string | null =>
     isTyped ? null : `${sender.sentCount} records sent, ${perSecond(sender.sentCount, elapsedMs)}/s`
+
   let reason: string | null = null
   await withProgress(context, status, async () => {
     try {
@@ -98,6 +99,7 @@ async function sendInput(
     }
     await sender.drain()
   })
+
   if (reason === null && sender.failures.length === 0) {
     terminal.writeError(`${sender.sentCount} records sent to ${topic}\n`)
     if (flags.output !== 'table')

@@ -103,12 +103,14 @@ export async function importArchive(
         `version ${stored.version} of ${stored.subject} has id ${id} in the registry and ${stored.id} in the file; nothing was imported`,
       )
   }
+
   const ordered = inImportOrder(archive.schemas)
   const live = await allVersions(registry, false)
   await checkSameSchemas(
     registry,
     ordered.filter((stored) => existing.has(keyOf(stored))),
   )
+
   const missing = ordered.filter((stored) => !existing.has(keyOf(stored)))
   const modesBefore = new Map<string, RegistryMode | null>()
   try {
@@ -132,6 +134,7 @@ export async function importArchive(
   } finally {
     for (const [subject, mode] of modesBefore) await restoreMode(registry, subject, mode)
   }
+
   for (const { subject, config } of archive.configs) await registry.setConfig(config, subject)
   return missing.length
 }

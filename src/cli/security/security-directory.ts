@@ -63,6 +63,7 @@ export class SecurityDirectory {
       throw new Error(`${this.path} is not empty, and nothing was changed; choose another --dir`)
     if (profileFile !== null && files.read(profileFile) !== null)
       throw new Error(`${profileFile} exists, and nothing was changed; choose another --profile`)
+
     const nowMs = clock.wallMs()
     // The suffix tells the authorities of two clusters apart, also while a trust store holds both.
     const authority = createAuthority({ name: `sluice-ca-${random.bytes(4).toString('hex')}`, nowMs })
@@ -71,6 +72,7 @@ export class SecurityDirectory {
       ...node,
       keys: issueCertificate(authority, { name: NODE_NAME, hosts: node.hosts, nowMs, validDays }),
     }))
+
     const password = random.bytes(PASSWORD_BYTES).toString('hex')
     const credential = await adminCredential(password, random)
     const admin = adminProperties(this.path, layout.bootstrap, password)
@@ -88,6 +90,7 @@ export class SecurityDirectory {
         'server.properties': serverProperties(node, credential),
         ...(composeFile !== null && { 'client.properties': containerClientProperties() }),
       })
+
     if (profileFile === null) return
     files.makeDirectory(profileFile.slice(0, profileFile.lastIndexOf('/')), OWNER_ONLY.directory)
     files.create(profileFile, admin, OWNER_ONLY.file)

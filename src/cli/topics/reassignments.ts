@@ -62,6 +62,7 @@ export async function runReassignmentPlan(
     beforeIds: entry.replicas,
     afterIds: entry.target,
   }))
+
   if (flags.kafkaJson === true)
     await context.terminal.write(
       formatReassignments(plan.map((move) => ({ ...move, replicas: move.target }))),
@@ -74,6 +75,7 @@ export async function runReassignmentPlan(
       )
     return
   }
+
   try {
     if (flags.throttle !== undefined) await setThrottle(cluster, plan, flags.throttle)
     await alterReassignments(
@@ -88,6 +90,7 @@ export async function runReassignmentPlan(
       })
     throw error
   }
+
   if (flags.wait === false) return
   await awaitCompletion(cluster, context, plan)
   if (flags.throttle !== undefined) await setThrottle(cluster, plan, null)

@@ -157,6 +157,7 @@ export class BrokerFetcher {
     const waitMs =
       states.length < this.#states.size ? Math.min(fetchMaxWaitMs, PARTIAL_WAIT_MS) : fetchMaxWaitMs
     const isIncremental = this.#session.id !== null
+
     const body = {
       maxWaitMs: isFirst ? 1 : waitMs,
       minBytes: fetchMinBytes,
@@ -165,12 +166,14 @@ export class BrokerFetcher {
       rackId: rack ?? '',
       ...this.#session.nextRequest(states),
     }
+
     const versionMax = states.every(({ topicId }) => topicId !== null) ? fetch.versions.max : VERSION_BY_NAME
     const connection = await this.#lane.connection(this.#nodeId)
     const response = await connection.request(fetch, body, {
       versionMax,
       timeoutMs: waitMs + RESPONSE_MARGIN_MS,
     })
+
     if (isIncremental && SESSION_ERRORS.includes(response.errorCode)) {
       this.#session.reset()
       return

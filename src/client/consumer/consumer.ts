@@ -275,10 +275,12 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
         signal,
       )
     }
+
     const isValid = (one: OffsetToCommit): boolean =>
       rule.text.accepts(one?.topic) && INDEX.accepts(one.partition) && OFFSET.accepts(one.offset)
     if (!Array.isArray(offsets) || !offsets.every(isValid))
       throw invalidOption('commit needs an array of { topic, partition, offset }, with numbers as offsets')
+
     const identified = offsets.map((offset) => ({
       ...offset,
       topicId: offset.topicId ?? this.#context.assignment.get(offset)?.assumedTopicId,

@@ -54,6 +54,7 @@ export class FetchSession {
       if (known !== undefined && (known.state !== state || known.topicId !== wanted.topicId)) this.reset()
       if (known?.from !== from || known.leaderEpoch !== leaderEpoch) changed.push(wanted)
     }
+
     const isFull = this.#epoch === FULL_FETCH_EPOCH
     const topicsOf = <T>(parts: Iterable<SessionPartition>, convert: (part: SessionPartition) => T) =>
       byTopic(parts).map(([topic, group]) => ({

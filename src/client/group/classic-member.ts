@@ -103,6 +103,7 @@ export class ClassicMember {
     this.#check(joined.errorCode)
     this.#memberId = joined.memberId
     this.#generation = joined.generationId
+
     const { generationId: generation, leader: leaderId, members, skipAssignment } = joined
     const name = joined.protocolName ?? ''
     const isLeader = leaderId === joined.memberId
@@ -117,6 +118,7 @@ export class ClassicMember {
         ? []
         : [...assigned].map(([memberId, assignment]) => ({ memberId, assignment })),
     }
+
     const sentMs = this.#cluster.world.clock.monotonicMs()
     const synced = await this.link.request(syncGroup, body, this.#parkedRequest())
     // A migration to or from KIP-848 can change the selected protocol after JoinGroup. The next one settles it.

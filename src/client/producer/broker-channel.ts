@@ -68,6 +68,7 @@ export class BrokerChannel {
       void this.#connect(candidates)
       return false
     }
+
     const sent: SentBatch[] = []
     const topics = new Map<
       TopicLeaders,
@@ -90,6 +91,7 @@ export class BrokerChannel {
       sent.push({ leaders, queue, batch, topicId: topic.topicId })
       sizeBytes += records.length
     }
+
     this.#rotation = (this.#rotation + visited) % candidates.length
     if (sent.length > 0) void this.#exchange(connection, [...topics.values()], sent)
     return sent.length > 0

@@ -114,6 +114,7 @@ export class TransactionRequests {
         committedMetadata: metadata,
       })),
     }))
+
     const body = {
       ...this.#fieldsOf(session),
       groupId,
@@ -123,6 +124,7 @@ export class TransactionRequests {
       topics,
     }
     const versionMax = VERSIONS_MAX[session.protocol].txnOffsetCommit
+
     const identified = offsets.map((offset) => ({
       ...offset,
       topicId: offset.topicId ?? group.topicIds?.[partitionName(offset)],

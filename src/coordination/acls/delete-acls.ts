@@ -35,6 +35,7 @@ export function decideDeleteAcls(
   const tooBroad =
     'The filters are too many or too broad for a single request. Send them in several requests.'
   if (request.filters.length > aclsPerRequestMax) return refusal(errorCode.POLICY_VIOLATION, tooBroad)
+
   const candidatesOf = candidateLookup(image, request.filters)
   const ids = new Set<string>()
   const filterResults: FilterResult[] = []
@@ -60,6 +61,7 @@ export function decideDeleteAcls(
     const matchingAcls = matching.map(({ id: _, ...acl }) => ({ errorCode: 0, errorMessage: null, ...acl }))
     filterResults.push({ errorCode: 0, errorMessage: null, matchingAcls })
   }
+
   const records = [...ids].map(
     (id): MetadataRecord => ({ type: 'RemoveAccessControlEntryRecord', value: { id } }),
   )

@@ -71,11 +71,13 @@ export function* planBalance({ brokers, partitions, limits, onlyRepairs }: PlanI
   const model = new ClusterModel(brokers, limits)
   yield* model.load(partitions)
   const before = yield* sharesOf(model)
+
   for (let round = 0, changeCount = -1; round < ROUNDS_MAX && changeCount < model.changeCount; round++) {
     changeCount = model.changeCount
     for (const goal of onlyRepairs ? [replaceLostBrokers] : GOALS) yield* goal(model)
   }
   const after = yield* sharesOf(model)
+
   const moves: Move[] = []
   for (const { facts, replicas, reason } of model.partitions) {
     if (reason === null || replicas.every((id, index) => id === facts.replicas[index])) continue
@@ -91,6 +93,7 @@ export function* planBalance({ brokers, partitions, limits, onlyRepairs }: PlanI
     })
     yield
   }
+
   return {
     moves: REASONS.flatMap((reason) => moves.filter((move) => move.reason === reason)),
     brokers: brokers.map(({ id }, index) => ({

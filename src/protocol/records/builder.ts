@@ -32,10 +32,12 @@ export function buildBatch(records: readonly NewRecord[], options: BatchOptions 
   const baseTimestampMs = first.timestampMs
   let maxTimestampMs = baseTimestampMs
   for (const record of records) maxTimestampMs = Math.max(maxTimestampMs, record.timestampMs)
+
   const codec = options.compression ?? 'none'
   let attributes = codeOfCodec(codec)
   if (options.isTransactional === true) attributes |= TRANSACTIONAL_BIT
   if (options.isControl === true) attributes |= CONTROL_BIT
+
   const payload = encodeRecords(
     records.map((record, offsetDelta) => ({
       offsetDelta,

@@ -47,6 +47,7 @@ export function decodeLz4Block(
   const limit = target.length
   const sourceWords = viewOf(source)
   const targetWords = viewOf(target)
+
   while (from < end) {
     const token = source[from++] as number
     let literals = token >>> 4

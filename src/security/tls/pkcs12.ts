@@ -97,6 +97,7 @@ function decrypt(forge: Forge, algorithm: Value, encrypted: Buffer, password: st
     const stream = createDecipheriv(cipher, key, iv)
     return Buffer.concat([stream.update(encrypted), stream.final()])
   }
+
   if (idOf(scheme) === id.pbes2) {
     const [derivation, encryption] = itemsOf(parameters)
     const [salt, iterations, ...optional] = itemsOf(itemsOf(derivation)[1])
@@ -107,6 +108,7 @@ function decrypt(forge: Forge, algorithm: Value, encrypted: Buffer, password: st
     const key = pbkdf2Sync(password, bytesOf(salt), iterationsOf(iterations), bits / 8, hash)
     return decipher(`aes-${bits}-cbc`, key, bytesOf(iv))
   }
+
   const [salt, iterations] = itemsOf(parameters)
   const derive = (use: number, sizeBytes: number): Buffer =>
     deriveKey('sha1', password, bytesOf(salt), iterationsOf(iterations), use, sizeBytes).subarray(
@@ -115,6 +117,7 @@ function decrypt(forge: Forge, algorithm: Value, encrypted: Buffer, password: st
     )
   if (idOf(scheme) === id.pbeTripleDes)
     return decipher('des-ede3-cbc', derive(purpose.key, 24), derive(purpose.iv, 8))
+
   if (idOf(scheme) !== id.pbeRc2With40Bits) throw new Error(`the algorithm ${idOf(scheme)} is not supported`)
   // The default of Java 8 and OpenSSL 1.1, which the OpenSSL of Node.js has dropped.
   const rc2 = forge.rc2.createDecryptionCipher(derive(purpose.key, 5).toString('binary'), 40)

@@ -83,6 +83,7 @@ export class GroupConsumer {
     if (committed === null) return
     const session: ConsumerSession = { reader, committed, delivered: [], failure: null }
     this.#history.consumerSessions.push(session)
+
     const options = {
       ...OPTIONS,
       ...this.#random.pick(this.#protocols),
@@ -94,6 +95,7 @@ export class GroupConsumer {
       random: this.#random.stream(reader),
       isLive: (topic) => this.#topics.names.includes(topic),
     })
+
     let isStopped = false
     let isEnded = false
     const ended = consumer
@@ -102,6 +104,7 @@ export class GroupConsumer {
       .finally(() => {
         isEnded = true
       })
+
     for (;;) {
       const untilMs = this.#world.clock.monotonicMs() + this.#random.between(0, UPTIME_MS_MAX)
       const stays = (): boolean => this.#topics.isComplete || this.#world.clock.monotonicMs() < untilMs

@@ -112,6 +112,7 @@ export class PipelinedProducer {
     const timeoutMs = this.#random.chance(SHORT_TIMEOUT_SHARE)
       ? this.#random.between(SHORT_TIMEOUT_MS_MIN, PRODUCE_TIMEOUT_MS)
       : REQUEST_TIMEOUT_MS
+
     let failure: unknown = null
     const inFlight: Promise<void>[] = []
     const send = (batch: Unacknowledged): void => {
@@ -136,6 +137,7 @@ export class PipelinedProducer {
         }),
       )
     }
+
     for (const batch of this.#unacknowledged) send(batch)
     while (failure === null && !(isOver() && this.#unacknowledged.length === 0)) {
       const burst = isOver() ? 0 : 1 + this.#random.below(WINDOW_BATCHES)

@@ -158,6 +158,7 @@ export class Compaction {
     const transactions = new CompactionTransactions(
       this.#state.segments.abortedTransactions(plan.firstDirtyOffset, plan.endOffset),
     )
+
     let endOffset = plan.firstDirtyOffset
     let isFull = false
     const dirty = segments.from(plan.firstDirtyOffset)
@@ -224,12 +225,14 @@ export class Compaction {
     const { all } = this.#state.segments
     this.#groupEndOffset = all[all.indexOf(first) + group.length]?.baseOffset ?? -1
     this.#purgedOffset = 0
+
     const sizes = group.map(({ writtenBytes }) => writtenBytes)
     // An append that is still queued for one of these segments would be written to a file that the swap
     // deletes.
     const isUnchanged = (segment: Segment, index: number): boolean =>
       !segment.isRetired && segment.sizeBytes === sizes[index]
     const isValid = (): boolean => this.#mayContinue() && group.every(isUnchanged)
+
     const cleaned = this.#createCleanedSegment(group, first.baseOffset)
     try {
       const output = new CleanedOutput(cleaned, this.#state.config.indexIntervalBytes)

@@ -50,6 +50,7 @@ function hashKey(key: Buffer): void {
     h4 ^= Math.imul(rotateLeft(Math.imul(key.readInt32LE(at + 12), C4), 18), C1)
     h4 = (Math.imul(rotateLeft(h4, 13) + h1, 5) + 0x32ac3b17) | 0
   }
+
   const word = (start: number): number => {
     let value = 0
     for (let i = Math.min(start + 4, key.length) - 1; i >= start; i--) value = (value << 8) | (key[i] ?? 0)
@@ -61,6 +62,7 @@ function hashKey(key: Buffer): void {
   if (rest > 8) h3 ^= Math.imul(rotateLeft(Math.imul(word(tail + 8), C3), 17), C4)
   if (rest > 4) h2 ^= Math.imul(rotateLeft(Math.imul(word(tail + 4), C2), 16), C3)
   if (rest > 0) h1 ^= Math.imul(rotateLeft(Math.imul(word(tail), C1), 15), C2)
+
   h1 ^= key.length
   h2 ^= key.length
   h3 ^= key.length
@@ -69,6 +71,7 @@ function hashKey(key: Buffer): void {
   h2 = (h2 + h1) | 0
   h3 = (h3 + h1) | 0
   h4 = (h4 + h1) | 0
+
   h1 = finalMix(h1)
   h2 = finalMix(h2)
   h3 = finalMix(h3)

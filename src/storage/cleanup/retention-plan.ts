@@ -67,6 +67,7 @@ export function planRetention(input: RetentionInput): RetentionPlan {
   const { segments, config, nowMs, logStartOffset, isFollower = false } = input
   const lastIndex = segments.length - 1
   const appliesConfigs = config.deletes && !isFollower
+
   // Segments below the log start offset are deleted under any cleanup policy. The active one waits for the retention
   // configs, which on a follower the leader has applied, unless its space is needed.
   const deletesActive = (config.deletes && isFollower) || input.isDiskFull === true
@@ -75,6 +76,7 @@ export function planRetention(input: RetentionInput): RetentionPlan {
     0,
     (segment, index) => (index < lastIndex || deletesActive) && segment.nextOffset <= logStartOffset,
   )
+
   if (appliesConfigs && config.retentionBytes >= 0) {
     let excess = -config.retentionBytes
     for (const segment of segments) excess += segment.sizeBytes
@@ -85,12 +87,14 @@ export function planRetention(input: RetentionInput): RetentionPlan {
       return true
     })
   }
+
   if (appliesConfigs && config.retentionMs >= 0) {
     count = countFrom(input, count, (segment) => {
       const ageMs = nowMs - (segment.maxTimestampMs >= 0 ? segment.maxTimestampMs : segment.modifiedMs)
       return ageMs > config.retentionMs
     })
   }
+
   const firstKept = segments[count]
   const start = firstKept?.baseOffset ?? segments[lastIndex]?.nextOffset ?? logStartOffset
   return {

@@ -68,6 +68,7 @@ export function applyRetention(log: RetainedLog, nowMs: number, isFollower: bool
   if (state.writtenOffset !== state.logEndOffset || state.environment.volume.isStalled) return 0
   const plan = verifiedPlan(state, corruption !== null, nowMs, isFollower)
   if (plan.deleteCount === 0 || !syncOrDropEpochs(state)) return 0
+
   if (plan.rollsFirst) log.roll(nowMs)
   const { segments, environment } = state
   const { active } = segments
@@ -77,6 +78,7 @@ export function applyRetention(log: RetainedLog, nowMs: number, isFollower: bool
     active.createFile()
     environment.disk.syncDirectorySync(state.dir)
   }
+
   syncLogStartSnapshot(state, segments.at(plan.deleteCount)?.baseOffset ?? active.baseOffset)
   const deleted = segments.all.slice(0, plan.deleteCount)
   let freedBytes = 0
@@ -85,11 +87,13 @@ export function applyRetention(log: RetainedLog, nowMs: number, isFollower: bool
     syncer.forget(segment)
   }
   segments.removeAll(new Set(deleted))
+
   // Raise the log start offset first. Deleting the files may fail, and no read may reach a removed segment.
   advanceLogStart(state, plan.logStartOffset)
   syncer.markDirChanged()
   deleteSegmentFiles(state, deleted)
   environment.checkpointsChanged()
+
   environment.logger.info('Deleted segments past retention', {
     topic: state.topic,
     partition: state.partition,

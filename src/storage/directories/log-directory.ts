@@ -364,6 +364,7 @@ export class LogDirectory {
       done(!this.isOffline)
       return
     }
+
     this.#isDirty = false
     this.#isCheckpointing = true
     this.staleEntries.onWriteStarted()
@@ -373,6 +374,7 @@ export class LogDirectory {
       isComplete &&= isWritten
       next()
     }
+
     // Log start offsets go first, because the logs then trim their epoch checkpoints to them. The other files
     // follow one by one: encoding ten thousand entries needs an event loop turn of its own.
     const end = (): void => {
@@ -388,6 +390,7 @@ export class LogDirectory {
         },
       )
     }
+
     const kinds = ['cleaner', 'recoveryPoint', 'highWatermark'] as const
     this.#write(
       'logStart',

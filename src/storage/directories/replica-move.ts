@@ -80,6 +80,7 @@ export class ReplicaMove {
       this.#end({ kind: 'given-up', reason: 'a log is deleted, offline or corrupt' })
       return
     }
+
     if (future.topicId === null && source.topicId !== null) {
       this.#restoreTopicId(source.topicId, source.logStartOffset, future)
       return
@@ -91,6 +92,7 @@ export class ReplicaMove {
       this.#end({ kind: 'given-up', reason: 'the future log belongs to an earlier log with the same name' })
       return
     }
+
     const { logStartOffset: startOffset } = source
     const commonEnd = Math.min(this.#commonEnd(source, future), source.logEndOffset)
     const hasMore = future.sizeBytes > 0 || future.logEndOffset !== startOffset

@@ -66,6 +66,7 @@ export function selectBatches(chunk: Buffer, length: number, options: SelectionO
   let neededBytes = 0
   let skippedEmpty = false
   let fault: string | null = null
+
   while (at + BATCH_HEADER_BYTES <= length) {
     const sizeBytes = batchSizeBytes(chunk, at)
     const base = baseOffset(chunk, at)
@@ -110,6 +111,7 @@ export function selectBatches(chunk: Buffer, length: number, options: SelectionO
     at += sizeBytes
     next = last + 1
   }
+
   // Return the valid batches before a fault. The next read starts at the fault and reports it.
   const isDeferred = fault !== null && start >= 0
   return {

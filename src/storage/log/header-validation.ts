@@ -112,6 +112,7 @@ function validateClientBatch(records: Buffer, info: BatchInfo, recordsBefore: nu
       `The baseOffset of the record batch should be 0, but it is ${baseOffset(records, position)}.`,
     )
   }
+
   if (info.hasProducer && (info.baseSequence < 0 || info.producerEpoch < 0)) {
     return appendFailure(
       errorCode.INVALID_RECORD,
@@ -121,11 +122,13 @@ function validateClientBatch(records: Buffer, info: BatchInfo, recordsBefore: nu
   if (info.isTransactional && !info.hasProducer) {
     return appendFailure(errorCode.INVALID_RECORD, 'A transactional record batch must have a producerId.')
   }
+
   // Only the log cleaner may set the higher attribute bits. A client that set them could hide records from
   // it.
   if ((attributes(records, position) & ~0x1f) !== 0) {
     return appendFailure(errorCode.INVALID_RECORD, 'Unknown attributes in the record batch.')
   }
+
   if (info.recordCount > limits.recordsPerBatchMax) {
     return appendFailure(
       errorCode.INVALID_RECORD,
@@ -138,6 +141,7 @@ function validateClientBatch(records: Buffer, info: BatchInfo, recordsBefore: nu
   ) {
     return appendFailure(errorCode.INVALID_RECORD, 'The blocks of an LZ4 frame must be independent.')
   }
+
   if (hasLogAppendTime(records, info.position)) {
     return appendFailure(
       errorCode.INVALID_TIMESTAMP,

@@ -136,6 +136,7 @@ export class LogAppender {
       this.#verifications.onMarker(marker, options.transactionVersion ?? 0)
       return null
     }
+
     if (options.origin === 'client') {
       const result = producers.checkBatch(batch)
       if (result.kind === 'reject') return appendFailure(result.errorCode, result.message)
@@ -153,6 +154,7 @@ export class LogAppender {
         }
       }
     }
+
     const unverified = this.#verify(batch, options)
     if (unverified !== null) return unverified
     changes.push(producers.applyBatch(batch, offset, options.nowMs))
@@ -217,12 +219,14 @@ export class LogAppender {
     if (first === undefined || last === undefined) throw new Error('an append without a batch')
     const endOffset = nextOffsetOf(last)
     assertOffset(endOffset)
+
     let segment: Segment
     try {
       segment = this.#segmentFor(inspected, first, endOffset - 1, options.nowMs, changes)
     } catch (error) {
       return this.#onRollFailed(toDiskError(error), changes)
     }
+
     let recordCount = 0
     for (const batch of batches) {
       recordCount += batch.recordCount
@@ -231,6 +235,7 @@ export class LogAppender {
       if (batch.leaderEpoch !== state.epochs.latestEpoch)
         state.epochs.assign(batch.leaderEpoch, batch.baseOffset)
     }
+
     const position = segment.sizeBytes
     segment.sizeBytes += sizeBytes
     const endOffsetBefore = state.logEndOffset
@@ -247,6 +252,7 @@ export class LogAppender {
       released: records === received ? options.released : undefined,
       memory: records === received ? options.memory : undefined,
     })
+
     if (records !== received) options.released?.()
     return {
       ok: true,

@@ -222,6 +222,7 @@ class ReadJob {
       this.#reader.state.environment.buffers.release(buffer)
       return true
     }
+
     const { segments, logEndOffset } = this.#reader.state
     const selection = selectBatches(buffer, bytesRead, {
       fromOffset: this.#fromOffset,
@@ -238,6 +239,7 @@ class ReadJob {
       this.#reader.state.environment.buffers.release(buffer)
       return this.#retryWithRebuiltIndex() || this.#failCorrupt(selection.fault)
     }
+
     this.#skippedEmpty ||= selection.skippedEmpty
     if (this.#position <= this.#segment.verifiedBytes) {
       this.#segment.verifiedBytes = Math.max(
@@ -245,6 +247,7 @@ class ReadJob {
         this.#position + selection.endPosition,
       )
     }
+
     if (selection.sizeBytes > 0) {
       if (this.#sizeBytes === 0) this.#baseOffset = selection.baseOffset
       this.#buffers.push(buffer.subarray(selection.startPosition, selection.endPosition))

@@ -300,6 +300,7 @@ function shortenLog(state: LogState, syncer: LogSyncer, plan: Shortening): LogCo
       offset: endOffset,
       highWatermark,
     })
+
   const snapshots = snapshotOffsets(state)
   const above = segments.all.filter((segment) => segment.baseOffset > last.baseOffset)
   if (above.length > 0) {
@@ -315,6 +316,7 @@ function shortenLog(state: LogState, syncer: LogSyncer, plan: Shortening): LogCo
     state,
     snapshots.filter((snapshot) => snapshot > endOffset),
   )
+
   state.logEndOffset = endOffset
   state.writtenOffset = endOffset
   state.highWatermark = Math.min(highWatermark, endOffset)
@@ -322,6 +324,7 @@ function shortenLog(state: LogState, syncer: LogSyncer, plan: Shortening): LogCo
   state.epochs.truncateFromEnd(endOffset)
   syncer.truncateTo(endOffset)
   syncer.onWritten(last)
+
   // Undo in memory where possible. Producers wait while a follower truncates, and a replay could read the
   // whole log.
   const isUndone = !plan.removesFiles && state.producers.truncateTo(endOffset)

@@ -113,6 +113,7 @@ export class LogWriter {
     const { segment, position } = first
     const sizeBytes = last.position + last.bytes.length - position
     const buffers = run.map((append) => append.bytes)
+
     const { clock, writeLatency, volume } = this.#environment
     const startedMs = clock.monotonicMs()
     try {

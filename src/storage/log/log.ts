@@ -77,6 +77,7 @@ export class Log implements PartitionLog {
     this.state = state
     this.#topicId = opened.topicId
     this.#corruption = opened.corruption
+
     this.#writer = new LogWriter(state.environment, {
       written: (appends) => this.#onWritten(appends),
       rolledBack: (appends, error) => this.#onRolledBack(appends, error),
@@ -91,6 +92,7 @@ export class Log implements PartitionLog {
       for (const segment of state.segments.from(opened.durableOffset - 1)) this.syncer.onWritten(segment)
       this.syncer.markDirChanged()
     }
+
     this.recoveryTracker = new RecoveryPointTracker(state, this.syncer, opened.recoveryPoint, (error) =>
       this.#onDiskFailed(error),
     )
@@ -99,6 +101,7 @@ export class Log implements PartitionLog {
       onCorruption: (offset, reason) => this.#onCorruption(offset, reason),
       logStartMoved: () => this.#listener.onLogStartOffsetMoved(state.logStartOffset),
     }
+
     this.cleanup = new LogCleanup(this, owner)
     this.#truncator = new LogTruncator(this, {
       ...owner,

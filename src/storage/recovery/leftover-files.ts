@@ -66,6 +66,7 @@ export function planLeftoverFiles(files: readonly FileInfo[], swapEnds: readonly
     swapEnds.some(
       (swap) => offset >= swap.baseOffset && offset < Math.max(swap.nextOffset, swap.baseOffset + 1),
     )
+
   const live = filesOfStage(files, 'live')
   const oldLogs = new Set(live.filter((file) => file.role === 'log').map((file) => file.offset))
   // The log file of a replaced segment is removed last. If it is gone, the live indexes at the swap's offset
@@ -76,6 +77,7 @@ export function planLeftoverFiles(files: readonly FileInfo[], swapEnds: readonly
   const old = live.filter((file) => file.role !== 'snapshot' && isOld(file))
   for (const file of old) if (file.role !== 'log') remove(file.name)
   for (const file of old) if (file.role === 'log') remove(file.name)
+
   // Rename the log file last: only `.log.swap` makes the next startup complete the swap.
   const swaps = filesOfStage(files, 'swap').sort(
     (a, b) => Number(a.role === 'log') - Number(b.role === 'log'),
@@ -87,6 +89,7 @@ export function planLeftoverFiles(files: readonly FileInfo[], swapEnds: readonly
     else remove(file.name)
   }
   for (const file of filesOfStage(files, 'cleaned')) remove(file.name)
+
   const logs = new Set<number>()
   for (const file of live) {
     if (file.role === 'log' && !isReplaced(file.offset)) logs.add(file.offset)
@@ -96,6 +99,7 @@ export function planLeftoverFiles(files: readonly FileInfo[], swapEnds: readonly
     const isOrphan = file.role !== 'log' && file.role !== 'snapshot' && !logs.has(file.offset)
     if (isOrphan && !isReplaced(file.offset)) remove(file.name)
   }
+
   // Match on the suffix alone, because a `.swap` file can be deleted too.
   for (const { name } of files) if (name.endsWith('.deleted') || name.endsWith('.tmp')) remove(name)
   return { steps }

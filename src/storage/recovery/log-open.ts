@@ -108,6 +108,7 @@ export function openLog(
     removeMarkedDir(environment.disk, identity.folder)
     return null
   }
+
   // After a power loss, only the directory of a new log may remain, without its marker. An operator also
   // leaves an empty directory to have a log fetched again, and the old recovery point must not apply after a crash.
   const isEmptyDir = files.length === 0
@@ -115,6 +116,7 @@ export function openLog(
   const isMarked = isEmptyDir || has(NEW_LOG_FILE)
   const checkpoints =
     isMarked && !checkpointed.wasClean ? { ...checkpointed, ...NO_CHECKPOINTS } : checkpointed
+
   const segmentFiles = segmentsIn(files)
   const segments = segmentFiles.map((segment) => new Segment(environment.files, identity.folder, segment))
   if (segments.length === 0) {
@@ -123,6 +125,7 @@ export function openLog(
     fresh.createFile()
     segments.push(fresh)
   }
+
   const state = newState(environment, identity, config, segments)
   // After a clean shutdown the checkpoints are current, but the marker must still be removed before a later
   // crash.
@@ -130,11 +133,13 @@ export function openLog(
   const epochs = has(LEADER_EPOCH_FILE) ? readEpochs(state) : null
   if (epochs !== null) state.epochs.load(epochs)
   state.logStartOffset = Math.max(checkpoints.logStartOffset ?? 0, state.segments.first.baseOffset)
+
   const recovered = recoverLog(state, checkpoints, epochs !== null, snapshotOffsets(state, files))
   state.logStartOffset = Math.min(state.logStartOffset, recovered.endOffset)
   const corruption = earliestCorruption(recovered.corruption, repairFirstEpoch(state))
   state.epochs.truncateFromStart(state.logStartOffset)
   if (has(PURGED_OFFSET_FILE)) loadPurgeMark(state)
+
   const durableOffset = checkpoints.wasClean
     ? recovered.endOffset
     : Math.min(checkpoints.recoveryPoint ?? 0, recovered.endOffset)
@@ -143,6 +148,7 @@ export function openLog(
   const highWatermark = checkpoints.highWatermark ?? state.logStartOffset
   state.highWatermark = Math.min(Math.max(highWatermark, state.logStartOffset), recovered.endOffset)
   state.producers.onHighWatermark(state.highWatermark)
+
   return new Log({
     state,
     wasClean: checkpoints.wasClean,

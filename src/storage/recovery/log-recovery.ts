@@ -186,6 +186,7 @@ function recoverSegment(
   if (startPosition === 0) segment.resetIndexes()
   // When the scan starts at an index entry, the expected offset of the first batch is unknown.
   let expected = startPosition === 0 ? segment.baseOffset : Number.POSITIVE_INFINITY
+
   let missingFrom = -1
   let epochFault: string | null = null
   // Compaction leaves gaps, and the topic config may not be known yet. So a gap proves loss only in an active
@@ -193,6 +194,7 @@ function recoverSegment(
   // check.
   const isUncleaned = segment === state.segments.active && segment.baseOffset >= cleanedOffset
   const gapMeansLoss = !state.config.compacts && isUncleaned
+
   const scanned = scanSegment(segment.log, state.environment.buffers, {
     startPosition,
     endPosition: segment.writtenBytes,
@@ -210,6 +212,7 @@ function recoverSegment(
       return true
     },
   })
+
   segment.verifiedBytes = startPosition === 0 ? scanned.endPosition : 0
   const fault = scanned.fault ?? epochFault
   // If a corrupt batch follows a gap, the batch after the gap may be a misdirected write over durable data.

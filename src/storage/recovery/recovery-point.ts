@@ -163,6 +163,7 @@ export class RecoveryPointTracker implements RollListener {
       done()
       return
     }
+
     const target = this.#syncer.durableOffset
     const { truncationCount } = this.#state
     const unsealed = this.#sealRolled()
@@ -172,10 +173,12 @@ export class RecoveryPointTracker implements RollListener {
       return segment.indexesUnsynced
     })
     const isDone = target <= this.#recoveryPoint && !this.#state.epochs.isDirty
+
     if (isDone && unsynced.length === 0 && unsealed === null) {
       done()
       return
     }
+
     this.#tryIndexWrite(() => this.#snapshotIfDue())
     const finish = awaitAll(3 + unsynced.length, this.#diskFailed, (failure) => {
       // After a concurrent truncation, `target` no longer refers to the synced data.

@@ -75,6 +75,7 @@ export async function scanSegmentAsync(
   let position = 0
   let nextOffset = segment.baseOffset
   let chunk = buffers.acquire(Math.min(limits.compactionChunkBytes, endPosition))
+
   // The offset in a corrupt batch cannot be trusted either.
   const corrupt = (problem: string): CorruptBatchError =>
     new CorruptBatchError(

@@ -277,6 +277,7 @@ export class Coordinator<T extends CoordinatorTypes> {
   ): { readonly baseOffset: number } | { readonly errorCode: number } {
     // The write could not be acknowledged, for example because the ISR is below its minimum size.
     if (this.#partition.acksAllError !== 0) return { errorCode: errorCode.COORDINATOR_NOT_AVAILABLE }
+
     const { clock, log } = this.#options.world
     const nowMs = clock.wallMs()
     const encoded = encodeWithin(records, this.#machine, sizeBytesMax)
@@ -288,6 +289,7 @@ export class Coordinator<T extends CoordinatorTypes> {
       })
       return { errorCode: TOO_LARGE }
     }
+
     const header = transaction && { ...transaction, isTransactional: true, baseSequence: 0 }
     const batches = buildBatches(encoded, nowMs, this.#partition.log.config.maxMessageBytes, header)
     const guard = transaction && { verificationGuard: transaction.verificationGuard }
@@ -304,6 +306,7 @@ export class Coordinator<T extends CoordinatorTypes> {
       const isTooLarge = outcome.errorCode === errorCode.MESSAGE_TOO_LARGE
       return { errorCode: isTooLarge ? TOO_LARGE : errorCode.COORDINATOR_NOT_AVAILABLE }
     }
+
     this.#lastEndOffset = outcome.lastOffset + 1
     return { baseOffset: outcome.baseOffset }
   }

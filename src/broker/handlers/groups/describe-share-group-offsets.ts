@@ -52,12 +52,14 @@ async function endOffsets(
     partitions,
     ({ topicId, partition }) => topics.get(topicId)?.partitions.get(partition)?.leader ?? -1,
   )
+
   for (const id of byLeader.get(broker.config.nodeId) ?? []) {
     const partition = broker.partitions.byName(topics.get(id.topicId)?.name ?? '', id.partition)
     if (typeof partition !== 'number' && partition.isLeader)
       ends.set(partitionKey(id), BigInt(partition.log.logEndOffset))
   }
   byLeader.delete(broker.config.nodeId)
+
   const send = brokerRequests(() => broker, 'share-lag')
   const requestFrom = async ([leader, led]: [number, TopicIdPartition[]]): Promise<void> => {
     const requested = [...Map.groupBy(led, ({ topicId }) => topics.get(topicId)?.name ?? '')].map(
@@ -115,6 +117,7 @@ async function describeOffsets(
   const state = groups.whyDisabled('share') === null ? groups.stateOf(groupId) : errorCode.UNSUPPORTED_VERSION
   if (typeof state === 'number')
     return { groupId, topics: [], errorCode: state, errorMessage: errorMessage(state) }
+
   const initialized = state.shareGroups.get(groupId)?.initialized ?? new Map()
   const allTopics = () =>
     toList(initialized).flatMap(({ topicId, partitions }) => {
@@ -127,6 +130,7 @@ async function describeOffsets(
     const code = denialCode(permissions, 'DESCRIBE', 'Topic', topic.topicName)
     return { ...topic, code, topicId: (code === 0 && image.topicIds.get(topic.topicName)) || ZERO_UUID }
   })
+
   const wanted = fromList(requested)
   const found = await positions(
     broker,

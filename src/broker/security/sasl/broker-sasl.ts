@@ -51,6 +51,7 @@ export async function openBrokerSasl(
   const interBroker = interBrokerOptions(config, listeners, world)
   const initialUsers = await initialUserRecords(config.statics, world.random)
   const signer = TokenSigner.of(config.statics)
+
   const mechanisms = new Map<string, Map<string, Mechanism>>()
   const close = (): void => {
     for (const byName of mechanisms.values()) for (const mechanism of byName.values()) mechanism.close?.()
@@ -66,6 +67,7 @@ export async function openBrokerSasl(
     close()
     throw error
   }
+
   return {
     interBroker,
     initialUsers,

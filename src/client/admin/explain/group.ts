@@ -85,6 +85,7 @@ async function explainShareGroup(cluster: Cluster, group: GroupDetails): Promise
 export async function explainGroup(cluster: Cluster, groupId: string): Promise<GroupExplanation> {
   const group = (await describeGroups(cluster, [groupId]))[0] as GroupDetails
   if (group.type === 'share') return explainShareGroup(cluster, group)
+
   const offsets = await listGroupOffsets(cluster, groupId)
   const assigned = group.members.flatMap((member) => member.assignment.map((id) => ({ ...id, member })))
   const named = new Map([...offsets, ...assigned].map((id) => [partitionName(id), id]))
@@ -92,6 +93,7 @@ export async function explainGroup(cluster: Cluster, groupId: string): Promise<G
   const { topics } = await cluster.retrying(() => cluster.refresh(null))
   const visible = new Set(topics.map(({ name }) => name))
   const partitions = [...named.values()].filter(({ topic }) => visible.has(topic)).sort(byTopicAndPartition)
+
   const brokers = await confirmedFacts(cluster, groupId, partitions)
   const history = historyOf(brokers, group)
   const nowMs = Number(brokers.responses[0]?.nowMs ?? 0n)
@@ -104,6 +106,7 @@ export async function explainGroup(cluster: Cluster, groupId: string): Promise<G
     owners: new Map(assigned.map((id) => [partitionName(id), id.member])),
     recentCommits: new Map(commits.map((id) => [partitionName(id), Number(id.recentRecords)])),
   }
+
   const lag = offsets.reduce(
     (sum, id) =>
       sum + Math.max(0, Number(brokers.leaders.get(partitionName(id))?.highWatermark ?? 0n) - id.offset),

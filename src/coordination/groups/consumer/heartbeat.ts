@@ -85,16 +85,19 @@ function heartbeat(group: ConsumerGroup, command: Command, context: GroupsContex
   const before =
     request.memberEpoch === JOIN_EPOCH ? joiningMember(draft, command) : knownMember(group, request)
   if (isProblem(before)) return before
+
   const member = updateMember(draft, before, {
     metadata: reportedMetadata(before, command),
     owned: request.topicPartitions && fromList(request.topicPartitions),
     mayDescribe: command.mayDescribe,
   })
+
   renewSession(draft, member)
   if (member.revoking !== before.revoking) {
     if (member.state === 'unrevoked') draft.timers.push(rebalanceTimer(group.id, member))
     else cancelRebalanceTimer(draft, member.id)
   }
+
   const sendsAssignment = isFullRequest(request) || !isSameSet(before.assigned, member.assigned)
   return finish(
     draft,

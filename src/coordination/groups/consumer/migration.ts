@@ -56,11 +56,13 @@ export function upgrade(group: ClassicGroup, context: GroupsContext): GroupsDeci
     if (group.members.size > context.consumer.groupSizeMax)
       return refusal('the group size exceeds the consumer group maximum size')
   }
+
   const classic = draftOf(group, context)
   const draft = consumerDraft(newConsumerGroup(group.id), context)
   const epoch = Math.max(group.generation, draft.group.epoch)
   const ordered = [...group.members.values()]
   const members = ordered.map((member) => upgradedMember(group, member, context))
+
   for (const [index, converted] of members.entries()) {
     if (converted === null)
       return refusal(
@@ -84,6 +86,7 @@ export function upgrade(group: ClassicGroup, context: GroupsContext): GroupsDeci
     failParkedRequests(classic, ordered[index] as Member, errorCode.REBALANCE_IN_PROGRESS)
     draft.timers.push(sessionTimer(group.id, member, context))
   }
+
   // The classic assignment may be incomplete. Without a metadata hash, the next heartbeat computes a new one.
   write(draft, groupEpochRecord(group.id, epoch, 0n), assignmentEpochRecord(group.id, epoch, context.nowMs))
   const staleTimers = [

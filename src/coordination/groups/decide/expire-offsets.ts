@@ -23,6 +23,7 @@ type RetentionStart = (topic: string, committed: CommittedOffset) => number | nu
 export function decideExpireOffsets(state: GroupsState, context: GroupsContext): GroupsDecision {
   const records: GroupRecord[] = []
   const changes: GroupChange[] = []
+
   /** Returns whether the group has no offsets left. */
   const expire = (groupId: string, retentionStart: RetentionStart): boolean => {
     let kept = 0
@@ -36,6 +37,7 @@ export function decideExpireOffsets(state: GroupsState, context: GroupsContext):
     }
     return kept === 0 && !hasPendingOffsets(state, groupId)
   }
+
   for (const group of state.groups.values()) {
     if (
       expire(group.id, classicRetentionStart(group)) &&

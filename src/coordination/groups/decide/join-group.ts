@@ -195,12 +195,14 @@ function joinKnown(draft: GroupDraft, command: JoinGroupCommand): number {
   if (!supportsProtocols(draft.group, request.protocolType, request.protocols)) {
     return errorCode.INCONSISTENT_GROUP_PROTOCOL
   }
+
   if (draft.group.pendingMembers.has(request.memberId)) {
     // A pending id belongs to a dynamic member.
     if (request.groupInstanceId !== null) return errorCode.UNKNOWN_MEMBER_ID
     addMember(draft, command, request.memberId)
     return 0
   }
+
   const member = memberOf(draft.group, request.memberId, request.groupInstanceId)
   if (typeof member === 'number') return member
   const isUnchanged = hasSameProtocols(member, request.protocols)
@@ -219,6 +221,7 @@ function joinKnown(draft: GroupDraft, command: JoinGroupCommand): number {
     case 'Empty':
       return errorCode.UNKNOWN_MEMBER_ID
   }
+
   updateMember(draft, command, member)
   return 0
 }

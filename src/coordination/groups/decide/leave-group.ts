@@ -33,6 +33,7 @@ export function decideLeaveGroup(
     const body = { throttleTimeMs: 0, errorCode: errorCode.INVALID_GROUP_ID, members: [] }
     return replyOnly({ token, api: 'leave-group', body })
   }
+
   const leaving: readonly Leaving[] =
     apiVersion < ERRORS_BY_MEMBER ? [{ memberId: request.memberId, groupInstanceId: null }] : request.members
   const consumerGroup = state.consumerGroups.get(request.groupId)
@@ -46,11 +47,13 @@ export function decideLeaveGroup(
     const removal = removeMembers(consumerGroup, memberIds, context)
     return { ...removal, replies: [...removal.replies, { token, api: 'leave-group', body }] }
   }
+
   const group = state.groups.get(request.groupId)
   if (group === undefined) {
     const codes = leaving.map(() => errorCode.UNKNOWN_MEMBER_ID)
     return replyOnly({ token, api: 'leave-group', body: leaveGroupResponse(leaving, codes, apiVersion) })
   }
+
   const draft = draftOf(group, context)
   const codes = leaving.map((member) => leave(draft, member))
   if (draft.group.members.size < group.members.size) rebalanceAfterRemoval(draft)

@@ -119,6 +119,7 @@ function heartbeat(draft: ShareDraft, before: ShareMember, command: Command): Gr
     clientHost,
     topicNames,
   }
+
   const isChanged =
     !draft.group.members.has(member.id) || JSON.stringify(topicNames) !== JSON.stringify(before.topicNames)
   if (
@@ -128,6 +129,7 @@ function heartbeat(draft: ShareDraft, before: ShareMember, command: Command): Gr
     clientHost !== before.clientHost
   )
     write(draft, memberMetadataRecord(groupId, member))
+
   const subscribed = subscribedPartitionCounts(draft.group, topics)
   updateGroupEpoch(draft, subscribed, isChanged)
   updateTargetAssignment(draft)
@@ -137,9 +139,11 @@ function heartbeat(draft: ShareDraft, before: ShareMember, command: Command): Gr
     member = { ...member, epoch: assignmentEpoch, previousEpoch: member.epoch, assigned }
     write(draft, currentAssignmentRecord(groupId, member))
   }
+
   const shareStateChange = initializeNewPartitions(draft, subscribed)
   draft.timers.push({ ...resumeTimer(groupId), keepsExisting: true })
   draft.timers.push(sessionTimeout(groupId, member.id, share.sessionTimeoutMs(groupId)))
+
   const sendsAssignment = names !== null || !isSameSet(before.assigned, member.assigned)
   const body = {
     throttleTimeMs: 0,

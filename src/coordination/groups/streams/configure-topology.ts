@@ -66,11 +66,13 @@ export function configureTopology(
   )
   if (absent.length > 0)
     return notReady(statusCode.MISSING_SOURCE_TOPICS, `Source topics ${listed(absent)} are missing.`)
+
   const counts = repartitionCounts(subtopologies, existing)
   for (const subtopology of subtopologies) {
     const conflict = copartition(subtopology, counts, existing)
     if (conflict !== null) return misfit(conflict)
   }
+
   const taskCounts = new Map<string, number>()
   const internalTopics = new Map<string, InternalTopic>()
   const require = (topic: InternalTopic, count: number): void => {
@@ -83,10 +85,12 @@ export function configureTopology(
     for (const topic of subtopology.repartitionSourceTopics) require(topic, counts.get(topic.name) ?? 0)
     for (const topic of subtopology.stateChangelogTopics) require(topic, taskCount)
   }
+
   const total = [...taskCounts.values()].reduce((sum, count) => sum + count, 0)
   const { streamsTasksMax } = coordinationLimits
   if (total > streamsTasksMax)
     return misfit(`The topology has ${total} tasks, but at most ${streamsTasksMax} are supported.`)
+
   const topicsToCreate: InternalTopic[] = []
   for (const topic of internalTopics.values()) {
     const found = existing(topic.name)

@@ -119,6 +119,7 @@ function heartbeat(draft: StreamsDraft, command: Command): GroupsDecision | Prob
   const owned = activeTasks && standbyTasks && fromTaskLists({ activeTasks, standbyTasks })
   const before = findMember(draft, request, owned)
   if (isProblem(before)) return before
+
   if (topology !== null && draft.group.topology === noTopology)
     write(draft, { type: 'StreamsGroupTopology', key: { groupId }, value: topology })
   else if (topology !== null && !isSameTopology(topology, draft.group.topology))
@@ -126,6 +127,7 @@ function heartbeat(draft: StreamsDraft, command: Command): GroupsDecision | Prob
   const configured = configureTopology(draft.group.topology, topics)
   const invalid = owned === null || configured.status !== null ? null : unknownTask(owned, configured, before)
   if (invalid !== null) return invalidRequest(invalid)
+
   // This timestamp starts the initial rebalance delay.
   if (draft.group.members.size === 0)
     write(draft, assignmentEpochRecord(groupId, draft.group.assignmentEpoch, nowMs))
@@ -133,9 +135,11 @@ function heartbeat(draft: StreamsDraft, command: Command): GroupsDecision | Prob
   const isChanged = !draft.group.members.has(memberId) || !hasMetadata(before, metadata)
   if (isChanged)
     write(draft, { type: 'StreamsGroupMemberMetadata', key: { groupId, memberId }, value: metadata })
+
   updateGroupEpoch(draft, configured, isChanged)
   const isDelayed = isAssignmentDelayed(draft)
   if (!isDelayed) updateTargetTasks(draft, configured)
+
   const updated = { ...before, ...metadata }
   const member = reconcileTasks(draft.group, updated, owned)
   if (member !== updated) write(draft, currentTasksRecord(groupId, member))
@@ -144,6 +148,7 @@ function heartbeat(draft: StreamsDraft, command: Command): GroupsDecision | Prob
     if (member.state === 'unrevoked') draft.timers.push(rebalanceTimer(groupId, member))
     else cancelRebalanceTimer(draft, memberId)
   }
+
   const isJoin = request.memberEpoch === JOIN_EPOCH
   // A member that reports other tasks may have missed a response.
   const sendsTasks =

@@ -26,11 +26,13 @@ export function reconcileTasks(
   const mayOwnAny = (tasks: Tasks): boolean =>
     !isEmpty(tasks) && (owned === null || roles.some((role) => overlaps(tasks[role], owned[role])))
   if (isReconciled(group, member) || mayOwnAny(member.revoking)) return member
+
   const target = group.targets.get(member.id) ?? noTasks
   const kept = byRole((role) => filter(member.assigned[role], (task) => contains(target[role], task)))
   const lost = byRole((role) => filter(member.assigned[role], (task) => !contains(target[role], task)))
   if (mayOwnAny(lost))
     return { ...member, previousEpoch: member.epoch, state: 'unrevoked', assigned: kept, revoking: lost }
+
   const members = [...group.members.values()]
   const isFree = (task: Task, role: Role): boolean =>
     members.every((other) =>
@@ -42,9 +44,11 @@ export function reconcileTasks(
     filter(target[role], (task) => !contains(kept[role], task) && isFree(task, role)),
   )
   const assigned = byRole((role) => union(kept[role], gained[role]))
+
   const state = roles.every((role) => isSubset(target[role], assigned[role])) ? 'stable' : 'unreleased'
   const epoch = group.assignmentEpoch
   if (state === member.state && epoch === member.epoch && isEmpty(gained) && isEmpty(lost)) return member
+
   const assignmentEpochs = new Map(member.assignmentEpochs)
   for (const task of eachPartition(gained.active)) assignmentEpochs.set(partitionKey(task), epoch)
   return {

@@ -66,6 +66,7 @@ function alterPartition(
   if (topic === undefined) return errorResponse(requested, errorCode.UNKNOWN_TOPIC_ID)
   const partition = topic.partitions.get(requested.partitionIndex)
   if (partition === undefined) return errorResponse(requested, errorCode.UNKNOWN_TOPIC_OR_PARTITION)
+
   const code = validationError(image, requesterId, partition, requested)
   // After this error the leader stops waiting for the rejected replicas. A duplicate of the request may still
   // be in flight, and must not add them to the ISR once they are unfenced. Bumping the partition epoch makes
@@ -76,6 +77,7 @@ function alterPartition(
       value: unchangedPartition(topicId, requested.partitionIndex),
     })
   if (code !== 0) return errorResponse(requested, code)
+
   const rules = topicElection(image, context, topic.name)
   const lost = context.lostBy?.(requested) ?? []
   const record = changePartition(
@@ -93,6 +95,7 @@ function alterPartition(
   const changed =
     record === null ? partition : partitionAfter(image, record, topicId, requested.partitionIndex)
   if (record !== null) records.push(record)
+
   // The change is committed, but it ended the requester's leader epoch. The broker learns the new state from
   // the metadata log.
   if (changed.leader !== partition.leader) return errorResponse(requested, errorCode.NEW_LEADER_ELECTED)

@@ -38,6 +38,7 @@ export function decideDeleteTopics(
   const counts = new Map<string, number>()
   for (const topic of requested) counts.set(keyOf(topic), (counts.get(keyOf(topic)) ?? 0) + 1)
   const enabled = booleanValue(brokerConfig(image, context, 'delete.topic.enable'))
+
   const records: MetadataRecord[] = []
   const responses: TopicResponse[] = []
   const deleted = new Set<string>()

@@ -114,10 +114,12 @@ function updateProblem(
     return `${invalid} Local controller ${context.nodeId} does not support this feature.`
   if (maxVersionLevel > supported.max || maxVersionLevel < supported.min)
     return `${invalid} Local controller ${context.nodeId} only supports versions ${supported.min}-${supported.max}`
+
   const level = levelOf(image, feature, context)
   const unsupported = nodeProblem(image, { name: feature, level: maxVersionLevel }, level, context)
   if (unsupported !== null) return `${invalid} ${unsupported}`
   if (maxVersionLevel === level) return null
+
   const isDowngrade = maxVersionLevel < level
   if (feature === KRAFT_VERSION) {
     return isDowngrade
@@ -129,6 +131,7 @@ function updateProblem(
       ? null
       : `${invalid} Can't downgrade to a version higher than the current one, ${level}.`
   }
+
   const allowsDowngrade = allowDowngrade || upgradeType === SAFE_DOWNGRADE || upgradeType === UNSAFE_DOWNGRADE
   if (!allowsDowngrade)
     return `${invalid} Can't downgrade the version of this feature without setting the upgrade type to either safe or unsafe downgrade.`

@@ -188,10 +188,12 @@ function electLeader(draft: Draft, facts: ChangeFacts): Draft {
     return { ...draft, leader: preferred }
   }
   if (draft.leader !== NO_LEADER && mayLead(draft.leader)) return draft
+
   const inSync = facts.chooseLeader?.(draft.replicas.filter(mayLead)) ?? draft.replicas.find(mayLead)
   if (inSync !== undefined) return { ...draft, leader: inSync }
   // A broker in controlled shutdown keeps a leadership that no other replica can take, until it is fenced.
   if (draft.isr.includes(draft.leader) && facts.isStopping?.(draft.leader) === true) return draft
+
   const eligible = draft.eligible.find((id) => facts.isActive(id))
   if (eligible !== undefined) {
     return {
@@ -201,6 +203,7 @@ function electLeader(draft: Draft, facts: ChangeFacts): Draft {
       eligible: draft.eligible.filter((id) => id !== eligible),
     }
   }
+
   const fallback =
     facts.election === 'unclean'
       ? draft.replicas.find((id) => facts.isActive(id))

@@ -75,6 +75,7 @@ export async function listenWithTls(
     if (admitted === null || socket.destroyed) socket.destroy()
     else serve(admitted)
   }
+
   const addresses = host === '' ? [{ address: '' }] : await lookup(host, { all: true })
   const servers: Server[] = []
   let boundPort = port
@@ -89,6 +90,7 @@ export async function listenWithTls(
       failure = error
     }
   }
+
   if (servers.length === 0) throw failure
   return {
     port: boundPort,

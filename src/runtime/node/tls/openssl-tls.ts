@@ -13,6 +13,7 @@ const readBuffer = Buffer.allocUnsafeSlow(64 * 1024)
 function streamOf(connection: Connection): Duplex {
   const socket = socketOf(connection)
   if (socket !== null) return socket
+
   const stream = new Duplex({
     read: () => connection.resume(),
     write: (chunk: Buffer, _encoding, done) => connection.write([chunk], () => done()),
@@ -25,6 +26,7 @@ function streamOf(connection: Connection): Duplex {
       done(error)
     },
   })
+
   let isClosed = false
   connection.start({
     nextBuffer: () => readBuffer,

@@ -145,6 +145,7 @@ export async function createHttpServer(
   const app = createApp(context, listener, options)
   const guard = new BrowserGuard(config, listener)
   const authenticator = await openAuthenticator(context)
+
   handleErrors(app, log, options)
   guardRequests(app, guard, authenticator, [
     ...HEALTH_PATHS,
@@ -152,6 +153,7 @@ export async function createHttpServer(
   ])
   const http2 = options.servesHttp2 ? serveHttp2(app, listener.tls !== null) : null
   const metrics = addOperationsRoutes(app, options.title)
+
   const { host, tls } = listener
   const advertisedHost = config.text('host.name') || (['0.0.0.0', '::'].includes(host) ? hostname() : host)
   const isAuthenticated =

@@ -99,6 +99,7 @@ async function prepare<Config>(
       void (message === null ? warnings.delete(subject) : warnings.set(subject, message)),
     watch: (_, work) => work,
   })
+
   const instance = await connector.start?.(
     parseConfig(connector.config, properties),
     Object.assign(contextOf(properties), {
@@ -108,6 +109,7 @@ async function prepare<Config>(
   )
   const taskConfigs = (await instance?.taskConfigs(options.maxTasks ?? 1)) ?? [{}]
   const merged = { ...properties, ...taskConfigs[options.taskId ?? 0] }
+
   const lifecycle = (task: { stop?(): unknown }): Harness => {
     let stopped: Promise<void> | undefined
     const stop = (): Promise<void> =>
@@ -137,6 +139,7 @@ export async function testSource<Config>(
     config,
     Object.assign(context, { isExactlyOnce: false, halt, resume() {} }),
   )
+
   let nextOffset = 0
   const poll = async (): Promise<readonly SourceRecord[]> => {
     const records = await task.poll()
@@ -155,6 +158,7 @@ export async function testSource<Config>(
     await task.onOffsetsCommitted?.()
     return records
   }
+
   const take = async (count: number): Promise<SourceRecord[]> => {
     let records: SourceRecord[] = []
     while (records.length < count && !context.signal.aborted) records = records.concat(await poll())

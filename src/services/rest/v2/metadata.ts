@@ -34,6 +34,7 @@ export function addMetadataRoutes(routes: Routes<Call>): void {
     { id: 'ping', summary: 'Check that the proxy responds', response: s.object({}) },
     () => ({}),
   )
+
   routes.add(
     'GET /brokers',
     { id: 'listBrokerIds', summary: 'List brokers', response: s.object({ brokers: s.array(s.integer) }) },
@@ -43,11 +44,13 @@ export function addMetadataRoutes(routes: Routes<Call>): void {
         .map(({ id }) => id),
     }),
   )
+
   routes.add(
     'GET /topics',
     { id: 'listTopicNames', summary: 'List topics', response: s.array(s.string) },
     ({ admin }) => admin.listTopics(),
   )
+
   routes.add(
     'GET /topics/:topic',
     { id: 'describeTopic', summary: 'Describe a topic', response: topic },
@@ -58,16 +61,19 @@ export function addMetadataRoutes(routes: Routes<Call>): void {
       return { name, configs: Object.fromEntries(configs), partitions: partitions.map(partitionBody) }
     },
   )
+
   routes.add(
     'GET /topics/:topic/partitions',
     { id: 'describePartitions', summary: 'List partitions', response: s.array(partition) },
     async (call) => (await fetchTopic(call)).partitions.map(partitionBody),
   )
+
   routes.add(
     'GET /topics/:topic/partitions/:partition',
     { id: 'describePartition', summary: 'Describe a partition', ...ofPartition, response: partition },
     async (call) => partitionBody(await fetchPartition(call)),
   )
+
   routes.add(
     'GET /topics/:topic/partitions/:partition/offsets',
     {

@@ -15,6 +15,7 @@ export function monotonicHighWatermark(history: History): string[] {
   const { sends, reads, startReads, endReads, lostPositions, healedMs } = history
   const committed = committedByPartition(sends, reads)
   const reported = new Map<string, { endOffset: number; endedMs: number }[]>()
+
   const behind = endReads.flatMap(({ topic, partition, endOffset, invokedMs, endedMs }) => {
     const key = `${topic}-${partition}`
     const earlier = reported.get(key) ?? []
@@ -28,12 +29,14 @@ export function monotonicHighWatermark(history: History): string[] {
       ? [`${key} had high watermark ${endOffset} at ${endedMs} ms after it had reached ${least}`]
       : []
   })
+
   const beyond = reads
     .filter(({ offset, highWatermark }) => offset >= highWatermark)
     .map(
       ({ topic, partition, offset, highWatermark }) =>
         `${topic}-${partition}@${offset} was read beyond the high watermark ${highWatermark}`,
     )
+
   // Only committed records are deleted, so the log start offset cannot pass the high watermark.
   const crossed = startReads.flatMap(({ topic, partition, startOffset, endedMs }) => {
     const end = endReads.find(
@@ -50,6 +53,7 @@ export function monotonicHighWatermark(history: History): string[] {
           `${place} had log start offset ${startOffset} at ${endedMs} ms and high watermark ${end.endOffset} at ${end.endedMs} ms`,
         ]
   })
+
   return [
     ...behind,
     ...crossed,

@@ -20,9 +20,11 @@ export function noCommittedTruncation(history: History): string[] {
   )
   const epochs = Map.groupBy(history.stoppedReplicas, keyOf)
   const released = firstReleases(history.metadataStates)
+
   /** The committed end offset that each disk has held. */
   const kept = new Map<string, number>()
   const purged = new Map<string, number>()
+
   for (const { atMs, replicas } of history.observations) {
     for (const replica of replicas)
       if (replica.purgedOffset !== undefined)

@@ -64,6 +64,7 @@ export function useScan(input: ScanInput): Scan {
   const writes = writeCount.useValue()
   // The effect must depend on the input's content, not on its identity.
   const key = JSON.stringify([input, input.from === 'live' ? 0 : writes])
+
   const run = useCallback(
     async (earlier: readonly RecordPreview[] = [], cursor?: readonly RecordPosition[]) => {
       running.current?.abort()
@@ -81,10 +82,12 @@ export function useScan(input: ScanInput): Scan {
     },
     [key],
   )
+
   useEffect(() => {
     void run()
     return () => running.current?.abort()
   }, [run])
+
   return {
     ...state,
     restart: () => void run(),
