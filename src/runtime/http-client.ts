@@ -11,11 +11,13 @@ export interface ServerAddress {
 
 interface HttpMessage {
   readonly url: string
-  readonly method: 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
+  readonly method: 'GET' | 'HEAD' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
   readonly headers: Readonly<Record<string, string>>
   readonly body?: string | Uint8Array | undefined
   /** For an https URL. Requests with the same object share connections. */
   readonly tls?: TlsClientOptions | undefined
+  /** Ends an exchange in which no byte has moved for this long, however long it may take in all. */
+  readonly silenceMs?: number | undefined
 }
 
 export interface HttpRequest extends HttpMessage {

@@ -41,8 +41,15 @@ export const bugs = [
   {
     name: 'the S3 sink uploads a segment whose decision is not committed',
     file: `${SOURCE}/connectors/s3/partition-writer.ts`,
-    from: 'offset, metadata }]))) return',
-    to: 'offset, metadata }]))) await null',
+    from: 'context.commit([{ ...this.#partition, offset, metadata }])',
+    to: 'context.commit([{ ...this.#partition, offset, metadata }]).then(() => true)',
+    tests: [`${TESTS}/connectors/s3.test.ts`],
+  },
+  {
+    name: 'the S3 sink takes the name of an existing object',
+    file: `${SOURCE}/connectors/s3/partition-writer.ts`,
+    from: 'if (exists) return object',
+    to: '',
     tests: [`${TESTS}/connectors/s3.test.ts`],
   },
   {

@@ -1,11 +1,14 @@
 /** The S3 sink against a real store, and against the fake that the quick tests use. `test/interop/s3-files.ts` has other tools read its Avro and Parquet files. */
+
 import { randomBytes } from 'node:crypto'
 import { gunzipSync } from 'node:zlib'
 import avsc from 'avsc'
 import { parquetReadObjects } from 'hyparquet'
-import { expect, it, onTestFinished, vi } from 'vitest'
+import { expect, it } from 'vitest'
+import { nodeHttpClient } from '../../../src/runtime/node/http/client.ts'
 import { schemas, testSink } from '../../../src/services/connect/api/index.ts'
 import { s3Sink } from '../../../src/services/connect/connectors/s3/connector.ts'
+import { TestClock } from '../../services/connect/test-clock.ts'
 import { struct } from '../../services/connect/values.ts'
 
 export const JSON_FORMAT = { 'format.class': 'io.confluent.connect.s3.format.json.JsonFormat' }
@@ -46,27 +49,74 @@ export function s3Cases(server) {
     expect(writer.errors.map(({ record }) => record.offset)).toEqual([0])
   })
 
-  it('flushes a quiet topic, and after a crash rewrites the same object although the hour has changed', async () => {
-    const configs = { 'flush.size': '100', 'partitioner.class': 'HourlyPartitioner', timezone: 'Asia/Tokyo' }
-    // The store refuses a signature that is 15 minutes off, so only `Date.now` is moved.
-    const clock = vi.spyOn(Date, 'now').mockReturnValue(Date.parse('2024-12-31T14:59:58Z'))
-    onTestFinished(() => clock.mockRestore())
-    await using crashed = await sink({ ...configs, 'rotate.schedule.interval.ms': '1000' })
-    await crashed.put(numbered('hours', 0, 3))
-    clock.mockReturnValue(Date.parse('2024-12-31T14:59:59Z'))
+  it('flushes a quiet topic, and after a crash rewrites the same object although the minute has changed', async () => {
+    const configs = {
+      'flush.size': '100',
+      'partitioner.class': 'TimeBasedPartitioner',
+      'partition.duration.ms': '60000',
+      'path.format': 'mm',
+    }
+    // The store refuses a signature that is 15 minutes off.
+    const clock = new TestClock()
+    clock.epochMs = Math.ceil(Date.now() / 60_000) * 60_000 - 2_000
+    const minute = () => new Date(clock.wallMs()).toISOString().slice(14, 16)
+    const before = minute()
+    await using crashed = await sink({ ...configs, 'rotate.schedule.interval.ms': '1000' }, { clock })
+    await crashed.put(numbered('minutes', 0, 3))
+    clock.nowMs = 1_000
     await crashed.put([])
-    clock.mockReturnValue(Date.parse('2024-12-31T15:00:01Z'))
-    await using restarted = await sink(configs, { committed: crashed.committed })
-    await restarted.put(numbered('hours', 0, 2))
+    clock.nowMs = 3_000
+    const after = minute()
+    await using restarted = await sink(configs, { clock, committed: crashed.committed })
+    await restarted.put(numbered('minutes', 0, 2))
     expect(await restarted.commit()).toEqual([])
-    await restarted.put(numbered('hours', 2, 5))
-    clock.mockReturnValue(Date.parse('2024-12-31T15:10:01Z'))
+    await restarted.put(numbered('minutes', 2, 5))
+    clock.nowMs = 62_000
     await restarted.put([])
-    expect(await contents('hours')).toEqual({
-      'year=2024/month=12/day=31/hour=23/hours+0+0000000000.json': [0, 1, 2],
-      'year=2025/month=01/day=01/hour=00/hours+0+0000000003.json': [3, 4],
+    expect(await contents('minutes')).toEqual({
+      [`${before}/minutes+0+0000000000.json`]: [0, 1, 2],
+      [`${after}/minutes+0+0000000003.json`]: [3, 4],
     })
   })
+
+  it.each([
+    ['readable', 10],
+    ['write-only', 10],
+    ['write-only', 3_000_000],
+  ])(
+    'keeps the archive of a recreated topic in a %s bucket, with records of %i bytes',
+    async (rights, size) => {
+      const topic = `${rights}-${size}`
+      const direct = server().http ?? nodeHttpClient
+      const request = (message) =>
+        message.method === 'HEAD' && rights === 'write-only'
+          ? Promise.resolve({ status: 403, headers: {}, body: '' })
+          : direct.request(message)
+      const records = (start, end) =>
+        range(start, end).map((n) => ({ topic, offset: n - start, value: { n, pad: 'x'.repeat(size) } }))
+      const archive = {
+        [`partition=0/${topic}+0+0000000000.json`]: [0, 1],
+        [`partition=0/${topic}+0+0000000002.json`]: [2],
+      }
+
+      await using writer = await sink({ 'flush.size': '2' }, { http: { request } })
+      await writer.put(records(0, 3))
+      await writer.deleteTopic(topic)
+      await writer.put(records(10, 14))
+      await using restarted = await sink(
+        { 'flush.size': '2' },
+        { http: { request }, committed: writer.committed },
+      )
+      await restarted.put(records(10, 14))
+
+      expect(await contents(topic)).toEqual(archive)
+      for (const { halts, warnings } of [writer, restarted]) {
+        expect(halts).toMatchObject([{ record: { original: { offset: 0 } } }])
+        expect(halts[0].error.message).toContain(`${topic}+0+0000000000.json exists`)
+        expect(warnings.size).toBe(rights === 'readable' ? 0 : 1)
+      }
+    },
+  )
 
   it('spools 200 open objects to disk, and keeps a field from choosing its directory', async () => {
     const configs = {
@@ -121,16 +171,15 @@ export function s3Cases(server) {
     expect(writer.errors.map(({ record }) => record.offset)).toEqual([1])
   })
 
-  it('fails on wrong keys', async () => {
+  it('halts on wrong keys', async () => {
     for (const [configs, code] of [
       [{ 'aws.secret.access.key': 'wrong' }, 'SignatureDoesNotMatch'],
       [{ 'aws.access.key.id': 'unknown' }, 'InvalidAccessKeyId'],
     ]) {
       await using writer = await sink({ 'flush.size': '1', ...configs })
-      await expect(writer.put(numbered('denied', 0, 1))).rejects.toMatchObject({
-        name: 'Error',
-        message: expect.stringContaining(code),
-      })
+      await writer.put(numbered('denied', 0, 1))
+      expect(writer.halts).toMatchObject([{ error: { blame: 'setup', code } }])
+      expect(await writer.commit()).toEqual([])
     }
   })
 }

@@ -29,12 +29,13 @@ export function openExchange(
   request: StreamRequest,
   agent = agentOf(request),
 ): Promise<HttpResponse<IncomingMessage>> {
-  const { url, method, body, signal, target } = request
+  const { url, method, body, signal, target, silenceMs } = request
   const length = body === undefined ? {} : { 'content-length': Buffer.byteLength(body) }
   const options = {
     method,
     headers: { 'user-agent': 'sluice', ...length, ...request.headers },
     ...(target !== undefined && { path: target }),
+    ...(silenceMs !== undefined && { timeout: silenceMs }),
     signal,
     agent,
     // Explicit, so that NODE_TLS_REJECT_UNAUTHORIZED cannot disable it.
@@ -48,9 +49,13 @@ export function openExchange(
     }
 
     const send = /^https:/i.test(url) ? httpsRequest : httpRequest
-    send(url, options, (response) =>
+    const outgoing = send(url, options, (response) =>
       resolve({ status: response.statusCode ?? 0, headers: response.headers, body: response }),
     )
+    // The global agent has a timeout of its own, which is meant for idle connections.
+    if (silenceMs !== undefined)
+      outgoing.on('timeout', () => outgoing.destroy(new Error(`the server was silent for ${silenceMs} ms`)))
+    outgoing
       .on('socket', (socket) => (socket.connecting ? socket.once('connect', onConnected) : onConnected()))
       .on('error', (cause: NodeJS.ErrnoException) => {
         // The error for a name with several addresses has only a code.

@@ -68,6 +68,10 @@ export interface SinkHarness extends Harness {
   /** Returns the offsets that the worker would commit. */
   commit(isClosing?: boolean): Promise<readonly PartitionOffset[]>
   close(partitions: readonly TopicPartition[]): Promise<void>
+  /** Closes the topic's partitions as after its deletion, and forgets their offsets. */
+  deleteTopic(name: string): Promise<void>
+  /** By `TOPIC-PARTITION`. Their records are still delivered. */
+  readonly paused: ReadonlySet<string>
 }
 
 /** Starts the connector, and returns what its task needs. */
@@ -172,6 +176,7 @@ class SinkEffects {
   readonly errors: SinkHarness['errors'][number][] = []
   readonly halts: SinkHarness['halts'][number][] = []
   readonly seeks: PartitionOffset[] = []
+  readonly paused = new Set<string>()
   readonly positions = new Map<string, PartitionOffset>()
 
   /** The offset before which a partition has halted. */
@@ -204,8 +209,12 @@ class SinkEffects {
         this.seeks.push(position)
         this.positions.set(partitionName(position), position)
       },
-      pause() {},
-      resume() {},
+      pause: (partitions) => {
+        for (const partition of partitions) this.paused.add(partitionName(partition))
+      },
+      resume: (partitions) => {
+        for (const partition of partitions) this.paused.delete(partitionName(partition))
+      },
       requestCommit() {},
       async commit(offsets) {
         for (const offset of offsets) committed.set(partitionName(offset), offset)
@@ -228,19 +237,24 @@ export async function testSink<Config>(
     readOffsets: async (partitions) => partitions.map(() => null),
   })
   const effects = new SinkEffects()
-  const { errors, halts, seeks, positions } = effects
+  const { errors, halts, seeks, paused, positions } = effects
   const task = await connector.startTask(
     config,
     Object.assign(context, effects.contextOf(toleratesErrors, committed)),
   )
   const capped = (offsets: Iterable<PartitionOffset>): PartitionOffset[] =>
     [...offsets].map((one) => ({ ...one, offset: Math.min(one.offset, effects.limitOf(one)) }))
+  const close = async (partitions: readonly TopicPartition[]): Promise<void> => {
+    for (const partition of partitions) positions.delete(partitionName(partition))
+    await task.close?.(partitions)
+  }
 
   return {
     ...lifecycle(task),
     errors,
     halts,
     seeks,
+    paused,
     committed,
     async put(inputs) {
       const records: SinkRecord[] = []
@@ -270,9 +284,12 @@ export async function testSink<Config>(
       await task.flush?.()
       return capped(positions.values())
     },
-    async close(partitions) {
-      for (const partition of partitions) positions.delete(partitionName(partition))
-      await task.close?.(partitions)
+    close,
+    async deleteTopic(name) {
+      const partitions = [...positions.values()].filter(({ topic }) => topic === name)
+      await task.onTopicDeleted?.(partitions)
+      for (const partition of partitions) committed.delete(partitionName(partition))
+      await close(partitions)
     },
   }
 }

@@ -17,7 +17,7 @@ class FakeServer {
         status = 200,
         body = '',
         headers = {},
-      } = this.intercept(request) ?? (await this.respond(request))
+      } = await (this.intercept(request) ?? this.respond(request))
       return { status, headers, body: typeof body === 'string' ? body : JSON.stringify(body) }
     },
   }
@@ -122,6 +122,8 @@ export class FakeS3 extends FakeServer {
   objects = new Map()
   /** The parts of the uploads that are neither complete nor aborted. */
   uploads = new Map()
+  /** Some stores ignore If-None-Match. */
+  honorsConditions = true
 
   list = async (prefix) => [...this.objects.keys()].filter((key) => key.startsWith(prefix)).sort()
   read = async (key) => this.objects.get(key)
@@ -134,9 +136,16 @@ export class FakeS3 extends FakeServer {
     const hash = createHash('sha256').update(body).digest('hex')
     if (hash !== headers['x-amz-content-sha256']) return s3Error(400, 'XAmzContentSHA256Mismatch')
 
+    const md5 = createHash('md5').update(body).digest('base64')
+    if (method === 'PUT' && md5 !== headers['content-md5']) return s3Error(400, 'InvalidDigest')
+
     const { pathname, searchParams } = new URL(url)
     const key = decodeURIComponent(pathname.replace('/lake/', ''))
     const id = searchParams.get('uploadId')
+    if (method === 'GET') return { body: '<ListBucketResult xmlns="s3"><Name>lake</Name></ListBucketResult>' }
+    if (method === 'HEAD') return this.objects.has(key) ? { headers: { etag: '"1"' } } : { status: 404 }
+    if (headers['if-none-match'] === '*' && this.honorsConditions && this.objects.has(key))
+      return s3Error(412, 'PreconditionFailed')
     if (searchParams.has('uploads')) {
       this.uploads.set(`${key}+id`, new Map())
       return { body: `<UploadId>${key}+id</UploadId>` }
@@ -150,7 +159,8 @@ export class FakeS3 extends FakeServer {
       if (parts.slice(0, -1).some(({ length }) => length < 5 * 2 ** 20)) return s3Error(400, 'EntityTooSmall')
       this.objects.set(key, Buffer.concat(parts))
     }
-    if (method !== 'PUT') this.uploads.delete(id)
-    return { headers: { etag: `"${hash}"` } }
+    if (method === 'PUT') return { headers: { etag: `"${hash}"` } }
+    this.uploads.delete(id)
+    return { body: '<CompleteMultipartUploadResult><ETag>1</ETag></CompleteMultipartUploadResult>' }
   }
 }

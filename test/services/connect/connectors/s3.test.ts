@@ -1,20 +1,10 @@
 /** The S3 sink on a store in memory. */
 
-import { randomBytes } from 'node:crypto'
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import avsc from 'avsc'
-import { parquetMetadata, parquetReadObjects } from 'hyparquet'
-import { uncompressSync } from 'snappy'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
-import {
-  Decimal,
-  parseConfig,
-  schemas,
-  Timestamp,
-  testSink,
-} from '../../../../src/services/connect/api/index.ts'
+import { parseConfig, schemas, Timestamp } from '../../../../src/services/connect/api/index.ts'
 import { s3Sink } from '../../../../src/services/connect/connectors/s3/connector.ts'
 import { Segment } from '../../../../src/services/connect/connectors/s3/segment.ts'
 import { Spool } from '../../../../src/services/connect/connectors/s3/spool.ts'
@@ -22,37 +12,7 @@ import { range, readObjects, s3Cases } from '../../../integration/connectors/s3-
 import { TestClock } from '../test-clock.ts'
 import { struct } from '../values.ts'
 import { FakeS3, s3Error } from './fake-servers.ts'
-
-const MIB = 2 ** 20
-const at = (offset, more = {}) => ({ topic: 't', offset, value: { n: offset }, ...more })
-const BASE = { 'format.class': 'JsonFormat', 'flush.size': '100', 'filename.offset.zero.pad.width': '0' }
-
-async function start(configs = {}, { store = new FakeS3(), clock = new TestClock(), ...options } = {}) {
-  // The harness passes the task's context to the connector, where a test can make its commits fail.
-  let context = null
-  const connector = { ...s3Sink, startTask: (config, own) => s3Sink.startTask(config, (context = own)) }
-  const sink = await testSink(
-    connector,
-    { ...store.config, ...BASE, ...configs },
-    { http: store.http, clock, ...options },
-  )
-  onTestFinished(sink.stop)
-  return {
-    ...sink,
-    store,
-    clock,
-    context,
-    put: (...records) => sink.put(records),
-    /** The records of each object, in the order of the uploads. */
-    segments: () =>
-      [...store.objects.values()].map((bytes) =>
-        String(bytes)
-          .match(/(?<="n":)\d+/g)
-          .join(''),
-      ),
-    committable: async () => (await sink.commit()).map(({ offset }) => offset),
-  }
-}
+import { at, BASE, MIB, start } from './s3-support.ts'
 
 describe('as against a real store', () => {
   const store = new FakeS3()
@@ -111,6 +71,22 @@ describe('rotation', () => {
     expect(commit.mock.calls[0][0][0].metadata).toContain('end=1000 ')
   })
 
+  it("uploads the largest partitions when a task's spool is full", async () => {
+    const sink = await start({ 'spool.size.bytes': '48' })
+    await sink.put(...[0, 0, 1, 1, 1, 2].map((partition, offset) => at(offset, { partition })))
+    expect(sink.segments()).toEqual([])
+    await sink.put(at(6, { partition: 2 }))
+    expect(sink.segments()).toEqual(['234'])
+  })
+
+  it('uploads early, and says so, if the disk is full', async () => {
+    using _full = vi.spyOn(Spool.prototype, 'append').mockRejectedValue(new Error('ENOSPC'))
+    const sink = await start({ 'format.class': 'ByteArrayFormat' })
+    await sink.put(at(0, { value: Buffer.alloc(8 * MIB) }))
+    expect([sink.store.objects.size, await sink.committable()]).toEqual([1, [1]])
+    expect(sink.warnings.get('spool')).toContain('TMPDIR cannot hold them: ENOSPC')
+  })
+
   it('moves the buffers to disk only above 8 MiB, and frees them when their partition is closed or uploaded', async () => {
     const spill = vi.spyOn(Segment.prototype, 'spill')
     const discard = vi.spyOn(Segment.prototype, 'discard')
@@ -159,6 +135,7 @@ describe('exactly once', () => {
 
     const decisions = []
     sink.store.intercept = () => void decisions.push(...sink.committed.values())
+    expect([...sink.paused]).toEqual(['t-0'])
     await sink.put()
     expect(decisions).toEqual([
       { topic: 't', partition: 0, offset: 4, metadata: `sluice-s3 end=7 clock=${sink.clock.wallMs()}` },
@@ -168,6 +145,7 @@ describe('exactly once', () => {
       [7],
       1,
     ])
+    expect([...sink.paused]).toEqual([])
   })
 
   it('ignores a batch that is delivered again, and uploads only the objects that are missing', async () => {
@@ -176,14 +154,12 @@ describe('exactly once', () => {
       'partitioner.class': 'FieldPartitioner',
       'partition.field.name': 'n',
     })
-    sink.store.intercept = () => (sink.store.requests.length === 2 ? s3Error(503, 'SlowDown') : undefined)
-    await expect(sink.put(at(0), at(1))).rejects.toMatchObject({ name: 'RetriableError' })
+    sink.store.intercept = () => (sink.store.objects.size === 1 ? s3Error(503, 'SlowDown') : undefined)
+    await expect(sink.putRetrying(at(0), at(1))).rejects.toMatchObject({ blame: 'transient' })
+    sink.store.intercept = () => undefined
+    sink.store.requests.length = 0
     await sink.put(at(0), at(1))
-    expect([sink.segments(), sink.store.requests.length, await sink.committable()]).toEqual([
-      ['0', '1'],
-      3,
-      [2],
-    ])
+    expect([sink.segments(), sink.methods(), await sink.committable()]).toEqual([['0', '1'], 'PUT', [2]])
   })
 
   const decided = (end) =>
@@ -213,6 +189,61 @@ describe('exactly once', () => {
     await skipping.put()
     expect([skipping.segments(), await skipping.committable()]).toEqual([['0'], [2]])
   })
+})
+
+describe('existing objects', () => {
+  it('stay on a store that ignores If-None-Match, and the other partitions continue', async () => {
+    const sink = await start({ 'flush.size': '1' })
+    sink.store.honorsConditions = false
+    await sink.put(at(0))
+    await sink.deleteTopic('t')
+    await sink.put(at(0, { value: { n: 5 } }), at(1), at(7, { partition: 1 }))
+    expect([sink.segments(), sink.halts.length]).toEqual([['0', '7'], 1])
+    expect(await sink.commit()).toEqual([{ topic: 't', partition: 1, offset: 8 }])
+  })
+
+  it('stay when the log is truncated, and so do the buffered records', async () => {
+    const sink = await start({ 'flush.size': '3' })
+    await sink.put(...range(0, 5).map((offset) => at(offset)))
+    await sink.put(...[4, 5, 6].map((offset) => at(offset, { value: { n: 9 } })))
+    expect([sink.segments(), sink.halts]).toEqual([['012', '34', '999'], []])
+    await sink.put(...[3, 4, 5].map((offset) => at(offset)))
+    expect([sink.segments(), sink.halts.length]).toEqual([['012', '34', '999'], 1])
+  })
+
+  it('stay if the topic is deleted during their replay', async () => {
+    const crashed = await start({ 'flush.size': '2' })
+    await crashed.put(at(0), at(1))
+    const sink = await start({}, { store: crashed.store, committed: crashed.committed })
+    await sink.put(at(0))
+    await sink.deleteTopic('t')
+    expect(sink.segments()).toEqual(['01'])
+  })
+
+  it("halt nothing if they are a new owner's", async () => {
+    const owner = await start({ 'flush.size': '1' })
+    await owner.put(at(0))
+    const former = await start({ 'flush.size': '1' }, { store: owner.store })
+    vi.spyOn(former.context, 'commit').mockResolvedValue(false)
+    await former.put(at(0))
+    expect(former.halts).toEqual([])
+  })
+
+  it('include no upload whose response was lost', async () => {
+    const sink = await start({ 'flush.size': '1' })
+    sink.store.intercept = (request) => {
+      if (sink.methods() !== 'HEAD PUT') return undefined
+      return sink.store.respond(request).then(() => expect.unreachable('reset'))
+    }
+    await sink.putRetrying(at(0))
+    expect([sink.methods(), sink.segments(), sink.halts]).toEqual(['HEAD PUT PUT', ['0'], []])
+  })
+})
+
+it('halts a partition at a bad record, and uploads the records before it', async () => {
+  const sink = await start()
+  await sink.put(at(0), at(1, { value: null }), at(2), at(3, { partition: 1 }))
+  expect([sink.segments(), await sink.committable()]).toEqual([['0'], [1, 3]])
 })
 
 describe('names', () => {
@@ -280,7 +311,7 @@ describe('names', () => {
       'a struct without fields',
     ],
   ])('with %j cannot be given to a record: $2', async (configs, record, message) => {
-    await expect((await start(configs)).put(at(0, record))).rejects.toMatchObject({
+    expect(await (await start(configs)).haltAt(at(0, record))).toMatchObject({
       name: 'DataError',
       message: expect.stringContaining(message),
     })
@@ -307,7 +338,7 @@ describe('uploads', () => {
       requests.filter(({ method }) => method === 'PUT').map(({ body }) => body.length),
       objects.size,
     ]).toEqual([parts, 1])
-    expect(requests[0].headers).toMatchObject({
+    expect(requests[1].headers).toMatchObject({
       'x-amz-server-side-encryption': 'aws:kms',
       'x-amz-server-side-encryption-aws-kms-key-id': 'k',
       'x-amz-acl': 'private',
@@ -318,27 +349,61 @@ describe('uploads', () => {
     const sink = await start(bytes)
     sink.store.intercept = ({ method, body }) =>
       method === 'POST' && body ? s3Error(200, 'InternalError') : undefined
-    await expect(sink.put(at(0, { value: Buffer.alloc(5 * MIB) }))).rejects.toMatchObject({
-      name: 'RetriableError',
+    await expect(sink.putRetrying(at(0, { value: Buffer.alloc(5 * MIB) }))).rejects.toMatchObject({
+      blame: 'transient',
     })
     await vi.waitFor(() => expect([sink.store.uploads.size, sink.store.objects.size]).toEqual([0, 0]))
   })
 
-  it.each([
-    [() => ({ status: 500 }), 'RetriableError', 'HTTP 500'],
-    [() => ({ status: 429 }), 'RetriableError', 'HTTP 429'],
-    [() => s3Error(400, 'RequestTimeout'), 'RetriableError', 'RequestTimeout No.'],
-    [() => ({ status: 300 }), 'Error', 'HTTP 300'],
-    [() => expect.unreachable('reset'), 'RetriableError', 'reset'],
-    [() => expect.unreachable('self-signed certificate'), 'Error', 'certificate'],
-  ])('fail with a $1 after $2', async (intercept, name, message) => {
-    const sink = await start({ 'flush.size': '1' }, { toleratesErrors: true })
-    sink.store.intercept = intercept
-    await expect(sink.put(at(0))).rejects.toMatchObject({ name, message: expect.stringContaining(message) })
+  it('repeat only the part that failed, and give a larger one more time', async () => {
+    const sink = await start(bytes)
+    const failures = [s3Error(503, 'SlowDown'), s3Error(400, 'BadDigest')]
+    sink.store.intercept = ({ url }) => (url.includes('partNumber=2') ? failures.pop() : undefined)
+    await sink.putRetrying(at(0, { value: Buffer.alloc(5 * MIB) }))
+    expect([sink.methods(), sink.clock.nowMs]).toEqual(['HEAD POST PUT PUT PUT PUT POST', 600])
+    expect(sink.store.requests.slice(2, 4)).toMatchObject([
+      { silenceMs: 30_000, timeoutMs: 223_840 },
+      { silenceMs: 30_000, timeoutMs: 60_001 },
+    ])
   })
+
+  it.each([
+    ['HTTP 500', 5, () => ({ status: 500 })],
+    ['HTTP 429', 5, () => ({ status: 429 })],
+    ['RequestTimeout No.', 5, () => s3Error(400, 'RequestTimeout')],
+    ['reset', 5, () => expect.unreachable('reset')],
+    ['NoSuchUpload', 1, () => s3Error(404, 'NoSuchUpload')],
+  ])('are left to the worker after %s, in %i attempts', async (message, attempts, respond) => {
+    const sink = await start({ 'flush.size': '1' }, { toleratesErrors: true })
+    sink.store.intercept = ({ method }) => (method === 'PUT' ? respond() : undefined)
+    await expect(sink.putRetrying(at(0))).rejects.toMatchObject({
+      blame: 'transient',
+      message: expect.stringContaining(message),
+    })
+    expect(sink.store.requests).toHaveLength(1 + attempts)
+  })
+
+  const PAGE = { body: '<html>Welcome</html>', headers: { etag: '"page"' } }
+  it.each([
+    ['HTTP 300', 1, () => ({ status: 300 })],
+    ['NotImplemented', 1, () => s3Error(501, 'NotImplemented')],
+    ['certificate', 1, () => expect.unreachable('self-signed certificate')],
+    ['not from S3', 1, () => ({})],
+    ...[1, 2, 3, 5].map((count) => ['not from S3', count, () => PAGE]),
+  ])(
+    'halt their partition, and blame no record, after %s for request %i',
+    async (message, count, respond) => {
+      const sink = await start(bytes, { toleratesErrors: true })
+      sink.store.intercept = () => (sink.store.requests.length === count ? respond() : undefined)
+      const error = await sink.haltAt(at(0, { value: Buffer.alloc(5 * MIB) }))
+      expect(error).toMatchObject({ blame: 'setup', message: expect.stringContaining(message) })
+      expect([sink.errors, await sink.committable()]).toEqual([[], []])
+    },
+  )
 
   const validate = (configs, request) =>
     s3Sink.validate(parseConfig(s3Sink.config, { ...new FakeS3().config, ...BASE, ...configs }), {
+      clock: new TestClock(),
       http: { request },
     })
 
@@ -353,6 +418,13 @@ describe('uploads', () => {
   ])('with %j go to %s, whose list need not be readable', async (configs, url) => {
     const request = vi.fn(async () => s3Error(403, 'AccessDenied'))
     expect([await validate(configs, request), request.mock.calls[0][0].url.split('?')[0]]).toEqual([{}, url])
+  })
+
+  it('need a store that responds like S3', async () => {
+    expect(await validate({}, new FakeS3().http.request)).toEqual({})
+    expect(await validate({}, async () => ({ status: 200, ...PAGE }))).toEqual({
+      's3.bucket.name': expect.stringContaining('not from S3'),
+    })
   })
 
   it("are signed with the worker's variables if the config has no keys, and need a bucket that exists", async () => {
@@ -371,103 +443,5 @@ describe('uploads', () => {
       authorization: expect.stringContaining('Credential=env/'),
       'x-amz-security-token': 'token',
     })
-  })
-})
-
-describe('formats', () => {
-  async function write(configs, valueSchema, ...values) {
-    const sink = await start({ 'flush.size': `${values.length}`, ...configs })
-    await sink.put(...values.map((value, offset) => at(offset, { value, valueSchema })))
-    return [...sink.store.objects][0]
-  }
-  const PARQUET = { 'format.class': 'ParquetFormat' }
-  const fileOf = (bytes) => new Uint8Array(bytes).buffer
-
-  it.each([
-    ['BASE64', '{"d":"Dw==","s":null}\n'],
-    ['NUMERIC', '{"d":1.5,"s":null}\n'],
-  ])('write JSON with %s decimals, and nulls in place of defaults', async (format, line) => {
-    const schema = struct({ d: schemas.decimal(1), s: schemas.string({ optional: true, defaultValue: 'x' }) })
-    expect(
-      String(
-        (await write({ 'json.decimal.format': format }, schema, { d: Decimal.from('1.5'), s: null }))[1],
-      ),
-    ).toBe(line)
-  })
-
-  it.each(['deflate', 'snappy'])('write Avro blocks with %s', async (codec) => {
-    const values = range(0, 64).map((n) => ({ n }))
-    const [, bytes] = await write(
-      { 'format.class': 'AvroFormat', 'avro.codec': codec },
-      struct({ n: schemas.int32() }),
-      ...values,
-    )
-    const codecs = {
-      ...avsc.streams.BlockDecoder.defaultCodecs(),
-      snappy: (block, done) => done(null, uncompressSync(block.subarray(0, -4))),
-    }
-    expect(await new avsc.streams.BlockDecoder({ codecs }).end(bytes).toArray()).toEqual(values)
-  })
-
-  it.each([
-    [schemas.int8(), -128, 'INT32 INT_8', -128],
-    [schemas.int64(), 2n ** 63n - 1n, 'INT64', 2n ** 63n - 1n],
-    [schemas.float32(), 0.5, 'FLOAT', 0.5],
-    [schemas.boolean(), true, 'BOOLEAN', true],
-    [schemas.bytes(), Buffer.from('a'), 'BYTE_ARRAY', 'a'],
-    [schemas.string({ optional: true }), null, 'BYTE_ARRAY UTF8', null],
-    [schemas.decimal(1, { precision: 2 }), Decimal.from('1.5'), 'INT32 DECIMAL 2 1', 1.5],
-    [schemas.decimal(-2, { precision: 1 }), Decimal.from('5e2'), 'INT32 DECIMAL 3 0', 500],
-    [schemas.decimal(1), Decimal.from('1.5'), 'FIXED_LEN_BYTE_ARRAY DECIMAL 38 1', 1.5],
-    [schemas.decimal(2, { precision: 9 }), Decimal.from('0.00'), 'INT32 DECIMAL 9 2', 0],
-    [schemas.decimal(2, { precision: 18 }), Decimal.from('0.00'), 'INT64 DECIMAL 18 2', 0],
-    [schemas.decimal(2, { precision: 76 }), Decimal.from('0.00'), 'FIXED_LEN_BYTE_ARRAY DECIMAL 76 2', 0],
-    [schemas.decimal(2, { precision: 77 }), Decimal.from('-1.5'), 'BYTE_ARRAY UTF8', '-1.50'],
-    [schemas.date(), new Timestamp(86_400_000_000_000n), 'INT32 DATE', new Date(86_400_000)],
-    [schemas.time(), new Timestamp(5_000_000n), 'INT32 TIME_MILLIS', 5],
-    [schemas.time('micros'), new Timestamp(5_000n), 'INT64 TIME_MICROS', 5n],
-    [schemas.timestamp(), new Timestamp(5_000_000n), 'INT64 TIMESTAMP_MILLIS', new Date(5)],
-    [schemas.timestamp('nanos'), new Timestamp(5_000_000n), 'INT64', new Date(5)],
-    [schemas.array(struct({ a: schemas.int16() })), [{ a: 1 }], 'LIST', [{ a: 1 }]],
-    [schemas.map(schemas.string({ optional: true }), schemas.int32()), new Map([['a', 1]]), 'MAP', { a: 1 }],
-  ])('write a Parquet column of $2', async (schema, c, type, read) => {
-    const [key, bytes] = await write({ ...PARQUET, 'parquet.codec': 'none' }, struct({ c: schema }), { c })
-    const column = parquetMetadata(fileOf(bytes)).schema[1]
-    expect(
-      [column.type, column.converted_type, column.precision, column.scale]
-        .filter((one) => one !== undefined)
-        .join(' '),
-    ).toBe(type)
-    expect([key.split('+').at(-1), await parquetReadObjects({ file: fileOf(bytes) })]).toEqual([
-      '0.parquet',
-      [{ c: read }],
-    ])
-  })
-
-  it.each([
-    [schemas.decimal(1, { precision: 2 }), Decimal.from('10.5'), 'more than 2 digits'],
-    [schemas.int8(), 128, 'does not fit in int8'],
-    [schemas.string(), null, 'is null'],
-    [schemas.float64(), '1', 'Expected float64'],
-    [schemas.bytes(), 'a', 'Expected bytes'],
-    [schemas.array(schemas.int8()), 1, 'Expected array'],
-    [struct({ a: schemas.int8() }), [], 'Expected struct'],
-  ])('refuse a Parquet value on arrival, and name its field: $2', async (schema, c, message) => {
-    await expect(write(PARQUET, struct({ c: schema }), { c })).rejects.toThrow(
-      new RegExp(`^Field "c": .*${message}`),
-    )
-  })
-
-  it('keep the sign of a zero among repeated floats in Parquet', async () => {
-    const values = range(0, 100).map((n) => ({ c: n % 2 ? -0 : 0 }))
-    const [, bytes] = await write(PARQUET, struct({ c: schemas.float64() }), ...values)
-    expect(await parquetReadObjects({ file: fileOf(bytes) })).toEqual(values)
-  })
-
-  it('write Parquet in row groups of 2 MiB', async () => {
-    const values = range(0, 4).map(() => ({ c: randomBytes(MIB / 2).toString('hex') }))
-    const [, bytes] = await write(PARQUET, struct({ c: schemas.string() }), ...values)
-    expect(parquetMetadata(fileOf(bytes)).row_groups.map(({ num_rows }) => num_rows)).toEqual([2n, 2n])
-    expect(await parquetReadObjects({ file: fileOf(bytes) })).toEqual(values)
   })
 })

@@ -1,35 +1,105 @@
-/** Uploads objects to a bucket, with one part in memory at a time. */
+/** A client for one bucket of S3 or a compatible store. It knows nothing of Connect. */
 
 import { createHash } from 'node:crypto'
 import { AwsV4Signer } from 'aws4fetch'
-import { messageOf, reportedElsewhere } from '../../../../common/errors.ts'
-import type { HttpClient, HttpRequest } from '../../../../runtime/http-client.ts'
-import { RetriableError } from '../../api/index.ts'
-import type { S3Config } from './config.ts'
-import { type Credentials, findCredentials } from './credentials.ts'
+import { backoffMs } from '../../../../common/backoff.ts'
+import { bestEffort, messageOf } from '../../../../common/errors.ts'
+import type { Blame } from '../../../../common/failures.ts'
+import type { Clock } from '../../../../runtime/clock.ts'
+import type { HttpClient, HttpRequest, HttpResponse } from '../../../../runtime/http-client.ts'
+import { pause } from '../../../../runtime/waiting.ts'
 
-const LIMITS = { timeoutMs: 120_000, responseBytesMax: 1024 * 1024 }
-const TRANSIENT_CODES = /^(RequestTimeout|SlowDown|InternalError|ExpiredToken|NoSuchUpload|OperationAborted)$/
+const RETRIES_MAX = 4
+const BACKOFF = { initialMs: 200, maxMs: 2_000 }
+const SILENCE_MS_MAX = 30_000
+/** A request that keeps moving may take this long, and a millisecond more for each `BYTES_PER_MS_MIN` that it sends. */
+const TIMEOUT_MS = 60_000
+const BYTES_PER_MS_MIN = 32
+const RESPONSE_BYTES_MAX = 1024 * 1024
+
+const TRANSIENT_CODES = new Set([
+  'BadDigest',
+  'ConditionalRequestConflict',
+  'ExpiredToken',
+  'InternalError',
+  'NoSuchUpload',
+  'OperationAborted',
+  'RequestTimeout',
+  'SlowDown',
+])
 
 type Headers = Readonly<Record<string, string>>
 
-const elementOf = (xml: string, name: string): string | undefined =>
-  new RegExp(`<${name}>([^<]{0,2000})</`).exec(xml)?.[1]
+export interface Credentials {
+  readonly accessKeyId: string
+  readonly secretAccessKey: string
+  readonly sessionToken?: string
+}
 
-function bucketUrl(config: S3Config): string {
-  const { 's3.bucket.name': bucket, 's3.region': region, 'store.url': store } = config
-  const url = new URL(store || `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`)
+export interface BucketOptions {
+  readonly name: string
+  readonly region: string
+  /** The default is AWS. */
+  readonly endpoint?: string | undefined
+  /** Puts the name in the path. That is the default with an endpoint, and for a name with dots. */
+  readonly usesPathStyle?: boolean | undefined
+  /** Called for each request, because the keys of a role expire. */
+  credentials(): Promise<Credentials>
+  /** An upload holds one part in memory at a time. */
+  readonly partBytes: number
+  /** For every new object, such as its encryption or ACL. */
+  readonly objectHeaders?: Headers
+  /** Ends the retries. */
+  readonly signal?: AbortSignal
+}
+
+interface Call {
+  readonly method: HttpRequest['method']
+  readonly key: string
+  readonly query?: string
+  readonly headers?: Headers
+  readonly body?: Buffer
+  /** Returns what only S3 would respond with, such as an ETag. A proxy's page with status 200 lacks it. */
+  proof(response: HttpResponse<string>): string | undefined
+}
+
+export class S3Error extends Error {
+  override readonly name = 'S3Error'
+  readonly blame: Blame
+  /** Null without a response. */
+  readonly status: number | null
+  /** Such as `AccessDenied`. */
+  readonly code: string | undefined
+
+  constructor(message: string, blame: Blame, status: number | null = null, code?: string) {
+    super(message)
+    this.blame = blame
+    this.status = status
+    this.code = code
+  }
+}
+
+const elementOf = (xml: string, name: string): string | undefined =>
+  new RegExp(`<${name}(?: [^>]{0,200})?>([^<]{0,2000})<`).exec(xml)?.[1]
+
+const etagOf = ({ headers, body }: HttpResponse<string>): string | undefined =>
+  typeof headers.etag === 'string' && body.trim() === '' ? headers.etag : undefined
+
+function bucketUrl({ name, region, endpoint, usesPathStyle }: BucketOptions): string {
+  const url = new URL(
+    endpoint ?? `https://s3.${region}.amazonaws.com${region.startsWith('cn-') ? '.cn' : ''}`,
+  )
   const path = url.pathname.replace(/\/$/, '')
   // AWS's certificate does not cover a name with dots.
-  const usesPath = config['s3.path.style.access.enabled'] ?? (store !== '' || bucket.includes('.'))
-  return usesPath ? `${url.origin}${path}/${bucket}` : `${url.protocol}//${bucket}.${url.host}${path}`
+  const usesPath = usesPathStyle ?? (endpoint !== undefined || name.includes('.'))
+  return usesPath ? `${url.origin}${path}/${name}` : `${url.protocol}//${name}.${url.host}${path}`
 }
 
 /** All parts but the last have exactly `size` bytes, which some stores require. */
 async function* partsOf(
   chunks: AsyncIterable<Uint8Array>,
   size: number,
-): AsyncIterable<{ bytes: Buffer; isLast: boolean }> {
+): AsyncIterable<{ body: Buffer; isLast: boolean }> {
   let pending: Uint8Array[] = []
   let length = 0
   for await (const chunk of chunks) {
@@ -38,112 +108,178 @@ async function* partsOf(
     if (length <= size) continue
     let rest = Buffer.concat(pending)
     for (; rest.length > size; rest = rest.subarray(size))
-      yield { bytes: rest.subarray(0, size), isLast: false }
+      yield { body: rest.subarray(0, size), isLast: false }
     pending = [rest]
     length = rest.length
   }
-  yield { bytes: Buffer.concat(pending), isLast: true }
+  yield { body: Buffer.concat(pending), isLast: true }
+}
+
+function proofOf(call: Call, response: HttpResponse<string>, failure: string): string {
+  const { status, body } = response
+  // Completing an upload can fail after the status 200 was sent.
+  if (status < 300 && !body.includes('<Error>')) {
+    const proof = call.proof(response)
+    if (proof !== undefined) return proof
+    throw new S3Error(`${failure}: the response is not from S3; check the URL and any proxy`, 'setup', status)
+  }
+
+  const code = elementOf(body, 'Code')
+  const isBusy = status === 408 || status === 429 || (status >= 500 && status !== 501)
+  const message = `${failure}: ${code ?? `HTTP ${status}`} ${elementOf(body, 'Message') ?? ''}`.trim()
+  throw new S3Error(message, isBusy || TRANSIENT_CODES.has(code ?? '') ? 'transient' : 'setup', status, code)
 }
 
 export class Bucket {
-  readonly #config: S3Config
+  readonly #clock: Clock
   readonly #http: HttpClient
+  readonly #options: BucketOptions
   readonly #url: string
-  readonly #credentials: () => Promise<Credentials>
   readonly #signingKeys = new Map<string, ArrayBuffer>()
 
-  private constructor(config: S3Config, http: HttpClient, credentials: () => Promise<Credentials>) {
-    this.#config = config
+  constructor(clock: Clock, http: HttpClient, options: BucketOptions) {
+    this.#clock = clock
     this.#http = http
-    this.#url = bucketUrl(config)
-    this.#credentials = credentials
+    this.#options = options
+    this.#url = bucketUrl(options)
   }
 
-  static async open(config: S3Config, http: HttpClient): Promise<Bucket> {
-    return new Bucket(config, http, await findCredentials(config))
-  }
-
-  /** Rejects if the bucket is missing or the keys are wrong. The sink itself needs no right to list it. */
+  /** Rejects at once if the bucket is missing or the keys are wrong. The right to list it is not required. */
   async check(): Promise<void> {
-    await this.#request('GET', '?list-type=2&max-keys=1').catch((error: Error) => {
-      if (!error.message.includes(': AccessDenied')) throw error
+    const proof: Call['proof'] = ({ body }) => elementOf(body, 'ListBucketResult')
+    await this.#send({ method: 'GET', key: '', query: 'list-type=2&max-keys=1', proof }).catch((error) => {
+      if (!(error instanceof S3Error && error.code === 'AccessDenied')) throw error
     })
   }
 
-  /** The object appears whole or not at all. */
-  async upload(key: string, chunks: AsyncIterable<Uint8Array>): Promise<void> {
-    const path = key.split('/').map(encodeURIComponent).join('/')
-    let upload: string | undefined
-    const parts: string[] = []
+  /** Null if the store does not say. AWS requires the rights to get objects and to list the bucket. */
+  async exists(key: string): Promise<boolean | null> {
     try {
-      for await (const { bytes, isLast } of partsOf(chunks, this.#config['s3.part.size'])) {
-        if (isLast && upload === undefined)
-          return void (await this.#request('PUT', path, bytes, this.#objectHeaders()))
-        upload ??= await this.#startUpload(path)
-        const number = parts.length + 1
-        const { etag } = await this.#request('PUT', `${upload}&partNumber=${number}`, bytes)
-        parts.push(`<Part><PartNumber>${number}</PartNumber><ETag>${etag}</ETag></Part>`)
-      }
-      await this.#request(
-        'POST',
-        upload as string,
-        Buffer.from(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`),
-      )
+      await this.#sendWithRetries({ method: 'HEAD', key, proof: etagOf })
+      return true
     } catch (error) {
-      // If the store is down, its lifecycle rule removes the parts.
-      if (upload !== undefined) void reportedElsewhere(this.#request('DELETE', upload))
+      if (error instanceof S3Error && error.status === 404) return false
+      // The response has no body, so an expired token looks like any other refusal.
+      if (error instanceof S3Error && (error.status === 400 || error.status === 403)) return null
       throw error
     }
   }
 
-  /** Returns the path and query that address the upload. */
-  async #startUpload(path: string): Promise<string> {
-    const { text } = await this.#request('POST', `${path}?uploads`, undefined, this.#objectHeaders())
-    return `${path}?uploadId=${encodeURIComponent(elementOf(text, 'UploadId') ?? '')}`
-  }
+  /**
+   * The object appears whole or not at all. With `ifAbsent`, an existing one causes an error with status 412, even if an attempt
+   * whose response was lost has stored it. Some stores ignore that condition.
+   */
+  async upload(key: string, chunks: AsyncIterable<Uint8Array>, { ifAbsent = false } = {}): Promise<void> {
+    const condition: Headers = ifAbsent ? { 'if-none-match': '*' } : {}
+    const parts: string[] = []
+    let upload: string | undefined
 
-  #objectHeaders(): Headers {
-    const { 's3.ssea.name': encryption, 's3.sse.kms.key.id': kmsKey, 's3.acl.canned': acl } = this.#config
-    return {
-      ...(encryption && { 'x-amz-server-side-encryption': encryption }),
-      ...(kmsKey && { 'x-amz-server-side-encryption-aws-kms-key-id': kmsKey }),
-      ...(acl && { 'x-amz-acl': acl }),
+    try {
+      for await (const { body, isLast } of partsOf(chunks, this.#options.partBytes)) {
+        if (isLast && upload === undefined) {
+          const headers = { ...this.#options.objectHeaders, ...condition }
+          await this.#sendWithRetries({ method: 'PUT', key, headers, body, proof: etagOf })
+          return
+        }
+        upload ??= await this.#startUpload(key)
+        const number = parts.length + 1
+        const query = `${upload}&partNumber=${number}`
+        const etag = await this.#sendWithRetries({ method: 'PUT', key, query, body, proof: etagOf })
+        parts.push(`<Part><PartNumber>${number}</PartNumber><ETag>${etag}</ETag></Part>`)
+      }
+
+      await this.#sendWithRetries({
+        method: 'POST',
+        key,
+        query: upload as string,
+        headers: condition,
+        body: Buffer.from(`<CompleteMultipartUpload>${parts.join('')}</CompleteMultipartUpload>`),
+        proof: ({ body }) => elementOf(body, 'CompleteMultipartUploadResult'),
+      })
+    } catch (error) {
+      // If the store is down, its lifecycle rule removes the parts.
+      if (upload !== undefined)
+        void bestEffort(this.#send({ method: 'DELETE', key, query: upload, proof: () => '' }))
+      throw error
     }
   }
 
-  async #request(
-    method: HttpRequest['method'],
-    path: string,
-    body?: Buffer,
-    extra: Headers = {},
-  ): Promise<{ text: string; etag: string }> {
-    // The signed hash lets the store detect corruption.
-    const hash = createHash('sha256')
-      .update(body ?? '')
-      .digest('hex')
+  /** Returns the query that addresses the upload. */
+  async #startUpload(key: string): Promise<string> {
+    const id = await this.#sendWithRetries({
+      method: 'POST',
+      key,
+      query: 'uploads',
+      headers: { ...this.#options.objectHeaders },
+      proof: ({ body }) => elementOf(body, 'UploadId') || undefined,
+    })
+    return `uploadId=${encodeURIComponent(id)}`
+  }
+
+  async #sendWithRetries(call: Call): Promise<string> {
+    const { signal } = this.#options
+    for (let retries = 0; ; retries++) {
+      try {
+        return await this.#send(call)
+      } catch (error) {
+        // A lost upload can only be started again as a whole.
+        const mayRecover = error instanceof S3Error && error.blame === 'transient' && error.status !== 404
+        if (!mayRecover || retries === RETRIES_MAX) throw error
+        await pause(this.#clock, backoffMs(BACKOFF, retries), signal)
+        if (signal?.aborted) throw error
+      }
+    }
+  }
+
+  async #send(call: Call): Promise<string> {
+    const { method, key, body } = call
+    const { url, headers } = await this.#sign(call)
+    const failure = `${method} ${this.#url}/${key} failed`
+
+    const response = await this.#http
+      .request({
+        url: url.href,
+        method,
+        headers: Object.fromEntries(headers),
+        body,
+        silenceMs: SILENCE_MS_MAX,
+        timeoutMs: TIMEOUT_MS + Math.ceil((body?.length ?? 0) / BYTES_PER_MS_MIN),
+        responseBytesMax: RESPONSE_BYTES_MAX,
+      })
+      .catch((error: unknown) => {
+        const reason = messageOf(error)
+        throw new S3Error(`${failure}: ${reason}`, /certificate/i.test(reason) ? 'setup' : 'transient')
+      })
+    return proofOf(call, response, failure)
+  }
+
+  async #sign({
+    method,
+    key,
+    query,
+    headers,
+    body,
+  }: Call): Promise<{ url: URL; headers: globalThis.Headers }> {
+    const { credentials, region } = this.#options
+    const path = key.split('/').map(encodeURIComponent).join('/')
+    const digests = {
+      'x-amz-content-sha256': createHash('sha256')
+        .update(body ?? '')
+        .digest('hex'),
+      // A bucket with Object Lock refuses data without it.
+      ...(body && { 'content-md5': createHash('md5').update(body).digest('base64') }),
+    }
+
     if (this.#signingKeys.size > 16) this.#signingKeys.clear()
-    const { url, headers } = await new AwsV4Signer({
-      ...(await this.#credentials()),
-      ...{ method, url: `${this.#url}/${path}`, service: 's3', region: this.#config['s3.region'] },
-      headers: { ...extra, 'x-amz-content-sha256': hash },
+    return await new AwsV4Signer({
+      ...(await credentials()),
+      method,
+      url: `${this.#url}/${path}${query === undefined ? '' : `?${query}`}`,
+      headers: { ...headers, ...digests },
+      service: 's3',
+      region,
+      datetime: new Date(this.#clock.wallMs()).toISOString().replace(/[:-]|\.\d{3}/g, ''),
       cache: this.#signingKeys,
     }).sign()
-
-    const failure = `The request to ${this.#url} failed`
-    const request = { url: url.href, method, headers: Object.fromEntries(headers), body }
-    const response = await this.#http.request({ ...request, ...LIMITS }).catch((error: unknown) => {
-      const reason = messageOf(error)
-      throw new (/certificate/i.test(reason) ? Error : RetriableError)(`${failure}: ${reason}`)
-    })
-
-    const text = response.body
-    // Completing an upload can fail after the status 200 was sent.
-    if (response.status < 300 && !text.includes('<Error>'))
-      return { text, etag: String(response.headers.etag) }
-    const code = elementOf(text, 'Code') ?? `HTTP ${response.status}`
-    const isTransient = response.status >= 500 || response.status === 429 || TRANSIENT_CODES.test(code)
-    throw new (isTransient ? RetriableError : Error)(
-      `${failure}: ${code} ${elementOf(text, 'Message') ?? ''}`.trim(),
-    )
   }
 }

@@ -118,6 +118,11 @@ export const s3Config = defineConfig(
       min: 1,
       max: 16_384 * MIB,
     }),
+    'spool.size.bytes': key.long({
+      doc: 'Upload the largest partitions when a task has spooled this much in all. The default is 1 GiB, or rotate.size.bytes if more.',
+      default: null,
+      min: 1,
+    }),
     'topics.dir': key.string({
       doc: 'The first directory of every object.',
       default: 'topics',

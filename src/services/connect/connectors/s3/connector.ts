@@ -1,15 +1,18 @@
 /** The S3 sink. Records wait in memory and in temporary files, and objects are uploaded one at a time. */
+
 import { partitionName } from '../../../../client/internal.ts'
+import { messageOf } from '../../../../common/errors.ts'
 import {
-  DataError,
   defineSink,
   type PartitionOffset,
+  type PluginContext,
   type SinkRecord,
   type SinkTask,
   type TopicPartition,
 } from '../../api/index.ts'
 import { Bucket } from './bucket.ts'
 import { type S3Config, s3Config } from './config.ts'
+import { findCredentials } from './credentials.ts'
 import type { Format } from './formats/format.ts'
 import { bytesFormat, jsonFormat } from './formats/lines.ts'
 import { PartitionWriter, type WriterEnvironment } from './partition-writer.ts'
@@ -17,6 +20,7 @@ import { Partitioner } from './partitioner.ts'
 
 /** For all partitions and objects of a task. */
 const BUFFERED_BYTES_MAX = 8 * 1024 * 1024
+const SPOOLED_BYTES_DEFAULT = 1024 * 1024 * 1024
 
 async function loadFormat(config: S3Config): Promise<Format> {
   switch (config['format.class']) {
@@ -29,6 +33,24 @@ async function loadFormat(config: S3Config): Promise<Format> {
     case 'ParquetFormat':
       return (await import('./formats/parquet.ts')).parquetFormat(config)
   }
+}
+
+async function openBucket(config: S3Config, { clock, http, signal }: PluginContext): Promise<Bucket> {
+  const { 's3.ssea.name': encryption, 's3.sse.kms.key.id': kmsKey, 's3.acl.canned': acl } = config
+  return new Bucket(clock, http, {
+    name: config['s3.bucket.name'],
+    region: config['s3.region'],
+    endpoint: config['store.url'] || undefined,
+    usesPathStyle: config['s3.path.style.access.enabled'] ?? undefined,
+    credentials: await findCredentials(config),
+    partBytes: config['s3.part.size'],
+    objectHeaders: {
+      ...(encryption && { 'x-amz-server-side-encryption': encryption }),
+      ...(kmsKey && { 'x-amz-server-side-encryption-aws-kms-key-id': kmsKey }),
+      ...(acl && { 'x-amz-acl': acl }),
+    },
+    signal,
+  })
 }
 
 class S3Task implements SinkTask {
@@ -52,20 +74,21 @@ class S3Task implements SinkTask {
     const { config, context } = this.#env
     const writers = [...this.#writers.values()]
     const nowMs = context.clock.wallMs()
-    for (const writer of writers) writer.sealIfDue(nowMs)
-    for (const record of records) {
-      if (record.value === null && config['behavior.on.null.values'] === 'ignore') continue
-      try {
+    for (const writer of writers) writer.rotateIfDue(nowMs)
+    for (const record of records)
+      if (record.value !== null || config['behavior.on.null.values'] === 'fail')
         this.#writerOf(record.original).append(record, nowMs)
-      } catch (error) {
-        if (!(error instanceof DataError)) throw error
-        context.reportError(record, error)
-      }
-    }
+    this.#rotateLargest(writers)
 
+    for (const writer of writers) writer.onBatchEnd(true)
     for (const writer of writers) await writer.upload()
     if (writers.reduce((sum, writer) => sum + writer.memoryBytes, 0) > BUFFERED_BYTES_MAX)
-      for (const writer of writers) await writer.spill()
+      await this.#spill(writers)
+    for (const writer of writers) writer.onBatchEnd(false)
+  }
+
+  async onTopicDeleted(partitions: readonly TopicPartition[]): Promise<void> {
+    for (const partition of partitions) await this.#writerOf(partition).uploadRest()
   }
 
   preCommit(current: readonly PartitionOffset[]): PartitionOffset[] {
@@ -83,6 +106,34 @@ class S3Task implements SinkTask {
     for (const writer of this.#writers.values()) await writer.discard()
   }
 
+  /** Keeps the open segments of all partitions within `spool.size.bytes`. */
+  #rotateLargest(writers: readonly PartitionWriter[]): void {
+    const { 'spool.size.bytes': given, 'rotate.size.bytes': segmentBytes } = this.#env.config
+    const bytesMax = given ?? Math.max(SPOOLED_BYTES_DEFAULT, segmentBytes)
+    let excess = writers.reduce((sum, writer) => sum + writer.openBytes, -bytesMax)
+    if (excess <= 0) return
+
+    for (const writer of writers.toSorted((a, b) => b.openBytes - a.openBytes)) {
+      excess -= writer.openBytes
+      writer.rotate()
+      if (excess <= 0) return
+    }
+  }
+
+  /** If the disk is full, an upload frees both it and the memory. */
+  async #spill(writers: readonly PartitionWriter[]): Promise<void> {
+    const { context } = this.#env
+    try {
+      for (const writer of writers) await writer.spill()
+      context.setWarning('spool', null)
+    } catch (error) {
+      const message = `Objects are uploaded early, because TMPDIR cannot hold them: ${messageOf(error)}`
+      context.setWarning('spool', message)
+      for (const writer of writers) writer.rotate()
+      for (const writer of writers) await writer.upload()
+    }
+  }
+
   #writerOf(partition: TopicPartition): PartitionWriter {
     const writer = this.#writers.get(partitionName(partition))
     if (writer === undefined) throw new Error(`Partition ${partitionName(partition)} is not open`)
@@ -93,15 +144,15 @@ class S3Task implements SinkTask {
 export const s3Sink = defineSink({
   name: 'io.confluent.connect.s3.S3SinkConnector',
   config: s3Config,
-  validate: (config, { http }) =>
-    Bucket.open(config, http)
+  validate: (config, context) =>
+    openBucket(config, context)
       .then((bucket) => bucket.check())
       .then(
         () => ({}),
         (error: Error) => ({ 's3.bucket.name': error.message }),
       ),
   async startTask(config, context) {
-    const bucket = await Bucket.open(config, context.http)
+    const bucket = await openBucket(config, context)
     const format = await loadFormat(config)
     return new S3Task({ config, context, bucket, format, partitioner: new Partitioner(config) })
   },

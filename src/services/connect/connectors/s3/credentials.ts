@@ -1,12 +1,7 @@
 /** Finds the keys that requests to S3 are signed with. */
 import { RetriableError } from '../../api/index.ts'
+import type { Credentials } from './bucket.ts'
 import type { S3Config } from './config.ts'
-
-export interface Credentials {
-  readonly accessKeyId: string
-  readonly secretAccessKey: string
-  readonly sessionToken?: string
-}
 
 /** Call the result for each request, because the keys of a role expire. */
 export async function findCredentials(config: S3Config): Promise<() => Promise<Credentials>> {

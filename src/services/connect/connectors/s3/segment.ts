@@ -1,4 +1,5 @@
 /** A range of one partition's records that is uploaded as a whole: one object for each directory that the records go to. */
+import type { SinkRecord } from '../../api/index.ts'
 import type { Block, Encoder } from './formats/format.ts'
 import { type Extent, Spool } from './spool.ts'
 
@@ -10,10 +11,16 @@ export interface PendingObject {
   readonly firstOffset: number
   readonly spooled: (Extent & { readonly count: number })[]
   buffered: Buffer[]
+  /** Only an object whose name is `ours` may replace an existing one. It is `unknown` if the store does not say. */
+  name: 'unchecked' | 'ours' | 'unknown'
 }
 
 export interface SegmentStart {
   readonly offset: number
+  /** The record at which the partition halts if the upload fails. */
+  readonly original: SinkRecord['original']
+  /** A committed decision has given the segment its names. */
+  readonly isReplay: boolean
   readonly encoder: Encoder
   /** The wall-clock time of all its records. */
   readonly clockMs: number
@@ -38,8 +45,12 @@ export class Segment {
   }
 
   add(prefix: string, offset: number, bytes: Buffer): void {
-    const object = this.objects.get(prefix) ?? { prefix, firstOffset: offset, spooled: [], buffered: [] }
-    this.objects.set(prefix, object)
+    let object = this.objects.get(prefix)
+    if (object === undefined) {
+      const name = this.start.isReplay ? 'ours' : 'unchecked'
+      object = { prefix, firstOffset: offset, spooled: [], buffered: [], name }
+      this.objects.set(prefix, object)
+    }
     object.buffered.push(bytes)
     this.endOffset = offset + 1
     this.recordCount++

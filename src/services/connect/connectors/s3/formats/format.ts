@@ -36,6 +36,6 @@ export function asDataError<T>(encode: () => T): T {
   try {
     return encode()
   } catch (error) {
-    throw error instanceof DataError ? error : new DataError(messageOf(error))
+    throw error instanceof DataError ? error : new DataError(messageOf(error), { cause: error })
   }
 }
