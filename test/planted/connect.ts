@@ -62,7 +62,21 @@ export const bugs = [
   {
     name: 'the Elasticsearch sink retries a document after its later writes',
     file: `${SOURCE}/connectors/elasticsearch/bulk-writer.ts`,
-    from: 'if (unfinished.has(document)) return true',
+    from: 'earlier ?? outcomeOf(',
+    to: 'outcomeOf(',
+    tests: [`${TESTS}/connectors/elasticsearch.test.ts`],
+  },
+  {
+    name: 'the Elasticsearch sink blames a document for an unknown error',
+    file: `${SOURCE}/connectors/elasticsearch/refusals.ts`,
+    from: 'isMalformed(error) ?',
+    to: 'status === 400 ?',
+    tests: [`${TESTS}/connectors/elasticsearch.test.ts`],
+  },
+  {
+    name: "the Elasticsearch sink takes another partition's version for its own",
+    file: `${SOURCE}/connectors/elasticsearch/conflicts.ts`,
+    from: ' || version < held.position',
     to: '',
     tests: [`${TESTS}/connectors/elasticsearch.test.ts`],
   },

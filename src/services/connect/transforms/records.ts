@@ -16,7 +16,7 @@ import { fieldSchema, fieldsOf, PACKAGE, replacesNull, withFields } from './oper
 const nonEmpty = (items: readonly string[]): string | undefined =>
   items.length > 0 ? undefined : 'must not be empty'
 
-const regexRouter = defineTransform({
+export const regexRouter = defineTransform({
   name: `${PACKAGE}.RegexRouter`,
   config: defineConfig({
     regex: key.string({ doc: 'Must match the whole topic.', check: patternProblem }),
@@ -38,7 +38,7 @@ const regexRouter = defineTransform({
   },
 })
 
-const timestampRouter = defineTransform({
+export const timestampRouter = defineTransform({
   name: `${PACKAGE}.TimestampRouter`,
   config: defineConfig({
     'topic.format': key.string({ doc: 'The new topic.', default: `\${topic}-\${timestamp}` }),
@@ -145,18 +145,20 @@ export const RECORD_TRANSFORMS = [
   ...headerFrom,
 ]
 
-export const PREDICATES = [
-  definePredicate({
-    name: `${PACKAGE}.predicates.TopicNameMatches`,
-    config: defineConfig({
-      pattern: key.string({ doc: 'Must match the whole topic.', check: patternProblem }),
-    }),
-    create(config) {
-      const pattern = compilePattern(config.pattern)
-      const results = new Map<string, boolean>()
-      return ({ topic }) => cached(results, topic, () => pattern.matches(topic))
-    },
+export const topicNameMatches = definePredicate({
+  name: `${PACKAGE}.predicates.TopicNameMatches`,
+  config: defineConfig({
+    pattern: key.string({ doc: 'Must match the whole topic.', check: patternProblem }),
   }),
+  create(config) {
+    const pattern = compilePattern(config.pattern)
+    const results = new Map<string, boolean>()
+    return ({ topic }) => cached(results, topic, () => pattern.matches(topic))
+  },
+})
+
+export const PREDICATES = [
+  topicNameMatches,
   definePredicate({
     name: `${PACKAGE}.predicates.HasHeaderKey`,
     config: defineConfig({ name: key.string({ doc: "The header's name." }) }),

@@ -15,14 +15,14 @@ import { struct } from '../values.ts'
 import { FakeSearch } from './fake-servers.ts'
 
 const doc = (key, n, more = {}) => ({ topic: 't', key, value: n === null ? null : { n }, ...more })
-const failure = (status, type) => ({ status, error: { type } })
+const failure = (status, type, reason) => ({ status, error: { type, reason } })
 
-async function start(configs = {}, options = {}) {
+async function start(configs = {}, { connector = elasticsearchSink, ...options } = {}) {
   const server = new FakeSearch()
   const clock = new TestClock()
   const log = recordingLog()
   const sink = await testSink(
-    elasticsearchSink,
+    connector,
     { 'connection.url': `${server.url}/`, ...configs },
     { http: server.http, clock, log, ...options },
   )
@@ -49,9 +49,9 @@ describe('requests', () => {
     [{ 'batch.size': '2' }, ['ab', 'cd', 'e']],
     [{ 'bulk.size.bytes': '-1' }, ['abcde']],
     [{ 'bulk.size.bytes': '0' }, ['a', 'b', 'c', 'd', 'e']],
-    [{ 'bulk.size.bytes': '162' }, ['ab', 'cd', 'e']],
-    [{ 'bulk.size.bytes': '163' }, ['abc', 'de']],
-  ])('with %j hold %j, of 81 bytes each', async (configs, ids) => {
+    [{ 'bulk.size.bytes': '170' }, ['ab', 'cd', 'e']],
+    [{ 'bulk.size.bytes': '171' }, ['abc', 'de']],
+  ])('with %j hold %j, of 85 bytes each', async (configs, ids) => {
     const sink = await start(configs)
     await sink.put(...[...'abcde'].map((key) => doc(key, 1)))
     expect(sink.ids()).toEqual(ids)
@@ -107,14 +107,7 @@ describe('requests', () => {
     [() => ({ status: 300, body: 'null' }), 'Cannot write documents at http://search:9200: HTTP 300'],
     [() => ({ status: 403, body: failure(403, 'security_exception') }), 'search:9200: security_exception'],
     [() => ({ body: '<html>' }), 'did not respond like Elasticsearch'],
-    [
-      () => ({ body: { items: [{ index: failure(403, 'security_exception') }] } }),
-      'Index t refused the document',
-    ],
-    [
-      () => ({ body: { items: [{ index: failure(400, 'index_closed_exception') }] } }),
-      'Index t refused the document',
-    ],
+    [() => ({ body: { items: [{ index: {} }] } }), 'did not respond like Elasticsearch'],
     [() => expect.unreachable('self-signed certificate'), 'self-signed certificate'],
   ])('fail the task at once, and blame no record: $1', async (intercept, message) => {
     const sink = await start({}, { toleratesErrors: true })
@@ -124,6 +117,37 @@ describe('requests', () => {
       message: expect.stringContaining(message),
     })
     expect([sink.ids(), sink.errors]).toEqual([['a'], []])
+  })
+
+  it.each([
+    [403, 'security_exception', '', 'halts'],
+    [400, 'index_closed_exception', '', 'halts'],
+    [400, 'validation_exception', 'Validation Failed: 1: this action would add [2] total shards', 'halts'],
+    [400, 'illegal_argument_exception', 'no write index is defined for alias [t]', 'halts'],
+    [
+      400,
+      'document_parsing_exception',
+      'failed to parse: Limit of total fields [1000] has been exceeded',
+      'halts',
+    ],
+    [409, 'version_conflict_engine_exception', '[secret]: version conflict, in other words', 'halts'],
+    [400, 'never_seen_exception', '', 'halts'],
+    [400, 'document_parsing_exception', '', 'errors'],
+    [400, 'strict_dynamic_mapping_exception', '', 'errors'],
+    [400, 'illegal_argument_exception', 'mapper [n] cannot be changed from type [long] to [text]', 'errors'],
+    [
+      400,
+      'illegal_argument_exception',
+      'Document contains at least one immense term.  The prefix of the first secret',
+      'errors',
+    ],
+  ])('that get %i %s: %s for a document add to the %s', async (status, type, reason, list) => {
+    const sink = await start({}, { toleratesErrors: true })
+    sink.server.interceptAction = () => failure(status, type, reason)
+    await sink.put(doc('a', 1))
+    expect([sink.halts.length + sink.errors.length, sink.ids()]).toEqual([1, ['a']])
+    expect(sink[list][0].error.message).toContain(`Index t refused the document: ${type}`)
+    expect(sink[list][0].error.message).not.toContain('secret')
   })
 
   it('validate a config on any node that responds, with its login', async () => {
@@ -143,6 +167,12 @@ describe('requests', () => {
     expect(await validate('http://down,http://gone')).toEqual({
       'connection.url': expect.stringContaining('http://gone failed'),
     })
+    for (const body of ['<html>', {}]) {
+      server.intercept = () => ({ body })
+      expect(await validate(server.url)).toEqual({
+        'connection.url': expect.stringContaining('like Elasticsearch'),
+      })
+    }
   })
 })
 
@@ -182,11 +212,15 @@ describe('mappings', () => {
     ['GET', '/_mapping', 'Cannot read the mapping of index t'],
     ['PUT', '/t', 'Cannot create index t'],
     ['PUT', '/_mapping', 'Cannot map index t'],
-  ])('fail the task if %s %s is refused', async (verb, path, message) => {
+  ])('halt the partition if %s %s is refused', async (verb, path, message) => {
     const sink = await start()
     sink.server.intercept = ({ method, url }) =>
       method === verb && url.endsWith(path) ? { status: 403 } : undefined
-    await expect(sink.put(typed('t'))).rejects.toThrow(message)
+    await sink.put(typed('t'), typed('t'), doc('b', 1, { topic: 'u' }))
+    expect([sink.halts, sink.ids()]).toMatchObject([
+      [{ error: { message: expect.stringContaining(message) } }],
+      ['b'],
+    ])
   })
 
   const byName = schemas.map(schemas.string(), schemas.date())
@@ -194,6 +228,8 @@ describe('mappings', () => {
   const TEXT = { type: 'text', fields: { keyword: { type: 'keyword', ignore_above: 256 } } }
   it.each([
     [schemas.decimal(1), Decimal.from('1.0'), true, '1.0', { type: 'double' }],
+    [schemas.float32(), Math.fround(0.1), true, '0.1', { type: 'float' }],
+    [schemas.array(schemas.float64()), [1, -0, 1.5], true, '[1.0,-0.0,1.5]', { type: 'double' }],
     [schemas.time('micros'), new Timestamp(5_000n), true, '5', { type: 'long' }],
     [schemas.array(schemas.date()), [day, null], true, '["2024-02-29",null]', { type: 'date' }],
     [byName, new Map([['a', day]]), true, '{"a":"2024-02-29"}', { properties: {} }],
@@ -237,7 +273,7 @@ describe('records', () => {
     [
       {},
       doc(Decimal.from('1.50'), 1, { topic: '_Orders', offset: 7 }),
-      '{"index":{"_index":"orders","_id":"1.50","version_type":"external","version":7}}',
+      '{"index":{"_index":"orders","_id":"1.50","version_type":"external_gte","version":7}}',
     ],
     [{ 'key.ignore': 'true' }, doc('a', 1, { topic: '..' }), '{"index":{"_index":"dotdot","_id":"..+0+0"}}'],
     [{ 'key.ignore': 'true' }, doc('a', 1, { topic: '.' }), '{"index":{"_index":"dot","_id":".+0+0"}}'],
@@ -264,12 +300,16 @@ describe('records', () => {
     [{}, doc('', 1), 'it is empty'],
     [{}, doc({ id: 1 }, 1), 'must be a string or a number'],
     [{}, doc('a', Number.NaN), 'JSON has no NaN'],
+    [{}, doc('a', new Timestamp(2n ** 63n * 1_000n)), 'out of range'],
+    [{ 'key.ignore': 'true' }, doc('a', 1, { topic: 'x'.repeat(509) }), 'longer than 512 bytes'],
     [{}, doc('a', 1, { topic: '-' }), 'gives no index name'],
     [versioned, doc('a', 1, header('9223372036854775808')), 'must hold the version'],
     [versioned, doc('a', 1, header('-1')), 'must hold the version'],
     [{ 'drop.invalid.message': 'true' }, doc('a', null), 'is a tombstone'],
   ])('with %j are bad: $2', async (configs, record, message) => {
-    await expect((await start(configs)).put(record)).rejects.toMatchObject({
+    const sink = await start(configs)
+    await sink.put(record)
+    expect(sink.halts[0].error).toMatchObject({
       name: 'DataError',
       message: expect.stringContaining(message),
     })
@@ -287,22 +327,121 @@ describe('records', () => {
     },
   )
 
+  it('after one that halts their partition are not written', async () => {
+    const sink = await start({ 'batch.size': '2' })
+    await sink.put(doc('a', 1), doc('b', 'text'), doc('c', 1), doc(null, 1), doc('d', 1, { partition: 1 }))
+    expect([sink.ids(), sink.halts.map(({ record }) => record.offset)]).toEqual([['ab', 'd'], [1]])
+  })
+})
+
+describe('a higher version', () => {
+  const client = {
+    admin: { listOffsets: async (partitions) => partitions.map((one) => ({ ...one, offset: 100 })) },
+  }
+  const stored = (sink) => sink.server.call('GET /t/_source/a')
+
+  async function startWithConflict(configs = {}, value = { n: 2 }) {
+    const sink = await start(configs, { client, toleratesErrors: true })
+    const headers = (version) => [{ key: 'v', value: version }]
+    await sink.put(doc('a', 1, { offset: 5, headers: headers('5') }))
+    await sink.put(doc('a', 2, { offset: 2, headers: headers('2'), value }))
+    return sink
+  }
+
+  it('from a header prevails', async () => {
+    const sink = await startWithConflict({ 'external.version.header': 'v' })
+    expect([await sink.commit(), await stored(sink)]).toMatchObject([[{ offset: 3 }], '{"n":1}'])
+  })
+
+  it('prevails until the partition has been consumed past it', async () => {
+    const sink = await startWithConflict()
+    for (const [offset, committable, source] of [
+      [4, 2, '{"n":1}'],
+      [5, 6, '{"n":2}'],
+    ]) {
+      await sink.put(doc('other', 1, { offset }))
+      await sink.commit()
+      await sink.put()
+      expect([await sink.commit(), await stored(sink)]).toMatchObject([[{ offset: committable }], source])
+    }
+  })
+
+  it('is overwritten if the topic is deleted, or too much is held', async () => {
+    const deleted = await startWithConflict()
+    await deleted.deleteTopic('t')
+    expect(await stored(deleted)).toBe('{"n":2}')
+    const large = await startWithConflict({}, { n: 2, pad: 'x'.repeat(2 ** 24) })
+    expect(JSON.parse(await stored(large)).n).toBe(2)
+  })
+
+  it('holds nothing back for a partition that was closed, or for a document that turns out malformed', async () => {
+    const closed = await startWithConflict()
+    await closed.close([{ topic: 't', partition: 0 }])
+    await closed.put(doc('b', 1, { offset: 9 }))
+    expect(await closed.commit()).toMatchObject([{ offset: 10 }])
+
+    const malformed = await startWithConflict({}, { n: 'text' })
+    await malformed.put(doc('b', 1, { offset: 9 }))
+    await malformed.commit()
+    await malformed.put()
+    expect([malformed.errors, await malformed.commit()]).toMatchObject([
+      [{ record: { offset: 2 } }],
+      [{ offset: 10 }],
+    ])
+  })
+})
+
+describe('ids without keys', () => {
+  const router = (regex, replacement, more = {}) => ({
+    transforms: 'mask, r',
+    'transforms.mask.type': 'MaskField$Value',
+    'transforms.r.type': 'org.apache.kafka.connect.transforms.RegexRouter',
+    'transforms.r.regex': regex,
+    'transforms.r.replacement': replacement,
+    ...more,
+  })
+  const only = (type, more) => ({ 'transforms.r.predicate': 'p', 'predicates.p.type': type, ...more })
+  const onlyA = only('TopicNameMatches', { 'predicates.p.pattern': 'a' })
+  const daily = (format) => ({
+    transforms: 'r',
+    'transforms.r.type': 'TimestampRouter',
+    'transforms.r.topic.format': format,
+  })
+
   it.each([
-    [{}, 6, 0],
-    [{}, 5, 1],
-    [versioned, 5, 0],
-  ])(
-    'with %j that meet version 5 in a partition that ends at %i are reported %i times',
-    async (configs, end, count) => {
-      const lookups = []
-      const client = {
-        admin: { listOffsets: async (partitions) => lookups.push(...partitions) && [{ offset: end }] },
-      }
-      const sink = await start(configs, { client, toleratesErrors: true })
-      for (const _ of ['first', 'again']) await sink.put(doc('a', 1, { offset: 5, ...header('5') }))
-      expect(lookups).toEqual([])
-      await sink.put(doc('a', 2, { offset: 2, ...header('2') }))
-      expect([sink.errors.length, await sink.server.call('GET /t/_source/a')]).toEqual([count, '{"n":1}'])
-    },
-  )
+    [{ topics: 'a,b', ...router('.*', 'all') }, 'all', 'a'],
+    [{ topics: 'a', ...router('.*', 'all') }, 'all', 'all'],
+    [{ topics: 'a,b', ...router('(.*)', 'x-$1') }, 'x-a', 'x-a'],
+    [{ topics: 'a,b', ...router('a', 'b') }, 'b', 'a'],
+    [{ 'topics.regex': '[ab]', ...router('.*', 'all') }, 'all', 'a'],
+    [{ 'topics.regex': 'a.*', ...router('.*', 'all') }, 'all', 'all'],
+    [{ topics: 'a,b', ...router('.*', 'all', onlyA) }, 'all', 'all'],
+    [{ topics: 'a,b', ...router('.*', 'all', only('HasHeaderKey')) }, 'all', 'a'],
+    [{ topics: 'a,b', ...daily(`\${topic}-\${timestamp}`) }, 'a-20250101', 'a-20250101'],
+    [{ topics: 'a,b', ...daily(`day-\${timestamp}`) }, 'day-20250101', 'a'],
+    [{ topics: 'a,b' }, 'from-a-plugin', 'a'],
+  ])('with %j, for a record that is routed from a to %s, start with %s', async (routing, topic, prefix) => {
+    const client = { admin: { listTopics: async () => ['a', 'b'] } }
+    const connector = {
+      ...elasticsearchSink,
+      async startTask(config, context) {
+        const task = await elasticsearchSink.startTask(
+          config,
+          Object.assign(context, { properties: routing }),
+        )
+        return { put: (records) => task.put(records.map((record) => ({ ...record, topic }))) }
+      },
+    }
+    const sink = await start({ 'key.ignore': 'true' }, { client, connector })
+    await sink.put(doc(null, 1, { topic: 'a' }))
+    expect(sink.ids()).toEqual([`${prefix}+0+0`])
+  })
+
+  it('are written with a warning if the sink may not keep the topic id', async () => {
+    const sink = await start({ 'key.ignore': 'true' })
+    sink.server.intercept = ({ url }) => (url.endsWith('_mapping') ? { status: 403 } : undefined)
+    await sink.put(doc(null, 1, { topicId: 'old' }))
+    await sink.put(doc(null, 1, { topicId: 'new', offset: 0 }))
+    expect([sink.ids(), [...sink.warnings.keys()]]).toEqual([['t+0+0', 't+0+0+new'], ['topic ids']])
+  })
 })

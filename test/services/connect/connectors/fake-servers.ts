@@ -7,6 +7,7 @@ import { AwsV4Signer } from 'aws4fetch'
 
 class FakeServer {
   requests = []
+  emptyBody = ''
   intercept = (_request) => undefined
 
   http = {
@@ -15,7 +16,7 @@ class FakeServer {
       if (!request.url.startsWith(`${this.url}/`)) throw new Error('connect ECONNREFUSED')
       const {
         status = 200,
-        body = '',
+        body = this.emptyBody,
         headers = {},
       } = await (this.intercept(request) ?? this.respond(request))
       return { status, headers, body: typeof body === 'string' ? body : JSON.stringify(body) }
@@ -27,6 +28,7 @@ const refusal = (status, type, reason = '') => ({ status, error: { type, reason 
 
 export class FakeSearch extends FakeServer {
   url = 'http://search:9200'
+  emptyBody = '{}'
   indices = new Map()
   /** May return the result of a bulk action in place of executing it. */
   interceptAction = (_id, _source) => undefined
@@ -40,18 +42,19 @@ export class FakeSearch extends FakeServer {
 
   respond({ method, url, body }) {
     const [, name, action, id] = new URL(url).pathname.split('/').map(decodeURIComponent)
-    if (name === '_cluster') return {}
+    if (name === '_cluster') return { body: { cluster_name: 'fake' } }
     if (name === '_bulk') return { body: { items: this.#bulk(body.trimEnd().split('\n')) } }
     if (action === undefined) {
       if (this.indices.has(name))
         return { status: 400, body: refusal(400, 'resource_already_exists_exception') }
-      this.#indexOf(name).settings = JSON.parse(body).settings ?? {}
+      Object.assign(this.#indexOf(name), JSON.parse(body))
       return {}
     }
 
     const index = this.indices.get(name)
     if (index === undefined) return { status: 404, body: refusal(404, 'index_not_found_exception') }
-    if (method === 'PUT') index[action === '_mapping' ? 'mappings' : 'settings'] = JSON.parse(body)
+    if (method === 'PUT')
+      Object.assign(index[action === '_mapping' ? 'mappings' : 'settings'], JSON.parse(body))
     if (action === '_source') return { body: index.documents.get(id).source }
     if (action !== '_search') return { body: { [name]: { mappings: index.mappings } } }
     const live = [...index.documents].filter(([, { source }]) => source !== null)
@@ -75,11 +78,16 @@ export class FakeSearch extends FakeServer {
     return items
   }
 
-  #write(verb, { _index, _id, version }, source) {
+  #write(verb, { _index, _id, version, version_type: versionType }, source) {
+    if (verb === 'delete' && version === undefined && !this.indices.has(_index))
+      return refusal(404, 'index_not_found_exception')
+    if (_index.includes(' ')) return refusal(400, 'invalid_index_name_exception')
     const { settings, mappings, documents } = this.#indexOf(_index)
     if (settings['index.blocks.write']) return refusal(403, 'cluster_block_exception')
+    if (settings['index.default_pipeline'])
+      return refusal(400, 'illegal_argument_exception', 'pipeline with id [none] does not exist')
     const stored = documents.get(_id)
-    if (version <= stored?.version)
+    if (versionType === 'external' ? version <= stored?.version : version < stored?.version)
       return refusal(
         409,
         'version_conflict_engine_exception',

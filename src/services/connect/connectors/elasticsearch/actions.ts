@@ -9,6 +9,7 @@ const INDEX_LENGTH_MAX = 255
 
 export interface Action {
   readonly record: SinkRecord
+  readonly verb: 'index' | 'update' | 'delete'
   readonly index: string
   readonly id: string
   /** What the external version is taken from, if the action has one. */
@@ -18,8 +19,11 @@ export interface Action {
 }
 
 /** The same name as Confluent's sink gives it. */
-function indexOf(topic: string): string {
-  const name = topic.toLowerCase().slice(0, INDEX_LENGTH_MAX).replace(/^[-_]/, '')
+export function indexOf(topic: string, config: ElasticsearchConfig): string {
+  const name = (config['topic.index.map']?.get(topic) ?? topic)
+    .toLowerCase()
+    .slice(0, INDEX_LENGTH_MAX)
+    .replace(/^[-_]/, '')
   if (name === '') throw new DataError(`Topic ${topic} gives no index name`)
   return name === '.' || name === '..' ? name.replaceAll('.', 'dot') : name
 }
@@ -31,44 +35,72 @@ function idOf({ key }: SinkRecord): string {
     throw new DataError(
       'The key must be a string or a number; use the ExtractField transform or set key.ignore=true',
     )
-  if (Buffer.byteLength(String(key)) > ID_BYTES_MAX)
-    throw new DataError(`The key is longer than ${ID_BYTES_MAX} bytes`)
   return String(key)
 }
 
 function versionOf(record: SinkRecord, header: string): string {
-  if (header === '') return String(record.offset)
   const text = String(record.headers.findLast(({ key }) => key === header)?.value)
   if (/^\d{1,19}$/.test(text) && BigInt(text) < 2n ** 63n) return String(BigInt(text))
   throw new DataError(`Header ${header} must hold the version, a non-negative 64-bit integer`)
 }
 
-/** Null for a tombstone that the config says to skip. */
-export function actionOf(record: SinkRecord, config: ElasticsearchConfig): Action | null {
-  const { topic, partition, offset, value } = record
-  const ignoresKey = config['key.ignore'] || config['topic.key.ignore'].includes(topic)
-  if (value === null) {
-    const behavior = config['behavior.on.null.values']
-    if (behavior === 'fail')
-      throw new DataError('The record is a tombstone; set behavior.on.null.values to delete or ignore')
-    if (behavior === 'ignore' || ignoresKey || record.key === null) return null
-  }
+export function ignoresKey({ topic }: SinkRecord, config: ElasticsearchConfig): boolean {
+  return config['key.ignore'] || config['topic.key.ignore'].includes(topic)
+}
 
-  const index = indexOf(topic)
-  const id = ignoresKey ? `${topic}+${partition}+${offset}` : idOf(record)
+/** True for a tombstone that the config says to skip, or that has no document to delete. */
+export function isIgnored(record: SinkRecord, config: ElasticsearchConfig): boolean {
+  const behavior = config['behavior.on.null.values']
+  if (record.value !== null || behavior === 'fail') return false
+  return behavior === 'ignore' || record.key === null || ignoresKey(record, config)
+}
+
+export const documentOf = ({ index, id }: Action): string => `${index}/${id}`
+
+const headOf = (verb: Action['verb'], index: string, id: string, options: string): string =>
+  `{"${verb}":{"_index":${JSON.stringify(index)},"_id":${JSON.stringify(id)}${options}}}\n`
+
+/** An equal version is written, because a recreated topic can have other data at the same offset. */
+const offsetVersion = (version: number | bigint): string =>
+  `,"version_type":"external_gte","version":${version}`
+
+/** `positionId` replaces the key as the id. */
+export function actionOf(
+  record: SinkRecord,
+  index: string,
+  positionId: string | null,
+  config: ElasticsearchConfig,
+): Action {
+  const { value } = record
+  if (value === null && config['behavior.on.null.values'] === 'fail')
+    throw new DataError('The record is a tombstone; set behavior.on.null.values to delete or ignore')
+  const id = positionId ?? idOf(record)
+  if (Buffer.byteLength(id) > ID_BYTES_MAX) throw new DataError(`The id is longer than ${ID_BYTES_MAX} bytes`)
+
+  // The version keeps a redelivered record, or a task that lost its partition, from overwriting a newer document.
   const header = config['external.version.header']
   const isUpsert = config['write.method'] === 'upsert'
-  // The version keeps a redelivered record, or a task that lost its partition, from overwriting a newer document.
-  const versionedBy = ignoresKey || isUpsert ? null : header ? 'header' : 'offset'
-  const version = versionedBy ? `,"version_type":"external","version":${versionOf(record, header)}` : ''
-  const target = `"_index":${JSON.stringify(index)},"_id":${JSON.stringify(id)}${version}`
-  if (value === null) return { record, index, id, versionedBy, text: `{"delete":{${target}}}\n` }
+  const versionedBy = positionId !== null || isUpsert ? null : header ? 'header' : 'offset'
+  let options = ''
+  if (versionedBy === 'offset') options = offsetVersion(record.offset)
+  if (versionedBy === 'header') options = `,"version_type":"external","version":${versionOf(record, header)}`
+  if (value === null)
+    return { record, verb: 'delete', index, id, versionedBy, text: headOf('delete', index, id, options) }
 
   const document = toJson(record.valueSchema, value, config['compact.map.entries'])
   if (!document.startsWith('{'))
     throw new DataError('The value must be a struct or a JSON object; check value.converter')
   const text = isUpsert
-    ? `{"update":{${target},"retry_on_conflict":5}}\n{"doc":${document},"doc_as_upsert":true}\n`
-    : `{"index":{${target}}}\n${document}\n`
-  return { record, index, id, versionedBy, text }
+    ? `${headOf('update', index, id, ',"retry_on_conflict":5')}{"doc":${document},"doc_as_upsert":true}\n`
+    : `${headOf('index', index, id, options)}${document}\n`
+  return { record, verb: isUpsert ? 'update' : 'index', index, id, versionedBy, text }
+}
+
+/** For an action that is versioned by its offset. */
+export function withVersion(action: Action, version: bigint): Action {
+  const { verb, index, id, text } = action
+  return {
+    ...action,
+    text: headOf(verb, index, id, offsetVersion(version)) + text.slice(text.indexOf('\n') + 1),
+  }
 }

@@ -3,21 +3,13 @@ import { backoffMs } from '../../../../common/backoff.ts'
 import { pause } from '../../../../runtime/waiting.ts'
 import type { PluginContext } from '../../api/connector.ts'
 import { isRetriable, RetriableError } from '../../api/index.ts'
-import type { Action } from './actions.ts'
+import { type Action, documentOf } from './actions.ts'
 import type { ElasticsearchConfig } from './config.ts'
-import {
-  describeError,
-  type ItemResult,
-  isTransientStatus,
-  type SearchClient,
-  type ServerError,
-} from './search-client.ts'
+import { type Conflict, outcomeOf } from './refusals.ts'
+import type { ItemResult, SearchClient } from './search-client.ts'
 
-export interface Refusal {
-  readonly action: Action
-  readonly status: number
-  readonly error: ServerError
-}
+/** Of the actions that were not executed. */
+type Outcomes = Map<Action, Error | Conflict>
 
 const BACKOFF_MS_MAX = 10_000
 const TOO_LARGE: ItemResult = {
@@ -25,7 +17,7 @@ const TOO_LARGE: ItemResult = {
   error: { type: 'content_too_large', reason: 'the document exceeds http.max_content_length' },
 }
 
-function* requestsOf(actions: readonly Action[], config: ElasticsearchConfig): Generator<Action[]> {
+export function* requestsOf(actions: readonly Action[], config: ElasticsearchConfig): Generator<Action[]> {
   const bytesMax = config['bulk.size.bytes'] < 0 ? Infinity : config['bulk.size.bytes']
   let start = 0
   let bytes = 0
@@ -46,47 +38,42 @@ async function send(client: SearchClient, actions: readonly Action[]): Promise<I
   return [...(await send(client, actions.slice(0, half))), ...(await send(client, actions.slice(half)))]
 }
 
-/** Appends the final refusals, and returns the actions to send again. */
-function triage(actions: readonly Action[], results: readonly ItemResult[], refusals: Refusal[]) {
-  const unfinished = new Set<string>()
-  let reason = ''
-  const again = actions.filter((action, index) => {
-    const { status, error } = results[index] as ItemResult
-    const document = `${action.index}/${action.id}`
+/** Records the outcomes, and returns the actions to send again. */
+function triage(actions: readonly Action[], results: readonly ItemResult[], outcomes: Outcomes): Action[] {
+  const unfinished = new Map<string, Error>()
+  return actions.filter((action, index) => {
     // Later writes of the document are repeated too, or the retried one would end up last.
-    if (unfinished.has(document)) return true
-    if (error === undefined) return false
-    const isContended = status === 409 && action.versionedBy === null
-    if (!isTransientStatus(status) && !isContended && error.type !== 'cluster_block_exception') {
-      refusals.push({ action, status, error })
-      return false
-    }
-    unfinished.add(document)
-    reason = `Index ${action.index} is not accepting documents: ${describeError(error)}`
+    const earlier = unfinished.size > 0 ? unfinished.get(documentOf(action)) : undefined
+    const outcome = earlier ?? outcomeOf(action, results[index] as ItemResult)
+    if (outcome === null) outcomes.delete(action)
+    else outcomes.set(action, outcome)
+
+    if (!(outcome instanceof RetriableError)) return false
+    unfinished.set(documentOf(action), outcome)
     return true
   })
-  return { again, reason }
 }
 
-export async function writeActions(
+/** Rejects if a whole request fails. An action that is still refused after the retries has a RetriableError. */
+export async function sendWithRetries(
   client: SearchClient,
   actions: readonly Action[],
   config: ElasticsearchConfig,
   { clock, signal }: PluginContext,
-): Promise<Refusal[]> {
+): Promise<Outcomes> {
   const backoff = { initialMs: config['retry.backoff.ms'], maxMs: BACKOFF_MS_MAX }
-  const refusals: Refusal[] = []
-  for (let pending of requestsOf(actions, config)) {
-    for (let attempt = 0; pending.length > 0; attempt++) {
-      try {
-        const { again, reason } = triage(pending, await send(client, pending), refusals)
-        pending = again
-        if (again.length > 0) throw new RetriableError(reason)
-      } catch (error) {
-        if (!isRetriable(error) || attempt >= config['max.retries'] || signal.aborted) throw error
-        await pause(clock, backoffMs(backoff, attempt), signal)
-      }
+  const outcomes: Outcomes = new Map()
+  let pending = actions
+
+  for (let retries = 0; pending.length > 0; retries++) {
+    if (retries > 0) await pause(clock, backoffMs(backoff, retries - 1), signal)
+    const isLast = retries >= config['max.retries'] || signal.aborted
+    try {
+      pending = triage(pending, await send(client, pending), outcomes)
+    } catch (error) {
+      if (isLast || !isRetriable(error)) throw error
     }
+    if (isLast) break
   }
-  return refusals
+  return outcomes
 }

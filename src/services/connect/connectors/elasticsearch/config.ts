@@ -1,5 +1,6 @@
 /** The configs of the Elasticsearch sink. */
-import { type ConfigOf, defineConfig, key } from '../../api/index.ts'
+import { splitList } from '../../api/config.ts'
+import { type ConfigKey, type ConfigOf, defineConfig, key } from '../../api/index.ts'
 
 export const TLS_PREFIX = 'elastic.https.'
 
@@ -11,7 +12,19 @@ function checkUrls(urls: readonly string[]): string | undefined {
   return undefined
 }
 
-const USE_ROUTER = { reason: 'name the index with the RegexRouter transform' }
+const indexMap: ConfigKey<ReadonlyMap<string, string> | null> = {
+  type: 'LIST',
+  doc: 'Pairs of topic:index, for the topics whose index has another name.',
+  default: null,
+  parse(text) {
+    const pairs = splitList(text).map((item) => item.split(/\s*:\s*/))
+    if (!pairs.every((pair): pair is [string, string] => pair.length === 2 && !pair.includes('')))
+      throw new Error('expected pairs such as topic:index')
+    return new Map(pairs)
+  },
+}
+
+const USE_ROUTER = { reason: 'name the index with topic.index.map or the RegexRouter transform' }
 const NO_DATA_STREAMS = { reason: 'the sink writes to indices and aliases only', allowed: ['none'] }
 const NO_KERBEROS = { reason: 'use connection.username and connection.password' }
 
@@ -33,6 +46,7 @@ export const elasticsearchConfig = defineConfig(
       default: false,
       importance: 'HIGH',
     }),
+    'topic.index.map': indexMap,
     'topic.key.ignore': key.list({ doc: 'key.ignore for these topics only.', default: [] }),
     'schema.ignore': key.boolean({
       doc: 'Leave the mapping to the server.',
@@ -72,7 +86,7 @@ export const elasticsearchConfig = defineConfig(
       min: -1,
     }),
     'max.retries': key.int({
-      doc: 'Retries of a request, before the worker takes over.',
+      doc: 'Retries in quick succession. Slower ones follow without end.',
       default: 5,
       min: 0,
     }),
@@ -92,7 +106,6 @@ export const elasticsearchConfig = defineConfig(
       ...['connection.timeout.ms', 'connection.compression'],
     ],
     unsupported: {
-      'topic.index.map': USE_ROUTER,
       'topic.to.external.resource.mapping': USE_ROUTER,
       'external.resource.usage': { ...USE_ROUTER, allowed: ['disabled'] },
       'data.stream.type': NO_DATA_STREAMS,

@@ -1,111 +1,182 @@
 /** The Elasticsearch and OpenSearch sink. `put` returns when the server has responded for every record. */
+import { partitionName } from '../../../../client/internal.ts'
+import { toError } from '../../../../common/errors.ts'
 import {
-  DataError,
   defineSink,
+  isRetriable,
+  type PartitionOffset,
+  type Schema,
   type SinkRecord,
   type SinkTask,
   type SinkTaskContext,
+  type TopicPartition,
 } from '../../api/index.ts'
-import { type Action, actionOf } from './actions.ts'
-import { type Refusal, writeActions } from './bulk-writer.ts'
+import { Routing } from '../common/routing.ts'
+import { type Action, actionOf, ignoresKey, indexOf, isIgnored, withVersion } from './actions.ts'
+import { requestsOf, sendWithRetries } from './bulk-writer.ts'
 import { type ElasticsearchConfig, elasticsearchConfig } from './config.ts'
+import { Conflicts } from './conflicts.ts'
 import { mappingOf } from './documents.ts'
-import { describeError, SearchClient } from './search-client.ts'
+import { BatchFailures } from './failures.ts'
+import type { Conflict } from './refusals.ts'
+import { SearchClient } from './search-client.ts'
+import { TopicOwners } from './topic-owners.ts'
 
 /** A router can derive any number of index names. */
 const MAPPED_INDICES_MAX = 10_000
+const DEFERRAL_MS = 10_000
 
 class ElasticsearchTask implements SinkTask {
   readonly #client: SearchClient
   readonly #config: ElasticsearchConfig
   readonly #context: SinkTaskContext
+  readonly #routing: Routing
+  readonly #owners: TopicOwners
+  readonly #conflicts: Conflicts
   readonly #mappedIndices = new Set<string>()
+  /** The partitions that wait for an index, by name. `resumeMs` is null once they are consumed again. */
+  readonly #deferred = new Map<string, PartitionOffset & { resumeMs: number | null }>()
 
   constructor(client: SearchClient, config: ElasticsearchConfig, context: SinkTaskContext) {
     this.#client = client
     this.#config = config
     this.#context = context
+    this.#routing = new Routing(context)
+    this.#owners = new TopicOwners(client, context)
+    this.#conflicts = new Conflicts(context)
   }
 
-  /** Errors are reported last, so that a retry of the batch does not report them twice. */
   async put(records: readonly SinkRecord[]): Promise<void> {
+    const failures = new BatchFailures(this.#context)
+    await this.#write(await this.#actionsOf(records, failures), failures)
+    await this.#owners.save()
+
+    const due = await this.#conflicts.findDue()
+    const mayWrite = ({ action }: Conflict): boolean =>
+      !this.#deferred.get(partitionName(action.record.original))?.resumeMs
+    await this.#overwrite(due.filter(mayWrite), failures)
+
+    failures.report((record, error) => this.#defer(record, error))
+    this.#conflicts.onReported(failures.records)
+    this.#resumeDue()
+  }
+
+  preCommit(current: readonly PartitionOffset[]): PartitionOffset[] {
+    for (const consumed of current) {
+      const deferred = this.#deferred.get(partitionName(consumed))
+      if (deferred?.resumeMs === null && consumed.offset > deferred.offset) this.#endDeferral(consumed)
+    }
+    return current.map((consumed) => this.#conflicts.onConsumed(consumed))
+  }
+
+  async onTopicDeleted(partitions: readonly TopicPartition[]): Promise<void> {
+    const failures = new BatchFailures(this.#context)
+    await this.#overwrite(this.#conflicts.heldFor(partitions), failures)
+    failures.report((_record, error) => {
+      throw error
+    })
+  }
+
+  close(partitions: readonly TopicPartition[]): void {
+    for (const partition of partitions) {
+      this.#conflicts.discard(partition)
+      this.#endDeferral(partition)
+    }
+  }
+
+  /** Also prepares their indices. It waits only for the first record of each. */
+  async #actionsOf(records: readonly SinkRecord[], failures: BatchFailures): Promise<Action[]> {
+    const config = this.#config
+    if (config['key.ignore'] || config['topic.key.ignore'].length > 0) await this.#routing.prepare(records)
+
     const actions: Action[] = []
-    const invalid: [SinkRecord, DataError][] = []
     for (const record of records) {
+      if (!failures.allows(record) || isIgnored(record, config)) continue
       try {
-        const action = actionOf(record, this.#config)
-        if (action !== null) actions.push(action)
+        const index = indexOf(record.topic, config)
+        const id = ignoresKey(record, config) ? this.#positionIdOf(record, index) : null
+        const action = actionOf(record, index, id instanceof Promise ? await id : id, config)
+        if (this.#needsMapping(action)) await this.#ensureMapping(action)
+        actions.push(action)
       } catch (error) {
-        if (!(error instanceof DataError)) throw error
-        invalid.push([record, error])
+        if (isRetriable(error)) throw error
+        failures.add(record, toError(error), config['drop.invalid.message'] && record.value !== null)
       }
     }
-
-    for (const action of actions)
-      if (!this.#mappedIndices.has(action.index)) await this.#ensureMapping(action)
-    const refusals = await writeActions(this.#client, actions, this.#config, this.#context)
-    const shadowed = await this.#shadowed(refusals.filter(({ status }) => status === 409))
-
-    for (const { action, status, error } of refusals) {
-      if (status === 409) continue
-      const message = `Index ${action.index} refused the document: ${describeError(error)}`
-      // Missing privileges, and a closed or missing index, are no fault of the record.
-      if (status === 403 || error.type.startsWith('index_')) throw new Error(message)
-      this.#reject(
-        action.record,
-        new DataError(message),
-        this.#config['behavior.on.malformed.documents'] !== 'fail',
-      )
-    }
-    for (const [record, error] of invalid)
-      this.#reject(record, error, this.#config['drop.invalid.message'] && record.value !== null)
-    for (const { record, index } of shadowed) {
-      const message = `Index ${index} has a version of the document that is beyond the end of its partition. If the topic was recreated or its keys were repartitioned, use a new index or write.method=upsert`
-      this.#context.reportError(record, new DataError(message))
-    }
+    return actions
   }
 
-  async #ensureMapping({ record: { topic, value, valueSchema }, index }: Action): Promise<void> {
+  #positionIdOf(record: SinkRecord, index: string): string | Promise<string> {
+    const { topicId, partition, offset } = record
+    const topic = this.#routing.identifyingTopic(record)
+    const id = `${topic}+${partition}+${offset}`
+    if (topicId === undefined) return id
+
+    const qualify = (owner: string): string => (owner === topicId ? id : `${id}+${topicId}`)
+    const owner = this.#owners.knownOwner(index, topic)
+    return owner === undefined ? this.#owners.fetchOwner(index, topic, topicId).then(qualify) : qualify(owner)
+  }
+
+  #needsMapping({ record: { topic, value, valueSchema }, index }: Action): boolean {
     const config = this.#config
-    if (
-      value === null ||
-      valueSchema === null ||
-      config['schema.ignore'] ||
-      config['topic.schema.ignore'].includes(topic)
-    )
-      return
-    await this.#client.ensureMapping(index, mappingOf(valueSchema, config['compact.map.entries']))
+    if (value === null || valueSchema === null || this.#mappedIndices.has(index)) return false
+    return !config['schema.ignore'] && !config['topic.schema.ignore'].includes(topic)
+  }
+
+  async #ensureMapping({ record, index }: Action): Promise<void> {
+    const mapping = mappingOf(record.valueSchema as Schema, this.#config['compact.map.entries'])
+    await this.#client.ensureMapping(index, mapping)
     if (this.#mappedIndices.size >= MAPPED_INDICES_MAX) this.#mappedIndices.clear()
     this.#mappedIndices.add(index)
   }
 
-  /**
-   * A version conflict normally means that the record was delivered before. But a stored version that is no offset of the
-   * partition came from elsewhere, and would hide every update of its document.
-   */
-  async #shadowed(conflicts: readonly Refusal[]): Promise<Action[]> {
-    const storedVersion = ({ error }: Refusal): number =>
-      Number(/current version \[(\d+)\]/.exec(error.reason ?? '')?.[1])
-    const suspects = conflicts.filter(
-      (conflict) =>
-        conflict.action.versionedBy === 'offset' && storedVersion(conflict) > conflict.action.record.offset,
-    )
-    const shadowed: Action[] = []
-    const nameOf = ({ action: { record } }: Refusal): string =>
-      `${record.original.topic}-${record.original.partition}`
-    for (const group of Map.groupBy(suspects, nameOf).values()) {
-      const { topic, partition } = (group[0] as Refusal).action.record.original
-      const [end] = await this.#context.client.admin.listOffsets([{ topic, partition }], 'latest')
-      for (const conflict of group)
-        if (storedVersion(conflict) >= (end?.offset ?? Infinity)) shadowed.push(conflict.action)
+  async #write(actions: readonly Action[], failures: BatchFailures): Promise<void> {
+    const config = this.#config
+    const skipsMalformed = config['behavior.on.malformed.documents'] !== 'fail'
+    for (const request of requestsOf(actions, config)) {
+      const allowed = request.filter(({ record }) => failures.allows(record))
+      const outcomes = await sendWithRetries(this.#client, allowed, config, this.#context)
+
+      for (const action of allowed) {
+        const outcome = outcomes.get(action)
+        if (outcome === undefined) this.#conflicts.onWritten(action)
+        else if (outcome instanceof Error) failures.add(action.record, outcome, skipsMalformed)
+        else this.#conflicts.hold(outcome)
+      }
     }
-    return shadowed
   }
 
-  #reject(record: SinkRecord, error: DataError, maySkip: boolean): void {
-    const { topic, partition, offset } = record.original
-    if (!maySkip || this.#context.toleratesErrors) this.#context.reportError(record, error)
-    else this.#context.log.warn('Skipped a record', { topic, partition, offset, reason: error.message })
+  #overwrite(conflicts: readonly Conflict[], failures: BatchFailures): Promise<void> {
+    const actions = conflicts.map(({ action, version }) => withVersion(action, version))
+    return this.#write(
+      actions.sort((a, b) => a.record.offset - b.record.offset),
+      failures,
+    )
+  }
+
+  /** Sets a partition aside while one of its indices is blocked or busy, so that the others continue. */
+  #defer({ original: { topic, partition, offset } }: SinkRecord, error: Error): void {
+    const context = this.#context
+    const position = { topic, partition, offset }
+    const name = partitionName(position)
+    context.seek(position)
+    context.pause([{ topic, partition }])
+    context.setWarning(name, `Partition ${name} waits at offset ${offset}. ${error.message}`)
+    this.#deferred.set(name, { ...position, resumeMs: context.clock.monotonicMs() + DEFERRAL_MS })
+  }
+
+  #resumeDue(): void {
+    const context = this.#context
+    for (const deferred of this.#deferred.values()) {
+      if (deferred.resumeMs === null || context.clock.monotonicMs() < deferred.resumeMs) continue
+      deferred.resumeMs = null
+      context.resume([{ topic: deferred.topic, partition: deferred.partition }])
+    }
+  }
+
+  #endDeferral(partition: TopicPartition): void {
+    const name = partitionName(partition)
+    if (this.#deferred.delete(name)) this.#context.setWarning(name, null)
   }
 }
 

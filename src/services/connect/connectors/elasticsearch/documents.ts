@@ -10,6 +10,7 @@ import {
   Timestamp,
 } from '../../api/index.ts'
 import { NANOS_PER } from '../../api/logical-types.ts'
+import { floatText } from '../../api/text.ts'
 
 const FIELD_TYPES = {
   int8: 'byte',
@@ -28,15 +29,18 @@ const TEXT_MAPPING = { type: 'text', fields: { keyword: { type: 'keyword', ignor
 /** A count of milliseconds is what Confluent's sink writes. Anything finer needs ISO 8601 to be read as a date. */
 function temporalJson(schema: Schema | null, value: Timestamp): string {
   const logical = logicalTypeOf(schema)
-  if (logical?.kind === 'date') return `"${String(value).split('T')[0]}"`
   if (logical?.kind === 'time' || (logical?.kind === 'timestamp' && logical.unit === 'millis'))
     return String(value.epochNanos / NANOS_PER[logical.unit])
-  return `"${value}"`
+  if (Number.isNaN(value.toDate().getTime()))
+    throw new DataError('The year of a date or timestamp is out of range')
+  return `"${logical?.kind === 'date' ? String(value).split('T')[0] : value}"`
 }
 
-/** Numbers keep all of their digits. */
+/** Numbers keep all of their digits. A float has a fraction, so that dynamic mapping does not take it for an integer. */
 export function toJson(schema: Schema | null, value: Data, compactsMaps: boolean): string {
   if (typeof value === 'number' && !Number.isFinite(value)) throw new DataError(`JSON has no ${value}`)
+  if (typeof value === 'number' && (schema?.type === 'float32' || schema?.type === 'float64'))
+    return floatText(value, schema.type)
   if (typeof value === 'bigint' || value instanceof Decimal) return String(value)
   if (typeof value !== 'object' || value === null) return JSON.stringify(value)
   if (value instanceof Timestamp) return temporalJson(schema, value)

@@ -20,25 +20,33 @@ interface Response {
   readonly body: { readonly error?: ServerError; readonly items?: Record<string, ItemResult>[] }
 }
 
+type Meta = Readonly<Record<string, unknown>>
+
 /** By index, since an alias may stand for several. */
-type Mappings = Record<string, { readonly mappings?: { readonly properties?: object } }>
+type Mappings = Record<
+  string,
+  { readonly mappings?: { readonly properties?: object; readonly _meta?: Meta } }
+>
 
 const RESPONSE_BYTES_MAX = 256 * 1024 * 1024
 
 export const isTransientStatus = (status: number): boolean =>
   status === 408 || status === 429 || status >= 500
 
-/** Drops the server's preview of the offending value. */
+/** Drops the document's id, and the server's preview of the offending value. */
 export function describeError({ type, reason = '' }: ServerError): string {
-  return `${type}: ${reason.replace(/( in document with id|\.? Preview of field's value).*/s, '').slice(0, 500)}`
+  const text = reason
+    .replace(/( in document with id|\.? Preview of field's value|\s+The prefix of the first).*/s, '')
+    .replace(/^\[.*\]: (?=version conflict)/s, '')
+  return `${type}: ${text.slice(0, 500)}`
 }
 
-function parseBody(text: string): Response['body'] {
+function parseBody(text: string): Response['body'] | null {
   try {
-    return JSON.parse(text) ?? {}
+    return JSON.parse(text)
   } catch {
-    // A proxy's error page.
-    return {}
+    // A proxy's page.
+    return null
   }
 }
 
@@ -68,7 +76,10 @@ export class SearchClient {
   async ping(): Promise<void> {
     for (let remaining = this.#config['connection.url'].length; ; ) {
       try {
-        return void (await this.#request('GET', '/_cluster/health?local=true'))
+        const { status, body } = await this.#request('GET', '/_cluster/health?local=true')
+        // A proxy may have routes only for the indices.
+        if (status >= 400 || Object.hasOwn(body, 'cluster_name')) return
+        throw this.#foreignError()
       } catch (error) {
         if (--remaining === 0) throw error
       }
@@ -94,19 +105,42 @@ export class SearchClient {
     )
   }
 
+  /** By index, in the order of their names. An alias may stand for several, and a missing index has none. */
+  async fetchMetas(index: string): Promise<Map<string, Meta>> {
+    const found = await this.#request('GET', `/${encodeURIComponent(index)}/_mapping`)
+    if (found.body.error?.type === 'index_not_found_exception') return new Map()
+    this.#expectOk(found, `read the mapping of index ${index}`)
+
+    const mappings = found.body as Mappings
+    const names = Object.keys(mappings).sort()
+    return new Map(names.map((name) => [name, mappings[name]?.mappings?._meta ?? {}]))
+  }
+
+  async replaceMeta(index: string, meta: Meta): Promise<void> {
+    const path = `/${encodeURIComponent(index)}/_mapping`
+    this.#expectOk(await this.#request('PUT', path, JSON.stringify({ _meta: meta })), `map index ${index}`)
+  }
+
   /** Returns one result for each action, or null if the request is too large for the server. */
   async bulk(actions: readonly string[]): Promise<ItemResult[] | null> {
+    // Otherwise one unavailable shard would time out the whole request.
+    const shardWaitMs = Math.ceil(this.#config['read.timeout.ms'] / 4)
     const response = await this.#request(
       'POST',
-      '/_bulk?filter_path=error,items.*.status,items.*.error',
+      `/_bulk?timeout=${shardWaitMs}ms&filter_path=error,items.*.status,items.*.error`,
       actions.join(''),
     )
     if (response.status === 413) return null
     this.#expectOk(response, 'write documents')
     const items = response.body.items?.flatMap((item) => Object.values(item))
-    if (items?.length !== actions.length)
-      throw new Error(`${this.#url} did not respond like Elasticsearch; check connection.url`)
+    const isResult = (item: ItemResult): boolean =>
+      item?.error !== undefined || item?.status < 300 || item?.status === 404
+    if (items?.length !== actions.length || !items.every(isResult)) throw this.#foreignError()
     return items
+  }
+
+  #foreignError(): Error {
+    return new Error(`${this.#url} did not respond like Elasticsearch; check connection.url`)
   }
 
   get #url(): string {
@@ -146,6 +180,8 @@ export class SearchClient {
     if (isTransientStatus(status)) fail(`HTTP ${status}`)
     if (status === 401)
       throw new Error(`${url} refused the login; check connection.username and connection.password`)
-    return { status, body: parseBody(text) }
+    const parsed = parseBody(text)
+    if (parsed === null && status < 300) throw this.#foreignError()
+    return { status, body: parsed ?? {} }
   }
 }
