@@ -37,6 +37,8 @@ export interface ClientWorld {
   readonly codecPool?: CodecPool
   /** Receives events for tracing. `message` is only called if something listens to `event`. */
   readonly publish?: (event: string, message: () => object) => void
+  /** For lost input and stopped work, if the application has no callback for them. They must not pass in silence. */
+  readonly warn?: (message: string) => void
 }
 
 export interface ClusterOptions {

@@ -1,7 +1,7 @@
 /** The world of a client in a user's process. */
 import { createNodeClock } from '../runtime/node/clock.ts'
 import { nodeCodecPool } from '../runtime/node/codec-pool.ts'
-import { publishDiagnostic } from '../runtime/node/diagnostics.ts'
+import { emitWarning, publishDiagnostic } from '../runtime/node/diagnostics.ts'
 import { nodeNetwork } from '../runtime/node/network.ts'
 import { nodeRandom } from '../runtime/node/random.ts'
 import { nodeTls } from '../runtime/node/tls.ts'
@@ -16,5 +16,6 @@ export function createNodeClientWorld(): ClientWorld {
     random: nodeRandom,
     codecPool: nodeCodecPool,
     publish: publishDiagnostic,
+    warn: emitWarning,
   }
 }

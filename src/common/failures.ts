@@ -5,6 +5,8 @@
  * claims nothing stops the work.
  */
 
+import { toError } from './errors.ts'
+
 /**
  * - `record`: this record can never succeed, and others can. Only then does the user's error policy apply.
  * - `transient`: the same call may succeed later, so it is retried.
@@ -45,11 +47,26 @@ function isError(value: unknown): value is Claims {
   return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]'
 }
 
+function explicitClaimOf({ blame }: Claims): Blame | undefined {
+  return blame === 'record' || blame === 'transient' || blame === 'setup' ? blame : undefined
+}
+
 /** What one error claims, without its causes. */
-function claimOf({ blame, name, retriable, code }: Claims): Blame | undefined {
-  if (blame === 'record' || blame === 'transient' || blame === 'setup') return blame
-  if (retriable === true || TRANSIENT_SYSTEM_CODES.has(code)) return 'transient'
-  return BLAME_BY_NAME.get(name)
+function claimOf(error: Claims): Blame | undefined {
+  const isTransient = error.retriable === true || TRANSIENT_SYSTEM_CODES.has(error.code)
+  return explicitClaimOf(error) ?? (isTransient ? 'transient' : BLAME_BY_NAME.get(error.name))
+}
+
+function judge(error: unknown, unclaimed: Blame, readClaim: typeof claimOf): Blame {
+  let blame = unclaimed
+  let current = error
+  for (let depth = 0; depth < CAUSE_DEPTH_MAX && isError(current); depth++) {
+    const claim = readClaim(current)
+    if (claim === 'transient' || claim === 'setup') return claim
+    blame = claim ?? blame
+    current = current.cause
+  }
+  return blame
 }
 
 /**
@@ -59,13 +76,23 @@ function claimOf({ blame, name, retriable, code }: Claims): Blame | undefined {
  * Pass `unclaimed: 'record'` only for what a user's own function has thrown about one record.
  */
 export function blameOf(error: unknown, unclaimed: 'record' | 'setup' = 'setup'): Blame {
-  let blame: Blame = unclaimed
-  let current = error
-  for (let depth = 0; depth < CAUSE_DEPTH_MAX && isError(current); depth++) {
-    const claim = claimOf(current)
-    if (claim === 'transient' || claim === 'setup') return claim
-    blame = claim ?? blame
-    current = current.cause
-  }
-  return blame
+  return judge(error, unclaimed, claimOf)
+}
+
+/**
+ * For what a user's handler has thrown. Its retry topics and dead letters are often meant for a server that is down, so only a
+ * `blame` property overrides them, and not a system's error code.
+ */
+export function blameOfHandler(error: unknown): Blame {
+  return judge(error, 'record', explicitClaimOf)
+}
+
+/** For a caller that knows the cause better than the error does. The error keeps its class. */
+export function withBlame(error: unknown, blame: Blame): Error {
+  return Object.defineProperty(toError(error), 'blame', { value: blame, configurable: true })
+}
+
+/** Rethrows the failure of a lookup for a record. A record causes it only if the error says so, as for an unknown schema id. */
+export function rethrowClaimed(error: unknown): never {
+  throw withBlame(error, blameOf(error))
 }

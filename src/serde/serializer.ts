@@ -1,5 +1,6 @@
 /** Serializers for `defineTopic` of `sluice/client` that keep their schemas in a registry. */
 
+import { blameOf, rethrowClaimed, withBlame } from '../common/failures.ts'
 import { type OptionRule, rule } from '../common/options.ts'
 import { schemaOfFrame } from './decode-record.ts'
 import { readFrame, writeFrame } from './framing.ts'
@@ -119,9 +120,15 @@ class RegistrySerializer<T> implements SchemaSerializer<T> {
   }
 
   async serialize(value: T, context: SerdeContext): Promise<Buffer> {
-    const { id, schema } = await this.#writer(context)
-    this.#checkType(id, schema)
-    return writeFrame(id, schema.codec(this.#options.message).encode(value))
+    let writer: ResolvedSchema
+    try {
+      writer = await this.#writer(context)
+      this.#checkType(writer.id, writer.schema)
+    } catch (error) {
+      // The options choose the schema, so even "schema not found" would fail every record.
+      throw blameOf(error) === 'transient' ? error : withBlame(error, 'setup')
+    }
+    return writeFrame(writer.id, writer.schema.codec(this.#options.message).encode(value))
   }
 
   async deserialize(bytes: Buffer, context: SerdeContext): Promise<T> {
@@ -165,7 +172,7 @@ class RegistrySerializer<T> implements SchemaSerializer<T> {
   #parse(source: NewSchema): Promise<ParsedSchema> {
     let parsed = this.#parsed.get(source)
     if (!parsed) {
-      parsed = this.#registry.parse(source)
+      parsed = this.#registry.parse(source).catch(rethrowClaimed)
       this.#parsed.set(source, parsed)
       // The registry may only have been unavailable.
       parsed.catch(() => this.#parsed.delete(source))

@@ -1,5 +1,7 @@
 /** What the codecs share to check the values that an application passes, and to say where one is wrong. */
+
 import { messageOf } from '../common/errors.ts'
+import { blameOf, withBlame } from '../common/failures.ts'
 import { VALUE_DEPTH_MAX } from './limits.ts'
 import { SerdeError } from './schema.ts'
 import { quote } from './schema-text.ts'
@@ -30,7 +32,8 @@ export function attempt<T>(action: string, convert: () => T): T {
         : `[${typeof step === 'string' ? quote(step) : step}]`,
     )
     const where = path.length === 0 ? '' : ` at ${path.join('').replace(/^\./, '')}`
-    throw new SerdeError(`Cannot ${action}${where}: ${messageOf(error).slice(0, 500)}`)
+    const failure = new SerdeError(`Cannot ${action}${where}: ${messageOf(error).slice(0, 500)}`)
+    throw withBlame(failure, blameOf(error, 'record'))
   }
 }
 

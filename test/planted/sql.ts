@@ -41,7 +41,7 @@ export const bugs = [
   {
     name: 'a pull query skips every record while the registry is away',
     file: `${SOURCE}/server/topic-scan.ts`,
-    from: '(input.error as { retriable?: boolean }).retriable || ',
+    from: "blameOf(input.error, 'record') !== 'record' || ",
     to: '',
     tests: [`${TESTS}/api.test.ts`],
   },

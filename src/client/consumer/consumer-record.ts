@@ -1,4 +1,6 @@
 /** What a consumer delivers, and the errors that name a position in a partition. */
+import { messageOf } from '../../common/errors.ts'
+import { blameOf } from '../../common/failures.ts'
 import { ClientError, type ClientErrorCode } from '../client-error.ts'
 import type { RecordHeaders, TopicPartition } from '../types.ts'
 
@@ -78,6 +80,11 @@ export class PartitionError extends ClientError {
   }
 }
 
+/** Advice to skip is right only if the record is at fault. */
+function remedyFor(cause: unknown, remedy: string): string {
+  return blameOf(cause, 'record') === 'record' ? remedy : `the record is not at fault: ${messageOf(cause)}`
+}
+
 /** A serializer rejected a record. Its error is the `cause`. */
 export class DecodeError extends PartitionError {
   readonly field: 'key' | 'value'
@@ -90,7 +97,12 @@ export class DecodeError extends PartitionError {
     cause: unknown,
     remedy = 'seek past it, or set onDecodeError',
   ) {
-    super('INVALID_RECORD', record, record.offset, `cannot decode the record's ${field}; ${remedy}`)
+    super(
+      'INVALID_RECORD',
+      record,
+      record.offset,
+      `cannot decode the record's ${field}; ${remedyFor(cause, remedy)}`,
+    )
     this.name = 'DecodeError'
     this.field = field
     Object.defineProperties(this, { record: { value: record }, cause: { value: cause, configurable: true } })

@@ -1,4 +1,5 @@
 /** Applies a topic's serializers to decoded records. It stays synchronous for as long as the serializers are. */
+import { blameOf } from '../../common/failures.ts'
 import { type SerializerContext, serializers, type Topic } from '../topic.ts'
 import { type ConsumerRecord, DecodeError } from './consumer-record.ts'
 import type { DecodedRecords } from './record-set.ts'
@@ -48,7 +49,7 @@ function* deserializeAll(
     } catch (cause) {
       try {
         const error = new DecodeError(record, field, cause)
-        if (onError === undefined) throw error
+        if (onError === undefined || blameOf(cause, 'record') !== 'record') throw error
         yield onError(error)
       } catch (error) {
         return { records, next: { offset, leaderEpoch }, error }

@@ -1,4 +1,6 @@
 /** The records of retry and dead letter topics: the original bytes, with headers that name the source and the error. */
+import { messageOf } from '../../common/errors.ts'
+import { type Blame, blameOf, blameOfHandler } from '../../common/failures.ts'
 import { Admin } from '../admin/admin.ts'
 import { AdminError } from '../admin/batch.ts'
 import type { Cluster } from '../cluster.ts'
@@ -18,20 +20,33 @@ export const FAILURE_HEADERS = {
 const HEADER_NAMES = new Set<string>(Object.values(FAILURE_HEADERS))
 const ERROR_LENGTH_MAX = 1_000
 
-/** A record could not be decoded or handled, and there is no dead letter topic. `cause` is the original error. */
+/** What is at fault when a serializer or a handler fails on a record. */
+export function blameOfFailure(error: unknown): Blame {
+  return error instanceof DecodeError ? blameOf(error.cause, 'record') : blameOfHandler(error)
+}
+
+function problemOf(error: unknown): string {
+  const failure =
+    error instanceof DecodeError ? `cannot decode the record's ${error.field}` : 'the handler failed'
+  return blameOfFailure(error) === 'record'
+    ? `${failure}; fix the cause, or set deadLetter to continue past it`
+    : `${failure}, and the record is not at fault: ${messageOf(originalError(error))}`
+}
+
+/** A record could not be decoded or handled, and did not go to a dead letter topic. `cause` is the original error. */
 export class ProcessingError extends PartitionError {
-  constructor(record: ConsumerRecord, cause: unknown) {
-    const problem =
-      cause instanceof DecodeError ? `cannot decode the record's ${cause.field}` : 'the handler failed'
-    super(
-      'PROCESSING_FAILED',
-      record,
-      record.offset,
-      `${problem}; fix the cause, or set deadLetter to continue past it`,
-    )
+  constructor(record: ConsumerRecord, cause: unknown, problem = problemOf(cause)) {
+    super('PROCESSING_FAILED', record, record.offset, problem)
     this.name = 'ProcessingError'
     this.cause = originalError(cause)
   }
+}
+
+/** Names the record if the broker has refused its copy for a retry or dead letter topic. */
+export function forwardingError(record: ConsumerRecord, topic: string, error: unknown): unknown {
+  if (blameOf(error) !== 'record') return error
+  const problem = `the record failed, and topic ${topic} refuses it; change that topic's configs: ${messageOf(error)}`
+  return new ProcessingError(record, error, problem)
 }
 
 function originalError(error: unknown): unknown {

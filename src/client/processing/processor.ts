@@ -4,6 +4,7 @@
  * Only the poll loop reads the consumer's positions. Anywhere else, they could include records that the consumer has
  * returned but the scheduler has not received yet.
  */
+
 import type { Timer } from '../../runtime/clock.ts'
 import { sharedAbortController } from '../abort.ts'
 import type { ClientError } from '../client-error.ts'
@@ -15,6 +16,7 @@ import { partitionName, without } from '../group/partitions.ts'
 import type { TopicPartition } from '../types.ts'
 import { isTransient, type Lifetime } from './lifetime.ts'
 import { type ProcessHandler, type ProcessOptions, topicNames } from './processing-options.ts'
+import { ProgressWatch } from './progress-watch.ts'
 import { RecordRunner } from './record-runner.ts'
 import { PartitionQueue, Scheduler, type Task } from './scheduler.ts'
 
@@ -27,12 +29,19 @@ const CHECK_INTERVAL_MS = 250
 
 class OwnedPartition extends PartitionQueue {
   readonly lost = sharedAbortController()
+  /** Ends the retries of records whose failure is transient. */
+  readonly draining = sharedAbortController()
   committedOffset = -1
   isPaused = false
   /** Runs until the next record of a retry topic is due. */
   delay: Timer | null = null
   /** The offset that `delay` waited for. It is due even if the clock of its producer was ahead. */
   delayedOffset = -1
+
+  override drain(): void {
+    super.drain()
+    this.draining.abort()
+  }
 }
 
 export class Processor<Key, Value> {
@@ -40,6 +49,7 @@ export class Processor<Key, Value> {
   readonly #options: ProcessOptions<Key, Value>
   readonly #runner: RecordRunner<Key, Value>
   readonly #scheduler: Scheduler
+  readonly #watch: ProgressWatch
   readonly #consumer: Consumer
   readonly #partitions = new Map<string, OwnedPartition>()
   readonly #progress: Condition
@@ -64,7 +74,8 @@ export class Processor<Key, Value> {
     this.#pollAtMost = maxPendingRecords - maxPollRecords
     this.#commitIntervalMs = options.commitIntervalMs ?? COMMIT_INTERVAL_MS
     this.#progress = new Condition(cluster.world.clock)
-    this.#runner = new RecordRunner(cluster, options, handler)
+    this.#watch = new ProgressWatch(cluster, options)
+    this.#runner = new RecordRunner(cluster, options, handler, this.#watch)
     this.#scheduler = new Scheduler(concurrency, (task) => this.#start(task))
     this.#consumer = new Consumer(cluster, {
       ...options.consumer,
@@ -72,6 +83,7 @@ export class Processor<Key, Value> {
       topics: topicNames(options)?.concat(this.#runner.retryTopics) ?? (options.topics as RegExp),
       autoCommit: false,
       maxPollRecords,
+      onReset: (reset) => this.#watch.onReset(reset),
       onAssigned: (partitions) => this.#onAssigned(partitions),
       onRevoked: (partitions) => this.#onRevoked(this.#owned(partitions)),
       onLost: (partitions) => this.#onLost(this.#owned(partitions)),
@@ -87,6 +99,9 @@ export class Processor<Key, Value> {
     if (stop.aborted) onStop()
     stop.addEventListener('abort', onStop)
     abandon.addEventListener('abort', onAbandon)
+    const checks = this.#watch.start(() =>
+      [...this.#partitions.values()].flatMap(({ oldest }) => oldest?.record ?? []),
+    )
     try {
       await this.#runner.open(this.#stopping.signal)
       await this.#pollLoop()
@@ -94,6 +109,7 @@ export class Processor<Key, Value> {
       if (!this.#stopping.signal.aborted) this.#fail(error)
     }
     await this.#drain([...this.#partitions.values()])
+    checks.cancel()
     // Closing revokes the partitions, which commits them.
     await this.#consumer.close().catch((error: unknown) => this.#fail(error))
     await this.#runner.close(abandon)
@@ -180,13 +196,12 @@ export class Processor<Key, Value> {
       this.#updatePause(owned)
       this.#progress.notify()
     }
-    this.#runner.run(task.record, owned.lost.signal).then(
-      () => complete(true),
-      (error: unknown) => {
+    this.#runner
+      .run(task.record, owned.lost.signal, owned.draining.signal)
+      .then(complete, (error: unknown) => {
         if (!owned.lost.signal.aborted) this.#fail(error)
         complete(false)
-      },
-    )
+      })
   }
 
   #setRoom(hasRoom: boolean): void {
@@ -272,7 +287,10 @@ export class Processor<Key, Value> {
   #abort(partitions: readonly OwnedPartition[]): void {
     for (const owned of partitions) owned.limit = 0
     this.#scheduler.prune()
-    for (const owned of partitions) owned.lost.abort()
+    for (const owned of partitions) {
+      owned.lost.abort()
+      owned.drain()
+    }
   }
 
   async #drain(partitions: readonly OwnedPartition[]): Promise<void> {

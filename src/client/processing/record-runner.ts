@@ -1,9 +1,18 @@
 /** Takes one record of `client.process` through its handler, and on failure to a retry or dead letter topic. */
+import { pause } from '../../runtime/waiting.ts'
 import type { Cluster } from '../cluster.ts'
 import { type ConsumerRecord, DecodeError } from '../consumer/consumer-record.ts'
 import { Producer } from '../producer/producer.ts'
-import { ensureTopics, failedRecord, ProcessingError, sourceRecord } from './failed-records.ts'
+import {
+  blameOfFailure,
+  ensureTopics,
+  failedRecord,
+  forwardingError,
+  ProcessingError,
+  sourceRecord,
+} from './failed-records.ts'
 import { type ProcessHandler, type ProcessOptions, retryTopics } from './processing-options.ts'
+import type { ProgressWatch } from './progress-watch.ts'
 import { type RecordReader, recordReader } from './record-reader.ts'
 
 export class RecordRunner<Key, Value> {
@@ -13,8 +22,15 @@ export class RecordRunner<Key, Value> {
   readonly #handler: ProcessHandler<Key, Value>
   readonly #read: RecordReader<Key, Value>
   readonly #producer: Producer
+  readonly #watch: ProgressWatch
 
-  constructor(cluster: Cluster, options: ProcessOptions<Key, Value>, handler: ProcessHandler<Key, Value>) {
+  constructor(
+    cluster: Cluster,
+    options: ProcessOptions<Key, Value>,
+    handler: ProcessHandler<Key, Value>,
+    watch: ProgressWatch,
+  ) {
+    this.#watch = watch
     this.retryTopics = retryTopics(options)
     this.#cluster = cluster
     this.#options = options
@@ -37,8 +53,21 @@ export class RecordRunner<Key, Value> {
     return this.#options.retry?.delaysMs[this.retryTopics.indexOf(topic)]
   }
 
-  /** Resolves when the record is handled, or stored in another topic. */
-  async run(record: ConsumerRecord, signal: AbortSignal): Promise<void> {
+  /** Resolves to true when the record is handled or stored in another topic, and to false if it was waiting for a retry at the drain. */
+  async run(record: ConsumerRecord, signal: AbortSignal, drain: AbortSignal): Promise<boolean> {
+    for (let failures = 1; !(await this.#attempt(record, signal)); failures++) {
+      await pause(this.#cluster.world.clock, this.#cluster.retryDelayMs(failures), drain)
+      if (drain.aborted) return false
+    }
+    return true
+  }
+
+  close(signal: AbortSignal): Promise<void> {
+    return this.#producer.close({ signal })
+  }
+
+  /** Resolves to false after a transient failure. */
+  async #attempt(record: ConsumerRecord, signal: AbortSignal): Promise<boolean> {
     const retries = this.retryTopics.indexOf(record.topic) + 1
     const attempt = retries + 1
     let source = record
@@ -48,12 +77,21 @@ export class RecordRunner<Key, Value> {
     } catch (error) {
       // The partition's next owner handles the record again.
       signal.throwIfAborted()
+      const blame = blameOfFailure(error)
+      if (blame === 'setup') throw new ProcessingError(record, error)
+      if (blame === 'transient') {
+        this.#watch.onRetry(record, error)
+        return false
+      }
+
       const { groupId, retry, deadLetter } = this.#options
       const mayRetry = !(error instanceof DecodeError) && (retry?.when?.(error) ?? true)
       const sentTo = (mayRetry ? this.retryTopics[retries] : undefined) ?? deadLetter
       if (sentTo === undefined) throw new ProcessingError(record, error)
       await this.#producer.ready({ signal })
-      await this.#producer.send(sentTo, failedRecord(source, groupId, attempt, error), { signal })
+      await this.#producer
+        .send(sentTo, failedRecord(source, groupId, attempt, error), { signal })
+        .catch((refusal: unknown) => Promise.reject(forwardingError(record, sentTo, refusal)))
       const { topic, partition, offset } = source
       this.#cluster.world.publish?.('processing:failure', () => ({
         groupId,
@@ -65,9 +103,6 @@ export class RecordRunner<Key, Value> {
         sentTo,
       }))
     }
-  }
-
-  close(signal: AbortSignal): Promise<void> {
-    return this.#producer.close({ signal })
+    return true
   }
 }

@@ -44,12 +44,12 @@ export class PartitionQueue implements TopicPartition {
 
   /** The end of the finished prefix. */
   get committable(): OffsetToCommit | null {
-    return this.#oldest?.resumeAt ?? this.end
+    return this.oldest?.resumeAt ?? this.end
   }
 
   /** The number of tasks from the oldest unfinished one on, all of which would run again after a crash. */
   get span(): number {
-    return this.addedCount - (this.#oldest?.index ?? this.addedCount)
+    return this.addedCount - (this.oldest?.index ?? this.addedCount)
   }
 
   /** Drops the waiting tasks, except those before one that has started: without them it could not be committed. */
@@ -57,7 +57,8 @@ export class PartitionQueue implements TopicPartition {
     this.limit = Math.min(this.limit, this.startedEnd)
   }
 
-  get #oldest(): Task | undefined {
+  /** The oldest unfinished task. */
+  get oldest(): Task | undefined {
     return this.unfinished.values().next().value
   }
 }

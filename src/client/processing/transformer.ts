@@ -4,7 +4,11 @@
  * The consumer holds a poll's records until the next poll, so no transaction is open during a rebalance. Every
  * transaction is repeated until its outcome is known. After an abort, the consumer returns to the first record that
  * was not committed.
+ *
+ * A refused write shows only later, when its input is no longer known. The records are then repeated, and this time each one's
+ * writes are awaited, so that tracing costs nothing until it is needed.
  */
+import { blameOf, withBlame } from '../../common/failures.ts'
 import { abortable } from '../abort.ts'
 import { AbortableTransactionError, ClientError, type ClientErrorCode } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
@@ -12,11 +16,19 @@ import { Consumer } from '../consumer/consumer.ts'
 import type { ConsumerBatch, ConsumerRecord } from '../consumer/consumer-record.ts'
 import { Condition, isRetriableError } from '../group/condition.ts'
 import { partitionName, without } from '../group/partitions.ts'
+import { refusalsIn } from '../producer/delivery-error.ts'
 import { Producer, type Transaction } from '../producer/producer.ts'
 import type { OffsetToCommit } from '../types.ts'
-import { ensureTopics, failedRecord, ProcessingError } from './failed-records.ts'
+import {
+  blameOfFailure,
+  ensureTopics,
+  failedRecord,
+  forwardingError,
+  ProcessingError,
+} from './failed-records.ts'
 import { isTransient, type Lifetime } from './lifetime.ts'
 import { type TransformOptions, topicNames } from './processing-options.ts'
+import { ProgressWatch } from './progress-watch.ts'
 import { type RecordReader, recordReader } from './record-reader.ts'
 
 /** A record may be handled more than once, but only one attempt's writes commit. */
@@ -44,9 +56,18 @@ const ABORT_CODES: readonly ClientErrorCode[] = [
 ]
 
 function isRecoverable(error: unknown): boolean {
-  const cause = error instanceof AbortableTransactionError ? error.cause : error
-  if (cause instanceof AbortableTransactionError) return isRecoverable(cause)
-  return isTransient(cause) || (cause instanceof ClientError && ABORT_CODES.includes(cause.code))
+  if (error instanceof AbortableTransactionError) return isRecoverable(error.cause)
+  if (isTransient(error) || blameOf(error) === 'transient') return true
+  return error instanceof ClientError && ABORT_CODES.includes(error.code)
+}
+
+/** Whether the broker or a serializer has refused one of the transaction's records. */
+function isRefusal(error: unknown): error is AbortableTransactionError {
+  return error instanceof AbortableTransactionError && blameOf(error, 'record') === 'record'
+}
+
+function nextRecordOf({ batch, committedCount }: Cursor): ConsumerRecord {
+  return batch.records[committedCount] as ConsumerRecord
 }
 
 function offsetAfter(
@@ -68,9 +89,13 @@ export class Transformer<Key, Value> {
   readonly #consumer: Consumer
   readonly #producer: Producer
   readonly #backoff: Condition
+  readonly #watch: ProgressWatch
   /** A handler that failed may have written, so its record goes to the dead letter topic in the next transaction. */
   #rejected: { readonly record: ConsumerRecord; readonly error: unknown } | null = null
   #failures = 0
+  /** The polled records that are not committed yet. */
+  #cursors: readonly Cursor[] = []
+  #isTracing = false
 
   constructor(
     cluster: Cluster,
@@ -87,12 +112,20 @@ export class Transformer<Key, Value> {
     this.#read = recordReader(options)
     this.#backoff = new Condition(cluster.world.clock)
     this.#producer = new Producer(cluster, { ...options.producer, transactionalId })
-    this.#consumer = new Consumer(cluster, { ...options.consumer, groupId, topics, autoCommit: false })
+    this.#watch = new ProgressWatch(cluster, options)
+    this.#consumer = new Consumer(cluster, {
+      ...options.consumer,
+      groupId,
+      topics,
+      autoCommit: false,
+      onReset: (reset) => this.#watch.onReset(reset),
+    })
   }
 
   async run(): Promise<void> {
     const { stop: signal, abandon } = this.#lifetime
     const { deadLetter } = this.#options
+    const checks = this.#watch.start(() => this.#cursors.map(nextRecordOf))
     try {
       await ensureTopics(this.#cluster, deadLetter === undefined ? [] : [deadLetter], signal)
       // A predecessor's open transaction would otherwise keep the consumer from reading its offsets.
@@ -101,6 +134,7 @@ export class Transformer<Key, Value> {
     } catch (error) {
       if (![signal, abandon].some(({ aborted, reason }) => aborted && error === reason)) throw error
     } finally {
+      checks.cancel()
       await this.#producer.close({ signal: abandon })
       await this.#consumer.close()
     }
@@ -109,8 +143,10 @@ export class Transformer<Key, Value> {
   async #transform(batches: readonly ConsumerBatch[]): Promise<void> {
     const { stop, abandon } = this.#lifetime
     const { memberId } = this.#consumer.groupMetadata
-    let cursors = batches.map((batch): Cursor => ({ batch, committedCount: 0 }))
-    while (cursors.length > 0 && !stop.aborted) {
+    this.#cursors = batches.map((batch): Cursor => ({ batch, committedCount: 0 }))
+    this.#isTracing = false
+    while (this.#cursors.length > 0 && !stop.aborted) {
+      const cursors = this.#cursors
       const transaction = await this.#repeat(() => this.#producer.beginTransaction({ signal: abandon }))
       try {
         const counts = await this.#fill(transaction, cursors)
@@ -120,14 +156,15 @@ export class Transformer<Key, Value> {
         }
         await this.#commit(transaction, counts, memberId)
         for (const [cursor, count] of counts) cursor.committedCount = count
-        cursors = cursors.filter(({ batch, committedCount }) => committedCount < batch.records.length)
+        this.#cursors = cursors.filter(({ batch, committedCount }) => committedCount < batch.records.length)
         this.#failures = 0
       } catch (error) {
         // Only a commit whose outcome is still unknown throws a retriable error while stopping. It cannot abort.
         if (abandon.aborted || (stop.aborted && isRetriableError(error))) throw error
         await this.#repeat(() => transaction.abort({ signal: abandon }))
-        if (!isRecoverable(error)) throw error
-        return this.#rewind(cursors, error)
+        if (isRecoverable(error)) return this.#rewind(cursors, error)
+        if (!isRefusal(error) || this.#isTracing) throw error
+        this.#isTracing = true
       }
     }
   }
@@ -162,25 +199,71 @@ export class Transformer<Key, Value> {
       await this.#sendToDeadLetter(transaction, record, error)
       return true
     }
+
     try {
-      await abortable(Promise.resolve(this.#handler(decoded, transaction)), abandon)
+      const handled = this.#isTracing
+        ? this.#handleAndWait(transaction, decoded)
+        : this.#handler(decoded, transaction)
+      await abortable(Promise.resolve(handled), abandon)
       return true
-    } catch (error) {
+    } catch (thrown) {
       abandon.throwIfAborted()
-      // An empty write throws if the transaction has failed. The handler's error is then not the record's fault.
-      await transaction.sendOffsets([], this.#consumer.groupMetadata)
-      if (this.#options.deadLetter === undefined) throw new ProcessingError(record, error)
+      const refusal = await this.#refusalOf(transaction)
+      if (refusal !== null && this.#options.deadLetter === undefined)
+        throw new ProcessingError(
+          record,
+          refusal,
+          `a write was refused; fix the cause, or set deadLetter to continue past it: ${refusal.message}`,
+        )
+      const error = refusal ?? thrown
+      this.#deadLetterTopicFor(record, error)
       this.#rejected = { record, error }
       return false
     }
   }
 
+  /** Also waits for the handler's writes, so that a failure of the transaction is this record's. */
+  async #handleAndWait(transaction: Transaction, record: ConsumerRecord<Key, Value>): Promise<void> {
+    const writes: Promise<unknown>[] = []
+    const send = (...call: Parameters<Transaction['send']>): Promise<unknown> => {
+      const write = transaction.send(...call)
+      writes.push(write)
+      return write
+    }
+    await this.#handler(record, { send: send as Transaction['send'] })
+    await Promise.all(writes)
+  }
+
+  /** Null if the transaction has not failed. Throws a failure that may not be the current record's. */
+  async #refusalOf(transaction: Transaction): Promise<Error | null> {
+    try {
+      // An empty write throws if the transaction has failed.
+      await transaction.sendOffsets([], this.#consumer.groupMetadata)
+      return null
+    } catch (error) {
+      if (this.#isTracing && isRefusal(error)) return error.cause as Error
+      throw error
+    }
+  }
+
+  /** Throws if there is none, or if the record is not at fault. The caller repeats the record after a transient error. */
+  #deadLetterTopicFor(record: ConsumerRecord, error: unknown): string {
+    const { deadLetter } = this.#options
+    const blame = blameOfFailure(error)
+    if (blame === 'record' && deadLetter !== undefined) return deadLetter
+    const failure = new ProcessingError(record, error)
+    throw blame === 'transient' ? withBlame(failure, blame) : failure
+  }
+
   async #sendToDeadLetter(transaction: Transaction, record: ConsumerRecord, error: unknown): Promise<void> {
-    const { groupId, deadLetter: sentTo } = this.#options
-    if (sentTo === undefined) throw new ProcessingError(record, error)
-    await transaction.send(sentTo, failedRecord(record, groupId, 1, error), {
-      signal: this.#lifetime.abandon,
-    })
+    const { groupId } = this.#options
+    const sentTo = this.#deadLetterTopicFor(record, error)
+    await transaction
+      .send(sentTo, failedRecord(record, groupId, 1, error), { signal: this.#lifetime.abandon })
+      .catch((failure: unknown) => {
+        // The transaction may have failed for an earlier record's write.
+        throw refusalsIn(failure).length > 0 ? forwardingError(record, sentTo, failure) : failure
+      })
     const { topic, partition, offset } = record
     this.#cluster.world.publish?.('processing:failure', () => ({
       groupId,
@@ -218,8 +301,10 @@ export class Transformer<Key, Value> {
     const { groupId, transactionalId } = this.#options
     this.#cluster.world.publish?.('processing:abort', () => ({ groupId, transactionalId, error }))
     const owned = new Set(this.#consumer.assignment.map(partitionName))
-    for (const { batch, committedCount } of cursors) {
-      const { topic, partition, offset } = batch.records[committedCount] as ConsumerRecord
+    for (const cursor of cursors) {
+      const { batch } = cursor
+      const { topic, partition, offset } = nextRecordOf(cursor)
+      this.#watch.onRetry(nextRecordOf(cursor), error)
       if (owned.has(partitionName(batch)))
         this.#consumer.seek({ topic, topicId: batch.topicId, partition, offset })
     }

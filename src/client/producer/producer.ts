@@ -53,6 +53,8 @@ function nameOf(topic: AnyTopic): string {
 }
 
 export class Producer {
+  /** @internal Why a batch was last retried, for a caller that must explain a slow send. */
+  lastRetryError: Error | null = null
   readonly #cluster: Cluster
   readonly #config: ProducerConfig
   readonly #sender: Sender
@@ -77,8 +79,10 @@ export class Producer {
       batchedBytes: 0,
       waitingBytes: 0,
       wake: () => this.#sender.wake(),
-      onRetry: (error, { topic, partition }) =>
-        publish?.('producer:retry', () => ({ topic, partition, error })),
+      onRetry: (error, { topic, partition }) => {
+        this.lastRetryError = error
+        publish?.('producer:retry', () => ({ topic, partition, error }))
+      },
       onBatchFailed: (error, { topic, partition }) => {
         this.#transactions?.onBatchFailed(error)
         publish?.('producer:error', () => ({ topic, partition, error }))

@@ -3,8 +3,10 @@
 import { rule } from '../../common/options.ts'
 import type { CallOptions } from '../abort.ts'
 import type { Cluster } from '../cluster.ts'
+import { DecodeError } from '../consumer/consumer-record.ts'
 import { closedError } from '../group/condition.ts'
 import { checkOptions } from '../options.ts'
+import { blameOfFailure } from '../processing/failed-records.ts'
 import type { RecordLock } from './record-lock.ts'
 import { ShareFetcher } from './share-fetcher.ts'
 import { checkShareConsumerOptions, type ShareConsumerOptions } from './share-options.ts'
@@ -91,16 +93,20 @@ export class ShareConsumer<Key = Buffer, Value = Buffer> implements AsyncIterabl
     return this.close()
   }
 
-  /** Releases a record that cannot be decoded. The next `poll` throws its error. */
+  /** Releases a record that cannot be decoded, or keeps it if it is not at fault. The next `poll` throws its error. */
   async #deserialize(locks: readonly RecordLock[]): Promise<ShareRecord<Key, Value>[]> {
     const records: ShareRecord<Key, Value>[] = []
-    for (const lock of locks) {
+    for (const [index, lock] of locks.entries()) {
       try {
         const record = await this.#fetcher.deserialize(lock)
         if (record !== null) records.push(record)
       } catch (error) {
-        void lock.acknowledge('release')
         this.#fetcher.errors.report(error)
+        if (error instanceof DecodeError && blameOfFailure(error) !== 'record') {
+          this.#fetcher.putBack(locks.slice(index))
+          break
+        }
+        void lock.acknowledge('release')
       }
     }
     return records

@@ -1,4 +1,5 @@
 /** Joins a share group, keeps a session with each leader of its assignment, and queues the acquired records. */
+
 import { bestEffort } from '../../common/errors.ts'
 import { alterConfigs } from '../admin/configs.ts'
 import type { Cluster } from '../cluster.ts'
@@ -6,6 +7,7 @@ import { BackgroundErrors } from '../consumer/background-errors.ts'
 import { DecodeError } from '../consumer/consumer-record.ts'
 import { TopicWatcher } from '../consumer/topic-watcher.ts'
 import { Condition } from '../group/condition.ts'
+import { blameOfFailure } from '../processing/failed-records.ts'
 import { type RecordReader, recordReader } from '../processing/record-reader.ts'
 import type { SharePartition } from './acknowledgements.ts'
 import type { RecordLock } from './record-lock.ts'
@@ -84,12 +86,21 @@ export class ShareFetcher<Key, Value> implements SessionOwner {
 
   /** Removes up to `count` ready records, and starts their `maxProcessingMs`. */
   take(count: number): RecordLock[] {
-    const releaseAtMs = this.cluster.world.clock.monotonicMs() + this.config.maxProcessingMs
     const taken: RecordLock[] = []
     while (taken.length < count && this.#ready.length > 0)
       for (const lock of this.#ready.splice(0, count - taken.length)) if (lock.isHeld) taken.push(lock)
-    for (const lock of taken) lock.releaseAtMs = releaseAtMs
+    this.restartProcessing(taken)
     return taken
+  }
+
+  restartProcessing(locks: readonly RecordLock[]): void {
+    const releaseAtMs = this.cluster.world.clock.monotonicMs() + this.config.maxProcessingMs
+    for (const lock of locks) lock.releaseAtMs = releaseAtMs
+  }
+
+  /** Makes records ready again. Unlike a release, that uses up none of their deliveries. */
+  putBack(locks: readonly RecordLock[]): void {
+    this.#ready = locks.concat(this.#ready)
   }
 
   /** Returns null if `onDecodeError` has rejected the record. */
@@ -98,6 +109,7 @@ export class ShareFetcher<Key, Value> implements SessionOwner {
       return new ShareRecord(lock, await this.#read(lock.record))
     } catch (error) {
       if (!(error instanceof DecodeError) || this.config.onDecodeError === undefined) throw error
+      if (blameOfFailure(error) !== 'record') throw error
       await this.config.onDecodeError(error)
       void lock.acknowledge('reject')
       return null

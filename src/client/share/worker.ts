@@ -1,8 +1,10 @@
 /** `client.work`: runs a handler on a share group's records, and acknowledges each by the handler's result. */
 
+import { messageOf } from '../../common/errors.ts'
 import { rule } from '../../common/options.ts'
 import type { Cluster } from '../cluster.ts'
 import { invalidOption } from '../options.ts'
+import { blameOfFailure } from '../processing/failed-records.ts'
 import type { Lifetime } from '../processing/lifetime.ts'
 import type { RecordLock } from './record-lock.ts'
 import { ShareFetcher } from './share-fetcher.ts'
@@ -11,6 +13,7 @@ import { ShareRecord } from './share-record.ts'
 
 const CONCURRENCY = 16
 const RETRY_DELAY_MS = 1_000
+const WARNING_INTERVAL_MS = 60_000
 
 export class Worker<Key, Value> {
   readonly #options: WorkOptions<Key, Value>
@@ -21,6 +24,7 @@ export class Worker<Key, Value> {
   readonly #delayed = new Set<RecordLock>()
   #running = 0
   #isDraining = false
+  #nextWarningMs = 0
   #failure: { readonly error: unknown } | null = null
 
   constructor(cluster: Cluster, options: WorkOptions<Key, Value>, handler: WorkHandler<Key, Value>) {
@@ -61,21 +65,26 @@ export class Worker<Key, Value> {
 
   async #runJob(lock: RecordLock): Promise<void> {
     this.#running++
-    try {
-      const job = await this.#fetcher.deserialize(lock)
-      if (job !== null) await this.#handler(job)
-      void lock.acknowledge('accept')
-    } catch (error) {
-      await this.#onJobFailed(lock, error).catch((fatal: unknown) => {
-        void lock.acknowledge('release')
-        this.#fail(fatal)
-      })
+    for (let isDue = true; isDue; ) {
+      try {
+        const job = await this.#fetcher.deserialize(lock)
+        if (job !== null) await this.#handler(job)
+        void lock.acknowledge('accept')
+        break
+      } catch (error) {
+        isDue = await this.#onJobFailed(lock, error).catch((fatal: unknown) => {
+          void lock.acknowledge('release')
+          this.#fail(fatal)
+          return false
+        })
+      }
     }
     this.#running--
     this.#fetcher.changed.notify()
   }
 
-  async #onJobFailed(lock: RecordLock, error: unknown): Promise<void> {
+  /** Resolves to true if the job is to run again in the same delivery. */
+  async #onJobFailed(lock: RecordLock, error: unknown): Promise<boolean> {
     const { groupId, onError, retryDelayMs = RETRY_DELAY_MS } = this.#options
     const { deliveryCount, record } = lock
     const { topic, partition, offset } = record
@@ -88,11 +97,30 @@ export class Worker<Key, Value> {
       error,
     }))
     await onError?.(error, new ShareRecord(lock, record))
-    if (!lock.isHeld) return
+    if (!lock.isHeld) return false
+    if (blameOfFailure(error) !== 'record') return await this.#hold(lock, error)
+
     const delayMs = typeof retryDelayMs === 'number' ? retryDelayMs : retryDelayMs(deliveryCount)
     if (!rule.duration.accepts(delayMs))
       throw invalidOption(`retryDelayMs of work must return ${rule.duration.expected}`)
     void this.#releaseAfter(lock, Math.min(delayMs, this.#fetcher.config.maxProcessingMs))
+    return false
+  }
+
+  /** The broker archives a record after a few releases, so a job that is not at fault keeps its lock and its handler's slot. */
+  async #hold(lock: RecordLock, error: unknown): Promise<boolean> {
+    const { clock, warn } = this.#fetcher.cluster.world
+    const { groupId, onError } = this.#options
+    if (onError === undefined && clock.monotonicMs() >= this.#nextWarningMs) {
+      this.#nextWarningMs = clock.monotonicMs() + WARNING_INTERVAL_MS
+      warn?.(`Share group ${groupId} keeps retrying a job: ${messageOf(error)}`)
+    }
+
+    lock.releaseAtMs = Number.POSITIVE_INFINITY
+    if (!this.#isDraining) await this.#fetcher.changed.sleep(RETRY_DELAY_MS)
+    if (this.#isDraining) void lock.acknowledge('release')
+    this.#fetcher.restartProcessing([lock])
+    return lock.isHeld
   }
 
   async #releaseAfter(lock: RecordLock, delayMs: number): Promise<void> {

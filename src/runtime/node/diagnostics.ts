@@ -12,3 +12,8 @@ export function publishDiagnostic(event: string, message: () => object): void {
   }
   if (target.hasSubscribers) target.publish(message())
 }
+
+/** Node.js prints it, unless the program runs with `--disable-warning=SluiceWarning`. */
+export function emitWarning(message: string): void {
+  process.emitWarning(message, 'SluiceWarning')
+}

@@ -3,6 +3,7 @@
 import { Ajv2020, type ErrorObject, type Options, type ValidateFunction } from 'ajv/dist/2020.js'
 import { fullFormats } from 'ajv-formats/dist/formats.js'
 import { messageOf } from '../../common/errors.ts'
+import { withBlame } from '../../common/failures.ts'
 import { parseJson, printJson } from '../json.ts'
 import { VALIDATED_SUBSCHEMAS_MAX, VALUE_DEPTH_MAX, WORK_STEPS_MAX } from '../limits.ts'
 import { SerdeError } from '../schema.ts'
@@ -62,7 +63,10 @@ export function compileValidator(root: SchemaNode): (text: string) => void {
   } catch (error) {
     // Fail every call without compiling again.
     return () => {
-      throw new SerdeError(`the schema is too complex to validate with: ${messageOf(error)}`)
+      throw withBlame(
+        new SerdeError(`the schema is too complex to validate with: ${messageOf(error)}`),
+        'setup',
+      )
     }
   }
   return (text) => {

@@ -10,6 +10,7 @@ import {
 } from '@bufbuild/protobuf'
 import { type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
 import { messageOf } from '../../common/errors.ts'
+import { type Blame, withBlame } from '../../common/failures.ts'
 import { rolesOf, schemaTypeChanged, withinBudget } from '../compatibility.ts'
 import type { Declarations } from '../declarations.ts'
 import {
@@ -88,14 +89,16 @@ class ProtobufSchema implements ParsedSchema {
     if (!(writer instanceof ProtobufSchema))
       throw new SerdeError(`A Protobuf schema cannot read data of type ${writer.schemaType}`)
     return (payload) =>
-      decodeMessage(payload, writer.#described(), (written) => this.#message(written?.typeName ?? message))
+      decodeMessage(payload, writer.#described(), (written) =>
+        written === undefined ? this.#message(message) : this.#message(written.typeName, 'record'),
+      )
   }
 
   messageOf(payload: Buffer): string {
     const { message } = attempt('decode the Protobuf payload', () =>
       readMessageIndexes(this.#described(), payload),
     )
-    return (message ?? this.#message(undefined)).typeName
+    return (message ?? this.#message(undefined, 'record')).typeName
   }
 
   declare(declarations: Declarations): void {
@@ -111,7 +114,8 @@ class ProtobufSchema implements ParsedSchema {
     }
   }
 
-  #message(name: string | undefined): DescMessage {
+  /** A missing message is the set-up's fault if an option named it, and the record's if its payload did. */
+  #message(name: string | undefined, blame: Blame = 'setup'): DescMessage {
     const file = this.#described()
     const types = this.#types()
     const message =
@@ -119,7 +123,8 @@ class ProtobufSchema implements ParsedSchema {
         ? file.messages[0]
         : (types.getMessage(name) ?? types.getMessage(join(this.#file.package, name)))
     if (message?.file === file) return message
-    throw new SerdeError(`The Protobuf schema has no message${name === undefined ? '' : ` ${quote(name)}`}`)
+    const named = name === undefined ? '' : ` ${quote(name)}`
+    throw withBlame(new SerdeError(`The Protobuf schema has no message${named}`), blame)
   }
 
   #described(): DescFile {

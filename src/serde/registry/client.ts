@@ -1,4 +1,5 @@
 /** A client of Confluent's Schema Registry API. */
+import { rethrowClaimed } from '../../common/failures.ts'
 import { createNodeClock } from '../../runtime/node/clock.ts'
 import { nodeHttpClient } from '../../runtime/node/http/client.ts'
 import { loadParser } from '../formats.ts'
@@ -64,13 +65,19 @@ export class RegistryClient {
 
   /** `subject` selects the context in which to look. */
   resolveId(id: number, subject?: string): Promise<ParsedSchema> {
-    return this.#byId.get(`${id} ${subject ?? ''}`, async () =>
-      this.#parseStored(await this.getById(id, { subject }), subject),
+    return this.#byId.get(`${id} ${subject ?? ''}`, () =>
+      this.getById(id, { subject })
+        .then((stored) => this.#parseStored(stored, subject))
+        .catch(rethrowClaimed),
     )
   }
 
   resolveGuid(guid: string): Promise<ParsedSchema> {
-    return this.#byId.get(guid, async () => this.#parseStored(await this.getByGuid(guid)))
+    return this.#byId.get(guid, () =>
+      this.getByGuid(guid)
+        .then((stored) => this.#parseStored(stored))
+        .catch(rethrowClaimed),
+    )
   }
 
   resolveVersion(subject: string, version: VersionSelector = 'latest'): Promise<ResolvedSchema> {

@@ -1,15 +1,24 @@
 /** The errors of statements and of expressions. */
+import type { Blame } from '../../common/failures.ts'
 import { TimeError } from '../../common/time-zone.ts'
 import { SerdeError } from '../../serde/schema.ts'
 
 /** A mistake in a statement. The API responds with status 400. */
 export class SqlError extends Error {
   override readonly name: string = 'SqlError'
+
+  get blame(): Blame {
+    return 'setup'
+  }
 }
 
 /** An expression cannot be evaluated for one row. Its result is null, and the processing log gets an entry. */
 export class EvaluationError extends Error {
   override readonly name = 'EvaluationError'
+
+  get blame(): Blame {
+    return 'record'
+  }
 }
 
 /** An expression can also fail while its statement is planned, if it is a constant. */

@@ -1,6 +1,8 @@
 /** Decides what happens to a record that cannot be decoded or processed. */
+
 import type { ConsumerRecord, ProducerRecord } from '../../client/index.ts'
 import { failedRecord } from '../../client/internal.ts'
+import { blameOfHandler } from '../../common/failures.ts'
 import { type FailedStage, RecordError, StateError, TopologyError } from '../errors.ts'
 
 /** `deadLetter` names a topic that receives the input record's bytes, with the headers that `client.process` writes. */
@@ -14,6 +16,7 @@ export interface DeadLetter {
 
 /** Skipping the record would not help, and would skip every other one too. */
 function isSystemic(error: unknown): boolean {
+  if (blameOfHandler(error) !== 'record') return true
   return error instanceof TopologyError || (error as { retriable?: unknown } | null)?.retriable === true
 }
 

@@ -47,7 +47,10 @@ it('rejects if the handler fails without a dead letter topic, or if a write can 
   await expect(test.cluster.settled(failing)).rejects.toMatchObject({ code: 'PROCESSING_FAILED', offset: 3 })
   test.cluster.fail('Produce', { code: 'MESSAGE_TOO_LARGE', topic: 'output' })
   const refused = test.client.transform(OPTIONS, (record, transaction) => void copy(record, transaction))
-  await expect(test.cluster.settled(refused)).rejects.toMatchObject({ code: 'MESSAGE_TOO_LARGE' })
+  await expect(test.cluster.settled(refused)).rejects.toMatchObject({
+    offset: 0,
+    cause: { code: 'MESSAGE_TOO_LARGE' },
+  })
   expect([await outputOf(test), await test.committed()]).toEqual([[], []])
 })
 

@@ -1,7 +1,7 @@
 /** Where schemas are: in a registry, or in memory for tests. */
 import { loadParser } from '../../../serde/formats.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
-import { RegistryError } from '../../../serde/registry/errors.ts'
+import { REGISTRY_ERROR_CODES as CODES, RegistryError } from '../../../serde/registry/errors.ts'
 import { resolveReferences } from '../../../serde/registry/references.ts'
 import type { StoredSchema } from '../../../serde/registry/types.ts'
 import type { Dependency, ParsedSchema, SchemaType } from '../../../serde/schema.ts'
@@ -20,11 +20,20 @@ export interface SchemaStore {
   delete(subject: string): Promise<void>
 }
 
+/** Status 404 alone may be a proxy's page for a wrong URL. */
+const MISSING_CODES: readonly unknown[] = [
+  CODES.subjectNotFound,
+  CODES.versionNotFound,
+  CODES.schemaNotFound,
+  CODES.subjectSoftDeleted,
+  CODES.versionSoftDeleted,
+]
+
 async function unlessMissing<Result>(request: Promise<Result>): Promise<Result | null> {
   try {
     return await request
   } catch (error) {
-    if (error instanceof RegistryError && error.status === 404) return null
+    if (error instanceof RegistryError && MISSING_CODES.includes(error.errorCode)) return null
     throw error
   }
 }

@@ -1,4 +1,5 @@
 /** Opens the serializer of any format. */
+import { rethrowClaimed } from '../../../common/failures.ts'
 import { parseAvroSchema } from '../../../serde/avro/avro-schema.ts'
 import { readFrame, writeFrame } from '../../../serde/framing.ts'
 import { parseProtobufSchema } from '../../../serde/protobuf/protobuf-schema.ts'
@@ -138,7 +139,7 @@ function registryReader(
     let decoder = decoders.get(id)
     if (decoder === undefined) {
       if (decoders.size >= WRITER_SCHEMAS_MAX) decoders.clear()
-      decoder = open(id)
+      decoder = open(id).catch(rethrowClaimed)
       decoders.set(id, decoder)
       // The record fails with the error, and the next one asks the registry again.
       decoder.catch(() => decoders.delete(id))

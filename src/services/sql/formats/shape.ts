@@ -1,4 +1,5 @@
 /** What the three kinds of schema have in common, and the conversions between their values and those of columns. */
+import { withBlame } from '../../../common/failures.ts'
 import { EvaluationError, SqlError } from '../errors.ts'
 import { NESTING_MAX, TYPE_SIZE_MAX } from '../limits.ts'
 import { castOf } from '../types/casts.ts'
@@ -159,7 +160,7 @@ function structWriter(fields: readonly ShapeField[], columns: readonly Field[]):
       const value = struct[name] ?? null
       if (value === null) continue
       if (target === undefined || write === undefined)
-        throw new EvaluationError(`The schema has no field ${name}`)
+        throw withBlame(new EvaluationError(`The schema has no field ${name}`), 'setup')
       record[target.name] = write(value)
     }
     return record

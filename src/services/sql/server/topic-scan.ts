@@ -1,5 +1,7 @@
 /** Reads a topic without a group, for the queries that need no state. */
+
 import type { Client, ConsumerRecord } from '../../../client/index.ts'
+import { blameOf } from '../../../common/failures.ts'
 import { RecordError } from '../../../streams/errors.ts'
 import { inputDecoder } from '../../../streams/tasks/input.ts'
 import type { Key } from '../execution/keys.ts'
@@ -71,8 +73,7 @@ export async function* sourceRows(
       if (record !== null) rows.push([record.key, record.value && read(record, raw)])
       else if ('error' in input) {
         const error = new RecordError('decode', raw, input.error)
-        // Without the registry every record would be skipped.
-        if ((input.error as { retriable?: boolean }).retriable || actionFor(error) === 'fail') throw error
+        if (blameOf(input.error, 'record') !== 'record' || actionFor(error) !== 'skip') throw error
       }
     }
     yield rows
