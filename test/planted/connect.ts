@@ -55,9 +55,30 @@ export const bugs = [
   {
     name: 'the JDBC source stores a timestamp that unread rows share',
     file: `${SOURCE}/connectors/jdbc/source/timestamp-scan.ts`,
-    from: 'time.epochNanos !== next?.time.epochNanos || id !== next.id',
+    from: 'next === undefined || precedes(position, next)',
     to: 'true',
     tests: [`${TESTS}/connectors/jdbc-source.test.ts`],
+  },
+  {
+    name: 'the JDBC sink writes the records after the one at which a partition halts',
+    file: `${SOURCE}/connectors/jdbc/sink/batch-writer.ts`,
+    from: 'all.filter(({ record }) => failures.admits(record))',
+    to: 'all',
+    tests: [`${TESTS}/connectors/jdbc-sink.test.ts`],
+  },
+  {
+    name: 'the JDBC sink gives a recreated topic the keys of its predecessor',
+    file: `${SOURCE}/connectors/jdbc/sink/topic-keys.ts`,
+    from: 'a.topicId === b.topicId ||',
+    to: 'true ||',
+    tests: [`${TESTS}/connectors/jdbc-columns.test.ts`],
+  },
+  {
+    name: 'the JDBC connectors cut off a long query every time',
+    file: `${SOURCE}/connectors/jdbc/database/deadline.ts`,
+    from: '2 * durationMs',
+    to: 'durationMs',
+    tests: [`${TESTS}/connectors/jdbc-sink.test.ts`],
   },
   {
     name: 'the Elasticsearch sink retries a document after its later writes',

@@ -2,18 +2,26 @@
 import { afterAll, beforeAll, describe, it } from 'vitest'
 import { Authority } from '../../cluster/support/certificates.ts'
 import { jdbcCases } from './jdbc-suite.ts'
+import { mysqlCases, postgresCases, tableCases } from './jdbc-tables.ts'
+import { valueCases } from './jdbc-values.ts'
 import { runPipeline } from './pipeline.ts'
 import { s3KillCases } from './s3-kills.ts'
 import { s3Cases } from './s3-suite.ts'
 import { searchCases } from './search-suite.ts'
-import { startMysql, startPostgres, startS3, startSearch } from './servers.ts'
+import { startMariadb, startMysql, startPostgres, startS3, startSearch } from './servers.ts'
 
 // The S3 sink gets its keys from its config, and must never look for an instance's.
 process.env.AWS_EC2_METADATA_DISABLED = 'true'
 
 const authorities = { right: new Authority(), wrong: new Authority() }
 const { certificate: cert, key } = authorities.right.issue('database', 'IP:127.0.0.1')
-const STARTERS = { mysql: startMysql, postgres: startPostgres, search: startSearch, s3: startS3 }
+const STARTERS = {
+  mysql: startMysql,
+  mariadb: startMariadb,
+  postgres: startPostgres,
+  search: startSearch,
+  s3: startS3,
+}
 const servers = {}
 
 /** Starts those that are not yet running, so that `-t` starts only what it selects. */
@@ -34,18 +42,24 @@ afterAll(async () => {
   for (const authority of Object.values(authorities)) authority.remove()
 })
 
-describe('JDBC on MySQL', () => {
-  needs('mysql')
-  jdbcCases(() => servers.mysql, {
+describe.each([
+  ['MySQL', 'mysql'],
+  ['MariaDB', 'mariadb'],
+])('JDBC on %s', (_, name) => {
+  needs(name)
+  jdbcCases(() => servers[name], {
     datetime: 'DATETIME',
     instant: 'TIMESTAMP',
     serial: 'BIGINT AUTO_INCREMENT',
     tls: {
       off: 'useSSL=false&allowPublicKeyRetrieval=true',
       cipherQuery: "SHOW STATUS LIKE 'Ssl_version'",
-      trust: (name) => `trustCertificateKeyStoreUrl=file:${authorities[name].certificate}`,
+      trust: (authority) => `trustCertificateKeyStoreUrl=file:${authorities[authority].certificate}`,
     },
   })
+  valueCases(() => servers[name], 'mysql')
+  tableCases(() => servers[name])
+  mysqlCases(() => servers[name], authorities.right.certificate)
 })
 
 describe('JDBC on PostgreSQL', () => {
@@ -60,6 +74,9 @@ describe('JDBC on PostgreSQL', () => {
       trust: (name) => `sslrootcert=${authorities[name].certificate}`,
     },
   })
+  valueCases(() => servers.postgres, 'postgresql')
+  tableCases(() => servers.postgres)
+  postgresCases(() => servers.postgres)
 })
 
 describe('the Elasticsearch sink', () => {

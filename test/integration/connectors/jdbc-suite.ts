@@ -1,4 +1,4 @@
-/** The JDBC source and sink against a real database. The same cases run on MySQL and on PostgreSQL. */
+/** The JDBC source and sink against a real database. The same cases run on MySQL, MariaDB and PostgreSQL. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { Decimal, schemas, Timestamp, testSink, testSource } from '../../../src/services/connect/api/index.ts'
@@ -168,7 +168,8 @@ export function jdbcCases(server, { datetime, instant, serial, tls }) {
     }
     await using reader = await source('', configs, { maxTasks: 2 })
     expect(reader.taskConfigs.map((task) => JSON.parse(task['task.tables']).length)).toEqual([2, 1])
-    await expect(reader.poll()).rejects.toThrow(/part1 allows NULL/)
+    expect(await reader.poll()).toEqual([])
+    expect(reader.halts[0].error.message).toMatch(/part1 allows NULL/)
   })
 
   it('upserts, deletes and updates in order, by keys above 2^53', async () => {
@@ -195,9 +196,8 @@ export function jdbcCases(server, { datetime, instant, serial, tls }) {
     const wider = (id: bigint) => ({ ...named('growing', id, ''), value: { id, note: 'new' }, valueSchema })
     await using strict = await sink(keyed)
     await strict.put([named('growing', 1n, 'old')])
-    await expect(strict.put([wider(2n)])).rejects.toThrow(
-      'has no column note; add it or set auto.evolve=true',
-    )
+    await strict.put([wider(2n)])
+    expect(strict.halts[0].error.message).toContain('has no column note; add it or set auto.evolve=true')
     await using one = await sink({ ...keyed, 'auto.evolve': 'true' })
     await using other = await sink({ ...keyed, 'auto.evolve': 'true' })
     await Promise.all([one.put([wider(2n)]), other.put([wider(3n)])])
@@ -208,7 +208,7 @@ export function jdbcCases(server, { datetime, instant, serial, tls }) {
     ])
   })
 
-  it('reports each bad record without its values, or else writes nothing', async () => {
+  it('reports each bad record without its values, or else halts before it', async () => {
     await sql('CREATE TABLE picky (id BIGINT PRIMARY KEY, name DATE)')
     const good = '2020-01-01'
     const batch = [
@@ -224,8 +224,10 @@ export function jdbcCases(server, { datetime, instant, serial, tls }) {
       { topic: 'picky', value: { id: 6 } },
     ]
     await using strict = await sink({})
-    await expect(strict.put(records.slice(0, 3))).rejects.toThrow('Cannot write to table picky')
-    expect(await rows('SELECT id FROM picky')).toEqual([])
+    await strict.put(records.slice(0, 3))
+    expect(strict.halts[0].error.message).toContain('Cannot write to table picky')
+    expect(await rows('SELECT id FROM picky')).toEqual(['1'])
+    await sql('DELETE FROM picky')
     await using tolerant = await sink({}, { toleratesErrors: true })
     await tolerant.put(records)
     expect(await rows('SELECT id FROM picky ORDER BY id')).toEqual(['1', '3', '5'])

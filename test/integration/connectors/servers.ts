@@ -69,12 +69,41 @@ const login = (url: string) => ({
   'connection.password': PASSWORD,
 })
 
-/** `tls` holds the paths of the server's `cert` and `key`. `sql` returns rows as arrays, with numbers and times as text. */
+const mysqlOptions = (directory: string) => [
+  ...['--no-defaults', `--datadir=${directory}/data`],
+  ...(process.getuid() === 0 ? ['--user=root'] : []),
+]
+
+/** Returns each row that a database's own client prints, as the texts of its columns. */
+async function printedRows(program: string, words: string[], env): Promise<string[][]> {
+  const { stdout } = await run(program, words, { env: { ...process.env, ...env }, maxBuffer: 2 ** 28 })
+  return stdout
+    .split('\n')
+    .slice(0, -1)
+    .map((line) => line.split('\t'))
+}
+
+/**
+ * `tls` holds the paths of the server's `cert` and `key`. `sql` returns rows as arrays, with numbers and times as text. `print`
+ * runs the database's own client.
+ */
 export async function startMysql(tls?) {
-  const [directory, port] = [newDirectory('mysql'), await freePort()]
-  const mysqld = [installed('bin/mysqld'), '--no-defaults', `--datadir=${directory}/data`, '--skip-log-bin']
-  if (process.getuid() === 0) mysqld.push('--user=root')
+  const directory = newDirectory('mysql')
+  const mysqld = [installed('bin/mysqld'), ...mysqlOptions(directory), '--skip-log-bin']
   await run(mysqld[0], [...mysqld.slice(1), '--initialize-insecure'])
+  return await serveMysql('mysql', [...mysqld, '--mysqlx=OFF'], installed('bin/mysql'), directory, tls)
+}
+
+/** `.ci/mariadb` installs it. */
+export async function startMariadb(tls?) {
+  const directory = newDirectory('mariadb')
+  const options = [...mysqlOptions(directory), '--innodb-log-file-size=16M']
+  await run('mariadb-install-db', [...options, '--auth-root-authentication-method=normal', '--skip-test-db'])
+  return await serveMysql('mariadb', ['/usr/sbin/mariadbd', ...options], 'mariadb', directory, tls)
+}
+
+async function serveMysql(scheme: string, mysqld: string[], client: string, directory: string, tls) {
+  const port = await freePort()
   const address = {
     host: '127.0.0.1',
     port,
@@ -89,14 +118,17 @@ export async function startMysql(tls?) {
     return { sql: async (...query) => (await connection.query(...query))[0], end: () => connection.end() }
   }
   const asRoot = (text: string) => runOnce(connect({ user: 'root' }), text)
-  const words = [`--port=${port}`, '--bind-address=127.0.0.1', `--socket=${directory}/socket`, '--mysqlx=OFF']
+  const words = [`--port=${port}`, '--bind-address=127.0.0.1', `--socket=${directory}/socket`]
   // Not UTC, so that a session that relies on the server's zone reads wrong times.
   words.push('--default-time-zone=+03:00', '--performance-schema=OFF')
   if (tls) words.push(`--ssl-cert=${tls.cert}`, `--ssl-key=${tls.key}`)
   const server = await supervise(directory, [...mysqld, ...words], {}, () => asRoot('SELECT 1'))
   await asRoot(`CREATE DATABASE shop; CREATE USER app IDENTIFIED BY '${PASSWORD}'; GRANT ALL ON *.* TO app`)
   const sql = (...query) => runOnce(connect(), ...query)
-  return { ...server, port, connect, sql, config: login(`jdbc:mysql://127.0.0.1:${port}/shop`) }
+  const flags =
+    `--no-defaults -h127.0.0.1 -P${port} -uapp --default-character-set=utf8mb4 -BNr shop -e`.split(' ')
+  const print = (text: string) => printedRows(client, [...flags, text], { MYSQL_PWD: PASSWORD })
+  return { ...server, port, connect, sql, print, config: login(`jdbc:${scheme}://127.0.0.1:${port}/shop`) }
 }
 
 export async function startPostgres(tls?) {
@@ -123,7 +155,11 @@ export async function startPostgres(tls?) {
   const server = await supervise(directory, [installed('bin/postgres'), ...words], options, () =>
     sql('SELECT 1'),
   )
-  return { ...server, port, connect, sql, config: login(`jdbc:postgresql://127.0.0.1:${port}/postgres`) }
+  const flags = `-h 127.0.0.1 -p ${port} -U app -d postgres -XAtq -F \t -P null=NULL -c`.split(' ')
+  const env = { PGPASSWORD: PASSWORD, PGTZ: 'UTC', PGCLIENTENCODING: 'UTF8' }
+  const print = (text: string) => printedRows(installed('bin/psql'), [...flags, text], env)
+  const config = login(`jdbc:postgresql://127.0.0.1:${port}/postgres`)
+  return { ...server, port, connect, sql, print, config }
 }
 
 async function runOnce(connecting, ...query) {

@@ -78,7 +78,8 @@ async function logsIn(connect, ca, { greeting = '', requestBytes, agreement = ''
     password: 'p',
     connectTimeoutMs: 30_000,
   }
-  await expect(connect(address, { mode: 'verify-ca', options: { ca } }, () => {})).rejects.toThrow()
+  const events = { onLost() {}, signal: new AbortController().signal }
+  await expect(connect(address, { mode: 'verify-ca', options: { ca } }, events)).rejects.toThrow()
   return hasLogin
 }
 

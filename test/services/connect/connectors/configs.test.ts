@@ -21,6 +21,17 @@ describe('JDBC URLs', () => {
     ],
     ['jdbc:mysql://db/shop?useSSL=true', { tlsMode: 'required' }],
     ['jdbc:mysql://db/shop?useSSL=true&verifyServerCertificate=true', { tlsMode: 'verify-ca' }],
+    ['jdbc:mariadb://db/shop', { tlsMode: 'preferred', socketTimeoutMs: null }],
+    ['jdbc:mariadb://db/shop?useSsl=true&socketTimeout=0', { tlsMode: 'verify-full', socketTimeoutMs: 0 }],
+    ['jdbc:mariadb://db/shop?useSsl=true&trustServerCertificate=true', { tlsMode: 'required' }],
+    ['jdbc:mariadb://db/shop?useSsl=true&verifyServerCertificate=false', { tlsMode: 'required' }],
+    ['jdbc:mariadb://db/shop?useSsl=true&disableSslHostnameVerification=true', { tlsMode: 'verify-ca' }],
+    ['jdbc:mariadb://db/shop?serverSslCert=ca.pem', { tlsMode: 'verify-full' }],
+    [
+      'jdbc:mariadb://db/shop?sslMode=true&trustStore=file:t&keyStore=k',
+      { tlsMode: 'verify-full', tlsStores: { 'ssl.truststore.location': 't', 'ssl.keystore.location': 'k' } },
+    ],
+    ['jdbc:mysql://db/shop?permitMysqlScheme&useSsl=true', { tlsMode: 'verify-full' }],
     ['jdbc:mariadb://db/shop?sslMode=VERIFY_IDENTITY', { dialect: 'mysql', tlsMode: 'verify-full' }],
     ['jdbc:postgresql://[::1]:5433/a%20b?currentSchema=s', { host: '::1', database: 'a b', searchPath: 's' }],
     ['jdbc:postgresql://db/shop?ssl&socketTimeout=2', { tlsMode: 'verify-full', socketTimeoutMs: 2000 }],
@@ -72,6 +83,7 @@ describe('JDBC URLs', () => {
     ['jdbc:mysql://a,b/shop', 'several hosts'],
     ['jdbc:mysql://db:port/shop?password=secret', 'malformed'],
     ['jdbc:mysql://db/shop?sslMode=VERIFY', 'sslmode must be'],
+    ['jdbc:mysql://db/shop?trustServerCertificate=true', 'is not supported'],
     ['jdbc:mysql://db/shop?useSSL=ture', 'true or false'],
     ['jdbc:mysql://db/shop?allowLoadLocalInfile=true', 'allowLoadLocalInfile is not supported'],
     ['jdbc:mysql://db/shop?password=top&secret', 'not supported'],
@@ -109,6 +121,16 @@ describe('configs', () => {
       },
     ],
   }
+
+  it.each([
+    ['source', { 'max.buffer.size': '0', 'poll.linger.ms': '100', 'dialect.name': 'GenericDatabaseDialect' }],
+    ['source', { 'date.calendar.system': 'PROLEPTIC_GREGORIAN', 'connection.useBulkStmts': 'false' }],
+    ['sink', { 'mssql.use.merge.holdlock': 'true', 'timestamp.precision.mode': 'microseconds' }],
+    ['sink', { 'date.timezone': 'DB_TIMEZONE' }],
+  ])('of the JDBC %s accept %j, which changes no result', (name, own) => {
+    const [definition, base] = valid[name]
+    expect([...validateConfig(definition, { ...base, ...own }).problems]).toEqual([])
+  })
 
   it.each([
     ['source', { mode: 'timestamp' }, 'timestamp.column.name'],

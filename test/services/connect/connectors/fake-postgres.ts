@@ -13,13 +13,24 @@ export const LOGIN = {
   'connection.password': 'hunter22',
 }
 
-export const serverError = (code, message) => Object.assign(new Error(message), { code, severity: 'ERROR' })
+export const serverError = (code, message, more = {}) =>
+  Object.assign(new Error(message), { code, severity: 'ERROR', ...more })
 
 function typeOf(declared) {
   const [, name, digits = 6] = /^(\w*)(?:\((\d)\))?/.exec(declared?.toLowerCase() ?? '')
   const kind =
     { integer: 'int64', bigint: 'int64', timestamp: 'datetime', timestamptz: 'instant' }[name] ?? 'string'
   return { kind, fractionDigits: Number(digits) }
+}
+
+/** As PostgreSQL's catalog prints it. */
+function declarationOf(type) {
+  return type
+    .toLowerCase()
+    .replace(
+      /^(timestamp|time)(tz)?(\(\d\))?$/,
+      (_, name, tz, digits = '') => `${name}${digits} with${tz ? '' : 'out'} time zone`,
+    )
 }
 
 export class FakePostgres {
@@ -44,10 +55,14 @@ export class FakePostgres {
     return this.#execute(text).rows.map((row) => row.map(String).join(' '))
   }
 
-  async #connect(address, tls, onLost) {
+  async #connect(address, tls, { onLost, signal }) {
     this.login = { ...address, tls }
     await this.intercept('CONNECT')
+    signal.throwIfAborted()
     this.sessions.add(onLost)
+    signal.addEventListener('abort', () => {
+      if (this.sessions.delete(onLost) && this.#database.isTransaction) this.#database.exec('ROLLBACK')
+    })
     let cursor = null
     let hasFailed = false
     const query = async (sql, values) => {
@@ -72,9 +87,6 @@ export class FakePostgres {
         if (result.rows.length < count) cursor = null
         return result
       },
-      close: () => {
-        if (this.sessions.delete(onLost) && this.#database.isTransaction) this.#database.exec('ROLLBACK')
-      },
     }
   }
 
@@ -84,11 +96,13 @@ export class FakePostgres {
         "SELECT 'main', name, type = 'view' FROM sqlite_schema WHERE type <> 'index' AND 'main' LIKE $1 ORDER BY 2",
         values,
       )
-    if (sql.includes('pg_attribute'))
-      return this.#execute(
-        `SELECT name, NOT ("notnull" OR pk), pk AND type = 'INTEGER', type LIKE 'timestamptz%' FROM pragma_table_info($1)`,
+    if (sql.includes('pg_attribute')) {
+      const { rows } = this.#execute(
+        `SELECT name, NOT ("notnull" OR pk), pk AND type = 'INTEGER', pk > 0, type, dflt_value, NULL FROM pragma_table_info($1)`,
         [/"([^"]*)"$/.exec(values[0])[1]],
       )
+      return { rows: rows.map((row) => row.with(4, declarationOf(row[4]))) }
+    }
     if (sql === postgresDialect.nowQuery)
       return { rows: [[new Date(this.clock.wallMs()).toISOString().replace('T', ' ').replace('Z', '+00')]] }
 
@@ -113,6 +127,8 @@ export class FakePostgres {
     } catch (error) {
       if (/UNIQUE/.test(error.message))
         throw serverError('23505', 'duplicate key value violates unique constraint')
+      const [, column] = /NOT NULL constraint failed: \w+\.(\w+)/.exec(error.message) ?? []
+      if (column) throw serverError('23502', `null value in column "${column}"`, { column })
       throw serverError(/constraint/.test(error.message) ? '23514' : '42P07', error.message)
     }
   }

@@ -26,6 +26,11 @@ const named = (id, name, more = {}) => ({
 const of = (fields, value, more = {}) => ({ topic: 't', valueSchema: struct(fields), value, ...more })
 const start = ({ clock, log }, configs = {}, options = {}) =>
   testSink(jdbcSink, { ...LOGIN, ...configs }, { clock, log, ...options })
+const haltsOf = ({ halts }) =>
+  halts.map(
+    ({ record: { original }, error }) =>
+      `${original.topic}-${original.partition}@${original.offset} ${error.message}`,
+  )
 const verbsOf = ({ statements }) =>
   statements
     .splice(0)
@@ -172,9 +177,10 @@ describe('tables', () => {
 
   it('gain columns that allow NULL, only with auto.evolve', async () => {
     const database = new FakePostgres(`${TABLE}; INSERT INTO t VALUES (1, 'old')`)
-    await expect((await start(database)).put([wider])).rejects.toThrow(
-      'has no column note; add it or set auto.evolve=true',
-    )
+    const strict = await start(database, {}, { toleratesErrors: true })
+    await strict.put([wider])
+    expect(haltsOf(strict)).toEqual(['t-0@0 Table t has no column note; add it or set auto.evolve=true'])
+    database.statements.length = 0
     await (await start(database, { 'auto.evolve': 'true' })).put([wider])
     expect(database.statements[0]).toBe(`ALTER TABLE "t" ADD "note" TEXT DEFAULT E'it''s', ADD "n" INTEGER`)
     expect(database.sql('SELECT * FROM t')).toEqual(["1 old it's null", '2 null new 1'])
@@ -188,32 +194,45 @@ describe('tables', () => {
   })
 
   it.each([
-    [{}, null, 'Error', 'does not exist; create it or set auto.create=true'],
-    [{ 'auto.create': 'true' }, '42501', 'Error', 'SQLSTATE 42501'],
-    [{ 'auto.create': 'true' }, '55P03', 'RetriableError', 'SQLSTATE 55P03'],
+    [{}, 'Table t does not exist; create it or set auto.create=true'],
+    [{ 'auto.create': 'true' }, 'Cannot create table t: PostgreSQL at db:5432: no (SQLSTATE 42501)'],
   ])(
-    'that cannot be created fail the batch, even if errors are tolerated: %j %s',
-    async (configs, code, name, message) => {
-      const database = new FakePostgres()
-      database.intercept = (sql) => sql.startsWith('CREATE') && Promise.reject(serverError(code, 'no'))
+    'that cannot be created halt only their partitions, even if errors are tolerated: %j',
+    async (configs, message) => {
+      const database = new FakePostgres('CREATE TABLE u (id BIGINT, name TEXT)')
+      database.intercept = (sql) => sql.startsWith('CREATE') && Promise.reject(serverError('42501', 'no'))
       const sink = await start(database, configs, { toleratesErrors: true })
-      await expect(sink.put([named(1, 'a')])).rejects.toMatchObject({
-        name,
-        message: expect.stringContaining(message),
-      })
+      await sink.put([
+        named(1, 'a'),
+        named(2, 'b', { topic: 'u' }),
+        named(3, 'c'),
+        named(4, 'd', { partition: 1 }),
+      ])
+      expect(haltsOf(sink)).toEqual([`t-0@0 ${message}`, `t-1@0 ${message}`])
+      expect([sink.errors, database.sql('SELECT * FROM u')]).toEqual([[], ['2 b']])
     },
   )
 
-  it('are not created for a tombstone, and are looked up again only after a failure', async () => {
+  it('are created by a retry after a lock timeout', async () => {
+    const database = new FakePostgres()
+    database.intercept = (sql) => sql.startsWith('CREATE') && Promise.reject(serverError('55P03', 'no'))
+    const sink = await start(database, { 'auto.create': 'true' }, { toleratesErrors: true })
+    await expect(sink.put([named(1, 'a')])).rejects.toMatchObject({ name: 'RetriableError' })
+    database.intercept = () => {}
+    await sink.put([named(1, 'a')])
+    expect(database.sql('SELECT * FROM t')).toEqual(['1 a'])
+  })
+
+  it('are not created for a tombstone, and are created again after they were dropped', async () => {
     const database = new FakePostgres()
     const sink = await start(database, { ...KEYED, 'delete.enabled': 'true', 'auto.create': 'true' })
     await sink.put([named(1, null)])
     expect(verbsOf(database)).toBe('BEGIN COMMIT')
     await sink.put([named(1, 'a')])
     database.sql('DROP TABLE t')
-    await expect(sink.put([named(2, 'b')])).rejects.toThrow('no such table')
     await sink.put([named(2, 'b')])
-    expect(database.sql('SELECT * FROM t')).toEqual(['2 b'])
+    expect([database.sql('SELECT * FROM t'), sink.halts]).toEqual([['2 b'], []])
+    expect(database.log.lines).toContainEqual(expect.stringContaining('warn: Table t was dropped'))
   })
 })
 
@@ -233,10 +252,32 @@ describe('bad records', () => {
     expect(verbs.match(/RELEASE/g)).toHaveLength(verbs.match(/SAVEPOINT/g).length)
   })
 
-  it('fail the task before the commit unless they are tolerated, so that a restart inserts nothing twice', async () => {
+  it('halt their partition unless they are tolerated, and only the records before them are written', async () => {
     const database = new FakePostgres(TABLE)
-    await expect((await start(database)).put(batch)).rejects.toMatchObject({ name: 'DataError' })
-    expect(database.sql('SELECT id FROM t')).toEqual([])
+    const sink = await start(database)
+    await sink.put([...batch, named(6, null), named(7, 'g', { partition: 1 })])
+    expect(database.sql('SELECT id FROM t ORDER BY 1')).toEqual(['1', '7'])
+    expect(haltsOf(sink)).toEqual([expect.stringMatching(/^t-0@1 Cannot write to table t: .*23514/)])
+  })
+
+  it('are not reported beyond a halt, because they will be delivered again', async () => {
+    const database = new FakePostgres(TABLE)
+    database.intercept = (sql) =>
+      sql.startsWith('INSERT') && Promise.reject(serverError('P0001', 'maintenance'))
+    const sink = await start(database, {}, { toleratesErrors: true })
+    await sink.put([named(1, null), named(2, 'b'), named(3, null)])
+    expect(sink.errors.map(({ record }) => record.offset)).toEqual([0])
+    expect(haltsOf(sink)).toEqual([expect.stringMatching(/^t-0@1 .*maintenance/)])
+  })
+
+  it('include a NULL in a required column, but not a required column that the schema lacks', async () => {
+    const database = new FakePostgres('CREATE TABLE t (id BIGINT, name TEXT NOT NULL)')
+    const sink = await start(database, {}, { toleratesErrors: true })
+    await sink.put([named(1, undefined), named(2, 'b'), of({ id: KEY }, { id: 3n }), named(4, 'd')])
+    expect([sink.errors.length, database.sql('SELECT id FROM t')]).toEqual([1, ['2']])
+    expect(haltsOf(sink)).toEqual([
+      expect.stringMatching(/^t-0@2 .*column "name".*give the column a default/),
+    ])
   })
 
   it.each(['COMMIT', 'INSERT'])(
@@ -259,26 +300,16 @@ describe('bad records', () => {
   it.each([
     [{}, named(1, null), 'is a tombstone'],
     [{}, { topic: 't', value: { id: 1 } }, 'not a struct with a schema'],
-    [{}, of({ id: struct({}) }, { id: {} }), 'Field id is a nested struct'],
-    [{}, of({ id: schemas.array(schemas.array(KEY)) }, { id: [] }), 'Field id is a nested array'],
+    [{}, named(1, '\ud800'), 'column name of table t: the text has half of a surrogate pair'],
     [{}, of({ id: KEY }, { id: [1] }), 'does not match its schema, int64'],
     [{}, of({ id: schemas.array(KEY) }, { id: {} }), 'does not match its schema, array'],
     [
       {},
-      of({ id: schemas.timestamp() }, { id: new Timestamp(10n ** 21n) }),
+      of({ name: schemas.timestamp() }, { name: new Timestamp(10n ** 21n) }),
       'not a date in the years 1 to 9999',
     ],
-    [{}, named(1, 'a', { topic: 'a.b.c' }), 'neither TABLE nor SCHEMA.TABLE'],
-    [{}, named(1, 'a', { topic: '.t' }), 'neither TABLE nor SCHEMA.TABLE'],
-    [{}, named(1, 'a', { topic: 'é'.repeat(32) }), 'a name of 1 to 63 bytes'],
-    [{ 'fields.whitelist': 'none' }, named(1, 'a'), 'no field to write'],
-    [{ 'quote.sql.identifiers': 'never' }, of({ id: KEY, ID: KEY }, {}), 'differ only in case'],
-    [{ ...KEYED, 'insert.mode': 'update', 'fields.whitelist': 'id' }, named(1, 'a'), 'no field to write'],
     [KEYED, named(1, 'a', { key: null }), 'The key is null'],
     [KEYED, named(1, 'a', { keySchema: null }), 'The key has no schema'],
-    [{ 'pk.mode': 'record_key' }, named(1, 'a'), 'pk.fields must name one column'],
-    [{ ...KEYED, 'pk.fields': 'other', 'auto.evolve': 'true' }, named(1, 'a'), 'part of the primary key'],
-    [{ 'pk.mode': 'record_value', 'pk.fields': 'none' }, named(1, 'a'), 'The value has no field none'],
     [{ 'pk.mode': 'record_value', 'pk.fields': 'name' }, named(1, undefined), 'The key column name is null'],
   ])('with %j include one of which it says: $2', async (configs, record, message) => {
     const database = new FakePostgres(TABLE)
@@ -289,6 +320,26 @@ describe('bad records', () => {
     )
     expect(database.sql('SELECT * FROM t')).toEqual([])
   })
+})
+
+it.each([
+  [{}, of({ id: struct({}) }, { id: {} }), 'Field id is a nested struct'],
+  [{}, of({ id: schemas.array(schemas.array(KEY)) }, { id: [] }), 'Field id is a nested array'],
+  [{}, named(1, 'a', { topic: 'a.b.c' }), 'neither TABLE nor SCHEMA.TABLE'],
+  [{}, named(1, 'a', { topic: '.t' }), 'neither TABLE nor SCHEMA.TABLE'],
+  [{}, named(1, 'a', { topic: 'é'.repeat(32) }), 'a name of 1 to 63 bytes'],
+  [{ 'fields.whitelist': 'none' }, named(1, 'a'), 'no field to write'],
+  [{ ...KEYED, 'insert.mode': 'update', 'fields.whitelist': 'id' }, named(1, 'a'), 'no field to write'],
+  [{ 'quote.sql.identifiers': 'never' }, of({ id: KEY, ID: KEY }, {}), 'differ only in case'],
+  [{ 'pk.mode': 'record_key' }, named(1, 'a'), 'pk.fields must name one column'],
+  [{ ...KEYED, 'pk.fields': 'other', 'auto.evolve': 'true' }, named(1, 'a'), 'part of the primary key'],
+  [{ 'pk.mode': 'record_value', 'pk.fields': 'none' }, named(1, 'a'), 'The value has no field none'],
+])('with %j halts at a schema of which it says: $2', async (configs, record, message) => {
+  const database = new FakePostgres(TABLE)
+  const sink = await start(database, configs, { toleratesErrors: true })
+  await sink.put([record, record])
+  expect([haltsOf(sink), sink.errors]).toEqual([[expect.stringContaining(message)], []])
+  expect(database.sql('SELECT * FROM t')).toEqual([])
 })
 
 describe('the connection', () => {
@@ -308,6 +359,25 @@ describe('the connection', () => {
     expect([database.clock.nowMs, database.sessions.size]).toEqual([12_000, 0])
   })
 
+  it('ends a silent call after a minute, and gives a slow one twice the time until it succeeds', async () => {
+    const database = new FakePostgres(TABLE)
+    const { clock } = database
+    const sink = await start(database)
+    const attempt = () =>
+      clock.run(sink.put([named(clock.nowMs, 'a')])).then(
+        () => 'written',
+        ({ message }) => /\d+ ms/.exec(message)[0],
+      )
+    database.intercept = (sql) => sql === 'CONNECT' && new Promise(() => {})
+    expect(await attempt()).toBe('60000 ms')
+    database.intercept = (sql) => sql === 'CONNECT' && new Promise((done) => clock.schedule(200_000, done))
+    expect([await attempt(), await attempt()]).toEqual(['120000 ms', 'written'])
+
+    await clock.pass(24 * 3_600_000)
+    database.intercept = hang
+    expect(await attempt()).toBe('60000 ms')
+  })
+
   it('ends a statement when the connection breaks, but not for the loss of an earlier one', async () => {
     const database = new FakePostgres(TABLE)
     const sink = await start(database)
@@ -315,7 +385,7 @@ describe('the connection', () => {
     const losses = []
     for (const reason of ['first', 'second']) {
       const failure = sink.put([named(1, 'a')]).catch((error) => error.message)
-      await database.clock.pass(60_000)
+      await database.clock.pass(50_000)
       losses.push(...database.sessions)
       for (const onLost of losses) onLost(new Error(onLost === losses.at(-1) ? reason : 'stale'))
       expect(await failure).toBe(`PostgreSQL at db:5432: ${reason}`)
@@ -367,6 +437,7 @@ describe('the connection', () => {
     const validate = () =>
       jdbcSink.validate(parseConfig(jdbcSink.config, properties), {
         properties,
+        clock: database.clock,
         signal: new AbortController().signal,
       })
     expect([await validate(), database.sessions.size]).toEqual([{}, 0])

@@ -52,9 +52,9 @@ describe('bulk mode', () => {
     expect((await source.records())[0].value).toEqual({ id: 1n, note: null, more: 'x' })
     database.sql('DROP TABLE t')
     expect([await source.polls(2), database.clock.nowMs]).toEqual([[[], []], 7_000])
-    expect(database.log.lines).toContain(
-      'warn: A table of the JDBC source no longer exists {"table":"main.t"}',
-    )
+    expect([...source.warnings.values()]).toEqual([expect.stringContaining('waits for table main.t')])
+    database.sql(SERIAL)
+    expect([await source.poll(), source.warnings.size]).toEqual([[], 0])
   })
 
   it('returns nothing from a poll that a stop interrupts', async () => {
@@ -74,7 +74,7 @@ describe('incrementing mode', () => {
     const database = new FakePostgres(`${SERIAL} ${insert(1, 2, 3, 4)}`)
     const source = await start(database, { mode })
     expect((await source.records()).map(({ sourceOffset }) => sourceOffset)).toEqual([
-      undefined,
+      { incrementing: 1n },
       { incrementing: 2n },
     ])
     expect([await source.poll(), database.clock.nowMs]).toEqual([[3, 4], 0])
@@ -113,7 +113,25 @@ describe('incrementing mode', () => {
     expect(await source.records()).toMatchObject([
       { topic: 'q', sourcePartition: { query: 'query' }, sourceOffset: { incrementing: 5n } },
     ])
-    expect(await source.polls(2)).toEqual([[7, 7, 7, 7, 7, 9], []])
+    expect(
+      (await source.records()).map(({ value, sourceOffset }) => [value.id, sourceOffset?.incrementing]),
+    ).toEqual([...Array(4).fill([7n, undefined]), [7n, 7n], [9n, 9n]])
+    expect(await source.poll()).toEqual([])
+  })
+
+  it('warns when the ids start again below the offset, also after they have passed it', async () => {
+    const database = new FakePostgres(`${SERIAL} ${insert(1, 2)}`)
+    const source = await start(database, { mode })
+    await source.polls(2)
+    database.sql('DELETE FROM t')
+    expect([await source.poll(), source.warnings.size]).toEqual([[], 0])
+    database.sql(insert(1))
+    expect(await source.poll()).toEqual([])
+    database.sql(insert(2, 3))
+    expect(await source.polls(2)).toEqual([[3], []])
+    expect([...source.warnings.values()]).toEqual([
+      expect.stringContaining('The highest id of table main.t was 1, below the offset 2'),
+    ])
   })
 
   it.each([
@@ -133,11 +151,13 @@ describe('incrementing mode', () => {
       { mode: 'bulk', query: 'SELECT id, id FROM t', 'topic.prefix': 'q' },
       'Two columns of the query have the same name',
     ],
-  ])('with %j fails: %s', async (configs, message) => {
+  ])('with %j halts: %s', async (configs, message) => {
     const database = new FakePostgres(
       "CREATE TABLE t (id BIGINT NOT NULL, note TEXT); INSERT INTO t VALUES (1, 'x')",
     )
-    await expect((await start(database, { mode, ...configs })).poll()).rejects.toThrow(message)
+    const source = await start(database, { mode, ...configs })
+    expect(await source.poll()).toEqual([])
+    expect(source.halts.map(({ error }) => error.message)).toEqual([expect.stringMatching(message)])
   })
 })
 
@@ -218,9 +238,123 @@ describe('the timestamp modes', () => {
   })
 })
 
+describe('a row that cannot be read', () => {
+  const table = (key, ...times) =>
+    `CREATE TABLE t (id BIGINT NOT NULL ${key}, at TIMESTAMP NOT NULL); INSERT INTO t VALUES ${times.map((at, index) => `(${index + 1}, '${at}')`)}`
+  const GOOD = '2020-01-01 00:00:00.000000'
+
+  it.each([
+    ['PRIMARY KEY', 'bulk', 'the row with id=2', undefined],
+    ['', 'bulk', 'a row without a key', undefined],
+    ['', 'incrementing', 'the row with id=2', { incrementing: 2n }],
+  ])(
+    'with the key "%s" in %s mode is reported as %s, between its neighbours',
+    async (key, mode, place, sourceOffset) => {
+      const database = new FakePostgres(table(key, GOOD, 'infinity', GOOD))
+      const source = await start(database, { mode, 'incrementing.column.name': 'id', 'batch.max.rows': '9' })
+      const [before, bad, after] = await source.records()
+      expect([before, after]).toMatchObject([{ value: { id: 1n } }, { value: { id: 3n } }])
+      expect(bad).toMatchObject({ topic: 't', value: '{"id":"2","at":"infinity"}', sourceOffset })
+      expect(String(bad.error)).toBe(
+        `DataError: Cannot read column at of table main.t in ${place}: it is not a date in the years 1 to 9999`,
+      )
+    },
+  )
+
+  it.each(['timestamp', 'timestamp+incrementing'])(
+    'in the tracking column is reported once in %s mode, and hides no later row',
+    async (mode) => {
+      const database = new FakePostgres(
+        table('PRIMARY KEY', '-infinity', '2020-02-30 01:00:00', '2020-02-31 00:00:00'),
+      )
+      const configs = {
+        mode,
+        'timestamp.column.name': 'at',
+        'incrementing.column.name': 'id',
+        'batch.max.rows': '1',
+      }
+      const source = await start(database, configs)
+      const records = []
+      for (let count = 0; count < 5; count++) records.push(...(await source.records()))
+      expect(
+        records.map(({ error, sourceOffset }) => [/id=\d/.exec(error.message)[0], sourceOffset?.timestamp]),
+      ).toEqual([
+        ['id=1', Date.parse('0001-01-01')],
+        ['id=2', undefined],
+        ['id=3', Date.parse('2020-03-01')],
+      ])
+      database.sql("INSERT INTO t VALUES (0, '2020-03-01 00:00:00.000000')")
+      expect(await (await start(database, configs, { offsets: source.offsets })).polls(2)).toEqual([[0], []])
+    },
+  )
+})
+
+describe('a table that fails', () => {
+  const SCRIPT = `${SERIAL} ${insert(1, 2, 3)}; CREATE TABLE u (id INTEGER PRIMARY KEY); INSERT INTO u VALUES (9)`
+  const failing = (error) => (sql) => sql.includes('"t"') && Promise.reject(error)
+
+  it('halts alone, and is not read again', async () => {
+    const database = new FakePostgres(SCRIPT)
+    const source = await start(database, { mode: 'bulk' })
+    database.intercept = failing(serverError('42501', 'permission denied'))
+    expect(await source.polls(3)).toEqual([[], [9], [9]])
+    expect(source.halts).toMatchObject([
+      {
+        partition: { table: 'main.t' },
+        error: { message: expect.stringMatching(/table main.t: .*permission denied/) },
+      },
+    ])
+  })
+
+  it('for a time lets the other tables go first', async () => {
+    const database = new FakePostgres(SCRIPT)
+    const source = await start(database, { mode: 'bulk' })
+    await database.clock.pass(1)
+    database.intercept = failing(serverError('55P03', 'lock timeout'))
+    await expect(source.poll()).rejects.toMatchObject({ name: 'RetriableError' })
+    expect([await source.poll(), source.halts]).toEqual([[9], []])
+  })
+
+  it('because it was dropped between two pages is waited for', async () => {
+    const database = new FakePostgres(SCRIPT)
+    const source = await start(database, { mode: 'incrementing' })
+    await source.poll()
+    database.sql('DROP TABLE t')
+    expect([await source.poll(), source.halts, source.warnings.size]).toEqual([[], [], 1])
+  })
+
+  it('is not blamed for a refused login', async () => {
+    const database = new FakePostgres(SCRIPT)
+    const source = await start(database, { mode: 'bulk' })
+    database.intercept = () => Promise.reject(serverError('28P01', 'wrong password'))
+    await expect(source.poll()).rejects.toThrow('wrong password')
+    expect(source.halts).toEqual([])
+  })
+
+  it('in the worker gives up its cursor, and every read is watched', async () => {
+    const database = new FakePostgres(SCRIPT)
+    const watched = []
+    const task = jdbcSource.startTask(
+      parseConfig(jdbcSource.config, { ...LOGIN, mode: 'bulk', 'batch.max.rows': '2' }),
+      {
+        clock: database.clock,
+        signal: new AbortController().signal,
+        properties: { 'task.tables': JSON.stringify(['t', 'u'].map((name) => ({ schema: 'main', name }))) },
+        setWarning() {},
+        watch: (what, work) => watched.push(what) && work,
+      },
+    )
+    const [{ sourcePartition }] = await database.clock.run(task.poll())
+    task.onHalted({ ...sourcePartition })
+    for (let count = 0; count < 2; count++)
+      expect(await database.clock.run(task.poll())).toMatchObject([{ topic: 'u' }])
+    expect(watched).toEqual(['t', 'u', 'u'].map((name) => `table main.${name} from PostgreSQL at db:5432`))
+  })
+})
+
 describe('tables', () => {
   const SCRIPT =
-    'CREATE TABLE a (id INT); CREATE TABLE b (id INT); CREATE TABLE c (id INT); CREATE VIEW v AS SELECT 1;'
+    'CREATE TABLE a (id INT); CREATE TABLE b (id INT); CREATE TABLE c (id INT); CREATE VIEW v AS SELECT 1; CREATE TABLE sluice_topic_keys (id INT)'
   const namesOf = (taskConfigs) =>
     taskConfigs.map((task) =>
       JSON.parse(task['task.tables'])

@@ -16,6 +16,7 @@ afterEach(() => vi.restoreAllMocks())
 
 const ADDRESS = { host: '127.0.0.1', database: '', user: 'app', password: '' }
 const tls = (mode) => ({ mode, options: {} })
+const events = (onLost = () => {}, { signal } = new AbortController()) => ({ onLost, signal })
 const describeType = (type) => Object.values(type).join(' ')
 
 describe('a PostgreSQL session', () => {
@@ -50,14 +51,18 @@ describe('a PostgreSQL session', () => {
     ['varchar(5)', 1043, 9, 'string'],
   ])('describes %s', async (_, dataTypeID, dataTypeModifier, expected) => {
     mockDriver(() => ({ fields: [{ dataTypeID, dataTypeModifier }] }))
-    const session = await postgresDialect.connect(ADDRESS, tls('disabled'), () => {})
+    const session = await postgresDialect.connect(ADDRESS, tls('disabled'), events())
     expect(describeType((await session.query('')).columns[0].type)).toBe(expected)
   })
 
   it('runs in UTC, leaves numbers as text, ends a cursor with its last rows, and reports a loss', async () => {
     const clients = mockDriver(() => ({ rows: [[1], [2]] }))
     const onLost = vi.fn()
-    const session = await postgresDialect.connect({ ...ADDRESS, searchPath: 's' }, tls('disabled'), onLost)
+    const session = await postgresDialect.connect(
+      { ...ADDRESS, searchPath: 's' },
+      tls('disabled'),
+      events(onLost),
+    )
     await session.openCursor('Q', [])
     for (const count of [2, 3]) await session.fetch(count)
     const [client] = clients
@@ -89,7 +94,7 @@ describe('a PostgreSQL session', () => {
     ['verify-full', { rejectUnauthorized: true }],
   ])('checks the certificate as the mode %s says', async (mode, ssl) => {
     const clients = mockDriver()
-    await postgresDialect.connect(ADDRESS, tls(mode), () => {})
+    await postgresDialect.connect(ADDRESS, tls(mode), events())
     expect(clients[0].options.ssl).toEqual(ssl && { ...clients[0].options.ssl, ...ssl })
     expect(Boolean(clients[0].options.ssl.checkServerIdentity)).toBe(mode === 'verify-ca')
   })
@@ -100,7 +105,7 @@ describe('a PostgreSQL session', () => {
     ['preferred', 'certificate has expired', false],
   ])('in mode %s, after "%s", falls back to plain text: %s', async (mode, message, fallsBack) => {
     const clients = mockDriver(undefined, ({ ssl }) => ssl && message)
-    const [{ status }] = await Promise.allSettled([postgresDialect.connect(ADDRESS, tls(mode), () => {})])
+    const [{ status }] = await Promise.allSettled([postgresDialect.connect(ADDRESS, tls(mode), events())])
     expect([status === 'fulfilled', clients[0].statements]).toEqual([fallsBack, ['end']])
   })
 })
@@ -118,7 +123,7 @@ describe('a MySQL session', () => {
     vi.spyOn(mysql, 'createConnection').mockImplementation((options) => {
       const calls = []
       const respond = (kind) => async (sql) =>
-        calls.push(`${kind} ${sql.slice(0, 9)}`) && [rows, sql.startsWith('SET') ? [] : fields]
+        calls.push(`${kind} ${sql.slice(0, 9)}`) && (/^SET|@@/.test(sql) ? [[[1024]], []] : [rows, fields])
       const connect = async () => (refuse(options) ? Promise.reject({ code: refuse(options) }) : null)
       const stream = () => {
         const readable = Readable.from(rows)
@@ -134,8 +139,8 @@ describe('a MySQL session', () => {
       })
       return connections[connections.push(connection) - 1]
     })
-    const connect = (mode, onLost = () => {}) =>
-      mysqlDialect.connect({ ...ADDRESS, port: server.address().port }, tls(mode), onLost)
+    const connect = (mode, ...given) =>
+      mysqlDialect.connect({ ...ADDRESS, port: server.address().port }, tls(mode), events(...given))
     return { connections, connect }
   }
 
@@ -165,18 +170,13 @@ describe('a MySQL session', () => {
     ['JSON', [245, 144, 4294967295, 0], 'string'],
     ['VARCHAR(5)', [253, 0, 20, 0, 255], 'string'],
     ['BLOB', [252, 144, 65535, 0], 'bytes'],
-    ['POINT', [255, 144, 4294967295, 0], 'Column c is a geometry or vector; convert it in a view or query'],
+    ['POINT', [255, 144, 4294967295, 0], 'bytes'],
   ])('describes %s', async (_, [columnType, flags, columnLength, decimals, characterSet = 63], expected) => {
     const { connect } = await mockDriver({
       fields: [{ name: 'c', columnType, flags, columnLength, decimals, characterSet }],
     })
-    const result = (await connect('disabled')).query('SELECT')
-    expect(
-      await result.then(
-        ({ columns }) => describeType(columns[0].type),
-        ({ message }) => message,
-      ),
-    ).toBe(expected)
+    const { columns } = await (await connect('disabled')).query('SELECT')
+    expect(describeType(columns[0].type)).toBe(expected)
   })
 
   it('prepares statements with values, streams a cursor, and reports a loss', async () => {
@@ -185,9 +185,11 @@ describe('a MySQL session', () => {
       rows: [[1], [2], [3]],
     })
     const onLost = vi.fn()
-    const session = await connect('disabled', onLost)
+    const closing = new AbortController()
+    const session = await connect('disabled', onLost, closing)
     await session.query('BEGIN')
     await session.query('INSERT', [1])
+    await expect(session.query('INSERT', ['é'.repeat(512)])).rejects.toMatchObject({ errno: 1153 })
     await session.openCursor('SELECT', [])
     expect([await session.fetch(2), (await session.fetch(2)).rows]).toEqual([
       { columns: [{ name: 'c', type: { kind: 'int32' } }], rows: [[1], [2]] },
@@ -195,8 +197,14 @@ describe('a MySQL session', () => {
     ])
     const [connection] = connections
     connection.emit('error', 'lost')
-    session.close()
-    expect(connection.calls).toEqual(['query SET NAMES', 'query BEGIN', 'execute INSERT', 'destroy'])
+    closing.abort()
+    expect(connection.calls).toEqual([
+      'query SET NAMES',
+      'query SELECT @@',
+      'query BEGIN',
+      'execute INSERT',
+      'destroy',
+    ])
     expect([onLost.mock.calls, connection.options.stream.destroyed, connection.options.flags]).toEqual([
       [['lost']],
       true,
@@ -227,15 +235,19 @@ describe('a MySQL session', () => {
 
 describe('the dialects', () => {
   it.each([
-    [1062, '23000', "Duplicate entry '1' for key 'e.PRIMARY'", 'data Duplicate entry (error 1062)'],
+    [1062, '23000', "Duplicate entry '1' for key 'e.PRIMARY'", 'record Duplicate entry (error 1062)'],
     [
       1292,
       '22007',
       "Incorrect date value: 'secret' for column 'd' at row 1",
-      "data Incorrect date value: for column 'd' at row 1 (error 1292)",
+      "record Incorrect date value: for column 'd' at row 1 (error 1292)",
     ],
-    [3819, 'HY000', 'Check constraint', 'data Check constraint (error 3819)'],
-    [1146, '42S02', 'No table', 'fatal No table (error 1146)'],
+    [3819, 'HY000', 'Check constraint', 'record Check constraint (error 3819)'],
+    [1146, '42S02', 'No table', 'setup No table (error 1146)'],
+    [1052, '23000', 'Ambiguous column', 'setup Ambiguous column (error 1052)'],
+    [1364, 'HY000', 'No default', 'setup No default (error 1364)'],
+    [1644, '45000', 'Maintenance', 'setup Maintenance (error 1644)'],
+    [1644, '23000', 'Too old', 'record Too old (error 1644)'],
     [1290, 'HY000', 'Read-only', 'transient Read-only (error 1290)'],
     [-111, undefined, 'connect ECONNREFUSED', null],
   ])("classify MySQL's error %i, without values", (errno, sqlState, message, expected) => {
@@ -244,25 +256,32 @@ describe('the dialects', () => {
   })
 
   it.each([
-    ['22007', 'invalid input syntax for type date: "secret"', 'data invalid input syntax for type date'],
-    ['23505', 'violates "e_pkey"', 'data violates "e_pkey"'],
-    ['21000', 'a second time', 'data a second time'],
-    ['42P01', 'no relation', 'fatal no relation'],
+    ['22007', 'invalid input syntax for type date: "secret"', 'record invalid input syntax for type date'],
+    ['23505', 'violates "e_pkey"', 'record violates "e_pkey"'],
+    ['21000', 'a second time', 'record a second time'],
+    ['42P01', 'no relation', 'setup no relation'],
+    ['2200H', 'sequence at its end', 'setup sequence at its end'],
+    ['P0001', 'maintenance', 'setup maintenance'],
+    ['53400', 'temp_file_limit', 'setup temp_file_limit'],
+    ['54000', 'wraparound', 'setup wraparound', 'GetNewTransactionId'],
+    ['54000', 'index row size', 'record index row size', '_bt_check_third_page'],
+    ['23514', 'no partition', 'setup no partition', 'ExecFindPartition'],
     ['25006', 'read-only', 'transient read-only'],
-  ])("classify PostgreSQL's error %s, without values", (code, message, expected) => {
-    expect(describeType(postgresDialect.classify({ code, message, severity: 'ERROR' }))).toBe(
+  ])("classify PostgreSQL's error %s, without values", (code, message, expected, routine?) => {
+    expect(describeType(postgresDialect.classify({ code, message, routine, severity: 'ERROR' }))).toBe(
       `${expected} (SQLSTATE ${code})`,
     )
   })
 
   it.each([
     [schemas.string(), false, 'LONGTEXT', 'TEXT'],
-    [schemas.string(), true, 'VARCHAR(255) COLLATE utf8mb4_bin', 'TEXT'],
+    [schemas.string(), true, 'VARCHAR(255)', 'TEXT'],
     [schemas.bytes(), false, 'LONGBLOB', 'BYTEA'],
     [schemas.bytes(), true, 'VARBINARY(255)', 'BYTEA'],
     [schemas.int8(), true, 'TINYINT', 'SMALLINT'],
     [schemas.decimal(2), false, 'DECIMAL(65, 2)', 'NUMERIC'],
     [schemas.decimal(-2), false, 'DECIMAL(65, 0)', 'NUMERIC'],
+    [schemas.decimal(31), false, 'DECIMAL(65, 30)', 'NUMERIC'],
     [schemas.date(), false, 'DATE', 'DATE'],
     [schemas.time(), false, 'TIME(3)', 'TIME'],
     [schemas.timestamp('micros'), false, 'DATETIME(6)', 'TIMESTAMP'],
@@ -283,7 +302,7 @@ describe('the dialects', () => {
     expect([1.5, true, "'", Buffer.of(1)].map(mysqlDialect.literal)).toEqual([
       '1.5',
       'true',
-      "(_utf8mb4 X'27')",
+      "(CONVERT(X'27' USING utf8mb4))",
       "(X'01')",
     ])
     expect(postgresDialect.literal(Buffer.of(1))).toBe("E'\\\\x01'")
@@ -315,7 +334,7 @@ describe('rows', () => {
   const granular = (granularity) => ({ 'timestamp.granularity': granularity })
   const AT = '1969-12-31 23:59:59.123456'
 
-  function read(type, value, own) {
+  function read(type, value, own, defaultText = null) {
     const config = parseConfig(sourceConfig, {
       'connection.url': 'jdbc:postgresql://db/shop',
       'connection.user': 'u',
@@ -323,8 +342,15 @@ describe('rows', () => {
       ...own,
     })
     const database = new Database(config, { properties: {}, signal: new AbortController().signal })
-    const { schema, toStruct } = rowMapper('t', [{ name: 'c', type }], new Set(['c']), database, config)
+    const { schema, toStruct } = rowMapper(
+      't',
+      [{ name: 'c', type }],
+      [{ name: 'c', defaultText }],
+      database,
+      config,
+    )
     const [{ schema: field }] = schema.fields
+    if (defaultText !== null) return field.defaultValue === undefined ? 'none' : String(field.defaultValue)
     const { c } = toStruct([value])
     return `${describeType(logicalTypeOf(field) ?? [field.type])}${field.optional ? '?' : ''}: ${c}${typeof c === 'bigint' ? 'n' : ''}`
   }
@@ -389,12 +415,44 @@ describe('rows', () => {
     expect(read(type, value, configs)).toBe(expected)
   })
 
-  it.each(['0000-00-00', 'infinity', '0044-03-15 BC'])(
-    'fail on the date %s, and name its column',
-    (value) => {
-      expect(() => read({ kind: 'date' }, value, MYSQL)).toThrow(
-        'Cannot read column c of table t: it is not a date',
-      )
-    },
-  )
+  it.each([
+    [{ kind: 'date' }, '0000-00-00', {}, 'zeroDateTimeBehavior=CONVERT_TO_NULL'],
+    [{ kind: 'date' }, 'infinity', {}, 'not a date'],
+    [{ kind: 'date' }, '0044-03-15 BC', {}, 'not a date'],
+    [{ kind: 'date' }, '2026-02-30', {}, 'not a date'],
+    [{ kind: 'date' }, '2026-00-05', {}, 'not a date'],
+    [timed('datetime', 0), '2026-03-00 01:00:00', {}, 'not a date'],
+    [timed('instant', 6), '10000-01-01 00:00:00+00', {}, 'not a date'],
+    [decimal(5, 2), 'NaN', {}, 'it is NaN'],
+    [decimal(5, 0), 'NaN', numeric('best_fit'), 'it is NaN'],
+  ])('of %j refuse %s, and name the column', (type, value, configs, reason) => {
+    expect(() => read(type, value, configs)).toThrow(
+      expect.objectContaining({ name: 'DataError', column: 'c', message: expect.stringContaining(reason) }),
+    )
+  })
+
+  it.each([
+    ['2024-03-31 01:59:59', '2024-03-31T00:59:59.000Z'],
+    ['2024-03-31 03:00:00', '2024-03-31T01:00:00.000Z'],
+    ['2024-10-27 02:30:00', '2024-10-27T00:30:00.000Z'],
+    ['2024-10-27 23:00:00', '2024-10-27T22:00:00.000Z'],
+  ])('read %s on a day on which the offset changes', (value, instant) => {
+    expect(read(timed('datetime', 0), value, { 'db.timezone': 'Europe/Berlin' })).toBe(
+      `timestamp millis: ${instant}`,
+    )
+  })
+
+  it.each([
+    [{ kind: 'boolean' }, 'false', {}, 'false'],
+    [{ kind: 'boolean' }, 'false', { 'column.defaults.enabled': 'false' }, 'none'],
+    [{ kind: 'string' }, '', {}, ''],
+    [{ kind: 'int32' }, '1.5', {}, 'none'],
+    [{ kind: 'float64' }, 'NaN', {}, 'none'],
+    [{ kind: 'bytes' }, '0x61', {}, 'none'],
+    [decimal(5, 2), '1.5', {}, '1.5'],
+    [decimal(5, 2), '1.555', {}, 'none'],
+    [{ kind: 'date' }, '0000-00-00', {}, 'none'],
+  ])('of %j with the default "%s" and %j have the default "%s"', (type, text, configs, expected) => {
+    expect(read(type, null, configs, text)).toBe(expected)
+  })
 })

@@ -25,17 +25,26 @@ export const connectionConfig = defineConfig({
     doc: 'Names are always quoted. With never, they are first folded to lower case for PostgreSQL.',
     default: 'always',
   }),
-  'dialect.name': key.choice(['', 'MySqlDatabaseDialect', 'PostgreSqlDatabaseDialect'], {
-    doc: 'Has no effect: the URL selects the dialect.',
-    default: '',
-    importance: 'LOW',
-  }),
+  'dialect.name': key.choice(
+    ['', 'GenericDatabaseDialect', 'MySqlDatabaseDialect', 'PostgreSqlDatabaseDialect'],
+    {
+      doc: 'Has no effect: the URL selects the dialect.',
+      default: '',
+      importance: 'LOW',
+    },
+  ),
 })
 
 export type ConnectionConfig = ConfigOf<typeof connectionConfig>
 
-/** The worker retries instead. Other `connection.*` keys are parameters of the URL, and are checked with it. */
-export const ACCEPTED_CONNECTION_KEYS = [/^connection\./]
+/**
+ * The worker retries instead of `connection.attempts`. Other `connection.*` keys are parameters of the URL, and are checked with
+ * it. Dates are Gregorian in every year, in both directions.
+ */
+export const ACCEPTED_CONNECTION_KEYS = [/^connection\./, 'date.calendar.system']
+
+/** The sink's own table, which the source copies only if `table.whitelist` names it. */
+export const TOPIC_KEYS_TABLE = 'sluice_topic_keys'
 
 export function urlOf(config: ConnectionConfig, properties: Properties): JdbcUrl {
   const parameters = Object.entries(withPrefix(properties, 'connection.')).filter(

@@ -12,6 +12,7 @@ import {
 } from '../../../api/index.ts'
 import { loadTls } from '../../common/tls.ts'
 import { type ConnectionConfig, urlOf } from './config.ts'
+import { AdaptiveDeadline } from './deadline.ts'
 import type { Dialect, Session, TlsPolicy } from './dialect.ts'
 import { mysqlDialect } from './mysql.ts'
 import { postgresDialect } from './postgres.ts'
@@ -22,12 +23,24 @@ const STOP_GRACE_MS = 3000
 /** How the drivers report a connection that closed or timed out, without a system error code. */
 const CONNECTION_LOST = /connection (lost|terminated)|closed state|timeout expired|not queryable|ENOTFOUND/i
 
+/** The database refuses a statement for one of its rows. */
+export class RefusedRowError extends DataError {
+  readonly nullColumn: string | undefined
+
+  constructor(message: string, nullColumn: string | undefined) {
+    super(message)
+    this.nullColumn = nullColumn
+  }
+}
+
 export class Database {
   readonly url: JdbcUrl
   readonly dialect: Dialect
   readonly zone: TimeZone
   readonly #context: PluginContext
   readonly #foldsNames: boolean
+  readonly #deadline = new AdaptiveDeadline()
+  #closing = new AbortController()
   #session: Session | null = null
   #rejectPending: ((error: Error) => void) | null = null
 
@@ -50,11 +63,27 @@ export class Database {
     return this.url.dialect === 'mysql' ? name.toLowerCase() : this.fold(name)
   }
 
-  /** If `work` fails, the connection is closed, which also ends its transaction or cursor. Calls must not overlap. */
-  async run<T>(work: (session: Session) => Promise<T>): Promise<T> {
+  /** Such as `MySQL at db:3306`. */
+  get label(): string {
+    return `${this.dialect.name} at ${this.url.host}:${this.url.port}`
+  }
+
+  /** Logs in, unless the connection is open. */
+  async open(): Promise<Session> {
     try {
       this.#session ??= await this.#connect()
-      return await work(this.#session)
+      return this.#session
+    } catch (error) {
+      this.close()
+      throw error
+    }
+  }
+
+  /** If `work` fails, the connection is closed, which also ends its transaction or cursor. Calls must not overlap. */
+  async run<T>(work: (session: Session) => Promise<T>): Promise<T> {
+    const session = await this.open()
+    try {
+      return await work(session)
     } catch (error) {
       this.close()
       throw error
@@ -62,46 +91,45 @@ export class Database {
   }
 
   close(reason = 'the connection was closed'): void {
-    this.#rejectPending?.(new RetriableError(reason))
-    this.#session?.close()
+    const error = new RetriableError(reason)
+    this.#rejectPending?.(error)
+    this.#closing.abort(error)
     this.#session = null
   }
 
   async #connect(): Promise<Session> {
     const { user = '', password = '' } = this.url
     const tls = await this.#loadTls()
+    this.#closing = new AbortController()
+    const { signal } = this.#closing
     // A broken connection stays in place until a call fails on it, so that the caller learns that its cursor is gone.
     let loss: RetriableError | null = null
     const onLost = (error: Error): void => {
       loss ??= new RetriableError(error.message)
-      if (this.#session === session) this.#rejectPending?.(loss)
+      if (!signal.aborted) this.#rejectPending?.(loss)
     }
-    const driver = await this.dialect.connect({ ...this.url, user, password }, tls, onLost).catch((error) => {
-      throw this.#translate(error)
-    })
-
     const call = <T>(start: () => Promise<T>): Promise<T> =>
-      this.#guard(() => (loss ? Promise.reject(loss) : start()))
-    const session: Session = {
+      this.#guard(() => (loss || signal.aborted ? Promise.reject(loss ?? signal.reason) : start()))
+
+    const driver = await call(() =>
+      this.dialect.connect({ ...this.url, user, password }, tls, { onLost, signal }),
+    )
+    return {
       query: (sql, values) => call(() => driver.query(sql, values)),
       openCursor: (sql, values) => call(() => driver.openCursor(sql, values)),
       fetch: (count) => call(() => driver.fetch(count)),
-      close() {
-        loss ??= new RetriableError('the connection was closed')
-        driver.close()
-      },
     }
-    return session
   }
 
   async #guard<T>(start: () => Promise<T>): Promise<T> {
-    const { socketTimeoutMs } = this.url
-    const timer =
-      socketTimeoutMs > 0
-        ? this.#context.clock.schedule(socketTimeoutMs, () =>
-            this.close(`no response within ${socketTimeoutMs} ms`),
-          )
-        : undefined
+    const { clock } = this.#context
+    const startMs = clock.monotonicMs()
+    const timeoutMs = this.url.socketTimeoutMs ?? this.#deadline.timeoutMs(startMs)
+    const onTimeout = (): void => {
+      const advice = this.url.socketTimeoutMs === null ? 'the next attempt waits longer' : 'see socketTimeout'
+      this.close(`no response within ${timeoutMs} ms; ${advice}`)
+    }
+    const timer = timeoutMs > 0 ? clock.schedule(timeoutMs, onTimeout) : undefined
     try {
       return await new Promise<T>((resolve, reject) => {
         this.#rejectPending = reject
@@ -112,18 +140,19 @@ export class Database {
     } finally {
       this.#rejectPending = null
       timer?.cancel()
+      this.#deadline.observe(startMs, clock.monotonicMs())
     }
   }
 
   /** The driver's error is not kept as the cause, because it carries the statement and its values. */
   #translate(error: Error): Error {
-    const { host, port, password } = this.url
+    const { password } = this.url
     const failure = this.dialect.classify(error)
     const reason = failure?.message ?? (error.message || String((error as NodeJS.ErrnoException).code))
-    const message = `${this.dialect.name} at ${host}:${port}: ${password ? reason.replaceAll(password, '[hidden]') : reason}`
-    if (failure?.kind === 'data') return new DataError(message)
+    const message = `${this.label}: ${password ? reason.replaceAll(password, '[hidden]') : reason}`
+    if (failure?.blame === 'record') return new RefusedRowError(message, failure.nullColumn)
     const isTransient = failure
-      ? failure.kind === 'transient'
+      ? failure.blame === 'transient'
       : isRetriable(error) || CONNECTION_LOST.test(reason)
     return isTransient ? new RetriableError(message) : new Error(message)
   }
@@ -146,7 +175,8 @@ export async function validateLogin(
 ): Promise<ConfigProblems> {
   const database = new Database(config, context)
   try {
-    return await database.run(async () => ({}))
+    await database.open()
+    return {}
   } catch (error) {
     return { 'connection.url': messageOf(error) }
   } finally {

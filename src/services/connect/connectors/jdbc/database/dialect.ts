@@ -1,6 +1,8 @@
 /** What the JDBC connectors need from a database and its driver. */
+import type { Blame } from '../../../../../common/failures.ts'
 import type { TlsClientOptions } from '../../../../../runtime/tls.ts'
 import type { Schema } from '../../../api/index.ts'
+import { type DeclaredType, parseDeclaredType } from './declared-type.ts'
 
 /** 64-bit integers, decimals and times travel as text in both directions, because the drivers would round them. */
 export type SqlValue = null | boolean | number | string | Buffer
@@ -32,7 +34,14 @@ export interface TableColumn {
   readonly name: string
   readonly isNullable: boolean
   readonly isAutoIncrement: boolean
-  readonly isInstant: boolean
+  readonly isKey: boolean
+  /** The type as the database prints it. */
+  readonly declaration: string
+  readonly type: DeclaredType
+  /** The text of its default, if that is a constant. */
+  readonly defaultText: string | null
+  /** Only in MySQL. */
+  readonly collation: string | null
 }
 
 export interface Address {
@@ -60,20 +69,26 @@ export interface Session {
   /** Starts a query whose rows `fetch` returns. No other call is allowed until `fetch` has returned fewer rows than requested. */
   openCursor(sql: string, values: readonly SqlValue[]): Promise<void>
   fetch(count: number): Promise<Result>
-  close(): void
 }
 
-/** `data`: the statement fails for one of its rows. `transient`: it may succeed on a new connection. */
 export interface Failure {
-  readonly kind: 'data' | 'transient' | 'fatal'
+  readonly blame: Blame
   /** Without the values of rows. */
   readonly message: string
+  /** The NOT NULL column that has no value, which the statement may not even name. */
+  readonly nullColumn?: string
+}
+
+export interface ConnectionEvents {
+  /** Called when the connection breaks. A pending call may then never settle. */
+  onLost(error: Error): void
+  /** Closes the connection, also during the login. */
+  readonly signal: AbortSignal
 }
 
 export interface Dialect {
   readonly name: 'MySQL' | 'PostgreSQL'
-  /** `onLost` is called when the connection breaks. A pending call may then never settle. */
-  connect(address: Address, tls: TlsPolicy, onLost: (error: Error) => void): Promise<Session>
+  connect(address: Address, tls: TlsPolicy, events: ConnectionEvents): Promise<Session>
   /** Null if the error is not a response of the server. */
   classify(error: Error): Failure | null
   quote(identifier: string): string
@@ -89,6 +104,8 @@ export interface Dialect {
   readonly nowQuery: string
   /** Null if the database has no type for it. */
   columnTypeFor(schema: Schema, isKey: boolean): string | null
+  /** Follows the type of a text key, so that keys are compared byte by byte. */
+  keyCollationClause(session: Session): Promise<string>
   readonly tableOptions: string
   /** Follows `INSERT … VALUES …`. The columns are quoted. */
   upsertClause(keys: readonly string[], others: readonly string[]): string
@@ -102,12 +119,23 @@ export function quoteTable(dialect: Dialect, { schema, name }: TableId): string 
   return schema === null ? dialect.quote(name) : `${dialect.quote(schema)}.${dialect.quote(name)}`
 }
 
-/** For rows of name, nullable, auto-increment and instant. */
-export function tableColumnsOf({ rows }: Result): TableColumn[] {
-  return rows.map(([name, isNullable, isAutoIncrement, isInstant]) => ({
+/** Null for an expression. `decode` gets the text between the quotes of a string. */
+function constantOf(expression: string, decode: (text: string) => string | null): string | null {
+  if (/^(-?\d+(\.\d+)?(e[+-]?\d+)?|true|false)$/i.test(expression)) return expression
+  const [, quoted] = /^'((?:[^'\\]|''|\\.)*)'(?:::[\w ."]+(?:\([\d,]+\)[a-z ]*)?)?$/s.exec(expression) ?? []
+  return quoted === undefined ? null : decode(quoted)
+}
+
+/** For rows of name, nullable, auto-increment, key, type, default as an SQL expression, and collation. */
+export function tableColumnsOf({ rows }: Result, decode: (text: string) => string | null): TableColumn[] {
+  return rows.map(([name, isNullable, isAutoIncrement, isKey, declaration, fallback, collation]) => ({
     name: String(name),
     isNullable: Number(isNullable) === 1,
     isAutoIncrement: Number(isAutoIncrement) === 1,
-    isInstant: Number(isInstant) === 1,
+    isKey: Number(isKey) === 1,
+    declaration: String(declaration),
+    type: parseDeclaredType(String(declaration)),
+    defaultText: constantOf(String(fallback), decode),
+    collation: collation === null ? null : String(collation),
   }))
 }

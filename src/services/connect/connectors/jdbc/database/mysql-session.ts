@@ -1,14 +1,26 @@
 /** A MySQL connection through mysql2. Statements with values are prepared, so the server binds them. */
 
 import { connect as connectSocket, type Socket } from 'node:net'
-import mysql, { type Connection, type FieldPacket } from 'mysql2'
+import mysql, { type Connection, type FieldPacket, type TypeCast } from 'mysql2'
 import { contextOptionsOf } from '../../../../../runtime/node/tls/secure-context.ts'
-import type { Address, ColumnType, Result, ResultColumn, Session, SqlValue, TlsPolicy } from './dialect.ts'
+import type {
+  Address,
+  ColumnType,
+  ConnectionEvents,
+  Result,
+  ResultColumn,
+  Session,
+  SqlValue,
+  TlsPolicy,
+} from './dialect.ts'
 
 const { Types } = mysql
 const UNSIGNED_FLAG = 32
 const AUTO_INCREMENT_FLAG = 512
 const BINARY_CHARSET = 63
+const PACKET_TOO_LARGE = 1153
+/** At most what the protocol adds to a value, or to a statement. */
+const OVERHEAD_BYTES = 32
 
 /** Strict mode refuses a value instead of truncating it. A cursor waits for Kafka, so writes to it may block for long. */
 const SESSION_SETUP = `SET NAMES utf8mb4, time_zone = '+00:00', autocommit = 1, net_write_timeout = 3600,
@@ -60,10 +72,22 @@ function columnTypeOf(field: FieldPacket): ColumnType {
       return { kind: 'string' }
     case Types.GEOMETRY:
     case Types.VECTOR:
-      throw new TypeError(`Column ${field.name} is a geometry or vector; convert it in a view or query`)
+      return { kind: 'bytes' }
     default:
       return { kind: field.characterSet === BINARY_CHARSET ? 'bytes' : 'string' }
   }
+}
+
+/** mysql2 would parse these into objects, and drop a geometry's SRID. */
+const keepBytes: TypeCast = (field, next) =>
+  field.type === 'GEOMETRY' || field.type === 'VECTOR' ? field.buffer() : next()
+
+function packetBytesOf(values: readonly SqlValue[]): number {
+  let bytes = OVERHEAD_BYTES
+  for (const value of values)
+    bytes +=
+      OVERHEAD_BYTES + (typeof value === 'string' || Buffer.isBuffer(value) ? Buffer.byteLength(value) : 0)
+  return bytes
 }
 
 function columnsOf(fields: readonly FieldPacket[] = []): ResultColumn[] {
@@ -74,13 +98,26 @@ class MysqlSession implements Session {
   readonly #socket: Socket
   readonly #connection: Connection
   #cursor: { readonly rows: AsyncIterator<SqlValue[]>; fields?: FieldPacket[] } | undefined
+  #packetBytesMax = Number.POSITIVE_INFINITY
 
   constructor(socket: Socket, connection: Connection) {
     this.#socket = socket
     this.#connection = connection
   }
 
+  async start(): Promise<void> {
+    await this.#connection.promise().connect()
+    await this.query(SESSION_SETUP)
+    this.#packetBytesMax = Number((await this.query('SELECT @@max_allowed_packet')).rows[0]?.[0])
+  }
+
   async query(sql: string, values?: readonly SqlValue[]): Promise<Result> {
+    // The server would close the connection, which looks like an outage and would be retried without end.
+    if (values && packetBytesOf(values) > this.#packetBytesMax)
+      throw Object.assign(new Error(`The row exceeds max_allowed_packet, ${this.#packetBytesMax} bytes`), {
+        errno: PACKET_TOO_LARGE,
+      })
+
     const connection = this.#connection.promise()
     const [rows, fields] = await (values ? connection.execute(sql, [...values]) : connection.query(sql))
     return { columns: columnsOf(fields), rows: Array.isArray(rows) ? (rows as SqlValue[][]) : [] }
@@ -114,7 +151,7 @@ class MysqlSession implements Session {
 export async function connectMysql(
   address: Address,
   tls: TlsPolicy,
-  onLost: (error: Error) => void,
+  events: ConnectionEvents,
 ): Promise<Session> {
   const { host, port, database, user, password } = address
   const socket = connectSocket({ host, port, noDelay: true, keepAlive: true, keepAliveInitialDelay: 30_000 })
@@ -138,6 +175,7 @@ export async function connectMysql(
     bigNumberStrings: true,
     dateStrings: true,
     jsonStrings: true,
+    typeCast: keepBytes,
   })
 
   // Until the login has succeeded, the pending call reports the same error.
@@ -145,15 +183,18 @@ export async function connectMysql(
     socket,
     connection.on('error', () => {}),
   )
+  const close = (): void => session.close()
+  events.signal.addEventListener('abort', close)
   try {
-    await connection.promise().connect()
-    await session.query(SESSION_SETUP)
+    events.signal.throwIfAborted()
+    await session.start()
   } catch (error) {
-    session.close()
+    events.signal.removeEventListener('abort', close)
+    close()
     if (tls.mode !== 'preferred' || (error as { code?: string }).code !== 'HANDSHAKE_NO_SSL_SUPPORT')
       throw error
-    return await connectMysql(address, { ...tls, mode: 'disabled' }, onLost)
+    return await connectMysql(address, { ...tls, mode: 'disabled' }, events)
   }
-  connection.on('error', onLost)
+  connection.on('error', events.onLost)
   return session
 }

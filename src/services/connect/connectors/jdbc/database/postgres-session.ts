@@ -4,7 +4,15 @@ import pg, { type FieldDef } from 'pg'
 import { messageOf } from '../../../../../common/errors.ts'
 import { closeQuietly } from '../../../../../common/resources.ts'
 import { secureContextOf } from '../../../../../runtime/node/tls/secure-context.ts'
-import type { Address, ColumnType, Result, Session, SqlValue, TlsPolicy } from './dialect.ts'
+import type {
+  Address,
+  ColumnType,
+  ConnectionEvents,
+  Result,
+  Session,
+  SqlValue,
+  TlsPolicy,
+} from './dialect.ts'
 
 const { builtins: OID } = pg.types
 /** A type modifier starts with the size of a length header. */
@@ -65,14 +73,13 @@ function sessionOf(client: pg.Client): Session {
       if (result.rows.length < count) await query('COMMIT')
       return result
     },
-    close: () => void closeQuietly({ close: () => client.end() }),
   }
 }
 
 export async function connectPostgres(
   address: Address,
   tls: TlsPolicy,
-  onLost: (error: Error) => void,
+  events: ConnectionEvents,
 ): Promise<Session> {
   const { host, port, database, user, searchPath } = address
   const client = new pg.Client({
@@ -93,15 +100,19 @@ export async function connectPostgres(
 
   // Until the login has succeeded, the pending call reports the same error.
   const session = sessionOf(client.on('error', () => {}))
+  const close = (): void => void closeQuietly({ close: () => client.end() })
+  events.signal.addEventListener('abort', close)
   try {
+    events.signal.throwIfAborted()
     await client.connect()
     await client.query(SESSION_SETUP)
     if (searchPath) await session.query("SELECT set_config('search_path', $1, false)", [searchPath])
   } catch (error) {
-    session.close()
+    events.signal.removeEventListener('abort', close)
+    close()
     if (tls.mode !== 'preferred' || !/does not support SSL/.test(messageOf(error))) throw error
-    return await connectPostgres(address, { ...tls, mode: 'disabled' }, onLost)
+    return await connectPostgres(address, { ...tls, mode: 'disabled' }, events)
   }
-  client.on('error', onLost)
+  client.on('error', events.onLost)
   return session
 }

@@ -1,12 +1,37 @@
 /** PostgreSQL's SQL, types and error codes. */
-import { DataError, logicalTypeOf, type Schema } from '../../../api/index.ts'
+import { logicalTypeOf, type Schema } from '../../../api/index.ts'
 import { type Dialect, quoteTable, tableColumnsOf } from './dialect.ts'
 
 const IDENTIFIER_BYTES_MAX = 63
 /** Connection, rollback, resources, shutdown or cancel, read-only after a failover, idle timeout, lock timeout. */
-const TRANSIENT_STATES = /^(08(?!P01)|40|53|57|25006|25P03|55P03)/
-/** A key twice in one statement, bad data, a constraint, an oversized index row, a trigger. */
-const DATA_STATES = /^(21|22|23|54000|P0001)/
+const TRANSIENT_STATES = /^(08(?!P01)|40|53(?!400)|57|25006|25P03|55P03)/
+
+const RECORD_STATES = new Set([
+  '21000', // a key twice in one statement
+  ...['22000', '22007', '22009', '22021', '22023', '22P02', '22P05', '2200M', '2200N'], // not a value of its type
+  ...['22001', '22003', '22008', '22012', '22015', '22026'], // out of range
+  ...['23000', '23001', '23502', '23503', '23505', '23514', '23P01'], // a constraint
+])
+/** 54000 also reports that the database is near the wraparound of its transaction ids. */
+const OVERSIZED_INDEX_ROW = /^(_bt_check_third_page|index_form_tuple)/
+
+interface ServerError extends Error {
+  readonly severity?: string
+  readonly code?: string
+  /** The server's function that raised it. Unlike the message, it is not translated. */
+  readonly routine?: string
+  readonly column?: string
+}
+
+function blamesRecord({ code = '', routine = '' }: ServerError): boolean {
+  if (code === '54000') return OVERSIZED_INDEX_ROW.test(routine)
+  // A missing partition has the state of a CHECK, but refuses the following rows too.
+  return RECORD_STATES.has(code) && routine !== 'ExecFindPartition'
+}
+
+/** A backslash would depend on standard_conforming_strings. */
+const decodeString = (text: string): string | null =>
+  text.includes('\\') ? null : text.replaceAll("''", "'")
 
 const TYPES: Partial<Record<Schema['type'], string>> = {
   int8: 'SMALLINT',
@@ -27,19 +52,20 @@ export const postgresDialect: Dialect = {
   name: 'PostgreSQL',
   connect: async (...parameters) => (await import('./postgres-session.ts')).connectPostgres(...parameters),
 
-  classify(error) {
-    const { code = '', severity } = error as { code?: string; severity?: string }
+  classify(error: ServerError) {
+    const { code = '', severity, column } = error
     if (severity === undefined) return null
     const text = code.startsWith('22') ? error.message.replace(/:? ".*"/s, '') : error.message
     const message = `${text} (SQLSTATE ${code})`
-    if (TRANSIENT_STATES.test(code)) return { kind: 'transient', message }
-    return { kind: DATA_STATES.test(code) ? 'data' : 'fatal', message }
+    if (TRANSIENT_STATES.test(code)) return { blame: 'transient', message }
+    if (code === '23502' && column !== undefined) return { blame: 'record', message, nullColumn: column }
+    return { blame: blamesRecord(error) ? 'record' : 'setup', message }
   },
 
   quote(identifier) {
     // The server would truncate it, and so could merge two tables.
     if (Buffer.byteLength(identifier) > IDENTIFIER_BYTES_MAX || /^$|\0/.test(identifier))
-      throw new DataError(`PostgreSQL needs a name of 1 to 63 bytes, not ${JSON.stringify(identifier)}`)
+      throw new Error(`PostgreSQL needs a name of 1 to 63 bytes, not ${JSON.stringify(identifier)}`)
     return `"${identifier.replaceAll('"', '""')}"`
   },
 
@@ -65,11 +91,15 @@ export const postgresDialect: Dialect = {
       await session.query(
         `SELECT attname, (NOT attnotnull)::int,
            (attidentity <> '' OR pg_get_expr(adbin, adrelid) LIKE 'nextval(%')::int,
-           (atttypid = 'timestamptz'::regtype)::int
-         FROM pg_attribute LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum)
+           (SELECT count(*) FROM pg_index WHERE indrelid = attrelid AND indisprimary AND attnum = ANY (indkey)),
+           CASE typtype WHEN 'd' THEN format_type(typbasetype, typtypmod) ELSE format_type(atttypid, atttypmod) END,
+           pg_get_expr(adbin, adrelid), NULL
+         FROM pg_attribute JOIN pg_type ON pg_type.oid = atttypid
+           LEFT JOIN pg_attrdef ON (adrelid, adnum) = (attrelid, attnum)
          WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped ORDER BY attnum`,
         [quoteTable(postgresDialect, table)],
       ),
+      decodeString,
     ),
 
   nowQuery: 'SELECT clock_timestamp()',
@@ -81,6 +111,8 @@ export const postgresDialect: Dialect = {
     const items = schema.items.type === 'array' ? null : postgresDialect.columnTypeFor(schema.items, false)
     return items && `${items}[]`
   },
+
+  keyCollationClause: async () => '',
 
   tableOptions: '',
 

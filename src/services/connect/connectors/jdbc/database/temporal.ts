@@ -1,9 +1,12 @@
 /** Reads and writes SQL's dates and times as text, without losing fractions of a millisecond. */
 
-import { instantOf, type TimeZone } from '../../../../../common/time-zone.ts'
+import { DAY_MS, epochDayOf, instantOf, type TimeZone } from '../../../../../common/time-zone.ts'
 import { DataError, Timestamp } from '../../../api/index.ts'
 
-const DATETIME = /^(\d{4}-\d\d-\d\d)(?: (\d\d:\d\d:\d\d)(?:\.(\d{1,9}))?(?:\+00)?)?$/
+/** What MySQL stores for "no date". */
+export const ZERO_DATE = '0000-00-00'
+
+const DATETIME = /^(\d{4})-(\d\d)-(\d\d)(?: (\d\d):(\d\d):(\d\d)(?:\.(\d{1,9}))?(?:\+00)?)?$/
 const TIME = /^(-?)(\d+):(\d\d):(\d\d)(?:\.(\d{1,9}))?$/
 const NANOS_PER_MS = 1_000_000n
 const NANOS_PER_SECOND = 1_000_000_000n
@@ -17,12 +20,57 @@ function clockText(seconds: bigint): string {
   return `${twoDigits(seconds / 3600n)}:${twoDigits((seconds / 60n) % 60n)}:${twoDigits(seconds % 60n)}`
 }
 
-/** Also reads a date. */
-export function parseDatetime(text: string, zone: TimeZone): Timestamp {
-  const [, date, time = '00:00:00', fraction = ''] = DATETIME.exec(text) ?? []
-  const wallMs = Date.parse(`${date}T${time}Z`)
-  if (Number.isNaN(wallMs)) throw new DataError('it is not a date in the years 1 to 9999')
-  return new Timestamp(BigInt(instantOf(wallMs, zone)) * NANOS_PER_MS + nanosOf(fraction))
+/** Reads a column's dates and datetimes. It remembers the last day, because neighbouring rows tend to share it. */
+export class DatetimeParser {
+  readonly #zone: TimeZone
+  #day = ''
+  #midnightMs = Number.NaN
+  /** Null if the zone's offset changes around the day. */
+  #offsetMs: number | null = null
+
+  constructor(zone: TimeZone) {
+    this.#zone = zone
+  }
+
+  /** `nanos` is the whole fraction of the second. Null for an infinity, or a day that no calendar has. */
+  parts(text: string): { readonly secondMs: number; readonly nanos: number } | null {
+    const [, year, month, day, hours = 0, minutes = 0, seconds = 0, fraction = ''] = DATETIME.exec(text) ?? []
+    if (year === undefined) return null
+    if (this.#day === '' || !text.startsWith(this.#day)) {
+      this.#day = text.slice(0, 10)
+      this.#enterDay(epochDayOf(Number(year), Number(month), Number(day)) * DAY_MS)
+    }
+    if (Number.isNaN(this.#midnightMs)) return null
+
+    const wallMs = this.#midnightMs + (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds)) * 1000
+    return {
+      secondMs: this.#offsetMs === null ? instantOf(wallMs, this.#zone) : wallMs - this.#offsetMs,
+      nanos: Number(fraction) * 10 ** (9 - fraction.length),
+    }
+  }
+
+  parse(text: string): Timestamp {
+    const parts = this.parts(text)
+    if (parts !== null) return new Timestamp(BigInt(parts.secondMs) * NANOS_PER_MS + BigInt(parts.nanos))
+    if (!text.startsWith(ZERO_DATE)) throw new DataError('it is not a date in the years 1 to 9999')
+    throw new DataError('it is a zero date, which zeroDateTimeBehavior=CONVERT_TO_NULL reads as null')
+  }
+
+  #enterDay(midnightMs: number): void {
+    this.#midnightMs = midnightMs
+    if (Number.isNaN(midnightMs)) return
+    const before = this.#zone.offsetMsAt(midnightMs - DAY_MS)
+    this.#offsetMs = before === this.#zone.offsetMsAt(midnightMs + 2 * DAY_MS) ? before : null
+  }
+}
+
+/** The first valid day that the database sorts after a date that is invalid, or before the year 1. */
+export function firstDayAfter(invalid: string): string {
+  const [, year, month, day] = DATETIME.exec(invalid) ?? []
+  if (year === undefined) return '0001-01-01'
+  if (month === '00') return `${year}-01-01`
+  // December has every day that MySQL can store.
+  return `${year}-${day === '00' ? month : twoDigits(Number(month) + 1)}-01`
 }
 
 /** MySQL's TIME is a duration: it may be negative, or longer than a day. */

@@ -13,8 +13,8 @@ export interface JdbcUrl {
   readonly password: string | undefined
   readonly searchPath: string | undefined
   readonly connectTimeoutMs: number
-  /** 0 for none. */
-  readonly socketTimeoutMs: number
+  /** 0 for none, and null for the default. */
+  readonly socketTimeoutMs: number | null
   readonly readsZeroDatesAsNull: boolean
   readonly allowsPublicKeyRetrieval: boolean
   readonly tlsMode: TlsMode
@@ -34,10 +34,13 @@ const WITHOUT_EFFECT = new Set(
   defaultfetchsize defaultrowfetchsize rewritebatchedstatements rewritebatchedinserts cacheprepstmts prepstmtcachesize
   prepstmtcachesqllimit useserverprepstmts preparethreshold allowmultiqueries nullcatalogmeanscurrent
   nulldatabasemeanscurrent tinyint1isbit usecompression stringtype applicationname loggerlevel logintimeout
-  trustcertificatekeystoretype clientcertificatekeystoretype permitmysqlscheme`.split(/\s+/),
+  trustcertificatekeystoretype clientcertificatekeystoretype truststoretype keystoretype tcpnodelay usebulkstmts
+  uselocalsessionstate maintaintimestats useinformationschema cacheresultsetmetadata cacheserverconfiguration
+  elidesetautocommits binarytransfer assumeminserverversion logunclosedconnections loggerfile`.split(/\s+/),
 )
 
 const TLS_MODES = new Map<string, TlsMode>([
+  ['false', 'disabled'],
   ['disable', 'disabled'],
   ['disabled', 'disabled'],
   ['allow', 'preferred'],
@@ -49,6 +52,7 @@ const TLS_MODES = new Map<string, TlsMode>([
   ['verify-ca', 'verify-ca'],
   ['verify-full', 'verify-full'],
   ['verify-identity', 'verify-full'],
+  ['true', 'verify-full'],
 ])
 
 /** Remembers which parameters were read, so that no other is ignored. Names ignore case. */
@@ -72,10 +76,11 @@ class Parameters {
     return value !== 'false' && value !== 'no'
   }
 
-  count(name: string): number {
-    const value = this.take(name) ?? '0'
+  count(name: string, unit: number): number | null {
+    const value = this.take(name)
+    if (value === undefined) return null
     if (!/^\d{1,6}$/.test(value)) throw new Error(`${name} must be an integer below 1000000`)
-    return Number(value)
+    return Number(value) * unit
   }
 
   refuseUnread(): void {
@@ -119,25 +124,53 @@ function postgresTls(parameters: Parameters): TlsFields {
   }
 }
 
-function mysqlTls(parameters: Parameters): TlsFields {
+/** Connector/J takes useSSL=true as a mere preference. A user who writes it expects encryption. */
+function impliedMysqlMode(parameters: Parameters, verifies: boolean | undefined): TlsMode {
   const uses = parameters.flag('useSSL')
-  const requires = parameters.flag('requireSSL')
-  const verifies = parameters.flag('verifyServerCertificate')
-  // Connector/J takes useSSL=true as a mere preference. A user who writes it expects encryption.
-  let implied: TlsMode = uses === false ? 'disabled' : 'preferred'
-  if (uses || requires) implied = 'required'
-  if (verifies && implied !== 'disabled') implied = 'verify-ca'
-  const tlsMode = explicitTlsMode(parameters) ?? implied
+  const isRequired = parameters.flag('requireSSL') || uses
+  if (uses === false && !isRequired) return 'disabled'
+  if (verifies) return 'verify-ca'
+  return isRequired ? 'required' : 'preferred'
+}
 
-  const path = (name: string): string | undefined => parameters.take(name)?.replace(/^file:(\/\/)?/, '')
+/** MariaDB's driver checks the certificate and the host name, unless a parameter turns that off. */
+function impliedMariadbMode(
+  parameters: Parameters,
+  verifies: boolean | undefined,
+  hasTrust: boolean,
+): TlsMode {
+  const trusts = parameters.flag('trustServerCertificate')
+  const skipsName = parameters.flag('disableSslHostnameVerification')
+  const mode = impliedMysqlMode(parameters, verifies)
+  if (mode === 'disabled' || (mode === 'preferred' && !hasTrust)) return mode
+  if (trusts || verifies === false) return 'required'
+  return skipsName ? 'verify-ca' : 'verify-full'
+}
+
+function mysqlTls(parameters: Parameters, scheme: string): TlsFields {
+  const either = (...names: string[]): string | undefined =>
+    names.map((name) => parameters.take(name)).find(Boolean)
+  const path = (...names: string[]): string | undefined => either(...names)?.replace(/^file:(\/\/)?/, '')
+  const trust = path('trustCertificateKeyStoreUrl', 'trustStore') ?? path('serverSslCert')
   const stores = Object.entries({
-    'ssl.truststore.location': path('trustCertificateKeyStoreUrl') ?? path('serverSslCert'),
-    'ssl.truststore.password': parameters.take('trustCertificateKeyStorePassword'),
-    'ssl.keystore.location': path('clientCertificateKeyStoreUrl'),
-    'ssl.keystore.password': parameters.take('clientCertificateKeyStorePassword'),
-    'ssl.enabled.protocols': parameters.take('tlsVersions') ?? parameters.take('enabledTLSProtocols'),
+    'ssl.truststore.location': trust,
+    'ssl.truststore.password': either('trustCertificateKeyStorePassword', 'trustStorePassword'),
+    'ssl.keystore.location': path('clientCertificateKeyStoreUrl', 'keyStore'),
+    'ssl.keystore.password': either('clientCertificateKeyStorePassword', 'keyStorePassword'),
+    'ssl.enabled.protocols': either('tlsVersions', 'enabledTLSProtocols', 'enabledSslProtocolSuites'),
   }).filter((entry): entry is [string, string] => Boolean(entry[1]))
-  return { tlsMode, tlsStores: Object.fromEntries(stores), tlsIdentity: null }
+
+  // With permitMysqlScheme, MariaDB's driver serves a jdbc:mysql URL.
+  const isMariadb = parameters.flag('permitMysqlScheme') || /^mariadb$/i.test(scheme)
+  const verifies = parameters.flag('verifyServerCertificate')
+  const implied = isMariadb
+    ? impliedMariadbMode(parameters, verifies, trust !== undefined)
+    : impliedMysqlMode(parameters, verifies)
+  return {
+    tlsMode: explicitTlsMode(parameters) ?? implied,
+    tlsStores: Object.fromEntries(stores),
+    tlsIdentity: null,
+  }
 }
 
 /** Certificates in the URL are never ignored: they raise the mode to where they have an effect. */
@@ -176,11 +209,11 @@ export function parseJdbcUrl(text: string, extra: Properties = {}): JdbcUrl {
     user: parameters.take('user') ?? (decodeURIComponent(url.username) || undefined),
     password: parameters.take('password') ?? (decodeURIComponent(url.password) || undefined),
     searchPath: isMysql ? undefined : parameters.take('currentSchema'),
-    connectTimeoutMs: parameters.count('connectTimeout') * timeoutUnitMs || CONNECT_TIMEOUT_MS,
-    socketTimeoutMs: parameters.count('socketTimeout') * timeoutUnitMs,
+    connectTimeoutMs: parameters.count('connectTimeout', timeoutUnitMs) || CONNECT_TIMEOUT_MS,
+    socketTimeoutMs: parameters.count('socketTimeout', timeoutUnitMs),
     allowsPublicKeyRetrieval: isMysql && parameters.flag('allowPublicKeyRetrieval') === true,
     readsZeroDatesAsNull: /null$/i.test(zeroDates),
-    ...failClosed(isMysql ? mysqlTls(parameters) : postgresTls(parameters)),
+    ...failClosed(isMysql ? mysqlTls(parameters, scheme) : postgresTls(parameters)),
   }
   parameters.refuseUnread()
   return parsed

@@ -1,165 +1,95 @@
 /** Writes a batch of records in one transaction, and isolates the records that the database refuses. */
 
-import { UTC } from '../../../../../common/time-zone.ts'
-import { DataError, type SinkRecord, type SinkTaskContext } from '../../../api/index.ts'
-import type { Database } from '../database/database.ts'
+import { DataError, isRetriable, type SinkRecord, type SinkTaskContext } from '../../../api/index.ts'
+import { type Database, RefusedRowError } from '../database/database.ts'
 import { type Session, tableLabel } from '../database/dialect.ts'
+import { BatchFailures } from './batch-failures.ts'
+import { BatchPlanner, type Chunk } from './batch-planner.ts'
 import type { SinkConfig } from './config.ts'
-import { hasSameLayout, type Layout, layoutOf } from './layout.ts'
-import { toSqlValue } from './sql-values.ts'
-import { type Row, rowsPerStatement, statementFor } from './statements.ts'
-import { TableCatalog, type TableColumns } from './table-catalog.ts'
+import type { Layout } from './layout.ts'
+import { statementFor } from './statements.ts'
 
-/** MySQL closes the connection on a statement above max_allowed_packet, which was 4 MiB before 8.0. */
-const STATEMENT_BYTES_MAX = 1024 * 1024
-
-/** The rows of one statement. */
-interface Chunk {
-  readonly layout: Layout
-  readonly entries: { readonly record: SinkRecord; readonly row: Row }[]
+/** Resolves to the error, unless a retry of the whole batch may help. */
+function failureOf(work: Promise<void>): Promise<Error | null> {
+  return work.then(
+    () => null,
+    (error: Error) => (isRetriable(error) ? Promise.reject(error) : error),
+  )
 }
 
-/** Takes any error, and throws all but a DataError again. */
-type Reject = (record: SinkRecord, error: unknown) => void
-
-/** Consecutive records only, because the order of the writes matters. */
-function runsOf(records: readonly SinkRecord[]): [SinkRecord, ...SinkRecord[]][] {
-  const runs: [SinkRecord, ...SinkRecord[]][] = []
-  for (const record of records) {
-    const run = runs.at(-1)
-    if (run !== undefined && hasSameLayout(run[0], record)) run.push(record)
-    else runs.push([record])
-  }
-  return runs
-}
-
-function sizeOf(row: Row): number {
-  let size = 0
-  for (const value of row) size += typeof value === 'string' || Buffer.isBuffer(value) ? value.length : 8
-  return size
+function explain(error: Error, { table, keys, others }: Layout): Error {
+  const message = `Cannot write to table ${tableLabel(table)}: ${error.message}`
+  if (!(error instanceof RefusedRowError)) return new Error(message)
+  // Every record of this schema lacks the column.
+  const isUnwritten = error.nullColumn && ![...keys, ...others].some(({ name }) => name === error.nullColumn)
+  return isUnwritten ? new Error(`${message}; give the column a default`) : new DataError(message)
 }
 
 export class BatchWriter {
   readonly #database: Database
-  readonly #config: SinkConfig
   readonly #context: SinkTaskContext
-  readonly #catalog: TableCatalog
+  readonly #planner: BatchPlanner
 
   constructor(database: Database, config: SinkConfig, context: SinkTaskContext) {
     this.#database = database
-    this.#config = config
     this.#context = context
-    this.#catalog = new TableCatalog(database, config, context.log)
+    this.#planner = new BatchPlanner(database, config, context)
   }
 
   async write(records: readonly SinkRecord[]): Promise<void> {
     if (records.length === 0) return
-    // A tolerated error is reported after the commit, so that a retry of the batch does not report it twice. Any other
-    // fails the task before the commit, so that a restart does not insert the batch twice.
-    const rejected: [SinkRecord, DataError][] = []
-    const reject: Reject = (record, error) => {
-      if (!(error instanceof DataError)) throw error
-      if (this.#context.toleratesErrors) rejected.push([record, error])
-      else this.#context.reportError(record, error)
-    }
-    try {
-      await this.#database.run(async (session) =>
-        this.#commit(session, await this.#plan(session, records, reject), reject),
-      )
-    } catch (error) {
-      this.#catalog.forget()
-      throw error
-    }
-    for (const [record, error] of rejected) this.#context.reportError(record, error)
+    const failures = await this.#database.run(
+      async (session) =>
+        (await this.#writeAll(session, records)) ?? (await this.#writeAround(session, records)),
+    )
+    failures.report()
   }
 
-  async #plan(session: Session, records: readonly SinkRecord[], reject: Reject): Promise<Chunk[]> {
-    const chunks: Chunk[] = []
-    for (const run of runsOf(records)) {
-      let layout: Layout
-      let columns: TableColumns
-      try {
-        layout = layoutOf(run[0], this.#config, this.#database)
-        columns = await this.#catalog.ensure(session, layout)
-      } catch (error) {
-        for (const record of run) reject(record, error)
-        continue
-      }
-      // A table that does not exist has no row to delete.
-      if (columns.size > 0) chunks.push(...this.#chunksOf(run, layout, columns, reject))
-    }
-    return chunks
-  }
+  /** The usual case, without savepoints. Null if nothing was written. */
+  async #writeAll(session: Session, records: readonly SinkRecord[]): Promise<BatchFailures | null> {
+    const failures = new BatchFailures(this.#context)
+    const chunks = await this.#planner.plan(session, records, failures)
+    if (failures.hasHalts) return null
 
-  #chunksOf(run: readonly SinkRecord[], layout: Layout, columns: TableColumns, reject: Reject): Chunk[] {
-    const usesDefaults = this.#config['replace.null.with.default']
-    const readers = [...layout.keys, ...layout.others].map(({ name, schema, read }, index) => {
-      const zone = columns.get(this.#database.columnKey(name))?.isInstant ? UTC : this.#database.zone
-      return (record: SinkRecord) => {
-        const value = read(record) ?? (usesDefaults ? schema.defaultValue : null) ?? null
-        if (value === null && index < layout.keys.length)
-          throw new DataError(`The key column ${name} is null`)
-        return toSqlValue(schema, value, zone)
-      }
-    })
-
-    const rowsMax = rowsPerStatement(layout, this.#config['batch.size'])
-    const chunks: Chunk[] = []
-    let bytes = 0
-    for (const record of run) {
-      try {
-        const row = readers.map((read) => read(record))
-        const chunk = chunks.at(-1)
-        bytes += sizeOf(row)
-        if (chunk && chunk.entries.length < rowsMax && bytes <= STATEMENT_BYTES_MAX)
-          chunk.entries.push({ record, row })
-        else {
-          chunks.push({ layout, entries: [{ record, row }] })
-          bytes = sizeOf(row)
-        }
-      } catch (error) {
-        reject(record, error)
-      }
-    }
-    return chunks
-  }
-
-  async #commit(session: Session, chunks: readonly Chunk[], reject: Reject): Promise<void> {
-    try {
-      await session.query('BEGIN')
+    const commit = async (): Promise<void> => {
       for (const chunk of chunks) await this.#execute(session, chunk)
       await session.query('COMMIT')
-      return
-    } catch (error) {
-      if (!(error instanceof DataError)) throw error
     }
-
+    await session.query('BEGIN')
+    if ((await failureOf(commit())) === null) return failures
     await session.query('ROLLBACK')
+    return null
+  }
+
+  /** Writes what the failures leave. It plans again, because a table that was dropped or altered may be their cause. */
+  async #writeAround(session: Session, records: readonly SinkRecord[]): Promise<BatchFailures> {
+    const failures = new BatchFailures(this.#context)
+    this.#planner.expireTables()
+    const chunks = await this.#planner.plan(session, records, failures)
+
     await session.query('BEGIN')
     // A deferred constraint would fail at the commit, where no record can be blamed.
     if (this.#database.url.dialect === 'postgresql') await session.query('SET CONSTRAINTS ALL IMMEDIATE')
-    for (const chunk of chunks) await this.#bisect(session, chunk, reject)
+    for (const chunk of chunks) await this.#bisect(session, chunk, failures)
     await session.query('COMMIT')
+    return failures
   }
 
-  async #bisect(session: Session, { layout, entries }: Chunk, reject: Reject): Promise<void> {
+  async #bisect(session: Session, { layout, entries: all }: Chunk, failures: BatchFailures): Promise<void> {
+    const entries = all.filter(({ record }) => failures.admits(record))
+    const [first, second] = entries
+    if (first === undefined) return
+
     await session.query('SAVEPOINT attempt')
-    const failure = await this.#execute(session, { layout, entries }).catch((error) =>
-      error instanceof DataError ? error : Promise.reject(error),
-    )
+    const failure = await failureOf(this.#execute(session, { layout, entries }))
     if (failure) await session.query('ROLLBACK TO SAVEPOINT attempt')
     await session.query('RELEASE SAVEPOINT attempt')
     if (!failure) return
+    if (second === undefined) return failures.add(first.record, explain(failure, layout))
 
-    const [first, second] = entries
-    if (first && !second)
-      return reject(
-        first.record,
-        new DataError(`Cannot write to table ${tableLabel(layout.table)}: ${failure.message}`),
-      )
     const half = entries.length >> 1
-    await this.#bisect(session, { layout, entries: entries.slice(0, half) }, reject)
-    await this.#bisect(session, { layout, entries: entries.slice(half) }, reject)
+    await this.#bisect(session, { layout, entries: entries.slice(0, half) }, failures)
+    await this.#bisect(session, { layout, entries: entries.slice(half) }, failures)
   }
 
   async #execute(session: Session, { layout, entries }: Chunk): Promise<void> {

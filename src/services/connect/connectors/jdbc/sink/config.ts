@@ -32,18 +32,24 @@ export const sinkConfig = defineConfig(
       doc: "Write a field's default instead of NULL.",
       default: true,
     }),
+    'rounding.allowed': key.boolean({
+      doc: 'Let the database round a number or time that is finer than its column.',
+      default: false,
+    }),
     'batch.size': key.int({ doc: 'The most rows in one statement.', default: 3000, min: 0 }),
   },
   {
     accepted: [
       ...ACCEPTED_CONNECTION_KEYS,
       'max.retries',
+      'mssql.use.merge.holdlock',
       'retry.backoff.ms',
       'table.types',
+      'timestamp.precision.mode',
       'trim.sensitive.log',
     ],
     unsupported: {
-      'date.timezone': { reason: 'a date is written as it is', allowed: ['UTC'] },
+      'date.timezone': { reason: 'a date is written as it is', allowed: ['UTC', 'DB_TIMEZONE'] },
       'timestamp.fields.list': { reason: 'use the TimestampConverter transform' },
     },
     check(config, properties) {

@@ -1,4 +1,8 @@
-/** Maps the fields of a record to the columns of a table. */
+/**
+ * Maps the fields of a record to the columns of a table.
+ *
+ * A config or table that does not suit a schema would refuse all its records, so that is never a DataError.
+ */
 import {
   type Data,
   DataError,
@@ -34,7 +38,7 @@ const SCHEMA_ADVICE = 'use Avro, Protobuf, JSON Schema, or the JSON converter wi
 function fieldColumns(schema: StructSchema, part: 'key' | 'value', names: readonly string[] = []): Column[] {
   return (names.length > 0 ? names : schema.fields.map((field) => field.name)).map((name) => {
     const field = schema.fields.find((one) => one.name === name)
-    if (field === undefined) throw new DataError(`The ${part} has no field ${name}, which pk.fields names`)
+    if (field === undefined) throw new Error(`The ${part} has no field ${name}, which pk.fields names`)
     return { ...field, read: (record) => getField(record[part] as Struct, name) }
   })
 }
@@ -47,7 +51,8 @@ function keyColumns({ key, keySchema, valueSchema }: SinkRecord, config: SinkCon
     case 'kafka': {
       const [topic = '', partition = '', offset = ''] = names.length > 0 ? names : KAFKA_COLUMNS
       return [
-        { name: topic, schema: schemas.string(), read: (record) => record.topic },
+        // `TopicKeys` has the last word on this value.
+        { name: topic, schema: schemas.string(), read: (record) => record.original.topic },
         { name: partition, schema: schemas.int32(), read: (record) => record.partition },
         { name: offset, schema: schemas.int64(), read: (record) => BigInt(record.offset) },
       ]
@@ -58,8 +63,7 @@ function keyColumns({ key, keySchema, valueSchema }: SinkRecord, config: SinkCon
       if (key === null) throw new DataError('The key is null, but pk.mode is record_key')
       if (keySchema === null) throw new DataError(`The key has no schema; ${SCHEMA_ADVICE}`)
       if (keySchema.type === 'struct') return fieldColumns(keySchema, 'key', names)
-      if (names.length !== 1)
-        throw new DataError('The key is a single value, so pk.fields must name one column')
+      if (names.length !== 1) throw new Error('The key is a single value, so pk.fields must name one column')
       return [{ name: names[0] as string, schema: keySchema, read: (record) => record.key }]
   }
 }
@@ -69,7 +73,7 @@ function tableOf(topic: string, config: SinkConfig, database: Database): TableId
   const parts = label.split('.').map((part) => part.replace(/^(["`])(.*)\1$/, '$2'))
   if (parts.length === 3 && parts[0] === database.url.database) parts.shift()
   if (parts.length > 2 || parts.includes(''))
-    throw new DataError(`${label} is neither TABLE nor SCHEMA.TABLE; set table.name.format`)
+    throw new Error(`${label} is neither TABLE nor SCHEMA.TABLE; set table.name.format`)
   return { schema: parts.at(-2) ?? null, name: parts.at(-1) as string }
 }
 
@@ -93,15 +97,17 @@ export function layoutOf(record: SinkRecord, config: SinkConfig, database: Datab
     )
   const operation = config['insert.mode']
   if (others.length === 0 && (keys.length === 0 || operation === 'update'))
-    throw new DataError('The value has no field to write')
+    throw new Error('The value has no field to write')
   if (new Set(others.map(({ name }) => database.columnKey(name))).size < others.length)
-    throw new DataError('Two fields differ only in case, and so name the same column')
+    throw new Error('Two fields differ only in case, and so name the same column')
   return { table, operation, keys: keys.map(fold), others: others.map(fold) }
 }
 
 export function hasSameLayout(a: SinkRecord, b: SinkRecord): boolean {
   return (
     a.topic === b.topic &&
+    a.original.topic === b.original.topic &&
+    a.topicId === b.topicId &&
     a.keySchema === b.keySchema &&
     a.valueSchema === b.valueSchema &&
     (a.key === null) === (b.key === null) &&

@@ -6,7 +6,7 @@ import type { SqlValue } from '../database/dialect.ts'
 import { formatDatetime, formatTime } from '../database/temporal.ts'
 
 /** PostgreSQL's text form of an array. */
-function arrayText(items: readonly SqlValue[]): string {
+export function arrayText(items: readonly SqlValue[]): string {
   const texts = items.map((item) => {
     if (item === null) return 'NULL'
     const text = Buffer.isBuffer(item) ? `\\x${item.toString('hex')}` : String(item)
@@ -17,6 +17,8 @@ function arrayText(items: readonly SqlValue[]): string {
 
 /** `zone` is that of the column. */
 export function toSqlValue(schema: Schema, value: Data, zone: TimeZone): SqlValue {
+  if (typeof value === 'string' && !value.isWellFormed())
+    throw new DataError('the text has half of a surrogate pair, which UTF-8 cannot hold')
   if (typeof value === 'bigint' || value instanceof Decimal) return String(value)
   if (typeof value !== 'object' || value === null || Buffer.isBuffer(value)) return value
   if (value instanceof Timestamp) {
@@ -26,5 +28,5 @@ export function toSqlValue(schema: Schema, value: Data, zone: TimeZone): SqlValu
   }
   if (schema.type === 'array' && Array.isArray(value))
     return arrayText(value.map((item) => toSqlValue(schema.items, item, zone)))
-  throw new DataError(`The value does not match its schema, ${schema.type}`)
+  throw new DataError(`the value does not match its schema, ${schema.type}`)
 }

@@ -1,5 +1,5 @@
 /** Knows the columns of the sink's tables, and creates what is missing. */
-import { DataError, isRetriable, type Log } from '../../../api/index.ts'
+import { isRetriable, type TaskContext } from '../../../api/index.ts'
 import type { Database } from '../database/database.ts'
 import { quoteTable, type Session, type TableColumn, type TableId, tableLabel } from '../database/dialect.ts'
 import type { SinkConfig } from './config.ts'
@@ -9,55 +9,76 @@ import { toSqlValue } from './sql-values.ts'
 /** By `Database.columnKey`. Empty if the table does not exist. */
 export type TableColumns = ReadonlyMap<string, TableColumn>
 
+/** No statement fails when a column is altered to fewer digits, so the columns are also read again at this age. */
+const CACHE_MS = 10_000
+
+/** These compare bytes, but ignore trailing spaces. */
+const PADDING_COLLATION = /^[a-z0-9]+_bin$/
+
 export class TableCatalog {
   readonly #database: Database
   readonly #config: SinkConfig
-  readonly #log: Log
-  readonly #tables = new Map<string, TableColumns>()
+  readonly #context: TaskContext
+  readonly #tables = new Map<string, { readonly columns: TableColumns; expiresAtMs: number }>()
 
-  constructor(database: Database, config: SinkConfig, log: Log) {
+  constructor(database: Database, config: SinkConfig, context: TaskContext) {
     this.#database = database
     this.#config = config
-    this.#log = log
+    this.#context = context
   }
 
   /** Must run outside a transaction, because MySQL commits one at any DDL. */
-  async ensure(session: Session, layout: Layout): Promise<TableColumns> {
+  async ensure(
+    session: Session,
+    layout: Layout,
+    mayCreate = this.#config['auto.create'],
+  ): Promise<TableColumns> {
     const { dialect } = this.#database
     for (const { name, schema } of [...layout.keys, ...layout.others])
       if (dialect.columnTypeFor(schema, false) === null)
-        throw new DataError(
+        throw new Error(
           `Field ${name} is a nested ${schema.type}; use the Flatten transform or fields.whitelist`,
         )
 
-    let columns = this.#tables.get(tableLabel(layout.table))
-    if (columns !== undefined && this.#missing(layout, columns).length === 0) return columns
-    columns = await this.#describe(session, layout.table)
-    // A tombstone has no fields to make a table from.
-    if (columns.size === 0 && layout.operation === 'delete' && this.#config['auto.create']) return columns
+    const label = tableLabel(layout.table)
+    const cached = this.#tables.get(label)
+    const isFresh = cached !== undefined && this.#context.clock.monotonicMs() < cached.expiresAtMs
+    if (isFresh && this.#missing(layout, cached.columns).length === 0) return cached.columns
 
-    for (let missing = this.#missing(layout, columns); missing.length > 0; ) {
-      const ddl = columns.size === 0 ? this.#createTable(layout) : this.#addColumns(layout, missing)
-      const failure = await session.query(ddl).then(
-        () => this.#log.info('The JDBC sink changed a table', { statement: ddl }),
-        (error: Error) => error,
-      )
-      if (isRetriable(failure)) throw failure
-      // Another task may have made the change first, so only a lack of progress is an error.
-      columns = await this.#describe(session, layout.table)
-      const remaining = this.#missing(layout, columns)
-      if (remaining.length === missing.length)
-        throw (
-          failure ?? new Error(`Table ${tableLabel(layout.table)} still lacks column ${remaining[0]?.name}`)
-        )
-      missing = remaining
-    }
+    let columns = await this.#describe(session, layout.table)
+    if (columns.size === 0 && !mayCreate)
+      throw new Error(`Table ${label} does not exist; create it or set auto.create=true`)
+    // A tombstone has no fields to make a table from.
+    if (columns.size === 0 && layout.operation === 'delete') return columns
+
+    while (this.#missing(layout, columns).length > 0) columns = await this.#extend(session, layout, columns)
+    this.#checkCollations(layout, columns)
     return columns
   }
 
   /** After a failure, the tables may have changed. */
-  forget(): void {
-    this.#tables.clear()
+  expire(): void {
+    for (const table of this.#tables.values()) table.expiresAtMs = Number.NEGATIVE_INFINITY
+  }
+
+  async #extend(session: Session, layout: Layout, before: TableColumns): Promise<TableColumns> {
+    const missing = this.#missing(layout, before)
+    const ddl =
+      before.size === 0 ? await this.#createTable(session, layout) : this.#addColumns(layout, missing)
+    const failure = await session.query(ddl).then(
+      () => this.#context.log.info('The JDBC sink changed a table', { statement: ddl }),
+      (error: Error) => error,
+    )
+    if (isRetriable(failure)) throw failure
+
+    // Another task may have made the change first, so only a lack of progress is an error.
+    const columns = await this.#describe(session, layout.table)
+    const remaining = this.#missing(layout, columns)
+    if (remaining.length < missing.length) return columns
+    const reason = failure?.message ?? `it still lacks column ${remaining[0]?.name}`
+    throw new Error(
+      `Cannot ${before.size === 0 ? 'create' : 'alter'} table ${tableLabel(layout.table)}: ${reason}`,
+    )
   }
 
   #missing({ keys, others }: Layout, columns: TableColumns): Column[] {
@@ -65,18 +86,34 @@ export class TableCatalog {
   }
 
   async #describe(session: Session, table: TableId): Promise<TableColumns> {
+    const label = tableLabel(table)
     const described = await this.#database.dialect.describeTable(session, table)
+    if (described.length === 0 && this.#tables.get(label)?.columns.size)
+      this.#context.log.warn(
+        `Table ${label} was dropped. To write its rows again, reset the connector's offsets`,
+      )
+
     const columns = new Map(described.map((column) => [this.#database.columnKey(column.name), column]))
-    this.#tables.set(tableLabel(table), columns)
+    this.#tables.set(label, { columns, expiresAtMs: this.#context.clock.monotonicMs() + CACHE_MS })
     return columns
   }
 
-  #createTable({ table, keys, others }: Layout): string {
+  #checkCollations({ table, keys }: Layout, columns: TableColumns): void {
+    // The name of a topic has no spaces.
+    if (this.#config['pk.mode'] === 'kafka') return
+    for (const { name } of keys) {
+      const collation = columns.get(this.#database.columnKey(name))?.collation ?? ''
+      const subject = `column ${name} of table ${tableLabel(table)}`
+      const problem = `Keys that differ only in trailing spaces are the same row, because ${subject} has the collation ${collation}. Change it to utf8mb4_0900_bin in MySQL, or utf8mb4_nopad_bin in MariaDB`
+      this.#context.setWarning(subject, PADDING_COLLATION.test(collation) ? problem : null)
+    }
+  }
+
+  async #createTable(session: Session, { table, keys, others }: Layout): Promise<string> {
     const { dialect } = this.#database
-    if (!this.#config['auto.create'])
-      throw new Error(`Table ${tableLabel(table)} does not exist; create it or set auto.create=true`)
+    const collation = await dialect.keyCollationClause(session)
     const parts = [
-      ...keys.map((one) => this.#define(one, true)),
+      ...keys.map((one) => this.#define(one, true, one.schema.type === 'string' ? collation : '')),
       ...others.map((one) => this.#define(one, false)),
     ]
     if (keys.length > 0) parts.push(`PRIMARY KEY (${keys.map(({ name }) => dialect.quote(name)).join(', ')})`)
@@ -86,19 +123,19 @@ export class TableCatalog {
   #addColumns({ table, keys }: Layout, missing: readonly Column[]): string {
     const additions = missing.map((column) => {
       const problem = `Table ${tableLabel(table)} has no column ${column.name}`
-      if (keys.includes(column)) throw new DataError(`${problem}, which is part of the primary key`)
-      if (!this.#config['auto.evolve']) throw new DataError(`${problem}; add it or set auto.evolve=true`)
+      if (keys.includes(column)) throw new Error(`${problem}, which is part of the primary key`)
+      if (!this.#config['auto.evolve']) throw new Error(`${problem}; add it or set auto.evolve=true`)
       // The existing rows have no value for it.
       return `ADD ${this.#define({ ...column, schema: { ...column.schema, optional: true } }, false)}`
     })
     return `ALTER TABLE ${quoteTable(this.#database.dialect, table)} ${additions.join(', ')}`
   }
 
-  #define({ name, schema }: Column, isKey: boolean): string {
+  #define({ name, schema }: Column, isKey: boolean, collation = ''): string {
     const { dialect, zone } = this.#database
     const fallback = toSqlValue(schema, schema.defaultValue ?? null, zone)
     return [
-      `${dialect.quote(name)} ${dialect.columnTypeFor(schema, isKey)}`,
+      `${dialect.quote(name)} ${dialect.columnTypeFor(schema, isKey)}${collation}`,
       ...(isKey || !schema.optional ? ['NOT NULL'] : []),
       ...(fallback === null ? [] : [`DEFAULT ${dialect.literal(fallback)}`]),
     ].join(' ')

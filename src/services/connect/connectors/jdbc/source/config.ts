@@ -112,6 +112,10 @@ export const sourceConfig = defineConfig(
       min: 1,
       max: 100_000,
     }),
+    'column.defaults.enabled': key.boolean({
+      doc: "Put the constant default of a NOT NULL column into the record's schema.",
+      default: true,
+    }),
     'numeric.mapping': key.choice(['none', 'precision_only', 'best_fit', 'best_fit_eager_double'], {
       doc: "Which of PostgreSQL's NUMERIC columns become integers or doubles.",
       default: 'none',
@@ -136,6 +140,8 @@ export const sourceConfig = defineConfig(
   {
     accepted: [
       ...ACCEPTED_CONNECTION_KEYS,
+      'max.buffer.size',
+      'poll.linger.ms',
       'query.retry.attempts',
       'table.monitoring.startup.polling.limit.ms',
     ],

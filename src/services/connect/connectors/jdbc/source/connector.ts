@@ -13,6 +13,7 @@ import type { TableId } from '../database/dialect.ts'
 import { type SourceConfig, sourceConfig } from './config.ts'
 import { TableReader } from './table-reader.ts'
 import { findTables } from './tables.ts'
+import { JdbcSourceTask } from './task.ts'
 
 /** A task's tables, as JSON. */
 const TASK_TABLES = 'task.tables'
@@ -32,7 +33,11 @@ async function start(config: SourceConfig, context: ConnectorContext): Promise<C
     for (;;) {
       await pause(context.clock, config['table.poll.interval.ms'], context.signal)
       if (context.signal.aborted) return
-      const found = await find().catch((error) => (isRetriable(error) ? tables : Promise.reject(error)))
+      const found = await find().catch((error: Error) => {
+        if (!isRetriable(error)) throw error
+        context.log.warn(`The JDBC source cannot look for new tables: ${error.message}`)
+        return tables
+      })
       if (JSON.stringify(found) === JSON.stringify(tables)) continue
       tables = found
       context.requestTaskReconfiguration()
@@ -52,24 +57,8 @@ function startTask(config: SourceConfig, context: SourceTaskContext): SourceTask
   const tables: (TableId | null)[] = config.query
     ? [null]
     : JSON.parse(context.properties[TASK_TABLES] ?? '[]')
-  const { clock, signal } = context
   const readers = tables.map((table) => new TableReader(database, config, context, table))
-  return {
-    async poll() {
-      const reader =
-        readers.find((one) => one.isReading) ?? readers.toSorted((a, b) => a.dueAtMs - b.dueAtMs)[0]
-      if (!reader?.isReading) await pause(clock, (reader?.dueAtMs ?? Infinity) - clock.monotonicMs(), signal)
-      if (reader === undefined || signal.aborted) return []
-      try {
-        return await database.run((session) => reader.read(session))
-      } catch (error) {
-        // The cursor went with the connection. The next read starts from the last offset.
-        reader.isReading = false
-        throw error
-      }
-    },
-    stop: () => database.close(),
-  }
+  return new JdbcSourceTask(database, readers, context)
 }
 
 export const jdbcSource = defineSource<SourceConfig>({

@@ -1,8 +1,8 @@
 /** Incrementing mode: reads pages in the order of an id. */
-import { type SourceOffset, schemas } from '../../../api/index.ts'
+import type { SourceOffset } from '../../../api/index.ts'
 import type { Result, Session } from '../database/dialect.ts'
 import { IdHorizon } from './id-horizon.ts'
-import { type Batch, columnIndex, idOf, type Scan, type ScanTarget } from './scan.ts'
+import { type Batch, columnIndex, idOf, idPlaceholder, type Scan, type ScanTarget } from './scan.ts'
 
 const ROWS_PER_ID_MAX = 100_000
 
@@ -11,6 +11,7 @@ export class IncrementingScan implements Scan {
   readonly #column: string
   readonly #horizon: IdHorizon
   #lastId: bigint | null
+  #hasWarned = false
 
   constructor(target: ScanTarget, column: string, gapTimeoutMs: number, offset: SourceOffset | null) {
     this.#target = target
@@ -20,22 +21,49 @@ export class IncrementingScan implements Scan {
   }
 
   async next(session: Session): Promise<Batch> {
-    const { database, from, clock } = this.#target
+    const { clock } = this.#target
     this.#horizon.advance(clock.monotonicMs())
     const { columns, rows, ids, hasMore } = await this.#readPage(session)
-    const gap = ids.findIndex((id, index) => !this.#horizon.allows(ids[index - 1] ?? this.#lastId, id))
-    if (gap >= 0) {
-      const highest = await session.query(
-        `SELECT MAX(${database.dialect.quote(this.#column)}) FROM ${from}`,
-        [],
-      )
-      this.#horizon.observe(idOf(this.#target, highest.rows[0]?.[0] ?? ids.at(-1)), clock.monotonicMs())
-    }
+    if (rows.length === 0) await this.#checkForReset(session)
 
-    const count = gap < 0 ? ids.length : gap
-    this.#lastId = ids[count - 1] ?? this.#lastId
-    const offset = count === 0 ? undefined : { incrementing: this.#lastId }
-    return { columns, rows: rows.slice(0, count), offset, isLast: gap >= 0 || !hasMore }
+    const gap = ids.findIndex((id, index) => !this.#horizon.allows(ids[index - 1] ?? this.#lastId, id))
+    if (gap >= 0)
+      this.#horizon.observe(
+        (await this.#fetchHighestId(session)) ?? (ids.at(-1) as bigint),
+        clock.monotonicMs(),
+      )
+
+    const taken = gap < 0 ? ids : ids.slice(0, gap)
+    this.#lastId = taken.at(-1) ?? this.#lastId
+    const offsets = taken.map((id, index) => (id === taken[index + 1] ? undefined : { incrementing: id }))
+    return { columns, rows: rows.slice(0, taken.length), offsets, isLast: gap >= 0 || !hasMore }
+  }
+
+  async #fetchHighestId(session: Session): Promise<bigint | null> {
+    const { database, from } = this.#target
+    const { rows } = await session.query(
+      `SELECT MAX(${database.dialect.quote(this.#column)}) FROM ${from}`,
+      [],
+    )
+    const highest = rows[0]?.[0] ?? null
+    return highest === null ? null : idOf(this.#target, highest)
+  }
+
+  /**
+   * After a TRUNCATE, ids start again below the offset. The deletion of the newest rows looks the same, so starting over could
+   * repeat a whole table. The warning stays when the ids pass the offset, because the rows below it are still missing.
+   */
+  async #checkForReset(session: Session): Promise<void> {
+    const { label, isQuery } = this.#target
+    // The filter of a query may well hide the rows that were read.
+    if (this.#lastId === null || this.#hasWarned || isQuery) return
+    const highest = await this.#fetchHighestId(session)
+    if (highest === null || highest >= this.#lastId) return
+
+    this.#hasWarned = true
+    this.#target.warn(
+      `The highest ${this.#column} of ${label} was ${highest}, below the offset ${this.#lastId}. If the table was truncated or recreated, its rows up to ${this.#lastId} are not copied: stop the connector, remove this table's offset, and resume it`,
+    )
   }
 
   /** A join can repeat an id. A page never ends among the rows of one id, because the next page starts above it. */
@@ -43,7 +71,7 @@ export class IncrementingScan implements Scan {
     const { database, from, label, batchRows } = this.#target
     const id = database.dialect.quote(this.#column)
     const condition =
-      this.#lastId === null ? 'IS NOT NULL' : `> ${database.dialect.placeholder(1, schemas.int64())}`
+      this.#lastId === null ? 'IS NOT NULL' : `> ${idPlaceholder(this.#target, 1, this.#lastId)}`
     const values = this.#lastId === null ? [] : [String(this.#lastId)]
     for (let limit = batchRows; ; limit *= 2) {
       const sql = `SELECT * FROM ${from} WHERE ${id} ${condition} ORDER BY ${id} LIMIT ${limit + 1}`

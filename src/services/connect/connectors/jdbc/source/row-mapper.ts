@@ -1,6 +1,5 @@
 /** Turns the rows of a result into structs. */
 
-import { messageOf } from '../../../../../common/errors.ts'
 import { UTC } from '../../../../../common/time-zone.ts'
 import {
   type Data,
@@ -13,18 +12,26 @@ import {
   schemas,
   setField,
   Timestamp,
+  toPrimitive,
 } from '../../../api/index.ts'
 import type { Database } from '../database/database.ts'
-import type { ColumnType, ResultColumn, SqlValue } from '../database/dialect.ts'
-import { formatDatetime, parseDatetime, parseTime } from '../database/temporal.ts'
+import type { ColumnType, ResultColumn, SqlValue, TableColumn } from '../database/dialect.ts'
+import { DatetimeParser, formatDatetime, parseTime, ZERO_DATE } from '../database/temporal.ts'
 import type { SourceConfig } from './config.ts'
 
 /** A column's schema, and how to read a value that is not NULL. */
 type Mapping = readonly [Schema, (value: SqlValue) => Data]
 
-const ZERO_DATE = '0000-00-00'
-
 const toBigInt = (value: SqlValue): bigint => BigInt(value as string | number)
+
+/** PostgreSQL allows NaN in a NUMERIC of any precision. */
+function refusingNan([schema, read]: Mapping): Mapping {
+  const readNumber = (value: SqlValue): Data => {
+    if (value === 'NaN') throw new DataError('it is NaN, which only a float can hold')
+    return read(value)
+  }
+  return [schema, schema.type === 'float64' ? read : readNumber]
+}
 
 function truncate(value: Timestamp, unitNanos: number): Timestamp {
   return new Timestamp(value.epochNanos - BigInt(value.nanos % unitNanos))
@@ -77,48 +84,84 @@ function mapColumn(type: ColumnType, isNullable: boolean, database: Database, co
       return [schemas.bytes(options), (value) => value]
     case 'decimal':
       // Confluent's source maps only NUMERIC, and MySQL reports every such column as DECIMAL.
-      return mapDecimal(type, database.url.dialect === 'mysql' ? 'none' : config['numeric.mapping'], options)
-    case 'date':
-      return [schemas.date(options), (value) => parseDatetime(value as string, UTC)]
+      return refusingNan(
+        mapDecimal(type, database.url.dialect === 'mysql' ? 'none' : config['numeric.mapping'], options),
+      )
+    case 'date': {
+      const parser = new DatetimeParser(UTC)
+      return [schemas.date(options), (value) => parser.parse(value as string)]
+    }
     case 'time':
       return type.fractionDigits > 3 && granularity !== 'connect_logical'
         ? [schemas.time('micros', options), (value) => parseTime(value as string)]
         : [schemas.time('millis', options), (value) => truncate(parseTime(value as string), 1e6)]
     case 'datetime':
     case 'instant': {
-      const zone = type.kind === 'instant' ? UTC : database.zone
-      return mapTimestamp(
-        (value) => parseDatetime(value as string, zone),
-        type.fractionDigits,
-        granularity,
-        options,
-      )
+      const parser = new DatetimeParser(type.kind === 'instant' ? UTC : database.zone)
+      return mapTimestamp((value) => parser.parse(value as string), type.fractionDigits, granularity, options)
     }
     default:
       return [{ ...options, type: type.kind }, Number]
   }
 }
 
+/** Undefined if the text is not exactly a value of the schema, such as a zero date. */
+function defaultOf([schema, read]: Mapping, type: ColumnType, text: string): Data | undefined {
+  if (type.kind === 'bytes') return undefined
+  if (type.kind === 'boolean') return text === 'true'
+  try {
+    const value = read(text)
+    const stored = toPrimitive(schema, value)
+    if (typeof stored !== 'number') return value
+    return (schema.type.startsWith('int') ? Number.isInteger(stored) : Number.isFinite(stored))
+      ? value
+      : undefined
+  } catch {
+    // Rows do not depend on the default, and a row that has this value reports the error.
+    return undefined
+  }
+}
+
+/** A value that no value of its column's schema stands for. */
+export class UnreadableValueError extends DataError {
+  readonly column: string
+
+  constructor(column: string, cause: DataError) {
+    super(cause.message)
+    this.column = column
+  }
+}
+
 export interface RowMapper {
   readonly schema: StructSchema
+  /** Throws an `UnreadableValueError`. */
   toStruct(row: readonly SqlValue[]): Struct
 }
 
-/** `table` is null for a query. `required` names the columns that cannot be NULL. */
+/** `table` is null for a query. `required` has the columns that cannot be NULL. */
 export function rowMapper(
   table: string | null,
   columns: readonly ResultColumn[],
-  required: ReadonlySet<string>,
+  required: readonly Pick<TableColumn, 'name' | 'defaultText'>[],
   database: Database,
   config: SourceConfig,
 ): RowMapper {
-  const source = table === null ? 'the query' : `table ${table}`
   if (new Set(columns.map(({ name }) => name)).size < columns.length)
-    throw new Error(`Two columns of ${source} have the same name; rename one with AS`)
+    throw new Error('Two columns of the query have the same name; rename one with AS')
   const fields = columns.map(({ name, type }) => {
     const nullsZeroDate = database.url.readsZeroDatesAsNull && /^(date|datetime|instant)$/.test(type.kind)
-    const [schema, read] = mapColumn(type, nullsZeroDate || !required.has(name), database, config)
-    return { name, schema, read, nullsZeroDate }
+    const declared = nullsZeroDate ? undefined : required.find((column) => column.name === name)
+    const mapping = mapColumn(type, declared === undefined, database, config)
+    // An optional field gets no default, because converters would write that in place of NULL.
+    const text = config['column.defaults.enabled'] ? declared?.defaultText : null
+    const defaultValue = text == null ? undefined : defaultOf(mapping, type, text)
+    const [schema, read] = mapping
+    return {
+      name,
+      schema: defaultValue === undefined ? schema : { ...schema, defaultValue },
+      read,
+      nullsZeroDate,
+    }
   })
   return {
     schema: schemas.struct(
@@ -133,7 +176,7 @@ export function rowMapper(
           const isNull = value === null || (nullsZeroDate && String(value).startsWith(ZERO_DATE))
           setField(struct, name, isNull ? null : read(value))
         } catch (error) {
-          throw new DataError(`Cannot read column ${name} of ${source}: ${messageOf(error)}`)
+          throw error instanceof DataError ? new UnreadableValueError(name, error) : error
         }
       }
       return struct

@@ -1,12 +1,12 @@
 /** What the four modes have in common: a scan reads the new rows of one table or query, one batch at a time. */
 import type { Clock } from '../../../../../runtime/clock.ts'
-import type { SourceOffset } from '../../../api/index.ts'
+import { type SourceOffset, schemas } from '../../../api/index.ts'
 import type { Database } from '../database/database.ts'
 import type { Result, ResultColumn, Session } from '../database/dialect.ts'
 
 export interface Batch extends Result {
-  /** Where to resume after these rows, if that has changed. */
-  readonly offset?: SourceOffset | undefined
+  /** Where to resume after each row. A row has none if a restart there would skip the next one. */
+  readonly offsets: readonly (SourceOffset | undefined)[]
   /** There are no more rows for now, and the connection is free for another table. */
   readonly isLast: boolean
 }
@@ -24,6 +24,9 @@ export interface ScanTarget {
   /** What follows FROM. */
   readonly from: string
   readonly batchRows: number
+  readonly isQuery: boolean
+  /** Shows a message in the task's status until its next start. */
+  warn(message: string): void
 }
 
 export function columnIndex(
@@ -41,12 +44,20 @@ export function idOf(target: ScanTarget, value: unknown): bigint {
   throw new Error(`The incrementing column of ${target.label} must hold integers`)
 }
 
+/** MySQL's BIGINT UNSIGNED goes beyond int64. */
+export function idPlaceholder({ database }: ScanTarget, position: number, id: bigint): string {
+  return database.dialect.placeholder(
+    position,
+    id === BigInt.asIntN(64, id) ? schemas.int64() : schemas.decimal(0),
+  )
+}
+
 export function bulkScan(sql: string, batchRows: number): Scan {
   return {
     async next(session, isFirst) {
       if (isFirst) await session.openCursor(sql, [])
       const result = await session.fetch(batchRows)
-      return { ...result, isLast: result.rows.length < batchRows }
+      return { ...result, offsets: [], isLast: result.rows.length < batchRows }
     },
   }
 }

@@ -1,5 +1,6 @@
 /** Finds the tables that the source copies. */
 import { compilePattern } from '../../../config/patterns.ts'
+import { TOPIC_KEYS_TABLE } from '../database/config.ts'
 import type { Database } from '../database/database.ts'
 import { type TableId, tableLabel } from '../database/dialect.ts'
 import type { SourceConfig } from './config.ts'
@@ -29,6 +30,7 @@ export async function findTables(
   const tables = rows
     .filter(([, , isView]) => types.includes(Number(isView) as 0 | 1))
     .map(([schema, name]) => ({ schema: String(schema), name: String(name) }))
+    .filter((table) => table.name !== TOPIC_KEYS_TABLE || isListed(table, names, []))
     .filter((table) => names.length + patterns.length === 0 || isListed(table, names, patterns))
     .filter((table) => !isListed(table, config['table.blacklist'], config['table.exclude.list']))
   for (const namesakes of Map.groupBy(tables, (table) => table.name).values())

@@ -4,10 +4,10 @@
  */
 
 import { type TimeZone, UTC } from '../../../../../common/time-zone.ts'
-import { type SourceOffset, schemas, Timestamp } from '../../../api/index.ts'
+import { type SourceOffset, Timestamp } from '../../../api/index.ts'
 import type { ResultColumn, Session, SqlValue } from '../database/dialect.ts'
-import { formatDatetime, parseDatetime } from '../database/temporal.ts'
-import { type Batch, columnIndex, idOf, type Scan, type ScanTarget } from './scan.ts'
+import { DatetimeParser, firstDayAfter, formatDatetime, ZERO_DATE } from '../database/temporal.ts'
+import { type Batch, columnIndex, idOf, idPlaceholder, type Scan, type ScanTarget } from './scan.ts'
 
 export interface TimestampOptions {
   readonly timeColumns: readonly string[]
@@ -18,31 +18,45 @@ export interface TimestampOptions {
   readonly initialMs: number | null
 }
 
-interface Position {
-  readonly time: Timestamp
-  readonly id: bigint | null
+/** As in Confluent's source, `timestamp_nanos` is the whole fraction of the second, and so overlaps `timestamp`. */
+type Position = {
+  readonly timestamp: number
+  readonly timestamp_nanos: number
+  /** Without it, the position is after all rows of its time. */
+  readonly incrementing?: bigint
 }
 
 type Row = readonly SqlValue[]
 
 const NANOS_PER_MS = 1_000_000n
+/** Stands for MySQL's zero date, which sorts before every other. */
+const ZERO_DATE_MS = Date.parse('-000001-01-01T00:00:00Z')
+const ZERO_DATETIME = new RegExp(`^${ZERO_DATE}[ 0:.]*$`)
+/** As the id of a position, it is before all rows of its time. */
+const BEFORE_ALL_IDS = -(2n ** 63n) - 1n
 
-/** As in Confluent's source, `timestamp_nanos` is the whole fraction of the second, and so overlaps `timestamp`. */
+function positionAt(time: Timestamp): Position {
+  return { timestamp: time.toDate().getTime(), timestamp_nanos: time.nanos }
+}
+
 function positionOf(offset: SourceOffset | null): Position | null {
   if (offset?.timestamp == null) return null
-  const time = new Timestamp(BigInt(offset.timestamp) * NANOS_PER_MS)
   return {
-    time: new Timestamp(time.seconds * 1_000_000_000n + BigInt(offset.timestamp_nanos ?? time.nanos)),
-    id: offset.incrementing == null ? null : BigInt(offset.incrementing),
+    ...positionAt(new Timestamp(BigInt(offset.timestamp) * NANOS_PER_MS)),
+    ...(offset.timestamp_nanos != null && { timestamp_nanos: Number(offset.timestamp_nanos) }),
+    ...(offset.incrementing != null && { incrementing: BigInt(offset.incrementing) }),
   }
 }
 
-function offsetOf({ time, id }: Position): SourceOffset {
-  return {
-    timestamp: time.toDate().getTime(),
-    timestamp_nanos: time.nanos,
-    ...(id !== null && { incrementing: id }),
-  }
+function timeOf({ timestamp, timestamp_nanos: nanos }: Position): Timestamp {
+  return new Timestamp(BigInt(Math.floor(timestamp / 1000)) * 1_000_000_000n + BigInt(nanos))
+}
+
+/** Whether a restart at `position` finds the row at `next`. */
+function precedes(position: Position, next: Position): boolean {
+  if (position.timestamp !== next.timestamp || position.timestamp_nanos !== next.timestamp_nanos) return true
+  if (position.incrementing === BEFORE_ALL_IDS) return next.incrementing !== BEFORE_ALL_IDS
+  return position.incrementing !== undefined && position.incrementing < (next.incrementing ?? BEFORE_ALL_IDS)
 }
 
 export class TimestampScan implements Scan {
@@ -64,31 +78,37 @@ export class TimestampScan implements Scan {
     const wanted = this.#target.batchRows + 1 - this.#lookahead.length
     const fetched = await session.fetch(wanted)
     const rows = [...this.#lookahead, ...fetched.rows]
+    const positions = rows.map(this.#locator(fetched.columns))
     const isLast = fetched.rows.length < wanted
     this.#lookahead = isLast ? [] : rows.splice(-1)
-    const completed = this.#lastCompleted(fetched.columns, rows)
-    this.#position = completed ?? this.#position
-    return { columns: fetched.columns, rows, offset: completed && offsetOf(completed), isLast }
+
+    const offsets = rows.map((_, index) => {
+      const position = positions[index] as Position
+      const next = positions[index + 1]
+      return next === undefined || precedes(position, next) ? position : undefined
+    })
+    this.#position = offsets.findLast((offset) => offset !== undefined) ?? this.#position
+    return { columns: fetched.columns, rows, offsets, isLast }
   }
 
-  /** The last position that no later row shares. A restart after any other would skip rows. */
-  #lastCompleted(columns: readonly ResultColumn[], rows: readonly Row[]): Position | undefined {
+  /** A row whose time cannot be read needs a position too, or every pass would return it again. */
+  #locator(columns: readonly ResultColumn[]): (row: Row) => Position {
     const { timeColumns, idColumn } = this.#options
     const timeIndexes = timeColumns.map((name) => columnIndex(this.#target, columns, name))
     const idIndex = idColumn === null ? null : columnIndex(this.#target, columns, idColumn)
-    const read = (row: Row): Position => ({
-      time: parseDatetime(
-        String(timeIndexes.map((index) => row[index]).find((time) => time !== null)),
-        this.#zone,
-      ),
-      id: idIndex === null ? null : idOf(this.#target, row[idIndex]),
-    })
-    const next = this.#lookahead[0] && read(this.#lookahead[0])
-    const last = rows.findLast((row) => {
-      const { time, id } = read(row)
-      return time.epochNanos !== next?.time.epochNanos || id !== next.id
-    })
-    return last && read(last)
+    const parser = new DatetimeParser(this.#zone)
+    return (row) => {
+      const text = String(row[timeIndexes.find((index) => row[index] !== null) ?? 0])
+      const parts =
+        parser.parts(text) ?? (ZERO_DATETIME.test(text) ? { secondMs: ZERO_DATE_MS, nanos: 0 } : null)
+      if (parts === null)
+        return { ...positionAt(parser.parse(firstDayAfter(text))), incrementing: BEFORE_ALL_IDS }
+
+      const timestamp = parts.secondMs + Math.floor(parts.nanos / 1e6)
+      const id = idIndex === null ? null : row[idIndex]
+      if (id === null) return { timestamp, timestamp_nanos: parts.nanos }
+      return { timestamp, timestamp_nanos: parts.nanos, incrementing: idOf(this.#target, id) }
+    }
   }
 
   async #openCursor(session: Session): Promise<void> {
@@ -98,25 +118,32 @@ export class TimestampScan implements Scan {
     const time = timeColumns.length > 1 ? `COALESCE(${quoted})` : quoted
     const id = idColumn === null ? null : dialect.quote(idColumn)
 
-    const values: string[] = []
-    const bind = (value: Timestamp | bigint): string =>
-      typeof value === 'bigint'
-        ? dialect.placeholder(values.push(String(value)), schemas.int64())
-        : dialect.placeholder(values.push(formatDatetime(value, this.#zone)))
-    const conditions = [`${time} < ${bind(await this.#upperBound(session))}`]
-    const from = this.#position
-    if (from !== null && id !== null && from.id !== null)
-      conditions.push(
-        `${time} >= ${bind(from.time)}`,
-        `(${time} > ${bind(from.time)} OR ${id} > ${bind(from.id)})`,
-      )
-    else if (from !== null) conditions.push(`${time} > ${bind(from.time)}`)
+    const bound = await this.#upperBound(session)
+    const values = [formatDatetime(bound, this.#zone)]
+    const conditions = [`${time} < ${dialect.placeholder(1)}`]
+    if (this.#position !== null) conditions.push(this.#conditionAfter(this.#position, time, id, values))
 
     this.#lookahead = []
     await session.openCursor(
       `SELECT * FROM ${this.#target.from} WHERE ${conditions.join(' AND ')} ORDER BY ${time}${id ? `, ${id}` : ''}`,
       values,
     )
+  }
+
+  /** Adds its parameters to `values`. */
+  #conditionAfter(from: Position, time: string, id: string | null, values: string[]): string {
+    const { dialect } = this.#target.database
+    // Depending on sql_mode, MySQL refuses the zero date as text.
+    const bindTime = (): string =>
+      from.timestamp === ZERO_DATE_MS
+        ? '0'
+        : dialect.placeholder(values.push(formatDatetime(timeOf(from), this.#zone)))
+    const lastId = from.incrementing
+    if (lastId === BEFORE_ALL_IDS) return `${time} >= ${bindTime()}`
+    if (id === null || lastId === undefined) return `${time} > ${bindTime()}`
+
+    const bindId = (): string => idPlaceholder(this.#target, values.push(String(lastId)), lastId)
+    return `${time} >= ${bindTime()} AND (${time} > ${bindTime()} OR ${id} > ${bindId()})`
   }
 
   /** Also learns the zone of the columns, and the initial position. */
@@ -133,12 +160,11 @@ export class TimestampScan implements Scan {
       this.#zone = type.kind === 'instant' ? UTC : database.zone
     }
 
-    const now = parseDatetime(String((await session.query(database.dialect.nowQuery)).rows[0]?.[0]), UTC)
+    const now = new DatetimeParser(UTC).parse(
+      String((await session.query(database.dialect.nowQuery)).rows[0]?.[0]),
+    )
     if (initialMs !== null)
-      this.#position ??= {
-        time: initialMs < 0 ? now : new Timestamp(BigInt(initialMs) * NANOS_PER_MS),
-        id: null,
-      }
+      this.#position ??= positionAt(initialMs < 0 ? now : new Timestamp(BigInt(initialMs) * NANOS_PER_MS))
     // A column of whole seconds gives more rows the current second until that is over.
     const bound = now.epochNanos - BigInt(delayMs) * NANOS_PER_MS
     return new Timestamp(bound - (bound % 10n ** BigInt(9 - digits)))
