@@ -363,6 +363,15 @@ export const limits = {
   usageSampleMs: 10_000,
   usageFlushGapMs: 250,
   usageWriteTimeoutMs: 5_000,
+  /** How long an append waits for an unknown schema id to be looked up, and how long while lookups are failing. */
+  schemaLookupTimeoutMs: 2_000,
+  schemaOutageWaitMs: 50,
+  /** How long a permanently deleted schema id may still be accepted. */
+  schemaRefreshMs: 10_000,
+  /** After this long without a read, the registry's topic is read from its start. */
+  schemaReloadMs: 3_600_000,
+  /** Of the registry's topic, per turn of the event loop. */
+  schemaReadBytes: 256 * 1024,
   usagePagesPerWriteMax: 50,
   /** Pages of up to 100 rows that a broker keeps while the usage topic is unavailable. */
   usagePendingPagesMax: 2_000,

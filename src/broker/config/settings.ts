@@ -2,6 +2,7 @@
  * The effective broker and topic configs, resolved against the latest metadata image: dynamic, then static,
  * then default.
  */
+
 import {
   brokerDefinition,
   configResourceType,
@@ -20,10 +21,19 @@ import { booleanValue, listValue, numberValue, textValue } from '../../coordinat
 import { brokerLayers } from '../../coordination/metadata/config-layers.ts'
 import { configsOf, emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { LeaderSettings } from '../../coordination/replication/partition-leader.ts'
+import { type Scope, scopeOf } from '../../coordination/schemas/schema-ids.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { CompressionType, LogConfig } from '../../storage/log/log-config.ts'
 
 const NO_CONFIGS: ConfigLookup = new Map<string, string>()
+/** The names of deleted topics must not pile up. */
+const CACHED_TOPICS_MAX = 100_000
+
+/** The subjects under which a topic's keys and values must be registered. Null is no validation. */
+export interface SchemaScopes {
+  readonly key: Scope | null
+  readonly value: Scope | null
+}
 
 export class Settings {
   readonly #nodeId: number
@@ -33,6 +43,7 @@ export class Settings {
   /** Cached until a config changes. Some values are needed for every socket read or fetch. */
   readonly #numbers = new Map<string, number>()
   readonly #resolvedByName = new Map<string, ResolvedConfig>()
+  readonly #schemaScopes = new Map<string, SchemaScopes | null>()
   /** The cached config of topics without overrides. */
   #defaultLogConfig: LogConfig | null = null
 
@@ -50,6 +61,7 @@ export class Settings {
     this.#defaultLogConfig = null
     this.#numbers.clear()
     this.#resolvedByName.clear()
+    this.#schemaScopes.clear()
   }
 
   get layers(): BrokerConfigLayers {
@@ -86,6 +98,26 @@ export class Settings {
     if (own.size > 0) return this.#logConfigOf(own)
     this.#defaultLogConfig ??= this.#logConfigOf(NO_CONFIGS)
     return this.#defaultLogConfig
+  }
+
+  /** Null if the topic validates neither keys nor values. Every append asks. */
+  schemaScopes(topic: string): SchemaScopes | null {
+    const known = this.#schemaScopes.get(topic)
+    if (known !== undefined) return known
+
+    const own = configsOf(this.#image, { type: configResourceType.topic, name: topic })
+    const scopeFor = (field: 'key' | 'value'): Scope | null => {
+      const of = (name: string): ResolvedConfig => this.#resolveTopicConfig(`confluent.${field}.${name}`, own)
+      return booleanValue(of('schema.validation'))
+        ? scopeOf(textValue(of('subject.name.strategy')) ?? '', topic, field)
+        : null
+    }
+    const key = scopeFor('key')
+    const value = scopeFor('value')
+    const scopes = key === null && value === null ? null : { key, value }
+    if (this.#schemaScopes.size >= CACHED_TOPICS_MAX) this.#schemaScopes.clear()
+    this.#schemaScopes.set(topic, scopes)
+    return scopes
   }
 
   leaderSettings(topic: string): LeaderSettings {

@@ -1,7 +1,7 @@
 /** Sends a rare request to another broker, on a connection that lasts only as long as the request. */
 import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'
 import type { Api } from '../../protocol/schema/message.ts'
-import type { ChannelServices } from './transactions/broker-channel.ts'
+import type { BrokerConnection, ChannelServices } from './transactions/broker-channel.ts'
 
 /** Rejects if there is no response. `timeoutMs` applies to each step. The response must have no `bytes` field. */
 export type RequestToBroker = <Q extends Fields, R extends Fields>(
@@ -12,17 +12,25 @@ export type RequestToBroker = <Q extends Fields, R extends Fields>(
 ) => Promise<StructValue<R>>
 
 /** `name` becomes part of the client id. */
+export async function connectTo(
+  { quorum, config, connectToBroker }: ChannelServices,
+  brokerId: number,
+  name: string,
+  timeoutMs: number,
+): Promise<BrokerConnection> {
+  const endPoints = quorum.image.brokers.get(brokerId)?.endPoints ?? []
+  const endpoint = endPoints.find((one) => one.name === config.interBrokerListener) ?? endPoints[0]
+  if (endpoint === undefined) throw new Error(`broker ${brokerId} is not registered`)
+  return await connectToBroker(endpoint.host, endpoint.port, {
+    clientId: `broker-${config.nodeId}-${name}`,
+    connectTimeoutMs: timeoutMs,
+    responseTimeoutMs: timeoutMs,
+  })
+}
+
 export function brokerRequests(services: () => ChannelServices, name: string): RequestToBroker {
   return async (brokerId, api, body, timeoutMs) => {
-    const { quorum, config, connectToBroker } = services()
-    const endPoints = quorum.image.brokers.get(brokerId)?.endPoints ?? []
-    const endpoint = endPoints.find((one) => one.name === config.interBrokerListener) ?? endPoints[0]
-    if (endpoint === undefined) throw new Error(`broker ${brokerId} is not registered`)
-    const connection = await connectToBroker(endpoint.host, endpoint.port, {
-      clientId: `broker-${config.nodeId}-${name}`,
-      connectTimeoutMs: timeoutMs,
-      responseTimeoutMs: timeoutMs,
-    })
+    const connection = await connectTo(services(), brokerId, name, timeoutMs)
     try {
       return await connection.request(api, body, (response) => response)
     } finally {

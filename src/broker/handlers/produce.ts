@@ -1,8 +1,8 @@
 /**
  * Produce (0), versions 3–13. Advertised from version 0, because librdkafka requires that (KAFKA-18659).
  *
- * Batches are validated and appended synchronously unless they are expensive to decompress or recompress, or
- * are the first of a transaction in their partition, which its coordinator must confirm.
+ * Batches are validated and appended synchronously unless they are expensive to decompress or recompress, have
+ * an unknown schema id, or are the first of a transaction in their partition, which its coordinator must confirm.
  * acks=0 gets no response, acks=1 waits for the leader's log, and acks=all waits for the high watermark. A
  * request's batches for one partition are appended together. This handler rejects invalid acks, transactional
  * records without a transactional id, and writes to internal topics.
@@ -21,6 +21,7 @@ import {
   validateStreaming,
 } from '../../storage/log/append-validation.ts'
 import { validateHeaders } from '../../storage/log/header-validation.ts'
+import type { RecordCheck } from '../../storage/log/record-validator.ts'
 import type { VerificationGuard } from '../../storage/producers/transaction-verification.ts'
 import type {
   PendingVerification,
@@ -147,9 +148,11 @@ class ProduceInFlight {
       return
     }
 
+    const inline = (check?: RecordCheck): Validation | null =>
+      validateInline(headers, config, nowMs, this.#budget, check)
     const validation =
       verification === null && appendOrder.isIdle(connection, partition)
-        ? validateInline(headers, config, nowMs, this.#budget)
+        ? broker.schemas.tryValidate(partition.topic, inline)
         : null
     if (validation !== null) {
       this.#appendValidated(part, partition, records, validation, null)
@@ -159,8 +162,11 @@ class ProduceInFlight {
     this.#frameReferences++
     const append = async (): Promise<void> => {
       if (!this.#isWritable(part, partition)) return
-      const inline = verification === null ? null : validateInline(headers, config, nowMs, this.#budget)
-      const validated = inline ?? (await validateStreaming(headers, config, nowMs, payloads))
+      const streaming = (check?: RecordCheck): Promise<Validation> =>
+        validateStreaming(headers, config, nowMs, payloads, check)
+      const validated =
+        (verification === null ? null : broker.schemas.tryValidate(partition.topic, inline)) ??
+        (await broker.schemas.validate(partition.topic, streaming))
       // The leadership or the ISR may have changed meanwhile.
       if (this.#isWritable(part, partition) && this.#isVerified(part, verification))
         this.#appendValidated(part, partition, records, validated, verification?.guard ?? null)

@@ -33,6 +33,7 @@ import { MutationQuotas } from '../quotas/mutation-quotas.ts'
 import { LeaderConnection } from '../replication/leader-connection.ts'
 import { ReplicaFetchers } from '../replication/replica-fetchers.ts'
 import { SuspectedLeaders } from '../replication/suspected-leaders.ts'
+import { SchemaValidation } from '../schemas/schema-validation.ts'
 import { ShareLeaders } from '../share/share-leaders.ts'
 import { ShareSessions } from '../share/share-sessions.ts'
 import { logConfigWarnings } from './config-warning-log.ts'
@@ -104,6 +105,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     groups: new GroupCoordinators(() => services),
     transactions: new TransactionCoordinators(() => services, metrics),
     ...createShareServices(context, () => services),
+    schemas: new SchemaValidation(() => services),
     suspectedLeaders,
     fetchSessions: createFetchSessions(context),
     usage: createMetering(context, partitions, () => services),

@@ -4,6 +4,7 @@
  * The data, with Kafka's names and defaults, is in `definitions/*.json`. This file types it and looks it up
  * by name.
  */
+import { SUBJECT_NAME_STRATEGIES } from '../schemas/schema-ids.ts'
 import brokerJson from './definitions/broker.json' with { type: 'json' }
 import clientMetricsJson from './definitions/client-metrics.json' with { type: 'json' }
 import groupJson from './definitions/group.json' with { type: 'json' }
@@ -144,8 +145,27 @@ const deadLetterConfigs = {
   },
 } as const
 
+const schemaValidation = { type: 'BOOLEAN', default: 'false', internal: true }
+const subjectNameStrategy = {
+  type: 'STRING',
+  default: SUBJECT_NAME_STRATEGIES.topic,
+  valid: `[${Object.values(SUBJECT_NAME_STRATEGIES).join(', ')}]`,
+  internal: true,
+}
+
+/** Confluent's, which Kafka does not have. They are hidden unless set. */
+const schemaConfigs = {
+  'confluent.key.schema.validation': schemaValidation,
+  'confluent.key.subject.name.strategy': subjectNameStrategy,
+  'confluent.value.schema.validation': schemaValidation,
+  'confluent.value.subject.name.strategy': subjectNameStrategy,
+}
+
 /** Kafka 4.3's are in alphabetical order. */
-export const topicDefinitions = definitionsOf({ ...topicJson.configs, ...deadLetterConfigs.topic }, false)
+export const topicDefinitions = definitionsOf(
+  { ...topicJson.configs, ...deadLetterConfigs.topic, ...schemaConfigs },
+  false,
+)
 
 /**
  * Defaults that deliberately differ from Kafka's: a silent broker is fenced after 2.5 s instead of 9 s, and leaders return
@@ -168,6 +188,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'disk.stall.timeout.ms': { type: 'INT', default: '5000', valid: '[1000,...]' },
   'observability.names.enable': { type: 'BOOLEAN', default: 'true' },
   'observability.series.max': { type: 'INT', default: '10000', valid: '[1,...,100000]' },
+  'schema.registry.topic': { type: 'STRING', default: '_schemas', valid: 'non-empty string', internal: true },
   'usage.flush.interval.ms': { type: 'INT', default: '60000', valid: '[1000,...,3600000]' },
   'usage.metering.enable': { type: 'BOOLEAN', default: 'false' },
 }

@@ -26,6 +26,8 @@ export interface RecordVisitor {
   onRecordStart?(record: Readonly<ScannedRecord>): void
   /** Called for each piece of a key, in order. */
   onKeyBytes?(bytes: Buffer): void
+  /** Called for each piece of a key or a value, in order. Unlike `onKeyBytes`, it allocates no view. */
+  onFieldBytes?(isKey: boolean, chunk: Buffer, start: number, end: number): void
   /** Called for each complete record. Returning false ends the scan. */
   onRecord(record: Readonly<ScannedRecord>): boolean
 }
@@ -99,6 +101,8 @@ export class RecordScanner {
       else if (this.#skipBytes > 0) {
         const skipped = Math.min(this.#skipBytes, length - at)
         if (this.#field === VALUE_LENGTH) this.#visitor.onKeyBytes?.(chunk.subarray(at, at + skipped))
+        if (this.#field === VALUE_LENGTH || this.#field === HEADER_COUNT)
+          this.#visitor.onFieldBytes?.(this.#field === VALUE_LENGTH, chunk, at, at + skipped)
         this.#skipBytes -= skipped
         at += skipped
       } else if (this.#addVarintByte(chunk[at++] as number)) {
@@ -135,6 +139,7 @@ export class RecordScanner {
     const keyBytes = cursor.skipField()
     const keyEnd = cursor.position
     const valueBytes = cursor.skipField()
+    const valueEnd = cursor.position
     let headersLeft = cursor.next()
     for (; headersLeft > 0 && cursor.position < end; headersLeft--)
       if (cursor.skipField() < 0 || cursor.skipField() < -1) return -1
@@ -145,6 +150,8 @@ export class RecordScanner {
     record.hasValue = valueBytes >= 0
     this.#startRecord(timestampDelta, this.#scannedBytes + tailStart)
     if (keyBytes > 0) this.#visitor.onKeyBytes?.(chunk.subarray(keyEnd - keyBytes, keyEnd))
+    if (keyBytes > 0) this.#visitor.onFieldBytes?.(true, chunk, keyEnd - keyBytes, keyEnd)
+    if (valueBytes > 0) this.#visitor.onFieldBytes?.(false, chunk, valueEnd - valueBytes, valueEnd)
     this.#endRecord(record.end)
     return end
   }

@@ -15,7 +15,7 @@ import type { InspectedBatches } from './append-outcome.ts'
 import { type AppendFailure, type AppendOptions, appendFailure } from './append-outcome.ts'
 import { validateHeaders } from './header-validation.ts'
 import type { LogConfig } from './log-config.ts'
-import { RecordValidator } from './record-validator.ts'
+import { type RecordCheck, RecordValidator } from './record-validator.ts'
 
 export type Validation = InspectedBatches | AppendFailure
 
@@ -35,10 +35,11 @@ export function validateInline(
   config: LogConfig,
   nowMs: number,
   budget: InlineBudget,
+  check?: RecordCheck,
 ): Validation | null {
   return needsRecompression(inspected, config)
     ? null
-    : validateRecordsInline(inspected, config, nowMs, budget)
+    : validateRecordsInline(inspected, config, nowMs, budget, check)
 }
 
 /** Handles batches of any decompressed size. The caller must keep their memory until the promise settles. */
@@ -47,13 +48,14 @@ export async function validateStreaming(
   config: LogConfig,
   nowMs: number,
   streams: PayloadStreams,
+  check?: RecordCheck,
 ): Promise<Validation> {
   const parts: Buffer[] = []
   let recordsBefore = 0
   let bytesLeft = limits.pendingAppendBytesPerLogMax
   for (const info of inspected.batches) {
     const batch = wholeBatch(inspected.records, info.position)
-    const validator = new RecordValidator(config, nowMs, recordsBefore)
+    const validator = new RecordValidator(config, nowMs, recordsBefore, check)
     await streams.yieldIfBusy()
     const scan = await streams.scan(batch, validator)
     const failure = validator.finish(scan, batch, info)
@@ -107,12 +109,13 @@ function validateRecordsInline(
   config: LogConfig,
   nowMs: number,
   budget: InlineBudget,
+  check?: RecordCheck,
 ): Validation | null {
   let recordsBefore = 0
   for (const info of inspected.batches) {
     const batch = wholeBatch(inspected.records, info.position)
     const isCompressed = codecOf(batch) !== 'none'
-    const validator = new RecordValidator(config, nowMs, recordsBefore)
+    const validator = new RecordValidator(config, nowMs, recordsBefore, check)
     const scan = scanInline(batch, validator, isCompressed ? budget.bytes : budget.bytes / UNCOMPRESSED_COST)
     if (scan === null) return null
     // A failed decompression may have used all of the budget.

@@ -20,30 +20,48 @@ const SCAN_ERROR_CODES = {
   'too-large': errorCode.MESSAGE_TOO_LARGE,
 } as const
 
+/** A further rule for each record, which the log itself does not know. */
+export interface RecordCheck extends Required<Pick<RecordVisitor, 'onRecordStart' | 'onFieldBytes'>> {
+  problemOf(record: Readonly<ScannedRecord>): string | null
+}
+
 /** Inspects one batch, whose base offset is 0. */
 export class RecordValidator implements RecordVisitor {
   readonly #config: LogConfig
   readonly #earliestMs: number
   readonly #latestMs: number
   readonly #recordsBefore: number
+  readonly #check: RecordCheck | undefined
   readonly #errors: RecordError[] = []
   #hasInvalidTimestamp = false
   #maxTimestampMs = Number.NEGATIVE_INFINITY
 
   /** `recordsBefore` counts the records in earlier batches of the same append. */
-  constructor(config: LogConfig, nowMs: number, recordsBefore: number) {
+  constructor(config: LogConfig, nowMs: number, recordsBefore: number, check?: RecordCheck) {
     const isCreateTime = config.timestampType === 'CreateTime'
     this.#config = config
     this.#earliestMs = isCreateTime ? nowMs - config.timestampBeforeMaxMs : Number.NEGATIVE_INFINITY
     this.#latestMs = isCreateTime ? nowMs + config.timestampAfterMaxMs : Number.POSITIVE_INFINITY
     this.#recordsBefore = recordsBefore
+    this.#check = check
   }
 
-  onRecord({ index, offset, hasKey, timestampMs }: Readonly<ScannedRecord>): boolean {
+  onRecordStart(record: Readonly<ScannedRecord>): void {
+    this.#check?.onRecordStart(record)
+  }
+
+  onFieldBytes(isKey: boolean, chunk: Buffer, start: number, end: number): void {
+    this.#check?.onFieldBytes(isKey, chunk, start, end)
+  }
+
+  onRecord(record: Readonly<ScannedRecord>): boolean {
+    const { index, offset, hasKey, timestampMs } = record
     if (timestampMs > this.#maxTimestampMs) this.#maxTimestampMs = timestampMs
     if (offset !== index) return this.#reject(index, `Inner record offset ${offset} is not sequential.`)
     if (!hasKey && this.#config.compacts)
       return this.#reject(index, 'Compacted topic cannot accept message without key.')
+    const problem = this.#check?.problemOf(record) ?? null
+    if (problem !== null) return this.#reject(index, problem)
     if ((timestampMs >= this.#earliestMs && timestampMs <= this.#latestMs) || timestampMs === NO_TIMESTAMP)
       return true
     this.#hasInvalidTimestamp = true

@@ -23,6 +23,7 @@ import { PartitionRegistry } from '../../../src/broker/partitions/partition-regi
 import { ReplicaFetchers } from '../../../src/broker/replication/replica-fetchers.ts'
 import { SuspectedLeaders } from '../../../src/broker/replication/suspected-leaders.ts'
 import { Dispatcher } from '../../../src/broker/requests/dispatcher.ts'
+import { SchemaValidation } from '../../../src/broker/schemas/schema-validation.ts'
 import { BrokerConnection } from '../../../src/client/network/connection.ts'
 import { apply } from '../../../src/coordination/metadata/image/apply.ts'
 import type { MetadataDelta } from '../../../src/coordination/metadata/image/delta.ts'
@@ -132,6 +133,7 @@ export class ReplicaNode {
       suspectedLeaders,
       traffic: new TopicTraffic(this.metrics, image),
       clusterClock: { nearestWallMs: () => clock.wallMs() },
+      schemas: new SchemaValidation(() => ({ settings: { schemaScopes: () => null } })),
       rejectedBatches: { warn() {} },
       usage: { onProduced() {}, onFetched() {} },
       quorum: {

@@ -1,9 +1,10 @@
 /** Exchanges records with Confluent's JavaScript and Python serializers, which register their schemas in Sluice's registry. */
-import { deepStrictEqual } from 'node:assert'
+import { deepStrictEqual, rejects } from 'node:assert'
 import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
+import kafkajs from 'kafkajs'
 import {
   avroSerializer,
   jsonSchemaSerializer,
@@ -89,6 +90,22 @@ function compiledDescriptors(): string {
   }
 }
 
+/** A topic that validates schema ids takes the record, and refuses it without its frame. */
+async function checkValidation(brokers, topic: string, value: Buffer) {
+  const kafka = new kafkajs.Kafka({ brokers, logLevel: kafkajs.logLevel.NOTHING })
+  const admin = kafka.admin()
+  const producer = kafka.producer()
+  try {
+    const configEntries = [{ name: 'confluent.value.schema.validation', value: 'true' }]
+    await admin.createTopics({ topics: [{ topic, configEntries }] })
+    await producer.connect()
+    await producer.send({ topic, messages: [{ value }] })
+    await rejects(producer.send({ topic, messages: [{ value: 'plain' }] }), { type: 'INVALID_RECORD' })
+  } finally {
+    await Promise.all([admin.disconnect(), producer.disconnect()])
+  }
+}
+
 export async function exchangeWithConfluent(): Promise<boolean> {
   await using cluster = await startCluster({ registry: true })
   const url = cluster.registryUrl
@@ -130,7 +147,10 @@ export async function exchangeWithConfluent(): Promise<boolean> {
           ORDER,
         )
         deepStrictEqual(readFrame(theirs).id, readFrame(record).id)
-        console.log(`Confluent's ${peer.name} client, ${message ?? type}: both directions, with the same id`)
+        await checkValidation(cluster.bootstrap, writeTopic, theirs)
+        console.log(
+          `Confluent's ${peer.name} client, ${message ?? type}: both directions, with the same id, and validated`,
+        )
       } catch (error) {
         failures++
         console.log(`Confluent's ${peer.name} client, ${message ?? type}: FAILED`, error)

@@ -23,6 +23,7 @@ import type { ClusterClock } from '../../quorum/cluster-clock.ts'
 import type { MetadataQuorum } from '../../quorum/metadata-quorum.ts'
 import type { SuspectedLeaders } from '../../replication/suspected-leaders.ts'
 import type { SupportedApi } from '../../requests/call.ts'
+import type { SchemaValidation } from '../../schemas/schema-validation.ts'
 import type { AuditLog } from '../../security/audit-log.ts'
 import type { Authorizer } from '../../security/authorizer.ts'
 import type { BrokerTls } from '../../security/tls/broker-tls.ts'
@@ -55,6 +56,7 @@ export interface BrokerServices {
   readonly shares: ShareCoordinators
   readonly shareLeaders: ShareLeaders
   readonly shareSessions: ShareSessions
+  readonly schemas: SchemaValidation
   readonly usage: UsageMetering
   readonly traffic: TopicTraffic
   readonly rejectedBatches: RateLimitedWarning

@@ -6,8 +6,9 @@ import { type FlowConfig, matcherOf } from './flow-config.ts'
 import type { Link } from './link.ts'
 import { type CopiedTopic, reportTo } from './topics.ts'
 
-/** They name the source's brokers, or would replace or refuse the timestamps of old records. */
-const NEVER_COPIED = /\.replication\.throttled\.replicas$|^message\.timestamp\./
+/** They name the source's brokers or registry, or would replace or refuse the timestamps of old records. */
+const NEVER_COPIED =
+  /\.replication\.throttled\.replicas$|^message\.timestamp\.|^confluent\..*\.schema\.validation$/
 /** A copy would lose or refuse records if these came from other defaults than the source's. */
 const INHERITED =
   /^(cleanup\.policy|retention\.(ms|bytes)|delete\.retention\.ms|min\.compaction\.lag\.ms|max\.message\.bytes)$/
