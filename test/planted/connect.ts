@@ -102,6 +102,13 @@ export const bugs = [
     tests: [`${TESTS}/connectors/elasticsearch.test.ts`],
   },
   {
+    name: 'the file source knows a file only by its first bytes',
+    file: `${SOURCE}/connectors/file/line-reader.ts`,
+    from: 'if ((offset.tail ?? digest(tail)) !== digest(tail)) return false',
+    to: '',
+    tests: [`${TESTS}/connectors/file.test.ts`],
+  },
+  {
     name: 'the mirror creates rights before denials',
     file: `${SOURCE}/mirror/acls.ts`,
     from: "['deny', 'allow']",

@@ -91,7 +91,7 @@ it('waits for a file that does not exist yet, and gives only the last line of a 
   expect([await source.poll(), clock.nowMs]).toEqual([[], 100])
   writeFileSync(file, '\r\nb\nc\n')
   expect(await source.take(2)).toMatchObject([
-    { value: '' },
+    { value: '', sourceOffset: undefined },
     { value: 'b', sourcePartition: { filename: file }, sourceOffset: { position: 4 } },
   ])
   expect(await take(source, 1)).toEqual(['c'])
@@ -115,19 +115,82 @@ it('gives the writer of a renamed file a second, and then reads its successors i
   expect(await take(source, 3)).toEqual(['late', 'from -20260301', 'from '])
 })
 
-it('continues with the current file only, if the one that it reads is removed', async () => {
-  const { file, start } = setUp('a\n')
+/** Each file's time is given in seconds from now. */
+function writeAt(seconds, path, content) {
+  writeFileSync(path, content)
+  utimesSync(path, Date.now() / 1000 + seconds, Date.now() / 1000 + seconds)
+}
+
+it.each([
+  ['running', ['.4.gz'], undefined],
+  ['running', ['.4.gz', '.3.gz'], 'app.log.3.gz was compressed before it was read'],
+  ['stopped', [], 'The file that was read up to byte 2 is gone'],
+])(
+  'while it is %s and its file is removed for %j, continues with the later files only',
+  async (state, compressed, warning) => {
+    const { file, start } = setUp('a\n')
+    await using first = await start()
+    await take(first, 1)
+    if (state === 'stopped') await first.stop()
+    writeAt(-60, `${file}.5`, 'a\nolder\n')
+    rmSync(file)
+    for (const [index, suffix] of compressed.entries()) writeAt(index + 1, file + suffix, '')
+    writeAt(10, `${file}.1`, 'b\n')
+    writeAt(20, file, 'c\n')
+
+    await using source = state === 'stopped' ? await start() : first
+    expect(await take(source, 2)).toEqual(['b', 'c'])
+    expect(source.warnings.get(file)).toEqual(warning && expect.stringContaining(warning))
+  },
+)
+
+const HEADER = 'column,'.repeat(200)
+const csv = (...rows) => [HEADER, ...rows, ''].join('\n')
+
+it.each([
+  [3, ['1', '2', '3']],
+  [1, ['1', '2', '3']],
+])('after %i lines, tells a renamed file from a new one with the same long header', async (count, rows) => {
+  const { file, start } = setUp(csv(...rows))
+  const first = await start({ 'batch.size': `${count}` })
+  await take(first, count)
+  await first.stop()
+  renameSync(file, `${file}.1`)
+  writeFileSync(file, csv('4', '5', '6', '7'))
+
   await using source = await start()
-  await take(source, 1)
-  writeFileSync(`${file}.1`, 'older\n')
-  rmSync(file)
-  writeFileSync(file, 'b\n')
-  expect(await take(source, 1)).toEqual(['b'])
+  const expected = [...rows.slice(count - 1), HEADER, '4', '5', '6', '7']
+  expect([await take(source, expected.length), source.warnings.size]).toEqual([expected, 0])
+})
+
+it.each([
+  ['', 0],
+  ['half', 1],
+])('reads a file again that is rewritten in place, and warns if it had %j unread', async (rest, warnings) => {
+  const { file, start } = setUp(csv('1') + rest)
+  await using source = await start()
+  await take(source, 2)
+  writeFileSync(file, csv('2', 'three and more'))
+  expect([await take(source, 3), source.warnings.size]).toEqual([[HEADER, '2', 'three and more'], warnings])
+})
+
+it('continues at an offset that has only a position and a head', async () => {
+  const { file, offsets, start } = setUp('c\n')
+  writeFileSync(`${file}.1`, 'a\nb\n')
+  offsets.set(`{"filename":"${file}"}`, { position: 2, head: '87428fc522803d31' })
+  await using source = await start()
+  expect(await take(source, 2)).toEqual(['b', 'c'])
+  expect([...offsets.values()]).toMatchObject([{ position: 2, head: 'a3a5e715f0cc574a' }])
 })
 
 it.each([
   ['has grown', `${'x'.repeat(256)}\nsecond\nthird\n`, ['third'], 0],
-  ['differs only after its first 256 bytes', `${'x'.repeat(256)}ysecond\nthird\n`, ['third'], 0],
+  [
+    'differs only after its first 256 bytes',
+    `${'x'.repeat(256)}ysecond\nthird\n`,
+    [`${'x'.repeat(256)}ysecond`, 'third'],
+    1,
+  ],
   [
     'differs in its first 256 bytes',
     `${'x'.repeat(255)}y\nsecond\nthird\n`,
@@ -136,7 +199,7 @@ it.each([
   ],
   ['is shorter', `${'x'.repeat(256)}\nb\n`, ['x'.repeat(256), 'b'], 1],
 ])('after a restart, reads a file that %s', async (_, content, lines, warnings) => {
-  const { file, log, start } = setUp(`${'x'.repeat(256)}\nsecond\n`)
+  const { file, start } = setUp(`${'x'.repeat(256)}\nsecond\n`)
   {
     await using first = await start({ 'batch.size': '1' })
     await take(first, 2)
@@ -147,7 +210,7 @@ it.each([
   }
   writeFileSync(file, content)
   await using source = await start()
-  expect([await take(source, 1), log.lines.length]).toEqual([lines, warnings])
+  expect([await take(source, 1), source.warnings.size]).toEqual([lines, warnings])
 })
 
 it("applies a position without a file's identity, as from Java, to the current file", async () => {
@@ -158,18 +221,46 @@ it("applies a position without a file's identity, as from Java, to the current f
   expect(await take(source, 1)).toEqual(['a'])
 })
 
-it('drops half a line if the file is truncated within it', async () => {
-  const { file, start } = setUp('a\nhalf of a line')
+it.each(['b', 'a line that is longer than the half'])(
+  'drops half a line that is replaced by %j',
+  async (line) => {
+    const { file, start } = setUp('a\nhalf of a line')
+    await using source = await start()
+    await take(source, 1)
+    writeFileSync(file, `a\n${line}\n`)
+    expect(await take(source, 1)).toEqual([line])
+  },
+)
+
+it.each([
+  ['longer than 16777216 bytes', Buffer.alloc(2 ** 24 + 5, 'x'), null],
+  ['not valid UTF-8', Buffer.from('é', 'latin1'), Buffer.from([0xe9])],
+])('reports a line that is %s, and reads on', async (message, bytes, value) => {
+  const { start } = setUp(Buffer.concat([Buffer.from('a\n'), bytes, Buffer.from('\n\uFFFD\n')]))
   await using source = await start()
-  await take(source, 1)
-  writeFileSync(file, 'a\nb\n')
-  expect(await take(source, 1)).toEqual(['b'])
+  expect(await source.take(3)).toMatchObject([
+    { value: 'a', error: undefined, sourceOffset: { position: 2 } },
+    {
+      value,
+      error: { name: 'DataError', message: expect.stringContaining(message) },
+      sourceOffset: { position: bytes.length + 3 },
+    },
+    { value: '\uFFFD', error: undefined },
+  ])
 })
 
-it('fails on a line of 16 MiB', async () => {
-  const { start } = setUp(`a\n${'x'.repeat(2 ** 24)}\n`)
-  await using source = await start()
-  await expect(source.take(2)).rejects.toThrow('The line at byte 2 is longer than')
+it('reads Latin-1, locates a line, and reads nothing once it is halted', async () => {
+  const { file, clock } = setUp(Buffer.from('a\né\nb\n', 'latin1'))
+  const context = { clock, readOffset: async () => null, resolvePath: async (path) => path }
+  const task = await fileSource.startTask({ file, 'file.encoding': 'ISO-8859-1', 'batch.size': 2 }, context)
+  const [, record] = await task.poll()
+  task.onHalted()
+  expect([record.value, task.describe(record), await clock.run(task.poll())]).toEqual([
+    'é',
+    `The line at byte 2 of ${file}`,
+    [],
+  ])
+  await task.stop()
 })
 
 it('refuses an offset that a user stores without a file name or a valid position', () => {
@@ -195,6 +286,32 @@ it.each([
     [{ topic: 'test', partition: 0, offset: 2 }],
     1,
   ])
+})
+
+it('the sink follows a rotation, and commits nothing that it wrote to a deleted file', async () => {
+  const { file } = setUp(null)
+  await using sink = await testSink(fileSink, { file })
+  await sink.put([{ value: 'a' }])
+  renameSync(file, `${file}.1`)
+  await sink.commit()
+  await sink.put([{ value: 'b' }])
+  expect([readFileSync(`${file}.1`, 'utf8'), readFileSync(file, 'utf8')]).toEqual(['a\n', 'b\n'])
+  rmSync(file)
+  await expect(sink.commit()).rejects.toMatchObject({ name: 'RetriableError' })
+})
+
+it('the sink does not join a repeated batch to the half that a full disk took', async () => {
+  const { file } = setUp(null)
+  await using sink = await testSink(fileSink, { file })
+  await sink.put([{ value: 'first' }])
+  await using other = await open(import.meta.filename)
+  vi.spyOn(Object.getPrototypeOf(other), 'write').mockImplementationOnce(async () => {
+    appendFileSync(file, 'sec')
+    throw new Error('ENOSPC')
+  })
+  await expect(sink.put([{ value: 'second' }])).rejects.toThrow('ENOSPC')
+  await sink.put([{ value: 'second' }])
+  expect(readFileSync(file, 'utf8')).toBe('first\nsec\nsecond\n')
 })
 
 it('the sink writes to the standard output without a file', async () => {

@@ -1,111 +1,187 @@
 /** Reads the lines of one open file, and identifies the file across renames and restarts. */
+import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
+import type { BigIntStats } from 'node:fs'
 import { type FileHandle, open } from 'node:fs/promises'
 import { DataError, type SourceOffset } from '../../api/index.ts'
 
 const CHUNK_BYTES = 256 * 1024
 const LINE_BYTES_MAX = 16 * 1024 * 1024
-/** File systems reuse inodes, and `copytruncate` keeps them, so the first bytes identify a file too. */
+/** File systems reuse inodes, and `copytruncate` keeps them, so the content identifies a file. Stored offsets depend on both sizes. */
 const HEAD_BYTES = 256
+/** Files that begin with the same header or banner differ before the position. */
+const TAIL_BYTES = 1024
 const NEWLINE = 0x0a
 const RETURN = 0x0d
+const EMPTY: Buffer = Buffer.alloc(0)
+
+export interface Line {
+  /** The position of its first byte. */
+  readonly start: number
+  /** For a bad line, its bytes if they are at hand. */
+  readonly value: string | Buffer | null
+  readonly error?: DataError
+}
 
 const digest = (bytes: Buffer): string => createHash('sha256').update(bytes).digest('hex').slice(0, 16)
 
+const tailOf = (first: Buffer, second: Buffer): Buffer =>
+  Buffer.concat([first, second.subarray(-TAIL_BYTES)]).subarray(-TAIL_BYTES)
+
 export class LineReader {
+  readonly path: string
   readonly inode: string
   readonly #file: FileHandle
+  readonly #encoding: 'utf8' | 'latin1'
+  /** From the last time that the file had the content that was read. */
+  #stats: BigIntStats
   #buffer = Buffer.allocUnsafe(CHUNK_BYTES)
   /** The bytes from `#position` on that were read but not returned. */
   #unread = this.#buffer.subarray(0, 0)
   #position = 0
-  /** The first `HEAD_BYTES` of what was returned. */
-  #head: Buffer = Buffer.alloc(0)
+  /** The first and the last bytes before `#position`. */
+  #head = EMPTY
+  #tail = EMPTY
+  /** Set while the rest of a line that is too long is passed over. */
+  #longLineStart: number | null = null
 
-  private constructor(file: FileHandle, inode: string) {
+  private constructor(path: string, file: FileHandle, stats: BigIntStats, encoding: 'utf8' | 'latin1') {
+    this.path = path
+    this.inode = String(stats.ino)
     this.#file = file
-    this.inode = inode
+    this.#stats = stats
+    this.#encoding = encoding
   }
 
   /** Null if there is no such file. */
-  static async open(path: string): Promise<LineReader | null> {
+  static async open(path: string, encoding: 'utf8' | 'latin1'): Promise<LineReader | null> {
     const file = await open(path, 'r').catch((error: NodeJS.ErrnoException) => {
       if (error.code !== 'ENOENT') throw error
       return null
     })
-    return file && new LineReader(file, String((await file.stat({ bigint: true })).ino))
+    return file && new LineReader(path, file, await file.stat({ bigint: true }), encoding)
   }
 
   get offset(): SourceOffset {
-    return { position: this.#position, head: digest(this.#head) }
+    const { inode, modifiedMs } = this
+    return { position: this.#position, head: digest(this.#head), tail: digest(this.#tail), inode, modifiedMs }
   }
 
-  /** Continues at `offset` if that belongs to this file. An offset from Java or from a user has only a position. */
+  get modifiedMs(): number {
+    return Number(this.#stats.mtimeMs)
+  }
+
+  /** How much the file is known to have had after the position. */
+  get pendingBytes(): number {
+    return Number(this.#stats.size) - this.#position
+  }
+
+  /** Continues at `offset` if that fits this file. An offset from Java or from a user has only a position, and an older one no tail. */
   async resume(offset: SourceOffset): Promise<boolean> {
     const position = Number(offset.position)
-    const head = await this.#readHead(Math.min(position, HEAD_BYTES))
-    if ((await this.#file.stat()).size < position || (offset.head ?? digest(head)) !== digest(head))
-      return false
+    if ((await this.#file.stat()).size < position) return false
+
+    const head = await this.#readRange(0, Math.min(position, HEAD_BYTES))
+    const tail = await this.#readRange(Math.max(0, position - TAIL_BYTES), position)
+    if ((offset.head ?? digest(head)) !== digest(head)) return false
+    if ((offset.tail ?? digest(tail)) !== digest(tail)) return false
+
     this.#position = position
     this.#head = head
+    this.#tail = tail
     return true
   }
 
-  async wasTruncated(): Promise<boolean> {
-    if ((await this.#file.stat()).size < this.#position + this.#unread.length) return true
-    return !this.#head.equals(await this.#readHead(this.#head.length))
+  /** True if the file no longer has the content that was read, because it was truncated or rewritten. */
+  async hasChanged(): Promise<boolean> {
+    const stats = await this.#file.stat({ bigint: true })
+    const end = this.#position + this.#unread.length
+    const tail = tailOf(this.#tail, this.#unread)
+    const isSame =
+      tail.equals(await this.#readRange(end - tail.length, end)) &&
+      this.#head.equals(await this.#readRange(0, this.#head.length))
+    if (isSame) this.#stats = stats
+    return !isSame
   }
 
-  /** Returns up to `countMax` complete lines. With `isFinal`, the end of the file completes a line too. */
-  async read(countMax: number, isFinal: boolean): Promise<string[]> {
-    while (!this.#unread.includes(NEWLINE))
-      if (!(await this.#fill())) {
-        if (!isFinal || this.#unread.length === 0) return []
-        return [this.#consume(this.#unread.length).toString()]
+  /** Returns up to `countMax` complete lines, or one bad line. With `isFinal`, the end of the file completes a line too. */
+  async read(countMax: number, isFinal: boolean): Promise<Line[]> {
+    while (!this.#unread.includes(NEWLINE)) {
+      if (this.#unread.length >= LINE_BYTES_MAX) {
+        this.#longLineStart ??= this.#position
+        this.#consume(this.#unread.length)
       }
-    const unread = this.#unread
-    const lines: string[] = []
-    let start = 0
-    while (lines.length < countMax) {
-      const end = unread.indexOf(NEWLINE, start)
-      if (end < 0) break
-      lines.push(unread.toString('utf8', start, end > start && unread[end - 1] === RETURN ? end - 1 : end))
-      start = end + 1
+      if (await this.#fill()) continue
+      if (!isFinal || (this.#unread.length === 0 && this.#longLineStart === null)) return []
+      break
     }
-    this.#consume(start)
-    return lines
+    return this.#longLineStart === null
+      ? this.#takeLines(countMax)
+      : [this.#takeLongLine(this.#longLineStart)]
   }
 
   close(): Promise<void> {
     return this.#file.close()
   }
 
-  #consume(length: number): Buffer {
+  #takeLines(countMax: number): Line[] {
+    const unread = this.#unread
+    const lines: Line[] = []
+    let start = 0
+
+    do {
+      const found = unread.indexOf(NEWLINE, start)
+      if (found < 0 && lines.length > 0) break
+      const next = found < 0 ? unread.length : found + 1
+      const end = found < 0 ? next : found > start && unread[found - 1] === RETURN ? found - 1 : found
+      const value = unread.toString(this.#encoding, start, end)
+
+      if (value.includes('\uFFFD') && !isUtf8(unread.subarray(start, end))) {
+        if (lines.length > 0) break
+        const error = new DataError('It is not valid UTF-8. For Latin-1, set file.encoding=ISO-8859-1')
+        const line = { start: this.#position, value: Buffer.from(unread.subarray(0, end)), error }
+        this.#consume(next)
+        return [line]
+      }
+      lines.push({ start: this.#position + start, value })
+      start = next
+    } while (lines.length < countMax)
+
+    this.#consume(start)
+    return lines
+  }
+
+  #takeLongLine(start: number): Line {
+    this.#consume(this.#unread.indexOf(NEWLINE) + 1 || this.#unread.length)
+    this.#longLineStart = null
+    return { start, value: null, error: new DataError(`It is longer than ${LINE_BYTES_MAX} bytes`) }
+  }
+
+  #consume(length: number): void {
     const bytes = this.#unread.subarray(0, length)
     if (this.#head.length < HEAD_BYTES)
       this.#head = Buffer.concat([this.#head, bytes.subarray(0, HEAD_BYTES - this.#head.length)])
+    this.#tail = tailOf(this.#tail, bytes)
     this.#unread = this.#unread.subarray(length)
     this.#position += length
-    return bytes
   }
 
-  /** False at the end of the file, and if the file no longer has the content that was read so far. */
+  /** False at the end of the file, and if the file has changed. */
   async #fill(): Promise<boolean> {
     const kept = this.#unread.length
-    if (kept >= LINE_BYTES_MAX)
-      throw new DataError(`The line at byte ${this.#position} is longer than ${LINE_BYTES_MAX} bytes`)
     if (kept === this.#buffer.length) this.#buffer = Buffer.allocUnsafe(kept * 2)
     const buffer = this.#buffer
     this.#unread.copy(buffer)
     this.#unread = buffer.subarray(0, kept)
+
     const { bytesRead } = await this.#file.read(buffer, kept, buffer.length - kept, this.#position + kept)
-    if (bytesRead === 0 || (await this.wasTruncated())) return false
+    if (bytesRead === 0 || (await this.hasChanged())) return false
     this.#unread = buffer.subarray(0, kept + bytesRead)
     return true
   }
 
-  async #readHead(length: number): Promise<Buffer> {
-    const { buffer, bytesRead } = await this.#file.read(Buffer.alloc(length), 0, length, 0)
+  async #readRange(start: number, end: number): Promise<Buffer> {
+    const { buffer, bytesRead } = await this.#file.read(Buffer.alloc(end - start), 0, end - start, start)
     return buffer.subarray(0, bytesRead)
   }
 }

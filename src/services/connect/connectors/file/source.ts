@@ -31,22 +31,47 @@ const definition = defineConfig({
     importance: 'HIGH',
     check: (topic) => (/^[\w.-]{1,249}$/.test(topic) ? undefined : 'expected the name of one topic'),
   }),
+  'file.encoding': key.choice(['UTF-8', 'ISO-8859-1'], { doc: 'The character set.', default: 'UTF-8' }),
   'batch.size': key.int({ doc: 'The most lines in one poll.', default: 2000, min: 1, importance: 'LOW' }),
 })
 
-/** The uncompressed files such as `app.log.1` beside `app.log`, oldest first. */
-async function rotatedFiles(path: string): Promise<string[]> {
+interface LineRecord extends SourceRecord {
+  readonly path: string
+  readonly start: number
+}
+
+/** The files such as `app.log.1` beside `app.log`, oldest first. */
+async function rotatedFiles(path: string): Promise<{ path: string; modifiedMs: number }[]> {
   const name = basename(path)
   // The directory need not exist yet, and a rotation can remove a file at any time.
   const names = await readdir(dirname(path)).catch(() => [])
   const files: { path: string; modifiedMs: number }[] = []
   for (const other of names) {
-    if (!other.startsWith(name) || !/^[._-]\d/.test(other.slice(name.length)) || COMPRESSED.test(other))
-      continue
+    if (!other.startsWith(name) || !/^[._-]\d/.test(other.slice(name.length))) continue
     const stats = await stat(join(dirname(path), other)).catch(() => null)
     if (stats?.isFile()) files.push({ path: join(dirname(path), other), modifiedMs: stats.mtimeMs })
   }
-  return files.sort((a, b) => a.modifiedMs - b.modifiedMs).map((file) => file.path)
+  return files.sort((a, b) => a.modifiedMs - b.modifiedMs)
+}
+
+/** Finds the file that continues at `offset`. Several may fit if only their common header has been read, so the inode goes first. */
+async function resumeIn(files: readonly LineReader[], offset: SourceOffset): Promise<LineReader | undefined> {
+  const own = files.filter(({ inode }) => inode === offset.inode)
+  // A file that was complete before the offset's file was last written is its predecessor.
+  const others = files.filter((file) => file.modifiedMs >= Number(offset.modifiedMs ?? 0)).reverse()
+  for (const file of new Set([...own, ...others, ...files.slice(-1)]))
+    if (await file.resume(offset)) return file
+  return undefined
+}
+
+/** The index of the first file that was written after one that is gone, or else of the current file. */
+function firstAfter(rotated: readonly LineReader[], modifiedMs: number): number {
+  return rotated.filter((file) => file.modifiedMs <= modifiedMs).length
+}
+
+async function keepFrom(files: readonly LineReader[], start: number): Promise<LineReader[]> {
+  await Promise.all(files.slice(0, start).map((file) => file.close()))
+  return files.slice(start)
 }
 
 class FileSourceTask implements SourceTask {
@@ -55,6 +80,7 @@ class FileSourceTask implements SourceTask {
   readonly #partition: SourcePartition
   /** The file being read, and then those that replaced it. They are open, so further renames do not matter. */
   #readers: LineReader[] = []
+  #isHalted = false
 
   constructor(config: ConfigOf<typeof definition>, context: SourceTaskContext) {
     this.#config = config
@@ -63,22 +89,39 @@ class FileSourceTask implements SourceTask {
   }
 
   async start(): Promise<this> {
-    await this.#openAt(await this.#context.readOffset(this.#partition))
+    const offset = await this.#context.readOffset(this.#partition)
+    if (offset === null) this.#readers = await this.#open(this.#config.file)
+    else if (!(await this.#openAt(offset)))
+      this.#reportLoss(
+        `The file that was read up to byte ${offset.position} is gone, with any lines after that`,
+      )
     return this
   }
 
   async poll(): Promise<SourceRecord[]> {
     const { topic, 'batch.size': batchSize } = this.#config
     const [reader, successor] = this.#readers
-    const lines = (await reader?.read(batchSize, successor !== undefined)) ?? []
+    const lines = this.#isHalted ? [] : ((await reader?.read(batchSize, successor !== undefined)) ?? [])
     if (reader === undefined || lines.length === 0) {
-      await this.#onEndOfFile()
+      await (this.#isHalted ? this.#wait(IDLE_MS) : this.#onEndOfFile())
       return []
     }
-    const records = lines.map((value): SourceRecord => ({ topic, value, valueSchema: STRING }))
-    const last = records.pop() as SourceRecord
-    records.push({ ...last, sourcePartition: this.#partition, sourceOffset: reader.offset })
-    return records
+
+    const { path } = reader
+    const sourcePartition = this.#partition
+    return lines.map(({ start, value, error }, index): LineRecord => {
+      const sourceOffset = index === lines.length - 1 ? reader.offset : undefined
+      return { topic, value, valueSchema: STRING, sourcePartition, sourceOffset, error, path, start }
+    })
+  }
+
+  describe(record: SourceRecord): string {
+    const { start, path } = record as LineRecord
+    return `The line at byte ${start} of ${path}`
+  }
+
+  onHalted(): void {
+    this.#isHalted = true
   }
 
   async stop(): Promise<void> {
@@ -87,14 +130,21 @@ class FileSourceTask implements SourceTask {
 
   async #onEndOfFile(): Promise<void> {
     const [reader, successor] = this.#readers
-    if (successor !== undefined) return await this.#readers.shift()?.close()
-    if (reader === undefined) await this.#openAt(null)
-    else if (await reader.wasTruncated()) await this.#openAt(reader.offset)
+    if (reader === undefined) this.#readers = await this.#open(this.#config.file)
+    else if (await reader.hasChanged()) await this.#onChanged(reader)
+    else if (successor !== undefined) return await this.#readers.shift()?.close()
     else if (await this.#wasReplaced(reader)) {
       await this.#wait(ROTATION_GRACE_MS)
       await this.#openSuccessors(reader)
     }
     await this.#wait(IDLE_MS)
+  }
+
+  async #onChanged({ path, offset, pendingBytes }: LineReader): Promise<void> {
+    if (await this.#openAt(offset)) return
+    const message = `${path} was truncated or rewritten after it was read up to byte ${offset.position}`
+    if (pendingBytes > 0) this.#reportLoss(`${message}, and at least ${pendingBytes} more bytes are gone`)
+    else this.#context.log.warn(`${message}, which was its end when it was last seen`)
   }
 
   async #wasReplaced(reader: LineReader): Promise<boolean> {
@@ -105,39 +155,52 @@ class FileSourceTask implements SourceTask {
 
   /** The file may have been rotated more than once since `reader` opened it. */
   async #openSuccessors(reader: LineReader): Promise<void> {
-    const all = await this.#openAll()
+    const { rotated, current } = await this.#openAll()
+    const all = [...rotated, ...current]
     const index = all.findIndex(({ inode }) => inode === reader.inode)
-    const successors = all.splice(index < 0 ? -1 : index + 1)
-    this.#readers.push(...successors)
-    await Promise.all(all.map((other) => other.close()))
-  }
-
-  /** Finds the file that `offset` belongs to, which may have been renamed or copied since. */
-  async #openAt(offset: SourceOffset | null): Promise<void> {
-    await this.stop()
-    const all = offset?.head === undefined ? [] : await this.#openAll()
-    let index = all.length - 1
-    while (offset !== null && index >= 0 && !(await all[index]?.resume(offset))) index--
-    if (index >= 0) this.#readers = all.splice(index)
-    await Promise.all(all.map((other) => other.close()))
+    this.#readers.push(
+      ...(await keepFrom(all, index < 0 ? firstAfter(rotated, reader.modifiedMs) : index + 1)),
+    )
     if (index >= 0) return
-    this.#readers = await this.#open(this.#config.file)
-    if (offset !== null && !(await this.#readers[0]?.resume(offset)))
-      this.#context.log.warn(
-        `Reading ${this.#config.file} from its start: the file that was read up to byte ${offset.position} is gone`,
-      )
+
+    // The oldest of them may be the reader's own file.
+    const [, skipped] = (await rotatedFiles(this.#config.file)).filter(
+      ({ path, modifiedMs }) => COMPRESSED.test(path) && modifiedMs >= reader.modifiedMs,
+    )
+    if (skipped !== undefined) this.#reportLoss(`${skipped.path} was compressed before it was read`)
   }
 
-  async #openAll(): Promise<LineReader[]> {
-    const readers: LineReader[] = []
-    for (const path of [...(await rotatedFiles(this.#config.file)), this.#config.file])
-      readers.push(...(await this.#open(path)))
-    return readers
+  /** Finds the file of `offset`, which may have been renamed or copied since. If it is gone, opens its successors and returns false. */
+  async #openAt(offset: SourceOffset): Promise<boolean> {
+    await this.stop()
+    const { rotated, current } = await this.#openAll()
+    const all = [...rotated, ...current]
+
+    // An offset without a head says nothing about its file.
+    const candidates = offset.head === undefined ? current : all
+    const found = await resumeIn(candidates, offset)
+    const first = found ? all.indexOf(found) : firstAfter(rotated, Number(offset.modifiedMs ?? Infinity))
+    this.#readers = await keepFrom(all, first)
+    return found !== undefined
+  }
+
+  async #openAll(): Promise<{ rotated: LineReader[]; current: LineReader[] }> {
+    const rotated: LineReader[] = []
+    for (const { path } of await rotatedFiles(this.#config.file))
+      if (!COMPRESSED.test(path)) rotated.push(...(await this.#open(path)))
+    return { rotated, current: await this.#open(this.#config.file) }
   }
 
   async #open(path: string): Promise<LineReader[]> {
-    const reader = await LineReader.open(await this.#context.resolvePath(path))
+    const encoding = this.#config['file.encoding'] === 'UTF-8' ? 'utf8' : 'latin1'
+    const reader = await LineReader.open(await this.#context.resolvePath(path), encoding)
     return reader === null ? [] : [reader]
+  }
+
+  #reportLoss(reason: string): void {
+    const { file } = this.#config
+    const advice = 'Keep rotated files for longer, and uncompressed'
+    this.#context.setWarning(file, `Lines of ${file} may be missing. ${reason}. ${advice}`)
   }
 
   #wait(ms: number): Promise<void> {
