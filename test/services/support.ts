@@ -44,8 +44,8 @@ export const basic = (username: string, password: string) => ({
 })
 
 /** Runs the built CLI. `line` resolves to the first line of output that matches, and rejects if the process exits first. */
-export function spawnSluice(words: readonly string[], environment = {}) {
-  const child = spawn(process.execPath, [SLUICE, ...words], { env: { ...process.env, ...environment } })
+export function spawnSluice(words: readonly string[], environment = {}, program = SLUICE) {
+  const child = spawn(process.execPath, [program, ...words], { env: { ...process.env, ...environment } })
   const lines: string[] = []
   let errors = ''
   const output = createInterface({ input: child.stdout }).on('line', (line) => lines.push(line))

@@ -9,7 +9,10 @@ export const SECOND_RELEASE = '0710a407'
 
 const ROOT = resolve(import.meta.dirname, '../..')
 
-/** Builds the release in `parent/COMMIT`, and returns that directory. It has `bin/sluice.js`, `dist` and `src`. */
+/**
+ * Builds the release in `parent/COMMIT`, and returns that directory. It has `bin/sluice.js`, `dist` and `src`. It shares this
+ * checkout's packages, which is why `@fastify/swagger` is a development dependency.
+ */
 export function buildRelease(commit: string, parent: string): string {
   const directory = join(parent, commit)
   const archive = `${directory}.tar`

@@ -9,6 +9,7 @@ import { s3KillCases } from './s3-kills.ts'
 import { s3Cases } from './s3-suite.ts'
 import { searchCases } from './search-suite.ts'
 import { startMariadb, startMysql, startPostgres, startS3, startSearch } from './servers.ts'
+import { runUpgrade } from './upgrade.ts'
 
 // The S3 sink gets its keys from its config, and must never look for an instance's.
 process.env.AWS_EC2_METADATA_DISABLED = 'true'
@@ -89,6 +90,15 @@ describe('the S3 sink', () => {
   needs('s3')
   s3Cases(() => servers.s3)
   s3KillCases(() => servers.s3)
+})
+
+describe('an upgrade', () => {
+  needs('mysql', 'postgres', 'search', 's3')
+  it(
+    'continues the connectors and the mirror of 0.1.0 without loss or repetition',
+    () => runUpgrade(servers),
+    240_000,
+  )
 })
 
 describe('the pipeline', () => {

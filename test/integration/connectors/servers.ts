@@ -1,5 +1,5 @@
 /** Starts the real servers that the connectors talk to, on loopback, from the environment of `.ci/connector-servers`. */
-import { execFile, spawn } from 'node:child_process'
+import { execFile, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { closeSync, cpSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -85,7 +85,7 @@ async function printedRows(program: string, words: string[], env): Promise<strin
 
 /**
  * `tls` holds the paths of the server's `cert` and `key`. `sql` returns rows as arrays, with numbers and times as text. `print`
- * runs the database's own client.
+ * runs a statement in the database's own client, and `load` a script.
  */
 export async function startMysql(tls?) {
   const directory = newDirectory('mysql')
@@ -125,10 +125,24 @@ async function serveMysql(scheme: string, mysqld: string[], client: string, dire
   const server = await supervise(directory, [...mysqld, ...words], {}, () => asRoot('SELECT 1'))
   await asRoot(`CREATE DATABASE shop; CREATE USER app IDENTIFIED BY '${PASSWORD}'; GRANT ALL ON *.* TO app`)
   const sql = (...query) => runOnce(connect(), ...query)
-  const flags =
-    `--no-defaults -h127.0.0.1 -P${port} -uapp --default-character-set=utf8mb4 -BNr shop -e`.split(' ')
-  const print = (text: string) => printedRows(client, [...flags, text], { MYSQL_PWD: PASSWORD })
-  return { ...server, port, connect, sql, print, config: login(`jdbc:${scheme}://127.0.0.1:${port}/shop`) }
+  const flags = `--no-defaults -h127.0.0.1 -P${port} -uapp --default-character-set=utf8mb4 -BNr shop`.split(
+    ' ',
+  )
+  const print = (text: string) => printedRows(client, [...flags, '-e', text], { MYSQL_PWD: PASSWORD })
+  const load = (path: string) =>
+    void execFileSync(client, flags, {
+      input: readFileSync(path),
+      env: { ...process.env, MYSQL_PWD: PASSWORD },
+    })
+  return {
+    ...server,
+    port,
+    connect,
+    sql,
+    print,
+    load,
+    config: login(`jdbc:${scheme}://127.0.0.1:${port}/shop`),
+  }
 }
 
 export async function startPostgres(tls?) {

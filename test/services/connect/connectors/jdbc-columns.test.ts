@@ -119,16 +119,21 @@ describe('with pk.mode=kafka', () => {
     'auto.create': 'true',
   }
   const TABLE = 'CREATE TABLE t (k TEXT, p INT, o BIGINT, v TEXT, PRIMARY KEY (k, p, o))'
+  const ROUTER = {
+    'transforms.r.type': 'RegexRouter',
+    'transforms.r.regex': '.*',
+    'transforms.r.replacement': 't',
+  }
   const valueSchema = struct({ v: schemas.string() })
 
   /** Each call of the result writes one record that is routed to `t`. `ends` has the end offset of each topic. */
-  function start(database, ends = {}) {
+  function start(database, ends = {}, topics = 'a,b') {
     const problems = []
     const task = jdbcSink.startTask(parseConfig(jdbcSink.config, CONFIGS), {
       clock: database.clock,
       log: database.log,
       signal: new AbortController().signal,
-      properties: {},
+      properties: { topics, transforms: 'r', ...ROUTER },
       client: { admin: { listOffsets: async ([topic]) => [{ topic, partition: 0, offset: ends[topic] }] } },
       setWarning: (_, message) => message && problems.push(message),
       handleFailure: (_, error) => problems.push(error.message),
@@ -179,12 +184,19 @@ describe('with pk.mode=kafka', () => {
       const database = new FakePostgres(
         `${TABLE}; INSERT INTO t VALUES ('t', 0, 0, 'old'), ('t', 0, 1, 'old')`,
       )
-      const put = start(database, { [topic]: end, b: end })
-      await put(topic, 'A', 1, 'new')
-      await put('b', 'B', 1, 'other')
+      await start(database, { [topic]: end }, topic)(topic, 'A', 1, 'first')
+      const merging = start(database, {}, `${topic},b`)
+      await merging('b', 'B', 1, 'other')
+      await merging(topic, 'A', 1, 'new')
       expect(rowsOf(database)).toEqual(rows)
     },
   )
+
+  it('topics that an earlier release merged leave its rows alone', async () => {
+    const database = new FakePostgres(`${TABLE}; INSERT INTO t VALUES ('t', 0, 0, 'old')`)
+    await start(database, { a: 9 })('a', 'A', 0, 'new')
+    expect(rowsOf(database)).toEqual(['a 0 new', 't 0 old'])
+  })
 
   it('a topic that loses the race for a key takes the next', async () => {
     const database = new FakePostgres()
@@ -195,16 +207,17 @@ describe('with pk.mode=kafka', () => {
     expect(rowsOf(database)).toEqual(['t@A 0 one'])
   })
 
-  it('a user who may not create tables keeps the routed name, is warned, and overwrites nothing', async () => {
+  it('a user who may not create tables is warned, and a recreated topic halts', async () => {
     const database = new FakePostgres(TABLE)
     database.intercept = (sql) => sql.startsWith('CREATE') && Promise.reject(serverError('42501', 'denied'))
     const put = start(database)
     await put('a', 'A', 0, 'one')
     await put('b', 'B', 0, 'two')
-    expect(rowsOf(database)).toEqual(['t 0 one'])
+    await put('b', 'C', 0, 'three')
+    expect(rowsOf(database)).toEqual(['a 0 one', 'b 0 two'])
     expect([put.problems[0], put.problems.at(-1)]).toEqual([
       expect.stringContaining('Cannot create table sluice_topic_keys'),
-      expect.stringContaining('Topic b would overwrite the rows of a in table t'),
+      expect.stringContaining('Topic b would overwrite the rows of another or earlier topic in table t'),
     ])
   })
 })

@@ -5,11 +5,12 @@
  * topic takes its predecessor's. So a table beside the target records which topic owns which key. A topic takes the first of these
  * that is free:
  *
- * 1. its routed name, if the target has rows under it, as Sluice 0.1.0 and Confluent's sink write them
+ * 1. its routed name, unless the routers merge it with another topic
  * 2. its own name
  * 3. its name and id, as in `orders@AbC…`
  */
 import { isRetriable, type SinkRecord, type SinkTaskContext, schemas } from '../../../api/index.ts'
+import { Routing } from '../../common/routing.ts'
 import { TOPIC_KEYS_TABLE } from '../database/config.ts'
 import type { Database } from '../database/database.ts'
 import { quoteTable, type Session, type TableId, tableLabel } from '../database/dialect.ts'
@@ -37,10 +38,18 @@ function isSameTopic(a: Owner, b: Owner | undefined): boolean {
   return a.topic === b?.topic && (a.topicId === b.topicId || a.topicId === '' || b.topicId === '')
 }
 
+function collision({ topic }: Owner, table: TableId): Error {
+  const label = tableLabel(table)
+  return new Error(
+    `Topic ${topic} would overwrite the rows of another or earlier topic in table ${label}; write it to another table`,
+  )
+}
+
 export class TopicKeys {
   readonly #database: Database
   readonly #catalog: TableCatalog
   readonly #context: SinkTaskContext
+  readonly #routing: Routing
   /** By table, routed name and owner. */
   readonly #keys = new Map<string, string>()
   /** By table and key. Only for a schema in which the owners cannot be stored. */
@@ -50,23 +59,22 @@ export class TopicKeys {
     this.#database = database
     this.#catalog = catalog
     this.#context = context
+    this.#routing = new Routing(context)
   }
 
   /** Must run outside a transaction. The target must exist. */
-  async keyOf(
-    session: Session,
-    target: Layout,
-    { topic: routed, original, topicId = '' }: SinkRecord,
-  ): Promise<string> {
-    const id = JSON.stringify([tableLabel(target.table), routed, original.topic, topicId])
-    let key = this.#keys.get(id)
-    if (key === undefined) {
-      const owner = { topic: original.topic, topicId }
-      key = (await this.#canStoreOwners(session, target.table))
-        ? await this.#choose(session, target, routed, owner)
-        : this.#chooseUnstored(target.table, routed, owner)
-      this.#keys.set(id, key)
-    }
+  async keyOf(session: Session, target: Layout, record: SinkRecord): Promise<string> {
+    const owner = { topic: record.original.topic, topicId: record.topicId ?? '' }
+    const id = JSON.stringify([tableLabel(target.table), record.topic, owner])
+    const known = this.#keys.get(id)
+    if (known !== undefined) return known
+
+    await this.#routing.prepare([record])
+    const name = this.#routing.identifyingTopic(record)
+    const key = (await this.#canStoreOwners(session, target.table))
+      ? await this.#choose(session, target, name, record.topic, owner)
+      : this.#chooseUnstored(target.table, name, owner)
+    this.#keys.set(id, key)
     return key
   }
 
@@ -79,36 +87,38 @@ export class TopicKeys {
       return true
     } catch (error) {
       if (isRetriable(error)) throw error
-      const risk = 'Without it, a recreated topic or topics that a router merges can overwrite rows'
+      const risk = 'Without it, a topic that is recreated can overwrite its earlier rows'
       this.#context.setWarning(subject, `${(error as Error).message}. ${risk}`)
       return false
     }
   }
 
-  /** A user who may not create tables keeps the routed name. This task at least refuses the collisions that it sees. */
-  #chooseUnstored(table: TableId, routed: string, owner: Owner): string {
-    const id = JSON.stringify([tableLabel(table), routed])
-    const first = this.#unstoredOwners.get(id) ?? owner
-    this.#unstoredOwners.set(id, first)
-    if (isSameTopic(owner, first)) return routed
-    throw new Error(
-      `Topic ${owner.topic} would overwrite the rows of ${first.topic === owner.topic ? 'its predecessor' : first.topic} in table ${tableLabel(table)}; write it to another table`,
-    )
+  /** For a user who may not create tables. This task at least refuses the collisions that it sees. */
+  #chooseUnstored(table: TableId, name: string, owner: Owner): string {
+    const id = JSON.stringify([tableLabel(table), name])
+    if (!this.#unstoredOwners.has(id)) this.#unstoredOwners.set(id, owner)
+    if (isSameTopic(owner, this.#unstoredOwners.get(id))) return name
+    throw collision(owner, table)
   }
 
-  async #choose(session: Session, target: Layout, routed: string, owner: Owner): Promise<string> {
-    const candidates = [...new Set([routed, owner.topic, `${owner.topic}@${owner.topicId}`])]
+  async #choose(
+    session: Session,
+    target: Layout,
+    name: string,
+    routed: string,
+    owner: Owner,
+  ): Promise<string> {
+    const candidates = new Set([name, owner.topic, `${owner.topic}@${owner.topicId}`])
     let owners = await this.#fetchOwners(session, target.table)
-    const owned = candidates.find((key) => isSameTopic(owner, owners.get(key)))
+    // A topic keeps its routed name when a second one is routed there later.
+    const owned = [routed, ...candidates].find((key) => isSameTopic(owner, owners.get(key)))
     if (owned !== undefined) return owned
 
     for (const key of candidates) {
       if (owners.has(key)) continue
+      // Sluice 0.1.0 and Confluent's sink leave rows without an owner.
       const highest = await this.#fetchHighestOffsets(session, target, key)
-      const isFree =
-        highest.size === 0
-          ? key !== routed || key === owner.topic
-          : await this.#contains(owner.topic, highest)
+      const isFree = highest.size === 0 || (await this.#contains(owner.topic, highest))
       if (!isFree) continue
 
       // Another task may claim it at the same time. The primary key decides.
@@ -116,9 +126,7 @@ export class TopicKeys {
       owners = await this.#fetchOwners(session, target.table)
       if (isSameTopic(owner, owners.get(key))) return key
     }
-    throw new Error(
-      `Topic ${owner.topic} would overwrite another topic's rows in table ${tableLabel(target.table)}; write it to another table`,
-    )
+    throw collision(owner, target.table)
   }
 
   /** Rows beyond the end of a topic came from another one. */
