@@ -11,7 +11,14 @@ export type {
   KTable,
 } from './dsl/fluent.ts'
 export { windowedSerializer } from './encoding/windowed.ts'
-export { RecordError, StateError, StoreUnavailableError, TopologyError } from './errors.ts'
+export {
+  FutureTimestampError,
+  RecordError,
+  RefusedWriteError,
+  StateError,
+  StoreUnavailableError,
+  TopologyError,
+} from './errors.ts'
 export type { Materialized, TableOptions } from './operators/materialized.ts'
 export type { Processor, ProcessorContext, ProcessorFactory } from './operators/processors.ts'
 export type { JoinWindow, StreamJoinOptions } from './operators/stream-joins.ts'
@@ -19,8 +26,9 @@ export type { Suppression } from './operators/suppress.ts'
 export type { RepartitionOptions } from './operators/topics.ts'
 export type { QueryOptions, ScanOptions, StoreQuery } from './queries/store-query.ts'
 export type { StreamRecord, Timestamped, Windowed } from './record.ts'
+export type { Problem, StreamsEvent, StreamsState, Warning, WarningKind } from './runtime/events.ts'
 export type { TaskMetrics } from './runtime/instance.ts'
-export type { QueryEndpoint, StreamsEvent, StreamsOptions, StreamsState } from './runtime/options.ts'
+export type { QueryEndpoint, StreamsOptions } from './runtime/options.ts'
 export type { Row } from './state/codecs.ts'
 export type { KeyValueStore } from './state/key-value-store.ts'
 export type { SessionStore } from './state/session-store.ts'

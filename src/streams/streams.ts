@@ -12,15 +12,13 @@ import { reportedElsewhere } from '../common/errors.ts'
 import { StoreUnavailableError } from './errors.ts'
 import type { QueryTransport, RawQuery, RawRow } from './queries/raw-query.ts'
 import { StoreQuery } from './queries/store-query.ts'
+import type { Problem, StreamsState, Warning, WarningKind } from './runtime/events.ts'
 import { Instance, type TaskMetrics } from './runtime/instance.ts'
-import {
-  type StreamsConfig,
-  type StreamsOptions,
-  type StreamsState,
-  streamsConfig,
-} from './runtime/options.ts'
+import { type StreamsConfig, type StreamsOptions, streamsConfig } from './runtime/options.ts'
+import { Status, type UnitReport } from './runtime/status.ts'
 import type { StateDirectory } from './state/state-directory.ts'
 import { emptyCounts, type RecordCounts } from './tasks/task-processor.ts'
+import type { TopicCatalog } from './topics/catalog.ts'
 import { prepareTopics } from './topics/internal-topics.ts'
 import type { Topology } from './topology/topology.ts'
 
@@ -32,10 +30,23 @@ export interface StreamsMetrics extends Readonly<RecordCounts> {
   readonly retries: number
   readonly rebalances: number
   readonly tasks: readonly TaskMetrics[]
+  /** The input offsets of its active tasks that are not committed. */
+  readonly lag: number
+  /** The input offsets that were deleted before they were read. */
+  readonly lost: number
+  /** Empty while everything that has work advances. */
+  readonly problems: readonly Problem[]
+  readonly warnings: Readonly<Record<WarningKind, number>>
 }
 
 /** How long the start waits for a cluster that does not respond. */
 const START_TIMEOUT_MS = 60_000
+
+const STARTING: UnitReport = {
+  task: null,
+  progress: 0,
+  waitsFor: 'it waits for the cluster, to check its topics',
+}
 
 export class Streams implements AsyncDisposable {
   readonly #topology: Topology
@@ -44,7 +55,8 @@ export class Streams implements AsyncDisposable {
   readonly #counts = emptyCounts()
   readonly #stop = new AbortController()
   #state: StreamsState = 'created'
-  #totals = { commits: 0, retries: 0, rebalances: 0 }
+  readonly #status: Status
+  readonly #totals = { commits: 0, retries: 0, rebalances: 0 }
   #instance: Instance | null = null
   #running: Promise<void> | null = null
 
@@ -61,10 +73,20 @@ export class Streams implements AsyncDisposable {
             clusterOptionsOf({ clientId: config.applicationId, ...client }),
             optionRemedies,
           )
+    this.#status = new Status(
+      config,
+      this.#cluster.world,
+      () => this.#instance?.reports(this.#state) ?? [STARTING],
+    )
   }
 
   get state(): StreamsState {
     return this.#state
+  }
+
+  /** @internal Where the instances with active tasks answer queries. */
+  get endpoints(): string[] {
+    return this.#instance?.endpoints ?? []
   }
 
   /** Processes until `signal` aborts or `close` is called, and then commits and leaves the group. Rejects if it cannot go on. */
@@ -102,6 +124,10 @@ export class Streams implements AsyncDisposable {
       dropped: { ...dropped },
       ...this.#totals,
       tasks: this.#instance?.taskMetrics ?? [],
+      lag: this.#instance?.lag ?? 0,
+      lost: this.#status.lost,
+      problems: this.#status.problems,
+      warnings: { ...this.#status.warnings },
     }
   }
 
@@ -124,39 +150,55 @@ export class Streams implements AsyncDisposable {
     let transport: QueryTransport | null = null
     try {
       directory = config.stateDirectory ?? (await this.#openDirectory())
-      const client = new Client(cluster)
-      const prepared = cluster.retrying(
-        () => prepareTopics(client, topology, config),
-        START_TIMEOUT_MS,
-        signal,
-      )
-      const catalog = await abortable(prepared, signal).finally(() => client.close({ signal }))
-
+      this.#status.start()
+      let catalog = await this.#prepareTopics((warning) => this.#status.warn(warning))
       transport = await this.#serveQueries()
-      const onState = (state: StreamsState): void => this.#setState(state)
-      this.#instance = new Instance({
+
+      const parts = {
         cluster,
         topology,
         config,
-        catalog,
         directory,
         transport,
         counts: this.#counts,
-        onState,
-      })
+        totals: this.#totals,
+        status: this.#status,
+        onState: (state: StreamsState) => this.#setState(state),
+      }
+      for (;;) {
+        const instance = new Instance({ ...parts, catalog })
+        this.#instance = instance
+        this.#setState('rebalancing')
+        await instance.run(signal)
+        if (signal.aborted || !instance.isOutdated) break
 
-      this.#totals = this.#instance.loop.totals
-      this.#setState('rebalancing')
-      await this.#instance.run(signal)
+        // Topics that have changed get the checks of a start. The instance has reported the change already.
+        this.#instance = null
+        this.#setState('rebalancing')
+        catalog = await this.#prepareTopics(() => {})
+      }
     } catch (error) {
       if (!signal.aborted || error !== signal.reason) throw error
     } finally {
       this.#instance = null
+      this.#status.stop()
       transport?.close()
       directory?.close()
       if (cluster !== config.client) await cluster.close()
       this.#setState('stopped')
     }
+  }
+
+  #prepareTopics(warn: (warning: Warning) => void): Promise<TopicCatalog> {
+    const cluster = this.#cluster
+    const { signal } = this.#stop
+    const client = new Client(cluster)
+    const prepared = cluster.retrying(
+      () => prepareTopics(cluster, client, this.#topology, this.#config, warn),
+      START_TIMEOUT_MS,
+      signal,
+    )
+    return abortable(prepared, signal).finally(() => client.close({ signal }))
   }
 
   async #openDirectory(): Promise<StateDirectory | null> {

@@ -25,6 +25,8 @@ import type { Topology } from './topology/topology.ts'
 export interface TestDriverOptions {
   readonly applicationId?: string | undefined
   readonly onError?: FailurePolicy | undefined
+  /** Counts from the driver's clock. */
+  readonly maxFutureMs?: number | undefined
   /** The start of the driver's clock, which also stamps records without a timestamp. Default: 0. */
   readonly wallMs?: number | undefined
   /** Takes over this driver's stores by name, and its offsets, to test an upgrade of a topology. */
@@ -82,7 +84,7 @@ export class TestDriver {
   #onAsyncSettled = (): void => {}
 
   constructor(topology: Topology, options: TestDriverOptions = {}) {
-    const { applicationId = 'test', onError, wallMs = 0, continues } = options
+    const { applicationId = 'test', onError, maxFutureMs, wallMs = 0, continues } = options
     const { nodes, sources, stores } = topology.graph
     const kept = continues === undefined ? null : continues.#bytes
     this.#bytes = new Map(
@@ -98,6 +100,7 @@ export class TestDriver {
     const host = {
       applicationId,
       onError,
+      maxFutureMs,
       partition: 0,
       counts: this.counts,
       partitionCountOf: () => 1,

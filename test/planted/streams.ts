@@ -34,14 +34,14 @@ export const bugs = [
   {
     name: 'a task does not wait for an input that is still being fetched',
     file: `${SOURCE}/runtime/input-queues.ts`,
-    from: 'if (head === undefined && queue.lag !== 0) return null',
+    from: 'if (head === undefined && (queue.lag !== 0 || queue.isDecoding)) return null',
     to: '',
     tests: [`${TESTS}/commits.test.ts`],
   },
   {
     name: 'a restore ends before the offset that the last commit recorded',
     file: `${SOURCE}/runtime/restorer.ts`,
-    from: 'Math.max(endOffset, followed.endOffsetMin)',
+    from: 'Math.max(endOffset, followed.endOffsetMin ?? 0)',
     to: 'endOffset',
     tests: [`${TESTS}/restore.test.ts`],
   },

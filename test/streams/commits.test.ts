@@ -146,7 +146,7 @@ describe('a commit', () => {
     )
     await send(clicks, ...records(20, (value) => ({ key: 'a', value })))
     await world.advance('1s')
-    expect([metrics().processed, metrics().tasks[0].lag, (await committed()).offset]).toEqual([8, 12, 0])
+    expect([metrics().processed, metrics().tasks[0].lag, (await committed()).offset]).toEqual([8, 20, 0])
     resolve()
     await world.advance('1s')
     expect([received, (await committed()).offset]).toEqual([records(20, (value) => `a=${value}`), 20])

@@ -11,7 +11,7 @@ const pair = (x, y) => `${x}${y}`
 
 describe('a restore', () => {
   /** The changelog has five records, which leave a=2 and c=1. The local state has only `local`. */
-  async function restoring(checkpoint?) {
+  async function restoring(checkpoint?, discardState = []) {
     const cluster = await simulated(['log', 'out'])
     const { world, send } = cluster
     const written = [
@@ -31,7 +31,7 @@ describe('a restore', () => {
       })
     const store = { topic: 'log', partition: 0, topicId: 'id', definition: { name: 's' }, backend }
     const events = []
-    const restorer = new Restorer(world.client(), (event) => events.push(event))
+    const restorer = new Restorer(world.client(), (event) => events.push(event), discardState)
     const ended = restorer.run().catch((error) => error)
     const content = () =>
       backend
@@ -59,7 +59,12 @@ describe('a restore', () => {
       'a=2 c=1',
       ['it is so old that compaction may have removed deletions since'],
     ],
-    ['discards state that is ahead', { offset: 6 }, 'a=2 c=1', ['it is ahead of its changelog']],
+    [
+      'discards state that is ahead of the last commit',
+      { offset: 6, committedEnd: 5 },
+      'a=2 c=1',
+      ['it is ahead of its changelog'],
+    ],
     [
       'discards the state of another topic',
       { offset: 5, topicId: 'old' },
@@ -68,7 +73,7 @@ describe('a restore', () => {
     ],
   ])('%s', async (_title, checkpoint, expected, expectedReasons) => {
     const { store, restorer, until, content, reasons, events } = await restoring(checkpoint)
-    restorer.follow(store)
+    restorer.follow(store, checkpoint?.committedEnd)
     expect([restorer.isRestored(store), restorer.lagOf(store)]).toEqual([false, null])
     await until(() => restorer.isRestored(store))
     expect([content(), reasons(), restorer.lagOf(store), store.backend.checkpoint.offset]).toEqual([
@@ -80,8 +85,25 @@ describe('a restore', () => {
     expect(events.at(-1)).toEqual({ type: 'restore', store: 's', partition: 0, offset: 5, endOffset: 5 })
   })
 
-  it('discards state whose offset the changelog no longer has', async () => {
-    const { world, client, store, restorer, until, content, reasons } = await restoring({ offset: 1 })
+  it.each([
+    ['its end', { offset: 6 }, 0, 'ends at offset 5, and had 6'],
+    ['records that the state lacks', { offset: 1 }, 3, 'has lost its records before offset 3'],
+    ['its start, and the state is old', { offset: 3, ageMs: 2 * DAY_MS }, 3, 'before offset 3'],
+    ['its start, and there is no state', undefined, 3, 'before offset 3'],
+  ])(
+    'leaves the state alone and waits if the changelog has lost %s',
+    async (_, checkpoint, offset, reason) => {
+      const { world, client, store, restorer, content } = await restoring(checkpoint)
+      await world.settled(client.admin.deleteRecords([{ topic: 'log', partition: 0, offset }]))
+      restorer.follow(store, 6)
+      await world.advance('3s')
+      expect([restorer.isRestored(store), content()]).toEqual([false, checkpoint ? 'local=1' : ''])
+      expect(restorer.waitOf(store)).toContain(reason)
+    },
+  )
+
+  it('discards state whose offset the changelog no longer has, if the user agrees', async () => {
+    const { world, client, store, restorer, until, content, reasons } = await restoring({ offset: 1 }, ['s'])
     await world.settled(client.admin.deleteRecords([{ topic: 'log', partition: 0, offset: 3 }]))
     restorer.follow(store)
     await until(() => restorer.isRestored(store))

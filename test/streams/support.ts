@@ -62,8 +62,8 @@ export function memoryDisk(instanceId = 'disk') {
 }
 
 /** `received` has what has committed in `out`. */
-export async function simulated(topics = TOPICS, configs = {}) {
-  const world = await startSimulation({ topics, configs })
+export async function simulated(topics = TOPICS, configs = {}, nodes = 1) {
+  const world = await startSimulation({ topics, configs, nodes })
   onTestFinished(() => world.close())
   const client = new Client(world.client())
   const producer = client.producer()
@@ -86,6 +86,8 @@ export async function simulated(topics = TOPICS, configs = {}) {
       streams,
       events,
       eventsOf: (type) => events.filter((event) => event.type === type),
+      problems: () => streams.metrics().problems,
+      warnings: () => events.filter(({ type }) => type === 'warning').map(({ message }) => message),
       ended: () => world.settled(ended),
       close: () => world.settled(streams.close()),
     }
@@ -108,6 +110,14 @@ export async function simulated(topics = TOPICS, configs = {}) {
     send,
     until,
     offsets,
+    admin: (call: string, ...rest) => world.settled(client.admin[call](...rest)),
+    /** The committed records of a topic with one partition. */
+    async read(name: string) {
+      const consumer = client.consumer({ topics: [name] })
+      const batches = await world.settled(consumer.poll({ timeoutMs: 1_000 }))
+      await world.settled(consumer.close())
+      return batches.flatMap(({ records }) => records)
+    },
     click: () => send(clicks, ...KEYS.map((key) => ({ key, value: 1 }))),
     /** The application's committed offset in the first partition. */
     async committed(name = 'clicks') {

@@ -52,7 +52,8 @@ describe('internal topics', () => {
       [1, 'compact', false, true],
       [1, 'delete', false, false],
     ])
-    expect(await offsets('app-topology')).toEqual([1])
+    // The first start writes it before and after creating the topics, and the second not at all.
+    expect(await offsets('app-topology')).toEqual([2])
 
     const reset = () =>
       world.settled(planReset(client, 'app').then((plan) => executeReset(client, 'app', plan)))

@@ -40,6 +40,7 @@ import { TransientQueries } from './server/transient-queries.ts'
 
 const START_TIMEOUT_MS = 60_000
 const SWEEP_INTERVAL_MS = 300_000
+const PEER_POLL_INTERVAL_MS = 5_000
 
 const HTTP_OPTIONS = {
   title: 'Sluice SQL',
@@ -81,11 +82,16 @@ async function loadCommands(
 /** Keeps the running queries in line with the catalog, and removes what ended ones have left behind. */
 function runQueries(
   { applications, commands, queries, world }: Engine,
+  peers: Peers,
   log: Log,
   resources: Resources,
 ): void {
   commands.onChange = () => queries.follow(commands.catalog)
   commands.onChange()
+
+  peers.localProblems = () => queries.localProblems
+  const polls = repeat(world.clock, PEER_POLL_INTERVAL_MS, () => void queries.pollPeers(peers))
+  resources.defer(() => polls.cancel())
 
   const sweep = (): void =>
     void applications
@@ -144,7 +150,7 @@ async function open(
   // A query advertises this server's URL, so none starts earlier.
   peers.url = bound.url
   applications.cluster = world.connect({ ...connection, clientId: bound.url })
-  runQueries(engine, log, resources)
+  runQueries(engine, peers, log, resources)
   return { ...bound, failure: commands.failure }
 }
 

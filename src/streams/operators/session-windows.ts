@@ -31,9 +31,12 @@ export function addToSession(
     merged.reduce((aggregate, session) => merge(key, aggregate, session.value), input.initial()),
   )
 
+  // First, because it may fail, and the sessions must then stay as they are.
+  store.put({ key, startMs, endMs }, next)
+
   const isSinglePoint = startMs === endMs
   for (const [index, session] of isSinglePoint ? [] : merged.entries()) {
-    store.put(session.key, null)
+    if (session.key.startMs !== startMs || session.key.endMs !== endMs) store.put(session.key, null)
     forwardWindow(
       context,
       record,
@@ -43,7 +46,6 @@ export function addToSession(
     )
   }
 
-  store.put({ key, startMs, endMs }, next)
   forwardWindow(
     context,
     record,

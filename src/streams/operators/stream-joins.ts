@@ -118,7 +118,7 @@ class Unmatched {
         const start = position + NUMBER_SIZE
         position = start + decodeNumber(value, position)
         const own = this.#codecs.value.decode(value.slice(start, position))
-        context.forward(derive({ timestampMs: timeMs, headers }, key, side.join(own, null, key)))
+        context.forwardHeld(derive({ timestampMs: timeMs, headers }, key, side.join(own, null, key)))
       }
     }
   }

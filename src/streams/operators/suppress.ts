@@ -138,7 +138,7 @@ function suppressor(
       // No earlier result of a window was emitted, so a tombstone has nothing to delete.
       if (isFinal && next === null) continue
       const value = change(rows.decodeValue(next), rows.decodeValue(emitted))
-      context.forward(derive({ timestampMs, headers }, rows.codecs.key.decode(entry.id), value))
+      context.forwardHeld(derive({ timestampMs, headers }, rows.codecs.key.decode(entry.id), value))
     }
   }
   return {
@@ -146,9 +146,9 @@ function suppressor(
     process({ key, value, timestampMs, headers }) {
       const { next, previous } = value as Change
       const { id, timeMs, held } = rows.find(key)
-      if (held === null) rows.lastRow.value++
       const emitted = held === null ? rows.encodeValue(isFinal ? null : previous) : held[1]
       rows.put(timeMs ?? timestampMs, id, [rows.encodeValue(next), emitted, timestampMs, headers])
+      if (held === null) rows.lastRow.value++
       advanceTime(timestampMs)
     },
   }

@@ -4,20 +4,36 @@
  * It always starts from what is committed: it reads the group's offsets, then restores its stores to the end of their changelogs.
  * The order matters. Reading the offsets waits for a former owner's last transaction, so the changelogs then include it.
  */
-import type { Consumer, PartitionOffset } from '../../client/index.ts'
+
+import type {
+  Consumer,
+  ConsumerRecord,
+  OffsetToCommit,
+  PartitionOffset,
+  PositionReset,
+  ProducerRecord,
+  TopicPartition,
+} from '../../client/index.ts'
 import { without } from '../../client/internal.ts'
+import { ZERO_UUID } from '../../protocol/uuid.ts'
 import type { Clock } from '../../runtime/clock.ts'
+import { RecordError, TopologyError } from '../errors.ts'
 import { BufferedStore } from '../state/buffered-store.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
+import { FUTURE_WARNING_MS } from '../tasks/future-guard.ts'
+import type { Input } from '../tasks/input.ts'
+import type { Output } from '../tasks/outbox.ts'
 import { type RecordCounts, TaskProcessor } from '../tasks/task-processor.ts'
-import type { TopicCatalog } from '../topics/internal-topics.ts'
-import { topicOf } from '../topology/graph.ts'
+import type { TopicCatalog } from '../topics/catalog.ts'
+import type { TopicWatch } from '../topics/topic-watch.ts'
+import { isInternal, type RecordSource, topicOf } from '../topology/graph.ts'
 import type { SubTopology } from '../topology/sub-topology.ts'
 import { changelogKey, decodeCommitMetadata, encodeCommitMetadata } from './commit-metadata.ts'
 import { InputQueue, nextQueue } from './input-queues.ts'
 import type { StorePartition } from './local-state.ts'
 import type { StreamsConfig } from './options.ts'
 import type { Restorer } from './restorer.ts'
+import type { Status } from './status.ts'
 
 export interface TaskServices {
   readonly config: StreamsConfig
@@ -26,12 +42,31 @@ export interface TaskServices {
   readonly consumer: Consumer
   readonly restorer: Restorer
   readonly counts: RecordCounts
+  readonly topics: TopicWatch
+  readonly status: Status
   globalBytesOf(definition: StoreDefinition): BufferedStore
   onAsyncSettled(): void
 }
 
 export interface TaskStore extends StorePartition {
   readonly bytes: BufferedStore
+}
+
+/** Where a halted task stops: before a record, or without processing any. */
+export type Stop = RecordSource | 'at-once'
+
+/** Tells a failure of one task from a failure of the instance. `cause` is the error for the user. */
+export class TaskError extends Error {
+  readonly task: ActiveTask
+  /** Null if the failure belongs to no record. */
+  readonly position: RecordSource | null
+
+  constructor(task: ActiveTask, cause: unknown, current: RecordSource | null = null) {
+    super(`Task ${task.id} has failed`, { cause })
+    const at = cause instanceof RecordError ? cause : current
+    this.task = task
+    this.position = at && { topic: at.topic, partition: at.partition, offset: at.offset }
+  }
 }
 
 /** Each advance of an idle task's time costs a commit. */
@@ -46,30 +81,43 @@ export class ActiveTask {
   processor: TaskProcessor | null = null
   /** What the group has for its partitions. */
   committedOffsets: readonly PartitionOffset[] = []
+  /** Whether outputs have left since the last commit. */
+  hasSent = false
+  hasCommitted = false
+  readonly #stop: Stop | null
   readonly #subTopology: SubTopology
   readonly #partition: number
   readonly #services: TaskServices
   #hasOffsets = false
+  #hasWarnedOfFuture = false
   #committedStreamTimeMs = -1
   /** Since when no record has arrived, and the stream time then. */
   #idle: { readonly sinceMs: number; readonly streamTimeMs: number; nextStepMs: number } | null = null
 
   constructor(
     services: TaskServices,
-    task: { readonly id: string; readonly subTopology: SubTopology; readonly partition: number },
+    task: {
+      readonly id: string
+      readonly subTopology: SubTopology
+      readonly partition: number
+      readonly stop: Stop | null
+    },
     stores: readonly StorePartition[],
     cacheBytesPerStore: number,
   ) {
     const { id, subTopology, partition } = task
     this.id = id
-    const queues = subTopology.sources.map(
-      (source) => new InputQueue(source, topicOf(services.config.applicationId, source.name), partition),
-    )
+    this.#stop = task.stop
+    const queues = subTopology.sources.map((source) => {
+      const topic = topicOf(services.config.applicationId, source.name)
+      const topicId = services.catalog.get(topic)?.id
+      return new InputQueue(source, topic, partition, topicId === ZERO_UUID ? undefined : topicId)
+    })
     // A source may have fewer partitions than another of the sub-topology.
     this.queues = without(queues, without(queues, services.consumer.assignment))
     this.stores = stores.map((store) => ({
       ...store,
-      bytes: new BufferedStore(store.backend, cacheBytesPerStore),
+      bytes: new BufferedStore(store.backend, cacheBytesPerStore, services.topics.limits.of(store.topic)),
     }))
     this.#subTopology = subTopology
     this.#partition = partition
@@ -86,11 +134,46 @@ export class ActiveTask {
   }
 
   get canProcess(): boolean {
-    return this.processor?.acceptsInput === true && nextQueue(this.queues) !== null
+    return this.processor?.acceptsInput === true && this.#nextQueue() !== null
+  }
+
+  get fetches(): boolean {
+    return this.#stop !== 'at-once'
+  }
+
+  get hasAdvanced(): boolean {
+    return this.queues.some(
+      ({ nextOffset, committedOffset }) => (nextOffset ?? committedOffset) !== committedOffset,
+    )
+  }
+
+  get hasUncommitted(): boolean {
+    return this.hasAdvanced || this.hasSent || this.bufferedBytes > 0
+  }
+
+  /** The input offsets that are not committed. Null while that is unknown. */
+  get lag(): number | null {
+    const counts = this.queues.map((queue) =>
+      queue.uncommittedCount(this.#services.topics.endOffsetOf(queue)),
+    )
+    return counts.includes(null) ? null : counts.reduce<number>((sum, count) => sum + (count ?? 0), 0)
+  }
+
+  /** It changes with each commit and each step of a restore, but not when the task only starts again. */
+  get progress(): number {
+    const offsets = [
+      ...this.queues.map(({ committedOffset }) => committedOffset),
+      ...this.stores.map(({ backend }) => backend.checkpoint?.offset),
+    ]
+    return offsets.reduce<number>((sum, offset) => sum + (offset ?? 0), 0)
+  }
+
+  committedOffsetOf({ topic }: TopicPartition): number | null {
+    return this.queues.find((queue) => queue.topic === topic)?.committedOffset ?? null
   }
 
   /** Starts the restore. `committed` may include the offsets of other tasks. */
-  onCommittedOffsets(committed: readonly Required<PartitionOffset>[]): void {
+  onCommittedOffsets(committed: readonly PartitionOffset[]): void {
     const own = this.queues.flatMap((queue) => {
       const found = committed.find(
         ({ topic, partition }) => topic === queue.topic && partition === queue.partition,
@@ -99,7 +182,7 @@ export class ActiveTask {
       return found ?? []
     })
 
-    const { streamTimeMs, changelogs } = decodeCommitMetadata(own.map(({ metadata }) => metadata))
+    const { streamTimeMs, changelogs } = decodeCommitMetadata(own.map(({ metadata }) => metadata ?? ''))
     this.committedOffsets = own
     this.#committedStreamTimeMs = streamTimeMs
     for (const store of this.stores)
@@ -109,7 +192,7 @@ export class ActiveTask {
 
   /** Starts processing if the restore has finished. */
   maybeStart(): void {
-    const { config, clock, catalog, consumer, restorer, counts, globalBytesOf, onAsyncSettled } =
+    const { config, clock, catalog, consumer, restorer, counts, topics, globalBytesOf, onAsyncSettled } =
       this.#services
     if (
       this.processor !== null ||
@@ -121,12 +204,20 @@ export class ActiveTask {
     if (without(this.queues, consumer.assignment).length > 0) return
 
     for (const store of this.stores) restorer.unfollow(store)
-    for (const { topic, partition, committedOffset, source } of this.queues)
-      consumer.seek({ topic, partition, offset: committedOffset ?? source.offsetReset ?? 'earliest' })
+    for (const { topic, partition, committedOffset, source } of this.queues) {
+      const isAdded = partition >= (catalog.get(topic)?.firstPartitionCount ?? Number.POSITIVE_INFINITY)
+      const start = isAdded ? 'earliest' : (source.offsetReset ?? 'earliest')
+      consumer.seek({ topic, partition, offset: committedOffset ?? start })
+    }
+    const aheadMs = this.#committedStreamTimeMs - clock.wallMs()
+    if (aheadMs > (config.maxFutureMs ?? FUTURE_WARNING_MS)) this.#onFuture(null)
 
     const host = {
       applicationId: config.applicationId,
       onError: config.onError,
+      maxFutureMs: config.maxFutureMs,
+      onFuture: (raw: ConsumerRecord) => this.#onFuture(raw),
+      checkWrite: (topic: string, record: ProducerRecord) => topics.limits.of(topic).check(record),
       partition: this.#partition,
       counts,
       partitionCountOf: (topic: string) => catalog.get(topic)?.partitionCount ?? 0,
@@ -138,30 +229,82 @@ export class ActiveTask {
     this.processor = new TaskProcessor(this.#subTopology.nodes, host, this.#committedStreamTimeMs)
   }
 
-  /** Returns how many records it processed. */
+  /** The consumer has moved away from an invalid position. */
+  onReset(queue: InputQueue, reset: PositionReset): void {
+    const { topic, partition, cause, offset, nextOffset } = reset
+    const { applicationId } = this.#services.config
+    const advice = `To continue, stop the application and choose an offset with \`sluice group reset ${applicationId}\`.`
+    // Without a fetched record, the consumer cannot find where the logs diverge, and would repeat the whole partition.
+    if (cause === 'truncated' && !queue.hasFetched)
+      queue.failure = new TopologyError(
+        `${topic}-${partition} was truncated, and ends before the committed offset ${offset}. ${advice}`,
+      )
+    else if (cause === 'deleted' && isInternal(queue.source.name))
+      queue.failure = new TopologyError(
+        `Repartition topic ${topic}-${partition} has lost offsets ${offset} to ${nextOffset - 1}, which the results would lack. ${advice}`,
+      )
+    else this.#services.status.onInputReset(reset)
+  }
+
+  /** Returns how many records it processed. This method and the next three throw `TaskError`. */
   process(countMax: number, isLate: () => boolean): number {
     const { processor } = this
     if (processor === null) return 0
     let count = 0
-    // Reading the clock for every record would cost more than a simple topology does.
-    for (
-      ;
-      count < countMax && processor.acceptsInput && !(count % CLOCK_INTERVAL === 1 && isLate());
-      count++
-    ) {
-      const queue = nextQueue(this.queues)
-      if (queue === null) break
-      processor.process(queue.source.node, queue.shift())
+    let input: Input | null = null
+    try {
+      // Reading the clock for every record would cost more than a simple topology does.
+      for (
+        ;
+        count < countMax && processor.acceptsInput && !(count % CLOCK_INTERVAL === 1 && isLate());
+        count++
+      ) {
+        const queue = this.#nextQueue()
+        if (queue === null) break
+        input = queue.shift()
+        processor.process(queue.source.node, input)
+      }
+    } catch (error) {
+      throw new TaskError(this, error, input?.raw)
     }
     if (count > 0) this.#idle = null
     return count
   }
 
-  /** Runs wall-clock punctuations. Once the task has been idle for `idleTimeoutMs`, its stream time follows the clock. */
+  runContinuations(): boolean {
+    try {
+      return this.processor?.runContinuations() ?? false
+    } catch (error) {
+      throw new TaskError(this, error)
+    }
+  }
+
+  async takeOutputs(): Promise<Output[]> {
+    try {
+      const outputs = (await this.processor?.outbox.take()) ?? []
+      this.hasSent ||= outputs.length > 0
+      return outputs
+    } catch (error) {
+      throw new TaskError(this, error)
+    }
+  }
+
   tick(nowMs: number): void {
+    for (const { failure, topic, partition, committedOffset } of this.queues)
+      if (failure !== null)
+        throw new TaskError(this, failure, { topic, partition, offset: committedOffset ?? 0 })
+    try {
+      this.#followClock(nowMs)
+    } catch (error) {
+      throw new TaskError(this, error)
+    }
+  }
+
+  /** Runs wall-clock punctuations. Once the task has been idle for `idleTimeoutMs`, its stream time follows the clock. */
+  #followClock(nowMs: number): void {
     const { processor } = this
     const { idleTimeoutMs } = this.#services.config
-    if (processor === null || !this.hasPosition) return
+    if (processor === null || !this.hasPosition || this.#stop !== null) return
     processor.punctuateWallClock()
 
     if (idleTimeoutMs === undefined || processor.streamTimeMs < 0) return
@@ -177,7 +320,7 @@ export class ActiveTask {
   }
 
   /** `changelogEnds` has the new end of each changelog that this commit wrote to. */
-  offsetsToCommit(changelogEnds: ReadonlyMap<TaskStore, number>): PartitionOffset[] {
+  offsetsToCommit(changelogEnds: ReadonlyMap<TaskStore, number>): OffsetToCommit[] {
     const ends = this.stores.map((store) => [
       changelogKey(store.topicId),
       changelogEnds.get(store) ?? store.backend.checkpoint?.offset ?? 0,
@@ -186,13 +329,15 @@ export class ActiveTask {
       streamTimeMs: this.processor?.streamTimeMs ?? -1,
       changelogs: Object.fromEntries(ends),
     })
-    return this.queues.flatMap(({ topic, partition, nextOffset: offset }) =>
-      offset === null ? [] : [{ topic, partition, offset, metadata }],
+    return this.queues.flatMap(({ topic, topicId, partition, nextOffset: offset }) =>
+      offset === null ? [] : [{ topic, topicId, partition, offset, metadata }],
     )
   }
 
   onCommitted(changelogEnds: ReadonlyMap<TaskStore, number>): void {
     const wallMs = this.#services.clock.wallMs()
+    this.hasCommitted ||= this.hasUncommitted
+    this.hasSent = false
     this.committedOffsets = this.offsetsToCommit(changelogEnds)
     for (const queue of this.queues) queue.committedOffset = queue.nextOffset ?? queue.committedOffset
     for (const store of this.stores) {
@@ -206,5 +351,27 @@ export class ActiveTask {
     const { processor } = this
     this.processor = null
     processor?.close()
+  }
+
+  #nextQueue(): InputQueue | null {
+    const stop = this.#stop
+    const queue = stop === 'at-once' ? null : nextQueue(this.queues)
+    if (stop === null || stop === 'at-once' || queue?.topic !== stop.topic) return queue
+    return (queue.nextOffset ?? 0) < stop.offset ? queue : null
+  }
+
+  /** `raw` is null if the record came before this start. Without a store, nothing can be late. */
+  #onFuture(raw: ConsumerRecord | null): void {
+    if (this.#hasWarnedOfFuture || this.stores.length === 0) return
+    this.#hasWarnedOfFuture = true
+    const position = raw && { topic: raw.topic, partition: raw.partition, offset: raw.offset }
+    const culprit =
+      raw === null
+        ? 'An earlier record'
+        : `The record at offset ${raw.offset} of ${raw.topic}-${raw.partition}`
+    const message = `${culprit} has an event time far in the future, which is now the stream time of task ${this.id}. Windows drop the records after it as late.`
+    const { status } = this.#services
+    if (raw !== null) status.warnOnce({ kind: 'future-timestamp', message, ...position })
+    else if (!status.warnings['future-timestamp']) status.warn({ kind: 'future-timestamp', message })
   }
 }

@@ -2,23 +2,32 @@
 
 import type { ConsumerBatch, TopicPartition } from '../../client/index.ts'
 import { type Cluster, Condition, Consumer, isRetriableError, listOffsets } from '../../client/internal.ts'
+import { messageOf } from '../../common/errors.ts'
+import { blameOf } from '../../common/failures.ts'
 import type { Backend } from '../state/backend.ts'
 import { BufferedStore } from '../state/buffered-store.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 import { handleFailure } from '../tasks/failures.ts'
-import { inputDecoder } from '../tasks/input.ts'
-import { TOMBSTONE_RETENTION_MS, type TopicCatalog } from '../topics/internal-topics.ts'
+import { type Input, inputDecoder } from '../tasks/input.ts'
+import type { TopicCatalog } from '../topics/catalog.ts'
+import { TOMBSTONE_RETENTION_MS } from '../topics/internal-topics.ts'
 import type { GlobalSource } from '../topology/graph.ts'
 import type { StreamsConfig } from './options.ts'
+import type { Status } from './status.ts'
 
 const POLL_MS = { loading: 5, following: 1_000 } as const
 
 export class GlobalTable {
   readonly definition: StoreDefinition
+  readonly topic: string
   readonly backend: Backend
   /** Tasks read through it. It never holds uncommitted writes while they run. */
   readonly bytes: BufferedStore
   isLoaded = false
+  /** The batches that it has applied. */
+  progress = 0
+  /** What it waits for. Null while it is up to date. */
+  waitsFor: string | null
   readonly #source: GlobalSource
   readonly #cluster: Cluster
   readonly #config: StreamsConfig
@@ -33,6 +42,7 @@ export class GlobalTable {
     source: GlobalSource,
     catalog: TopicCatalog,
     backend: Backend,
+    status: Status,
   ) {
     const { id = '', partitionCount = 0 } = catalog.get(source.name) ?? {}
     const { checkpoint } = backend
@@ -41,6 +51,8 @@ export class GlobalTable {
     if (checkpoint !== null && (checkpoint.topicId !== id || isOld)) backend.clear()
 
     this.definition = source.store
+    this.waitsFor = `it loads the global table of topic ${source.name}`
+    this.topic = source.name
     this.backend = backend
     this.bytes = new BufferedStore(backend, config.cacheBytes / 4)
     this.#source = source
@@ -56,6 +68,7 @@ export class GlobalTable {
     this.#consumer = new Consumer(cluster, {
       maxPollRecords: 2_000,
       retryTimeoutMs: Number.POSITIVE_INFINITY,
+      onReset: (reset) => status.onInputReset(reset),
     })
     this.#consumer.assign(
       this.#partitions.map((partition) => {
@@ -73,6 +86,7 @@ export class GlobalTable {
     const isBehind = (): boolean => ends.some((end) => (this.#consumer.position(end) ?? 0) < end.offset)
     while (!this.#lifetime.isClosed && isBehind()) await this.#step(POLL_MS.loading)
     this.isLoaded = true
+    this.waitsFor = null
   }
 
   /** Resolves after `close`. */
@@ -94,9 +108,27 @@ export class GlobalTable {
     for (const batch of batches) await this.#apply(batch)
   }
 
+  /** Repeats the batch for as long as one of its failures is transient. */
+  async #decode(records: ConsumerBatch['records']): Promise<Input[]> {
+    const { name } = this.#source
+    const before = this.waitsFor
+    this.waitsFor = `its global table waits for a deserializer of topic ${name}`
+    for (;;) {
+      const inputs = await Promise.all(records.map(inputDecoder(this.#source, name)))
+      const errors = inputs.flatMap((input) => (input.record === null ? [input.error] : []))
+      const error = errors.find((one) => blameOf(one) === 'transient')
+      if (error === undefined || this.#lifetime.isClosed) {
+        this.waitsFor = before
+        return inputs
+      }
+      this.waitsFor = `its global table cannot decode topic ${name}: ${messageOf(error)}`
+      await this.#lifetime.sleep(POLL_MS.following)
+    }
+  }
+
   /** Every instance reads these records, so one that fails is only skipped, and not sent to a dead letter topic. */
   async #apply({ records, partition, nextOffset }: ConsumerBatch): Promise<void> {
-    const inputs = await Promise.all(records.map(inputDecoder(this.#source, this.#source.name)))
+    const inputs = await this.#decode(records)
     if (this.#lifetime.isClosed) return
 
     const { store: definition } = this.#source
@@ -108,6 +140,7 @@ export class GlobalTable {
     }
 
     this.bytes.mark(`offset-${partition}`).value = nextOffset
+    this.progress++
     this.bytes.pendingWrites()
     this.bytes.commit({ topicId: this.#topicId, offset: 0, wallMs: this.#cluster.world.clock.wallMs() })
   }

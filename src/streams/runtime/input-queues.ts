@@ -6,10 +6,23 @@ import type { Source } from '../topology/graph.ts'
 /** A partition is paused while this many of its records wait. */
 const QUEUE_LENGTH_MAX = 2_000
 
+/** A batch whose deserializer is asynchronous, or that waits behind one. */
+interface Decoding {
+  readonly firstOffset: number
+  readonly count: number
+  inputs: readonly Input[] | null
+}
+
 export class InputQueue implements TopicPartition {
   readonly topic: string
   readonly partition: number
   readonly source: Source
+  /** Undefined if the broker has no topic ids. */
+  readonly topicId: string | undefined
+  /** Whether the consumer has delivered a record. */
+  hasFetched = false
+  /** The position is not where the task left off. The queue takes nothing more, and the task fails. */
+  failure: Error | null = null
   /** Null if the group has no offset. */
   committedOffset: number | null = null
   /** The records that the broker has beyond the queue. Null while that is unknown. */
@@ -17,9 +30,12 @@ export class InputQueue implements TopicPartition {
   readonly #decode: ReturnType<typeof inputDecoder>
   #inputs: Input[] = []
   #index = 0
+  readonly #decoding: Decoding[] = []
+  #firstOffset: number | null = null
   #position: number | null = null
 
-  constructor(source: Source, topic: string, partition: number) {
+  constructor(source: Source, topic: string, partition: number, topicId: string | undefined) {
+    this.topicId = topicId
     this.topic = topic
     this.partition = partition
     this.source = source
@@ -27,7 +43,11 @@ export class InputQueue implements TopicPartition {
   }
 
   get length(): number {
-    return this.#inputs.length - this.#index
+    return this.#decoding.reduce((sum, { count }) => sum + count, this.#inputs.length - this.#index)
+  }
+
+  get isDecoding(): boolean {
+    return this.#decoding.length > 0
   }
 
   get isFull(): boolean {
@@ -40,26 +60,48 @@ export class InputQueue implements TopicPartition {
 
   /** The offset to commit. Null until the consumer has a position. */
   get nextOffset(): number | null {
-    return this.head?.raw.offset ?? this.#position
+    return this.head?.raw.offset ?? this.#decoding[0]?.firstOffset ?? this.#position
   }
 
-  async add({ records }: ConsumerBatch): Promise<void> {
+  /** The offsets from the committed one to the end. `listedEnd` may be later than the last fetch. Null while that is unknown. */
+  uncommittedCount(listedEnd = -1): number | null {
+    const start = this.committedOffset ?? this.#firstOffset
+    const end = Math.max(listedEnd, this.lag === null ? -1 : (this.#position ?? 0) + this.lag)
+    return start === null || end < 0 ? null : Math.max(0, end - start)
+  }
+
+  /** It does not wait for a deserializer, so that a silent registry holds up no other task. */
+  add({ records, topicId = this.topicId }: ConsumerBatch): void {
+    // The records of a topic that was created again wait until the instance has checked it.
+    if (this.failure !== null || topicId !== this.topicId) return
+    this.hasFetched = true
     const inputs = records.map(this.#decode)
-    const decoded = inputs.some((input) => input instanceof Promise)
-      ? await Promise.all(inputs)
-      : (inputs as Input[])
-    this.#inputs = this.#inputs.slice(this.#index).concat(decoded)
-    this.#index = 0
+    const batch: Decoding = { firstOffset: records[0]?.offset ?? 0, count: records.length, inputs: null }
+    this.#decoding.push(batch)
+    if (inputs.some((input) => input instanceof Promise))
+      void Promise.all(inputs).then((decoded) => this.#onDecoded(batch, decoded))
+    else this.#onDecoded(batch, inputs as Input[])
   }
 
   /** Call only when every record that the consumer has delivered is in the queue or processed. */
   onProgress({ position, lag }: PartitionProgress): void {
+    if (this.failure !== null) return
     this.#position = position
     this.lag = lag
+    this.#firstOffset ??= this.nextOffset
   }
 
   shift(): Input {
     return this.#inputs[this.#index++] as Input
+  }
+
+  #onDecoded(batch: Decoding, inputs: readonly Input[]): void {
+    batch.inputs = inputs
+    for (let [first] = this.#decoding; first?.inputs; [first] = this.#decoding) {
+      this.#inputs = this.#inputs.slice(this.#index).concat(first.inputs)
+      this.#index = 0
+      this.#decoding.shift()
+    }
   }
 }
 
@@ -69,7 +111,7 @@ export function nextQueue(queues: readonly InputQueue[]): InputQueue | null {
   let lowestMs = Number.POSITIVE_INFINITY
   for (const queue of queues) {
     const { head } = queue
-    if (head === undefined && queue.lag !== 0) return null
+    if (head === undefined && (queue.lag !== 0 || queue.isDecoding)) return null
     const timestampMs = head === undefined ? Number.POSITIVE_INFINITY : (head.record?.timestampMs ?? -1)
     if (timestampMs >= lowestMs) continue
     chosen = queue

@@ -9,16 +9,20 @@ import type { BufferedStore } from '../state/buffered-store.ts'
 import type { StateDirectory } from '../state/state-directory.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 import type { RecordCounts } from '../tasks/task-processor.ts'
-import { changelogOf, type TopicCatalog } from '../topics/internal-topics.ts'
+import type { TopicCatalog } from '../topics/catalog.ts'
+import { changelogOf } from '../topics/internal-topics.ts'
+import { TopicWatch } from '../topics/topic-watch.ts'
 import { topicOf } from '../topology/graph.ts'
 import type { Topology } from '../topology/topology.ts'
 import type { TaskServices } from './active-task.ts'
 import { type Assignment, streamsAssignor } from './assignor.ts'
+import type { StreamsState } from './events.ts'
 import { GlobalTable } from './global-tables.ts'
 import { LocalState } from './local-state.ts'
-import type { StreamsConfig, StreamsState } from './options.ts'
-import { ProcessingLoop } from './processing-loop.ts'
+import type { StreamsConfig } from './options.ts'
+import { type LoopTotals, ProcessingLoop } from './processing-loop.ts'
 import { Restorer } from './restorer.ts'
+import type { Status, UnitReport } from './status.ts'
 import { taskIdOf } from './task-id.ts'
 import { TaskManager } from './task-manager.ts'
 
@@ -30,13 +34,15 @@ export interface InstanceParts {
   readonly directory: StateDirectory | null
   readonly transport: QueryTransport | null
   readonly counts: RecordCounts
+  readonly totals: LoopTotals
+  readonly status: Status
   onState(state: StreamsState): void
 }
 
 export interface TaskMetrics {
   readonly id: string
   readonly role: 'running' | 'restoring' | 'standby'
-  /** The input records that wait, or for the other roles the changelog's. Null if that is unknown. */
+  /** The input offsets that are not committed, or for the other roles the changelog's. Null if that is unknown. */
   readonly lag: number | null
   /** A window is open until this passes its end and its grace. */
   readonly streamTimeMs: number | null
@@ -46,7 +52,10 @@ const HEARTBEAT_INTERVAL_MS_MAX = 1_000
 const FETCH_WAIT_MS = 100
 
 export class Instance {
+  /** It has stopped because its topics have changed, and another instance is to take over. */
+  isOutdated = false
   readonly loop: ProcessingLoop
+  readonly #topics: TopicWatch
   readonly #parts: InstanceParts
   readonly #consumer: Consumer
   readonly #restorer: Restorer
@@ -56,19 +65,30 @@ export class Instance {
   #failure: { readonly error: unknown } | null = null
 
   constructor(parts: InstanceParts) {
-    const { cluster, topology, config, catalog, directory, counts, onState } = parts
+    const { cluster, topology, config, catalog, directory, counts, totals, status, onState } = parts
     this.#parts = parts
     this.#consumer = this.#createConsumer()
-    this.#restorer = new Restorer(cluster, config.onEvent)
+    this.#restorer = new Restorer(cluster, config.onEvent, config.discardState)
+    this.#topics = new TopicWatch({
+      ...parts,
+      assigned: () => this.#consumer.assignment,
+      onChanged: () => {
+        this.isOutdated = true
+        this.loop.stop()
+      },
+    })
     this.#state = new LocalState(topology, config, catalog, directory)
     this.#globals = topology.graph.globals.map(
-      (source) => new GlobalTable(cluster, config, source, catalog, this.#state.backendOf(source.store, 0)),
+      (source) =>
+        new GlobalTable(cluster, config, source, catalog, this.#state.backendOf(source.store, 0), status),
     )
 
     const services: TaskServices = {
       config,
       catalog,
       counts,
+      status,
+      topics: this.#topics,
       clock: cluster.world.clock,
       consumer: this.#consumer,
       restorer: this.#restorer,
@@ -85,9 +105,33 @@ export class Instance {
       tasks: this.#tasks,
       state: this.#state,
       instanceId,
+      totals,
       onState,
       onFatal,
     })
+  }
+
+  get lag(): number {
+    return this.#tasks.lag
+  }
+
+  /** Where the instances with active tasks answer queries. */
+  get endpoints(): string[] {
+    return Object.values(this.#tasks.assignment.endpoints)
+  }
+
+  /** The instance as a whole comes first. */
+  reports(state: StreamsState): UnitReport[] {
+    const { failure } = this.#topics
+    const [waitsFor = null] = [
+      ...(failure === null ? [] : [`it cannot check its topics: ${failure}`]),
+      ...this.#globals.flatMap(
+        (table) => table.waitsFor ?? this.#topics.obstacleOf({ topic: table.topic, partition: 0 }) ?? [],
+      ),
+      ...(state === 'rebalancing' ? ['it waits for its group to rebalance'] : []),
+    ]
+    const progress = this.#globals.reduce((sum, table) => sum + table.progress, 0)
+    return [{ task: null, progress, waitsFor }, ...this.#tasks.reports(this.loop.waitsFor)]
   }
 
   get taskMetrics(): TaskMetrics[] {
@@ -98,11 +142,8 @@ export class Instance {
       lag: tasks.restoreLagOf(id),
       streamTimeMs: null,
     })
-    const active = tasks.active.map(({ id, processor, queues }): TaskMetrics => {
+    const active = tasks.active.map(({ id, processor, lag }): TaskMetrics => {
       if (processor === null) return restoring(id, 'restoring')
-      const lag = queues.some((queue) => queue.lag === null)
-        ? null
-        : queues.reduce((sum, queue) => sum + queue.length + (queue.lag ?? 0), 0)
       return {
         id,
         role: 'running',
@@ -118,12 +159,12 @@ export class Instance {
     const fail = (error: unknown): void => this.#fail(error)
     const stop = (): void => this.loop.stop()
 
-    const loaded = Promise.all(this.#globals.map((table) => table.load()))
+    const loaded = Promise.all([this.#topics.start(), ...this.#globals.map((table) => table.load())])
     try {
       await abortable(loaded, signal)
       signal.addEventListener('abort', stop)
       if (signal.aborted) stop()
-      for (const part of [this.#restorer, ...this.#globals]) part.run().catch(fail)
+      for (const part of [this.#topics, this.#restorer, ...this.#globals]) part.run().catch(fail)
       await this.loop.run()
     } catch (error) {
       if (error !== signal.reason) fail(error)
@@ -131,8 +172,11 @@ export class Instance {
 
     await this.loop.close().catch(fail)
     await Promise.all(
-      [this.#consumer, this.#restorer, ...this.#globals].map((part) => part.close().catch(fail)),
+      [this.#topics, this.#consumer, this.#restorer, ...this.#globals].map((part) =>
+        part.close().catch(fail),
+      ),
     )
+    signal.removeEventListener('abort', stop)
     this.#state.close()
     if (this.#failure !== null) throw this.#failure.error
   }
@@ -217,6 +261,10 @@ export class Instance {
       retryTimeoutMs: Number.POSITIVE_INFINITY,
       onAssigned: () => (received === null ? undefined : this.loop.onAssigned(...received)),
       onRevoked: () => this.loop.onRevoked(true),
+      onReset: (reset) => {
+        if (reset.cause === 'recreated') this.#topics.checkSoon()
+        else this.#tasks.onReset(reset)
+      },
       onLost: () => this.loop.onRevoked(false),
     })
   }

@@ -1,10 +1,11 @@
 /** The partitions of stores that this instance has: open for its tasks, or left on disk by earlier ones. */
 import type { TopicPartition } from '../../client/index.ts'
-import { TopologyError } from '../errors.ts'
+import { RESET_ADVICE, TopologyError } from '../errors.ts'
 import { type Backend, MemoryBackend } from '../state/backend.ts'
 import type { StateDirectory, StorePartitionId } from '../state/state-directory.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
-import { changelogOf, type TopicCatalog } from '../topics/internal-topics.ts'
+import type { TopicCatalog } from '../topics/catalog.ts'
+import { changelogOf } from '../topics/internal-topics.ts'
 import type { Topology } from '../topology/topology.ts'
 import type { StreamsConfig } from './options.ts'
 import { parseTaskId, taskIdOf } from './task-id.ts'
@@ -66,7 +67,7 @@ export class LocalState {
         const { id: topicId = '', partitionCount = 0 } = this.#catalog.get(topic) ?? {}
         if (partition >= partitionCount)
           throw new TopologyError(
-            `An input of store ${definition.name} now has more than ${partitionCount} partitions. State cannot be repartitioned: start over with \`sluice streams reset\`.`,
+            `An input of store ${definition.name} now has more than ${partitionCount} partitions. State cannot be repartitioned: ${RESET_ADVICE}.`,
           )
         return { definition, topic, topicId, partition, backend: this.backendOf(definition, partition) }
       })
@@ -79,12 +80,12 @@ export class LocalState {
     this.#open.delete(taskId)
   }
 
-  /** Deletes the files that no task has used for a while. */
-  cleanUp(nowMs: number): void {
+  /** Deletes the files that no task has used for a while, unless they may be the last copy of their store. */
+  cleanUp(nowMs: number, incompleteStores: ReadonlySet<string> = new Set()): void {
     const unusedSinceMs = new Map<string, number>()
     for (const id of this.#directory?.list() ?? []) {
       const isGlobal = this.#topology.graph.globals.some(({ store }) => store.name === id.store)
-      if (isGlobal || this.#open.has(this.#taskOf(id) ?? '')) continue
+      if (isGlobal || incompleteStores.has(id.store) || this.#open.has(this.#taskOf(id) ?? '')) continue
       const key = `${id.store}/${id.partition}`
       const sinceMs = this.#unusedSinceMs.get(key) ?? nowMs
       if (nowMs - sinceMs >= CLEANUP_DELAY_MS) this.#directory?.remove(id)

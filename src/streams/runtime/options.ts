@@ -1,4 +1,4 @@
-/** The options of an application, its events, and their defaults. */
+/** The options of an application, and their defaults. */
 
 import type { ClientOptions, ProducerOptions } from '../../client/index.ts'
 import { type Cluster, checkOptions, invalidOption, requireOptions } from '../../client/internal.ts'
@@ -8,29 +8,7 @@ import type { QueryTransport, RawQuery, RawRow } from '../queries/raw-query.ts'
 import type { StateDirectory } from '../state/state-directory.ts'
 import { checkedName, type Storage } from '../state/store-definition.ts'
 import type { FailurePolicy } from '../tasks/failures.ts'
-
-export type StreamsState = 'created' | 'rebalancing' | 'restoring' | 'running' | 'stopped'
-
-export type StreamsEvent =
-  | { readonly type: 'state'; readonly state: StreamsState }
-  | { readonly type: 'assigned'; readonly active: readonly string[]; readonly standby: readonly string[] }
-  /** About once a second while a store restores, and when it has finished. */
-  | {
-      readonly type: 'restore'
-      readonly store: string
-      readonly partition: number
-      readonly offset: number
-      readonly endOffset: number
-    }
-  /** Local state was unusable, and is rebuilt from the changelog. */
-  | {
-      readonly type: 'state-discarded'
-      readonly store: string
-      readonly partition: number
-      readonly reason: string
-    }
-  /** Uncommitted work was dropped, and is repeated. */
-  | { readonly type: 'retry'; readonly error: Error }
+import type { StreamsEvent } from './events.ts'
 
 export interface QueryEndpoint {
   /** Shared by all instances. At least 16 characters. */
@@ -50,6 +28,10 @@ export interface StreamsOptions {
   readonly processingGuarantee?: 'exactly-once' | 'at-least-once' | undefined
   readonly commitIntervalMs?: number | undefined
   readonly onError?: FailurePolicy | undefined
+  /** For a task's failure that `onError` does not decide, because no record is at fault. Default: `halt` if `onError` is, else `fail`. */
+  readonly onTaskError?: 'fail' | 'halt' | undefined
+  /** A record whose event time is further ahead of the clock goes to `onError`. */
+  readonly maxFutureMs?: number | undefined
   readonly storage?: Storage | undefined
   readonly stateDir?: string | undefined
   readonly cacheBytes?: number | undefined
@@ -59,7 +41,7 @@ export interface StreamsOptions {
   readonly replicationFactor?: number | undefined
   /** For the internal topics that it creates. */
   readonly topicConfigs?: Readonly<Record<string, string | number | boolean>> | undefined
-  /** Stores and repartition topics whose data may be dropped, because the topology no longer has them in the same form. */
+  /** Stores and repartition topics whose data may be dropped, because the topology no longer has them in the same form, or their topic has lost it. */
   readonly discardState?: readonly string[] | undefined
   readonly producer?:
     | Pick<ProducerOptions, 'compression' | 'compressionLevel' | 'batchBytes' | 'transactionTimeoutMs'>
@@ -67,6 +49,8 @@ export interface StreamsOptions {
   /** Lets instances answer each other's queries. */
   readonly queries?: QueryEndpoint | undefined
   readonly onEvent?: ((event: StreamsEvent) => void) | undefined
+  /** @internal For a service that has lowered `replicationFactor` to the brokers that were running. */
+  readonly wantedReplicas?: number | undefined
   /** @internal Replaces the disk, in a simulation. */
   readonly stateDirectory?: StateDirectory | undefined
   /** @internal Replaces `queries`, for a service that has a listener already. */
@@ -83,10 +67,12 @@ const RULES: OptionRules<StreamsOptions> = {
   client: rule.object,
   processingGuarantee: rule.oneOf('exactly-once', 'at-least-once'),
   commitIntervalMs: rule.integer(0),
-  onError: rule.anyOf(rule.oneOf('fail', 'skip'), rule.function, {
+  onError: rule.anyOf(rule.oneOf('fail', 'halt', 'skip'), rule.function, {
     expected: '{ deadLetter: topic }',
     accepts: (value) => rule.text.accepts((value as { deadLetter?: unknown } | null)?.deadLetter),
   }),
+  onTaskError: rule.oneOf('fail', 'halt'),
+  maxFutureMs: rule.integer(0, Number.MAX_SAFE_INTEGER),
   storage: rule.oneOf('rocksdb', 'memory'),
   stateDir: rule.text,
   cacheBytes: rule.integer(0, Number.MAX_SAFE_INTEGER),
@@ -99,6 +85,7 @@ const RULES: OptionRules<StreamsOptions> = {
   producer: rule.object,
   queries: rule.object,
   onEvent: rule.function,
+  wantedReplicas: rule.integer(1),
   stateDirectory: rule.object,
   queryTransport: rule.function,
 }
@@ -140,12 +127,14 @@ export function streamsConfig(options: StreamsOptions) {
     isExactlyOnce,
     commitIntervalMs,
     transactionTimeoutMs,
+    onTaskError: options.onTaskError ?? (options.onError === 'halt' ? 'halt' : 'fail'),
     storage: options.storage ?? 'rocksdb',
     stateDir: options.stateDir ?? '.sluice-streams',
     cacheBytes: options.cacheBytes ?? 32 * 1024 * 1024,
     standbyReplicas: options.standbyReplicas ?? 0,
     sessionTimeoutMs: options.sessionTimeoutMs ?? 10_000,
     discardState: options.discardState ?? [],
+    hasEventHandler: options.onEvent !== undefined,
     onEvent: options.onEvent ?? ((): void => {}),
   }
 }

@@ -2,7 +2,8 @@
  * An instance's main loop: poll, process for a short slice, send, and commit when it is due.
  *
  * It has one way to recover, whatever failed: drop everything that is not committed, and start the active tasks again. That
- * also settles a commit whose outcome is unknown, because a task starts from the group's offsets and its changelogs.
+ * also settles a commit whose outcome is unknown, because a task starts from the group's offsets and its changelogs. A task that
+ * fails alone recovers in the same way, and spares the others if it can.
  */
 
 import type { ConsumerBatch, GroupMetadata } from '../../client/index.ts'
@@ -12,14 +13,20 @@ import { messageOf, reportedElsewhere, toError } from '../../common/errors.ts'
 import { closeQuietly } from '../../common/resources.ts'
 import { StateError } from '../errors.ts'
 import { isInternal } from '../topology/graph.ts'
-import type { TaskServices } from './active-task.ts'
+import { TaskError, type TaskServices } from './active-task.ts'
 import type { Assignment } from './assignor.ts'
 import { commitTasks, sendOutputs } from './commit.ts'
+import type { StreamsState } from './events.ts'
 import type { LocalState } from './local-state.ts'
-import type { StreamsState } from './options.ts'
 import { RETRY_BACKOFF } from './options.ts'
 import { isRecoverable, RecordWriter } from './record-writer.ts'
 import type { TaskManager } from './task-manager.ts'
+
+export interface LoopTotals {
+  commits: number
+  retries: number
+  rebalances: number
+}
 
 export interface LoopParts {
   readonly cluster: Cluster
@@ -27,6 +34,7 @@ export interface LoopParts {
   readonly tasks: TaskManager
   readonly state: LocalState
   readonly instanceId: string
+  readonly totals: LoopTotals
   onState(state: StreamsState): void
   onFatal(error: unknown): void
 }
@@ -43,7 +51,6 @@ const STOP_TIMEOUT_MS = 10_000
 const REBUILD_INTERVAL_MS_MIN = 60_000
 
 export class ProcessingLoop {
-  readonly totals = { commits: 0, retries: 0, rebalances: 0 }
   readonly #parts: LoopParts
   readonly #changed: Condition
   #writer: RecordWriter
@@ -53,6 +60,9 @@ export class ProcessingLoop {
   #isStopping = false
   #hasRequestedRebalance = false
   #failures = 0
+  /** Why uncommitted work was dropped since the last commit. */
+  #lastError: unknown = null
+  #waitsFor: string | null = null
   #commitDueMs = 0
   #housekeepingDueMs = 0
   #rebuiltMs = Number.NEGATIVE_INFINITY
@@ -60,7 +70,14 @@ export class ProcessingLoop {
   constructor(parts: LoopParts) {
     this.#parts = parts
     this.#changed = new Condition(parts.services.clock)
-    this.#writer = new RecordWriter(parts.cluster, parts.services.config, parts.instanceId)
+    this.#writer = this.#createWriter()
+  }
+
+  /** What holds up every task. */
+  get waitsFor(): string | null {
+    const error = this.#writer.retryError ?? this.#lastError
+    if (error === null) return this.#waitsFor
+    return `${this.#waitsFor ?? 'its work is repeated'}, after the error: ${messageOf(error)}`
   }
 
   /** Resolves after `stop`, once it has committed. */
@@ -103,7 +120,7 @@ export class ProcessingLoop {
       if (this.#isStopping) return
       // The consumer calls neither `onRevoked` nor `onLost` if it owned no partitions.
       tasks.closeActive()
-      this.totals.rebalances++
+      this.#parts.totals.rebalances++
       this.#member = member
       this.#hasRequestedRebalance = false
 
@@ -143,10 +160,12 @@ export class ProcessingLoop {
     const { active } = this.#parts.tasks
     if (active.some((task) => task.canProcess || task.processor?.acceptsInput === false)) return 0
 
-    // Neither a restore nor an asynchronous call ends a poll when it finishes.
+    // Neither a restore nor a deserializer or an asynchronous call ends a poll when it finishes.
     const isWaiting = active.some(
-      ({ processor, queues }) =>
-        processor === null || processor.hasAsyncWork || queues.some(({ lag }) => lag === null),
+      ({ processor, queues, fetches }) =>
+        processor === null ||
+        processor.hasAsyncWork ||
+        (fetches && queues.some(({ lag, isDecoding }) => lag === null || isDecoding)),
     )
     return Math.min(
       isWaiting ? POLL_MS.waiting : POLL_MS.idle,
@@ -157,7 +176,7 @@ export class ProcessingLoop {
   async #step(batches: readonly ConsumerBatch[]): Promise<void> {
     const { tasks, services } = this.#parts
     const { clock, consumer } = services
-    await tasks.onPolled(batches)
+    tasks.onPolled(batches)
     const { running } = tasks
     if (this.#member !== null)
       this.#parts.onState(running.length < tasks.active.length ? 'restoring' : 'running')
@@ -165,10 +184,11 @@ export class ProcessingLoop {
     await this.#processSlice()
     const nowMs = clock.monotonicMs()
     for (const task of running) task.tick(nowMs)
-    await sendOutputs(this.#writer, running)
+    await this.#waitFor('the brokers, or for a serializer', sendOutputs(this.#writer, running))
 
     if (nowMs >= this.#commitDueMs || this.#isBufferFull()) await this.#commit()
     if (nowMs >= this.#housekeepingDueMs) this.#doHousekeeping(nowMs)
+    for (const task of running) if (tasks.halts.review(task, nowMs)) tasks.restart(task)
 
     if (this.#hasRequestedRebalance || !tasks.isWarmedUp) return
     this.#hasRequestedRebalance = true
@@ -184,8 +204,7 @@ export class ProcessingLoop {
       // Each task gets a turn, however slow its records are. A turn ends early once the slice is over.
       for (const task of running)
         count +=
-          Number(task.processor?.runContinuations()) +
-          task.process(RECORDS_PER_TURN, () => clock.monotonicMs() >= endMs)
+          Number(task.runContinuations()) + task.process(RECORDS_PER_TURN, () => clock.monotonicMs() >= endMs)
       total += count
 
       const leftMs = endMs - clock.monotonicMs()
@@ -204,25 +223,33 @@ export class ProcessingLoop {
     const { consumer, config, clock } = this.#parts.services
     const tasks = this.#parts.tasks.running.filter(({ hasPosition }) => hasPosition)
     for (;;) {
-      for (const { processor } of tasks) processor?.runContinuations()
+      for (const task of tasks) task.runContinuations()
       if (this.#changed.isClosed || member === null) return
       if (!tasks.some(({ processor }) => processor?.hasAsyncWork)) break
-      await this.#changed.wait()
+      await this.#waitFor("another task's asynchronous call", this.#changed.wait())
     }
 
     const context = { writer: this.#writer, consumer, member, isExactlyOnce: config.isExactlyOnce }
-    if (await this.#changed.race(commitTasks(context, tasks))) {
-      this.totals.commits++
+    if (await this.#waitFor('the brokers to commit', this.#changed.race(commitTasks(context, tasks)))) {
+      this.#parts.totals.commits++
+      this.#lastError = null
       this.#failures = 0
     }
     this.#commitDueMs = clock.monotonicMs() + config.commitIntervalMs
   }
 
+  #waitFor<Result>(what: string, work: Promise<Result>): Promise<Result> {
+    this.#waitsFor = `it waits for ${what}`
+    return work.finally(() => {
+      this.#waitsFor = null
+    })
+  }
+
   /** Deletes the consumed records of repartition topics. */
   #doHousekeeping(nowMs: number): void {
-    const { cluster, tasks, state } = this.#parts
+    const { cluster, tasks, state, services } = this.#parts
     this.#housekeepingDueMs = nowMs + HOUSEKEEPING_INTERVAL_MS
-    state.cleanUp(nowMs)
+    state.cleanUp(nowMs, services.topics.incompleteStores)
 
     const consumed = tasks.running
       .flatMap(({ queues }) => queues)
@@ -239,19 +266,33 @@ export class ProcessingLoop {
     this.#parts.tasks.startActive(this.#changed).catch((error: unknown) => this.#parts.onFatal(error))
   }
 
-  #dropUncommitted(): void {
-    const { cluster, services, instanceId, tasks } = this.#parts
-    tasks.closeActive()
-    void this.#writer.close()
-    this.#writer = new RecordWriter(cluster, services.config, instanceId)
+  #createWriter(): RecordWriter {
+    const { cluster, services, instanceId } = this.#parts
+    return new RecordWriter(cluster, services.config, instanceId, services.topics.limits)
   }
 
-  async #recover(error: unknown): Promise<void> {
+  #dropUncommitted(): void {
+    this.#parts.tasks.closeActive()
+    void this.#writer.close()
+    this.#writer = this.#createWriter()
+  }
+
+  async #recover(thrown: unknown): Promise<void> {
     const { tasks, services } = this.#parts
     if (this.#changed.isClosed) return
     const nowMs = services.clock.monotonicMs()
+    const error = thrown instanceof TaskError ? thrown.cause : thrown
     const isCorrupt = error instanceof StateError && nowMs - this.#rebuiltMs >= REBUILD_INTERVAL_MS_MIN
-    if (!isCorrupt && !isRecoverable(error)) {
+    if (thrown instanceof TaskError && !(error instanceof StateError) && tasks.halts.add(thrown, nowMs)) {
+      services.status.check()
+      // A transaction cannot drop the outputs of one task only.
+      const canSpareOthers = this.#member !== null && !(services.config.isExactlyOnce && thrown.task.hasSent)
+      return canSpareOthers ? tasks.restart(thrown.task) : await this.#repeatUncommitted(error, 0)
+    }
+    if (!(thrown instanceof TaskError) && this.#writer.hasNewRefusal)
+      return await this.#repeatUncommitted(error, 0)
+
+    if (!isCorrupt && (thrown instanceof TaskError || !isRecoverable(error))) {
       // Nothing may commit the half-processed record.
       tasks.closeActive()
       this.#member = null
@@ -259,19 +300,23 @@ export class ProcessingLoop {
       return
     }
 
-    this.totals.retries++
+    if (isCorrupt) this.#rebuiltMs = nowMs
+    await this.#repeatUncommitted(error, backoffMs(RETRY_BACKOFF, this.#failures++))
+  }
+
+  async #repeatUncommitted(error: unknown, delayMs: number): Promise<void> {
+    const { tasks, services, totals } = this.#parts
+    totals.retries++
+    this.#lastError = error
     services.config.onEvent({ type: 'retry', error: toError(error) })
     const stores = tasks.running.flatMap((task) => task.stores)
     this.#dropUncommitted()
-    if (isCorrupt) {
-      this.#rebuiltMs = nowMs
-      for (const store of stores)
-        if (store.backend.hasFailed) services.restorer.discard(store, messageOf(error))
-    }
+    for (const store of error instanceof StateError ? stores : [])
+      if (store.backend.hasFailed) services.restorer.discard(store, messageOf(error))
 
     if (this.#member === null || this.#isStopping) return
     services.consumer.pause()
-    await this.#changed.sleep(backoffMs(RETRY_BACKOFF, this.#failures++))
+    await this.#changed.sleep(delayMs)
     this.#startTasks()
   }
 }

@@ -10,8 +10,10 @@ import {
   type RecordMetadata,
   type Transaction,
 } from '../../client/index.ts'
-import { type Cluster, isTransient, Producer } from '../../client/internal.ts'
+import { type Cluster, isTransient, Producer, refusalsIn } from '../../client/internal.ts'
 import { reportedElsewhere } from '../../common/errors.ts'
+import { blameOf } from '../../common/failures.ts'
+import type { WriteLimits } from '../topics/write-limits.ts'
 import type { StreamsConfig } from './options.ts'
 
 /** Arrays of this size keep the producer's buffer bounded. */
@@ -26,6 +28,8 @@ const TRANSACTION_CODES: readonly string[] = [
   'PRODUCER_FENCED',
   'OUT_OF_ORDER_SEQUENCE_NUMBER',
   'UNKNOWN_PRODUCER_ID',
+  // An input was created again, which the instance is about to notice.
+  'UNKNOWN_TOPIC_ID',
 ]
 
 /** Whether repeating the uncommitted work can succeed. */
@@ -40,8 +44,11 @@ export class RecordWriter {
   readonly #isExactlyOnce: boolean
   #transaction: Transaction | null = null
   #sends: Promise<unknown>[] = []
+  readonly #limits: WriteLimits
+  /** The broker has refused a record, which `limits` now knows. Repeating the work then fails that record's input. */
+  hasNewRefusal = false
 
-  constructor(cluster: Cluster, config: StreamsConfig, instanceId: string) {
+  constructor(cluster: Cluster, config: StreamsConfig, instanceId: string, limits: WriteLimits) {
     const { applicationId, isExactlyOnce, transactionTimeoutMs } = config
     const { transactionTimeoutMs: _, ...options } = config.producer ?? {}
     const transactional = isExactlyOnce && {
@@ -50,6 +57,7 @@ export class RecordWriter {
     }
     this.#producer = new Producer(cluster, { ...options, ...transactional })
     this.#isExactlyOnce = isExactlyOnce
+    this.#limits = limits
     // At once, because readers wait for the predecessor's transaction. A failure shows again with the first send.
     if (isExactlyOnce) void reportedElsewhere(this.#producer.initTransactions())
   }
@@ -58,21 +66,27 @@ export class RecordWriter {
     return this.#transaction !== null || this.#sends.length > 0
   }
 
-  /** Resolves when the records are buffered. `onSent` receives the last one's offset. */
+  /** Why a send has been retried since the last commit. */
+  get retryError(): Error | null {
+    return this.#producer.lastRetryError
+  }
+
+  /** Resolves when the records are buffered. `onSent` receives their offsets, in parts. */
   async send(
     topic: string,
     records: readonly ProducerRecord[],
-    onSent?: (offset: number) => void,
+    onSent?: (sent: readonly RecordMetadata[]) => void,
   ): Promise<void> {
     const target = (await this.#begin()) ?? this.#producer
     for (let start = 0; start < records.length; start += CHUNK_LENGTH) {
       if (!this.#producer.hasRoom) await this.#producer.ready()
-      const isLast = start + CHUNK_LENGTH >= records.length
-      const sent = target
-        .send(topic, records.slice(start, start + CHUNK_LENGTH))
-        .then((results: readonly RecordMetadata[]) => {
-          if (isLast) onSent?.(results.at(-1)?.offset ?? -1)
-        })
+      const chunk = records.slice(start, start + CHUNK_LENGTH)
+      const sent = target.send(topic, chunk).then(onSent, (error: unknown) => {
+        for (const refusal of refusalsIn(error))
+          if (this.#limits.of(topic).remember(chunk[refusal.index] as ProducerRecord, refusal.error))
+            this.hasNewRefusal = true
+        throw error
+      })
       // `flush` rejects with a failure.
       void reportedElsewhere(sent)
       this.#sends.push(sent)
@@ -81,7 +95,13 @@ export class RecordWriter {
 
   /** Rejects if a send has failed. */
   async flush(): Promise<void> {
-    await Promise.all(this.#sends.splice(0))
+    const sends = this.#sends.splice(0)
+    await Promise.all(sends).catch(async (error: unknown) => {
+      // Only the send that holds a refused record names it, and others may fail first.
+      if (blameOf(error) === 'record') await Promise.allSettled(sends)
+      throw error
+    })
+    this.#producer.lastRetryError = null
   }
 
   /** `member` is the identity under which the tasks were assigned, so that the coordinator fences a former owner (KIP-447). */

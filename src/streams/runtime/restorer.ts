@@ -6,25 +6,21 @@
  */
 
 import { type ConsumerBatch, PartitionError } from '../../client/index.ts'
-import {
-  type Cluster,
-  Condition,
-  Consumer,
-  endOffsets,
-  isRetriableError,
-  partitionName,
-} from '../../client/internal.ts'
+import { type Cluster, Condition, Consumer, isRetriableError, partitionName } from '../../client/internal.ts'
 import { fromBuffer } from '../encoding/bytes.ts'
-import { StateError } from '../errors.ts'
+import { RESET_ADVICE, StateError } from '../errors.ts'
 import type { Write } from '../state/backend.ts'
+import { fetchOffsets } from '../topics/catalog.ts'
 import { TOMBSTONE_RETENTION_MS } from '../topics/internal-topics.ts'
+import type { StreamsEvent } from './events.ts'
 import type { StorePartition } from './local-state.ts'
-import type { StreamsEvent } from './options.ts'
 
 interface Followed {
   readonly store: StorePartition
-  /** The changelog is known to reach this far, even if a deposed leader reports less. */
-  readonly endOffsetMin: number
+  /** The changelog is known to reach this far, even if a deposed leader reports less. Null without a commit that says so. */
+  readonly endOffsetMin: number | null
+  /** Why it cannot start, and when to look again. */
+  obstacle: { readonly reason: string; readonly retryAtMs: number } | null
   /** The high watermark after `follow` was called. Null until it is looked up. */
   endOffset: number | null
   position: number
@@ -35,16 +31,24 @@ interface Followed {
 
 const POLL_MS = { restoring: 5, following: 100 } as const
 const REPORT_INTERVAL_MS = 1_000
+const OBSTACLE_RETRY_MS = 1_000
 
 export class Restorer {
   readonly #cluster: Cluster
   readonly #consumer: Consumer
   readonly #onEvent: (event: StreamsEvent) => void
+  readonly #discardState: readonly string[]
   readonly #changed: Condition
   readonly #followed = new Map<string, Followed>()
   #interrupt = new AbortController()
 
-  constructor(cluster: Cluster, onEvent: (event: StreamsEvent) => void) {
+  /** The stores in `discardState` are rebuilt from whatever their changelogs still have. */
+  constructor(
+    cluster: Cluster,
+    onEvent: (event: StreamsEvent) => void,
+    discardState: readonly string[] = [],
+  ) {
+    this.#discardState = discardState
     this.#cluster = cluster
     this.#onEvent = onEvent
     this.#changed = new Condition(cluster.world.clock)
@@ -53,10 +57,11 @@ export class Restorer {
   }
 
   /** Starts a restore to the changelog's current end, and keeps following it afterwards. */
-  follow(store: StorePartition, endOffsetMin = 0): void {
+  follow(store: StorePartition, endOffsetMin: number | null = null): void {
     const followed = {
       store,
       endOffsetMin,
+      obstacle: null,
       endOffset: null,
       position: 0,
       lag: null,
@@ -83,6 +88,17 @@ export class Restorer {
   /** In offsets. Null if it is unknown. */
   lagOf(store: StorePartition): number | null {
     return this.#followed.get(partitionName(store))?.lag ?? null
+  }
+
+  /** What the restore waits for. Null if the store is not restoring. */
+  waitOf(store: StorePartition): string | null {
+    const followed = this.#followed.get(partitionName(store))
+    if (followed === undefined || followed.reportedMs === null) return null
+    const { obstacle, endOffset } = followed
+    const changelog = `changelog ${partitionName(store)}`
+    if (obstacle === null)
+      return `it waits for ${changelog}${endOffset === null ? '' : ` to reach offset ${endOffset}`}, to restore its store`
+    return `${changelog} ${obstacle.reason}, so it cannot rebuild the store. Local state is untouched, and may be the last copy: run the task where that is. Or continue without the lost data with discardState: ["${store.definition.name}"], or ${RESET_ADVICE}`
   }
 
   discard({ definition, partition, backend }: StorePartition, reason: string): void {
@@ -136,32 +152,65 @@ export class Restorer {
 
   /** A partition without a leader is tried again in the next step. */
   async #startNew(): Promise<void> {
-    const pending = [...this.#followed.values()].filter(({ endOffset }) => endOffset === null)
-    if (pending.length === 0) return
-    const ends = await endOffsets(
-      this.#cluster,
-      pending.map(({ store }) => store),
-      { retryMs: 0 },
+    const nowMs = this.#cluster.world.clock.monotonicMs()
+    const pending = [...this.#followed.values()].filter(
+      ({ endOffset, obstacle }) => endOffset === null && (obstacle === null || obstacle.retryAtMs <= nowMs),
     )
+    if (pending.length === 0) return
+    const stores = pending.map(({ store }) => store)
+    const [starts, ends] = await Promise.all([
+      fetchOffsets(this.#cluster, stores, 'earliest'),
+      fetchOffsets(this.#cluster, stores, 'latest'),
+    ])
 
     for (const followed of pending) {
       const { store } = followed
+      const startOffset = starts.get(partitionName(store))
       const endOffset = ends.get(partitionName(store))
-      if (endOffset === undefined || this.#followed.get(partitionName(store)) !== followed) continue
-      followed.endOffset = Math.max(endOffset, followed.endOffsetMin)
-      const problem = this.#problemOf(store, followed.endOffset)
+      if (startOffset === undefined || endOffset === undefined) continue
+      if (this.#followed.get(partitionName(store)) !== followed) continue
+
+      const problem = this.#problemOf(store, startOffset, endOffset)
+      const reason = this.#gapOf(followed, problem, startOffset, endOffset)
+      followed.obstacle = reason === null ? null : { reason, retryAtMs: nowMs + OBSTACLE_RETRY_MS }
+      if (reason !== null) continue
+
+      followed.endOffset = Math.max(endOffset, followed.endOffsetMin ?? 0)
       if (problem !== null) this.discard(store, problem)
       this.#assign()
       this.#consumer.seek({ ...store, offset: store.backend.checkpoint?.offset ?? 'earliest' })
     }
 
-    if (ends.size < pending.length) await this.#changed.sleep(POLL_MS.following)
+    if (Math.min(starts.size, ends.size) < pending.length) await this.#changed.sleep(POLL_MS.following)
   }
 
-  #problemOf({ backend: { checkpoint }, topicId }: StorePartition, endOffset: number): string | null {
+  /** What the changelog has lost, if the store would have to be rebuilt from it. */
+  #gapOf(
+    { store, endOffsetMin }: Followed,
+    problem: string | null,
+    startOffset: number,
+    endOffset: number,
+  ): string | null {
+    const { checkpoint } = store.backend
+    if (checkpoint !== null && problem === null) return null
+    const isAhead = checkpoint?.topicId === store.topicId && checkpoint.offset > endOffset
+    // The committed offsets need only as much of the changelog as their commit has recorded.
+    if (isAhead && (endOffsetMin ?? Number.POSITIVE_INFINITY) > endOffset)
+      return `ends at offset ${endOffset}, and had ${checkpoint.offset} (delete the topic before you use discardState)`
+    const mayLose = this.#discardState.includes(store.definition.name)
+    return startOffset > 0 && !mayLose ? `has lost its records before offset ${startOffset}` : null
+  }
+
+  /** Why the local state cannot be continued. */
+  #problemOf(
+    { backend: { checkpoint }, topicId }: StorePartition,
+    startOffset: number,
+    endOffset: number,
+  ): string | null {
     if (checkpoint === null) return null
     if (checkpoint.topicId !== topicId) return 'its changelog was deleted and created again'
     if (checkpoint.offset > endOffset) return 'it is ahead of its changelog'
+    if (checkpoint.offset < startOffset) return 'its changelog no longer has its offset'
     // One offset may be the marker of its own last transaction.
     const isBehind = checkpoint.offset + 1 < endOffset
     const isOld = this.#cluster.world.clock.wallMs() - checkpoint.wallMs > TOMBSTONE_RETENTION_MS
@@ -213,8 +262,9 @@ export class Restorer {
     const { store, endOffsetMin } = followed
     if (store.backend.checkpoint === null)
       throw new StateError(`Cannot restore ${store.definition.name}: ${error.message}`)
-    this.discard(store, 'its changelog no longer has its offset')
+    // Starting again compares the local state with what the changelog has now.
     this.unfollow(store)
     this.follow(store, endOffsetMin)
+    await this.#changed.sleep(POLL_MS.following)
   }
 }

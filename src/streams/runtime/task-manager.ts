@@ -1,14 +1,16 @@
 /** The tasks of an instance: it opens and closes them as assignments change, and knows which state is warm. */
 
-import type { ConsumerBatch } from '../../client/index.ts'
+import type { ConsumerBatch, PartitionOffset, PositionReset } from '../../client/index.ts'
 import { type Condition, isRetriableError, partitionName } from '../../client/internal.ts'
 import { backoffMs } from '../../common/backoff.ts'
 import type { Topology } from '../topology/topology.ts'
 import { ActiveTask, type TaskServices } from './active-task.ts'
 import { type Assignment, NO_TASKS, type Subscription } from './assignor.ts'
+import { Halts } from './halts.ts'
 import type { InputQueue } from './input-queues.ts'
 import type { LocalState } from './local-state.ts'
 import { RETRY_BACKOFF } from './options.ts'
+import type { UnitReport } from './status.ts'
 import { parseTaskId } from './task-id.ts'
 
 /** Kafka Streams' `acceptable.recovery.lag`. */
@@ -17,6 +19,9 @@ const WARM_LAG_MAX = 10_000
 export class TaskManager {
   assignment: Assignment = NO_TASKS
   active: readonly ActiveTask[] = []
+  readonly halts: Halts
+  /** By id, the last active task that knew its offsets. It speaks for a task that is between two starts. */
+  readonly #latest = new Map<string, ActiveTask>()
   readonly #topology: Topology
   readonly #services: TaskServices
   readonly #state: LocalState
@@ -28,6 +33,7 @@ export class TaskManager {
     this.#topology = topology
     this.#services = services
     this.#state = state
+    this.halts = new Halts(services.config)
   }
 
   get running(): ActiveTask[] {
@@ -50,10 +56,27 @@ export class TaskManager {
     return lags.includes(null) ? null : lags.reduce<number>((sum, lag) => sum + (lag ?? 0), 0)
   }
 
+  /** The input offsets that are not committed, as far as they are known. */
+  get lag(): number {
+    return [...this.#latest.values()].reduce((sum, task) => sum + (task.lag ?? 0), 0)
+  }
+
+  /** `loopWaitsFor` is what holds up every task. */
+  reports(loopWaitsFor: string | null): UnitReport[] {
+    return this.assignment.active.map((id) => {
+      const task = this.#latest.get(id)
+      const waitsFor =
+        task === undefined ? 'it waits for its committed offsets' : this.#waitOf(task, loopWaitsFor)
+      return { task: id, problem: this.halts.problemOf(id), progress: task?.progress ?? -1, waitsFor }
+    })
+  }
+
   /** Call `startActive` next. */
   reassign(assignment: Assignment): void {
     const { restorer } = this.#services
     this.assignment = assignment
+    this.halts.retain(assignment.active)
+    for (const id of this.#latest.keys()) if (!assignment.active.includes(id)) this.#latest.delete(id)
     for (const id of this.#state.openTasks) {
       if (!assignment.active.includes(id)) this.#haveRun.delete(id)
       if (assignment.active.includes(id) || assignment.standby.includes(id)) continue
@@ -66,34 +89,37 @@ export class TaskManager {
 
   /** Creates the active tasks. The promise is for reading their offsets, which may wait for a transaction. */
   async startActive(lifetime: Condition): Promise<void> {
-    const { consumer, config } = this.#services
-    const ids = this.assignment.active
-    const storeCount = ids.reduce((sum, id) => sum + this.#state.storesOf(id).length, 0)
-    const tasks = ids.map(
-      (id) =>
-        new ActiveTask(
-          this.#services,
-          { id, ...parseTaskId(this.#topology, id) },
-          this.#state.storesOf(id),
-          config.cacheBytes / 2 / storeCount,
-        ),
-    )
-    this.active = tasks
-    this.#queues = new Map(
-      tasks.flatMap(({ queues }) => queues.map((queue) => [partitionName(queue), queue])),
-    )
+    const { consumer } = this.#services
+    const tasks = this.assignment.active.map((id) => this.#create(id))
+    this.#setActive(tasks)
     consumer.pause()
 
     for (let retries = 0; this.active === tasks && !lifetime.isClosed; retries++) {
       try {
         const committed = await consumer.committed([...this.#queues.values()])
-        if (this.active === tasks) for (const task of tasks) task.onCommittedOffsets(committed)
+        if (this.active === tasks) for (const task of tasks) this.#start(task, committed)
         return
       } catch (error) {
         if (!isRetriableError(error) && !lifetime.isClosed) throw error
         await lifetime.sleep(backoffMs(RETRY_BACKOFF, retries))
       }
     }
+  }
+
+  /** Drops one running task's uncommitted work, of which nothing may be in an open transaction. */
+  restart(task: ActiveTask): void {
+    const { consumer } = this.#services
+    const next = this.#create(task.id)
+    task.close()
+    this.#setActive(this.active.map((other) => (other === task ? next : other)))
+    consumer.pause(next.queues)
+    this.#start(next, task.committedOffsets)
+  }
+
+  onReset(reset: PositionReset): void {
+    const queue = this.#queues.get(partitionName(reset))
+    // A task that is not running yet will seek, and meet the same gap.
+    if (queue !== undefined) this.running.find(({ queues }) => queues.includes(queue))?.onReset(queue, reset)
   }
 
   /** Drops their uncommitted work. Their stores stay open for the next assignment. */
@@ -105,12 +131,12 @@ export class TaskManager {
   }
 
   /** Takes over a poll's records, starts the tasks that are restored, and pauses the partitions that have enough records waiting. */
-  async onPolled(batches: readonly ConsumerBatch[]): Promise<void> {
+  onPolled(batches: readonly ConsumerBatch[]): void {
     const { consumer } = this.#services
-    const running = new Set(this.running.flatMap(({ queues }) => queues))
+    const running = new Set(this.running.flatMap(({ queues, fetches }) => (fetches ? queues : [])))
     const runningQueue = (name: string): InputQueue | undefined =>
       [this.#queues.get(name)].find((queue) => queue && running.has(queue))
-    for (const batch of batches) await runningQueue(partitionName(batch))?.add(batch)
+    for (const batch of batches) runningQueue(partitionName(batch))?.add(batch)
 
     for (const task of this.active) {
       task.maybeStart()
@@ -123,6 +149,45 @@ export class TaskManager {
       if (queue !== undefined && queue.isFull !== progress.paused)
         consumer[queue.isFull ? 'pause' : 'resume']([queue])
     }
+  }
+
+  #create(id: string): ActiveTask {
+    const storeCount = this.assignment.active.reduce((sum, one) => sum + this.#state.storesOf(one).length, 0)
+    return new ActiveTask(
+      this.#services,
+      { id, ...parseTaskId(this.#topology, id), stop: this.halts.stopOf(id) },
+      this.#state.storesOf(id),
+      this.#services.config.cacheBytes / 2 / storeCount,
+    )
+  }
+
+  #setActive(tasks: readonly ActiveTask[]): void {
+    this.active = tasks
+    this.#queues = new Map(
+      tasks.flatMap(({ queues }) => queues.map((queue) => [partitionName(queue), queue])),
+    )
+  }
+
+  #start(task: ActiveTask, committed: readonly PartitionOffset[]): void {
+    task.onCommittedOffsets(committed)
+    this.#latest.set(task.id, task)
+  }
+
+  /** Null if the task has no work. */
+  #waitOf({ queues, stores, processor, lag }: ActiveTask, loopWaitsFor: string | null): string | null {
+    const { topics, restorer } = this.#services
+    const [obstacle] = [
+      ...queues.flatMap((queue) => topics.obstacleOf(queue) ?? []),
+      ...stores.flatMap((store) => restorer.waitOf(store) ?? []),
+    ]
+    if (obstacle !== undefined) return obstacle
+    if (lag === 0) return null
+
+    const decoding = queues.find(({ isDecoding }) => isDecoding)
+    if (decoding !== undefined)
+      return `it waits for a deserializer of ${partitionName(decoding)}, which may be calling a schema registry`
+    if (processor?.hasAsyncWork) return 'it waits for an asynchronous call'
+    return loopWaitsFor ?? `it waits for the records of ${queues.map(partitionName).join(', ')}`
   }
 
   #isCaughtUp(taskId: string): boolean {

@@ -62,14 +62,21 @@ export interface Mark {
   value: number
 }
 
+interface EntryLimits {
+  checkEntry(key: Bytes, value: Bytes): void
+}
+
 export class BufferedStore {
   readonly #backend: Backend
   readonly #cache: ReadCache | null
+  readonly #limits: EntryLimits | null
   readonly #marks = new Map<Bytes, Mark>()
   #writes = new SortedMap<Bytes | null>()
   #bufferedBytes = 0
 
-  constructor(backend: Backend, cacheBytes = 0) {
+  /** `limits` throws for an entry that the changelog would refuse. */
+  constructor(backend: Backend, cacheBytes = 0, limits: EntryLimits | null = null) {
+    this.#limits = limits
     this.#backend = backend
     this.#cache = backend.isOnDisk && cacheBytes > 0 ? new ReadCache(cacheBytes) : null
   }
@@ -84,6 +91,7 @@ export class BufferedStore {
   }
 
   put(key: Bytes, value: Bytes | null): void {
+    if (value !== null) this.#limits?.checkEntry(key, value)
     const replaced = this.#writes.get(key)
     if (replaced !== undefined) this.#bufferedBytes -= sizeOf(key, replaced)
     // A key that never committed needs no tombstone. A session would leave one per record, for every later scan to pass.

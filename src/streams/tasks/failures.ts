@@ -1,12 +1,14 @@
-/** Decides what happens to a record that cannot be decoded or processed. */
-
+/** Decides what happens to a record that cannot be decoded or processed, or whose result a topic refuses. */
 import type { ConsumerRecord, ProducerRecord } from '../../client/index.ts'
 import { failedRecord } from '../../client/internal.ts'
-import { blameOfHandler } from '../../common/failures.ts'
-import { type FailedStage, RecordError, StateError, TopologyError } from '../errors.ts'
+import { type Blame, blameOf, blameOfHandler, withBlame } from '../../common/failures.ts'
+import { type FailedStage, RecordError, RefusedWriteError, StateError } from '../errors.ts'
 
-/** `deadLetter` names a topic that receives the input record's bytes, with the headers that `client.process` writes. */
-export type FailureAction = 'fail' | 'skip' | { readonly deadLetter: string }
+/**
+ * `fail` stops the instance, and `halt` only the record's task. `deadLetter` names a topic that receives the input record's bytes,
+ * with the headers that `client.process` writes.
+ */
+export type FailureAction = 'fail' | 'halt' | 'skip' | { readonly deadLetter: string }
 export type FailurePolicy = FailureAction | ((error: RecordError) => FailureAction)
 
 export interface DeadLetter {
@@ -14,26 +16,47 @@ export interface DeadLetter {
   readonly record: ProducerRecord
 }
 
-/** Skipping the record would not help, and would skip every other one too. */
-function isSystemic(error: unknown): boolean {
-  if (blameOfHandler(error) !== 'record') return true
-  return error instanceof TopologyError || (error as { retriable?: unknown } | null)?.retriable === true
+export interface FailureOptions {
+  readonly applicationId: string
+  readonly onError?: FailurePolicy | undefined
+  /** Throws `RefusedWriteError`. */
+  checkWrite?(topic: string, record: ProducerRecord): void
 }
 
-/** Returns null to skip the record. Throws if the application must stop. */
+/** For what an operator or a user's function has thrown. */
+export function blameOfStep(error: unknown): Blame {
+  return (error as { retriable?: unknown } | null)?.retriable === true ? 'transient' : blameOfHandler(error)
+}
+
+/** Returns null to skip the record. Throws if its task must stop. */
 export function handleFailure(
-  options: { readonly onError?: FailurePolicy | undefined; readonly applicationId: string },
+  options: FailureOptions,
   stage: FailedStage,
   raw: ConsumerRecord,
   cause: unknown,
 ): DeadLetter | null {
   if (cause instanceof StateError) throw cause
-  const { onError = 'fail', applicationId } = options
-  const error = new RecordError(stage, raw, cause)
-  if (isSystemic(cause)) throw error
+  let error = new RecordError(stage, raw, cause)
+  const blame = stage === 'decode' ? blameOf(cause, 'record') : blameOfStep(cause)
+  if (blame !== 'record') throw withBlame(error, blame)
 
-  const action = typeof onError === 'function' ? onError(error) : onError
-  if (action === 'skip') return null
-  if (typeof action !== 'object') throw error
-  return { topic: action.deadLetter, record: failedRecord(raw, applicationId, 1, cause) }
+  // A dead letter that is refused is another failure of the record. The policy decides again, until it names the same topic.
+  const { onError = 'fail', applicationId } = options
+  for (const refusing = new Set<string>(); ; ) {
+    const action = typeof onError === 'function' ? onError(error) : onError
+    if (action === 'skip') return null
+    if (typeof action !== 'object')
+      throw Object.assign(error, { action: action === 'halt' ? action : 'fail' })
+    if (refusing.has(action.deadLetter)) throw error
+
+    const deadLetter = { topic: action.deadLetter, record: failedRecord(raw, applicationId, 1, cause) }
+    try {
+      options.checkWrite?.(deadLetter.topic, deadLetter.record)
+      return deadLetter
+    } catch (refusal) {
+      if (!(refusal instanceof RefusedWriteError)) throw refusal
+      refusing.add(deadLetter.topic)
+      error = new RecordError(stage, raw, refusal)
+    }
+  }
 }

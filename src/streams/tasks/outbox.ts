@@ -16,6 +16,8 @@ type Pending = Promise<Output | (() => Output | null)>
 export interface OutboxOptions {
   readonly applicationId: string
   partitionCountOf(topic: string): number
+  /** Throws `RefusedWriteError`. */
+  checkWrite?(topic: string, record: ProducerRecord): void
 }
 
 export class Outbox {
@@ -52,10 +54,9 @@ export class Outbox {
     if (keyBytes instanceof Promise) void reportedElsewhere(keyBytes)
     const valueBytes = value === null ? null : sink.value.serialize(value, { topic, field: 'value' })
     if (!(keyBytes instanceof Promise || valueBytes instanceof Promise)) {
-      this.#outputs.push({
-        topic,
-        record: { key: keyBytes, value: valueBytes, partition, timestampMs, headers },
-      })
+      this.#outputs.push(
+        this.#checked(topic, { key: keyBytes, value: valueBytes, partition, timestampMs, headers }),
+      )
       return
     }
 
@@ -63,7 +64,13 @@ export class Outbox {
     this.#hasPending = true
     this.#outputs.push(
       Promise.all([keyBytes, valueBytes]).then(
-        (both) => ({ topic, record: { key: both[0], value: both[1], partition, timestampMs, headers } }),
+        (both) => {
+          try {
+            return this.#checked(topic, { key: both[0], value: both[1], partition, timestampMs, headers })
+          } catch (error) {
+            return () => report(error)
+          }
+        },
         (error: unknown) => () => report(error),
       ),
     )
@@ -79,6 +86,11 @@ export class Outbox {
     return Promise.all(outputs).then((settled) =>
       settled.flatMap((one) => (typeof one === 'function' ? (one() ?? []) : one)),
     )
+  }
+
+  #checked(topic: string, record: ProducerRecord): Output {
+    this.#options.checkWrite?.(topic, record)
+    return { topic, record }
   }
 
   #topicOf(sink: Sink, name: string): string {

@@ -1,12 +1,15 @@
 /** Runs the nodes of one task. A record passes through all of them, depth first, before the next one starts. It does no I/O. */
+
 import type { ConsumerRecord } from '../../client/index.ts'
-import type { FailedStage } from '../errors.ts'
+import { withBlame } from '../../common/failures.ts'
+import { type FailedStage, RefusedWriteError } from '../errors.ts'
 import type { StreamRecord } from '../record.ts'
 import type { BufferedStore } from '../state/buffered-store.ts'
 import type { StoreDefinition } from '../state/store-definition.ts'
 import type { DropReason, GraphNode, NodeContext, Operator } from '../topology/graph.ts'
 import { AsyncLane } from './async-lane.ts'
 import { type FailurePolicy, handleFailure } from './failures.ts'
+import { FutureGuard, type FutureOptions } from './future-guard.ts'
 import type { Input } from './input.ts'
 import { Outbox, type OutboxOptions, type Output } from './outbox.ts'
 import { Punctuations } from './punctuations.ts'
@@ -23,7 +26,7 @@ export function emptyCounts(): RecordCounts {
   return { processed: 0, failed: 0, dropped: { late: 0, 'null-key': 0, 'null-value': 0, duplicate: 0 } }
 }
 
-export interface TaskHost extends OutboxOptions {
+export interface TaskHost extends OutboxOptions, FutureOptions {
   readonly partition: number
   readonly onError?: FailurePolicy | undefined
   readonly counts: RecordCounts
@@ -37,6 +40,12 @@ export interface TaskHost extends OutboxOptions {
 interface Origin {
   readonly raw: ConsumerRecord | null
   readonly timestampMs: number
+  readonly isHeld: boolean
+}
+
+/** The record that closes a window is not to blame if the window's result is refused. */
+function ofHeldResult(error: unknown): unknown {
+  return error instanceof RefusedWriteError ? withBlame(error, 'setup') : error
 }
 
 export class TaskProcessor {
@@ -47,6 +56,8 @@ export class TaskProcessor {
   readonly #stores = new Map<StoreDefinition, unknown>()
   readonly #lanes: AsyncLane<Origin>[] = []
   readonly #punctuations = { 'stream-time': new Punctuations(), 'wall-clock': new Punctuations() }
+  readonly #future: FutureGuard
+  #isForwardingHeld = false
   #streamTimeMs: number
   #raw: ConsumerRecord | null = null
   #timestampMs = 0
@@ -54,6 +65,7 @@ export class TaskProcessor {
   constructor(nodes: readonly GraphNode[], host: TaskHost, streamTimeMs: number) {
     this.outbox = new Outbox(host)
     this.#host = host
+    this.#future = new FutureGuard(host)
     this.#nodes = nodes
     this.#streamTimeMs = streamTimeMs
     // Children first, so that each node can hold its children's operators.
@@ -82,6 +94,11 @@ export class TaskProcessor {
       this.#fail('decode', raw, input.error)
       return
     }
+    const rejection = this.#future.check(raw, record.timestampMs)
+    if (rejection !== null) {
+      this.#fail('decode', raw, rejection)
+      return
+    }
 
     this.#raw = raw
     this.#timestampMs = record.timestampMs
@@ -103,7 +120,8 @@ export class TaskProcessor {
         this.#raw = call.origin.raw
         this.#timestampMs = call.origin.timestampMs
         try {
-          call.continuation()
+          if (call.origin.isHeld) this.#runHeld(call.continuation)
+          else call.continuation()
         } catch (error) {
           this.#fail('process', call.origin.raw, error)
         }
@@ -148,7 +166,7 @@ export class TaskProcessor {
     if (deadLetter !== null) this.outbox.push(deadLetter)
   }
 
-  /** A punctuation has no record to skip, so its failure always stops the application. */
+  /** A punctuation has no record to skip, so its failure always stops the task. */
   #deadLetterOf(stage: FailedStage, raw: ConsumerRecord | null, error: unknown): Output | null {
     if (raw === null) throw error
     const deadLetter = handleFailure(this.#host, stage, raw, error)
@@ -165,14 +183,28 @@ export class TaskProcessor {
     }
   }
 
+  #runHeld(step: () => void): void {
+    const wasForwardingHeld = this.#isForwardingHeld
+    this.#isForwardingHeld = true
+    try {
+      step()
+    } catch (error) {
+      throw ofHeldResult(error)
+    } finally {
+      this.#isForwardingHeld = wasForwardingHeld
+    }
+  }
+
   #contextOf(node: GraphNode): NodeContext {
     const host = this.#host
     const streamTimeMs = (): number => this.#streamTimeMs
     const raw = (): ConsumerRecord | null => this.#raw
     const onLateFailure = (): ((error: unknown) => Output | null) => {
       const origin = this.#raw
-      return (error) => this.#deadLetterOf('process', origin, error)
+      const isHeld = this.#isForwardingHeld
+      return (error) => this.#deadLetterOf('process', origin, isHeld ? ofHeldResult(error) : error)
     }
+    const forward = this.#forwarderOf(node)
     return {
       partition: host.partition,
       get streamTimeMs() {
@@ -182,7 +214,8 @@ export class TaskProcessor {
         const current = raw()
         return current && { topic: current.topic, partition: current.partition, offset: current.offset }
       },
-      forward: this.#forwarderOf(node),
+      forward,
+      forwardHeld: (record) => this.#runHeld(() => forward(record)),
       store: (definition) => this.store(definition),
       mark: (definition, name) => host.bytesOf(definition).mark(name),
       drop: (reason) => void host.counts.dropped[reason]++,
@@ -198,7 +231,11 @@ export class TaskProcessor {
         this.#lanes.push(lane)
         return {
           submit: (order, work) =>
-            lane.submit({ raw: this.#raw, timestampMs: this.#timestampMs }, order, work),
+            lane.submit(
+              { raw: this.#raw, timestampMs: this.#timestampMs, isHeld: this.#isForwardingHeld },
+              order,
+              work,
+            ),
         }
       },
     }

@@ -1,16 +1,24 @@
 /** Checks an application's topics when it starts, and creates the missing ones. */
 
 import { type Client, ClientError, type NewTopic } from '../../client/index.ts'
-import { existingOnly } from '../../client/internal.ts'
-import { TopologyError } from '../errors.ts'
+import type { Cluster } from '../../client/internal.ts'
+import { RESET_ADVICE, TopologyError } from '../errors.ts'
+import type { Warning } from '../runtime/events.ts'
 import type { StreamsConfig } from '../runtime/options.ts'
 import { isInternal, type TopicName, topicOf } from '../topology/graph.ts'
 import type { Topology } from '../topology/topology.ts'
-import { manifestOf, manifestTopicOf, orphanedTopics, readManifest, writeManifest } from './manifest.ts'
+import { describeExisting, type TopicCatalog } from './catalog.ts'
+import { findLostTopics } from './lost-topics.ts'
+import {
+  identified,
+  manifestOf,
+  manifestTopicOf,
+  noteInputs,
+  orphanedTopics,
+  readManifest,
+  updateManifest,
+} from './manifest.ts'
 import { planPartitions, taskCountOf } from './partition-plan.ts'
-
-/** By real name: every topic that the application reads or writes, unless a function chooses it. */
-export type TopicCatalog = ReadonlyMap<string, { readonly id: string; readonly partitionCount: number }>
 
 /** Local state that is older may have missed deletions. */
 export const TOMBSTONE_RETENTION_MS = 86_400_000
@@ -36,20 +44,12 @@ export function changelogOf(applicationId: string, store: string): string {
   return `${applicationId}-${store}-changelog`
 }
 
-/** Omits the topics that do not exist. */
-export async function describeExisting({ admin }: Client, names: readonly string[]): Promise<TopicCatalog> {
-  const found = await existingOnly(admin.describeTopics([...new Set(names)]))
-  return new Map(
-    found.map(({ name, topicId, partitions }) => [name, { id: topicId, partitionCount: partitions.length }]),
-  )
-}
-
 async function createMissing(client: Client, topics: readonly NewTopic[]): Promise<TopicCatalog> {
   const names = topics.map(({ name }) => name)
-  const existing = await describeExisting(client, names)
+  const existing = await describeExisting(client.admin, names)
   const missing = topics.filter(({ name }) => !existing.has(name))
   if (missing.length > 0) await client.admin.createTopics(missing, { ifNotExists: true })
-  const catalog = missing.length > 0 ? await describeExisting(client, names) : existing
+  const catalog = missing.length > 0 ? await describeExisting(client.admin, names) : existing
 
   for (const { name, partitions } of topics) {
     const count = catalog.get(name)?.partitionCount
@@ -57,7 +57,7 @@ async function createMissing(client: Client, topics: readonly NewTopic[]): Promi
       throw new ClientError('UNKNOWN_TOPIC_OR_PARTITION', `topic ${name} is not visible yet`, true)
     if (partitions !== undefined && count !== partitions)
       throw new TopologyError(
-        `Internal topic ${name} has ${count} partitions, but the topology needs ${partitions}. State cannot be repartitioned: start over with \`sluice streams reset\`.`,
+        `Internal topic ${name} has ${count} partitions, but the topology needs ${partitions}. State cannot be repartitioned: ${RESET_ADVICE}.`,
       )
   }
   return catalog
@@ -77,41 +77,52 @@ function externalTopics(
   return { read, written: [...new Set(written)] }
 }
 
-/** Nothing is deleted, and no internal topic but the manifest's is created, unless the checks pass. */
-export async function prepareTopics(
-  client: Client,
-  topology: Topology,
-  config: StreamsConfig,
-): Promise<TopicCatalog> {
-  const { applicationId, replicationFactor, topicConfigs } = config
-  const realName = (name: TopicName): string => topicOf(applicationId, name)
-  const internal = (
-    name: string,
-    partitions: number | undefined,
-    configs: NonNullable<NewTopic['configs']>,
-  ): NewTopic => ({
+function internalTopic(
+  { topicConfigs, replicationFactor }: StreamsConfig,
+  name: string,
+  partitions: number | undefined,
+  configs: NonNullable<NewTopic['configs']>,
+): NewTopic {
+  return {
     name,
     partitions: partitions ?? 1,
     configs: { ...topicConfigs, ...configs },
     ...(replicationFactor !== undefined && { replicationFactor }),
-  })
+  }
+}
+
+/** Nothing is deleted, and no internal topic but the manifest's is created, unless the checks pass. */
+export async function prepareTopics(
+  cluster: Cluster,
+  client: Client,
+  topology: Topology,
+  config: StreamsConfig,
+  warn: (warning: Warning) => void,
+): Promise<TopicCatalog> {
+  const { applicationId } = config
+  const realName = (name: TopicName): string => topicOf(applicationId, name)
 
   const { read, written } = externalTopics(topology, config)
-  const inputs = await describeExisting(client, read)
+  const inputs = await describeExisting(client.admin, read)
   const absent = read.filter((name) => !inputs.has(name) && !written.includes(name))
   if (absent.length > 0)
     throw new TopologyError(`The topology reads topics that do not exist: ${absent.join(', ')}`)
 
-  const manifestTopic = internal(manifestTopicOf(applicationId), 1, { 'cleanup.policy': 'compact' })
+  const manifestTopic = internalTopic(config, manifestTopicOf(applicationId), 1, {
+    'cleanup.policy': 'compact',
+  })
   const outputs = await createMissing(client, [manifestTopic, ...written.map((name) => ({ name }))])
   const previous = await readManifest(client, applicationId)
   const manifest = manifestOf(topology)
-  const orphans = orphanedTopics(previous, manifest, config.discardState).map((topic) =>
-    realName(`~${topic}`),
-  )
+  const orphans = [
+    ...orphanedTopics(previous, manifest, config.discardState),
+    // A producer may have created a lost topic again, with the wrong configs.
+    ...(await findLostTopics(cluster, client.admin, config, previous, manifest)).map(({ topic }) => topic),
+  ].map((topic) => realName(`~${topic}`))
 
   const sources = [...topology.graph.sources.keys()]
-  const known = await describeExisting(client, [...sources.map(realName), ...orphans])
+  const internalNames = manifest.entries.map(({ topic }) => realName(`~${topic}`))
+  const known = await describeExisting(client.admin, [...sources.map(realName), ...internalNames, ...orphans])
   const kept = sources.filter((name) => known.has(realName(name)) && !orphans.includes(realName(name)))
   const counts = planPartitions(
     topology,
@@ -121,18 +132,30 @@ export async function prepareTopics(
   const doomed = orphans.filter((name) => known.has(name))
   if (doomed.length > 0) await client.admin.deleteTopics(doomed)
   // First, so that a reset finds every topic even if this instance dies now.
-  if (JSON.stringify(previous) !== JSON.stringify(manifest))
-    await writeManifest(client, applicationId, manifest)
+  const firstInputs = noteInputs(previous, inputs, warn)
+  const remaining = new Map([...known].filter(([name]) => !orphans.includes(name)))
+  const planned = identified(manifest, applicationId, remaining, firstInputs)
+  await updateManifest(client, applicationId, previous, planned)
 
   const created = await createMissing(client, [
     ...sources
       .filter(isInternal)
-      .map((name) => internal(realName(name), counts.get(name), REPARTITION_CONFIGS)),
+      .map((name) => internalTopic(config, realName(name), counts.get(name), REPARTITION_CONFIGS)),
     ...topology.subTopologies.flatMap((sub) =>
       sub.stores.map(({ name }) =>
-        internal(changelogOf(applicationId, name), taskCountOf(sub, counts), CHANGELOG_CONFIGS),
+        internalTopic(config, changelogOf(applicationId, name), taskCountOf(sub, counts), CHANGELOG_CONFIGS),
       ),
     ),
   ])
-  return new Map([...inputs, ...outputs, ...created])
+  await updateManifest(
+    client,
+    applicationId,
+    planned,
+    identified(manifest, applicationId, created, firstInputs),
+  )
+
+  const withHistory = [...inputs].map(
+    ([name, facts]) => [name, { ...facts, firstPartitionCount: firstInputs[name]?.partitionCount }] as const,
+  )
+  return new Map([...outputs, ...withHistory, ...created])
 }

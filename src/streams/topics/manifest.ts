@@ -3,11 +3,14 @@
  *
  * A changed topology is compared with it, so that state is neither left behind nor read in another layout unnoticed.
  */
+
 import type { Client } from '../../client/index.ts'
-import { TopologyError } from '../errors.ts'
+import { RESET_ADVICE, TopologyError } from '../errors.ts'
+import type { Warning } from '../runtime/events.ts'
 import { STATE_FORMAT_VERSION } from '../state/state-directory.ts'
 import { isInternal } from '../topology/graph.ts'
 import type { Topology } from '../topology/topology.ts'
+import type { TopicCatalog, TopicFacts } from './catalog.ts'
 
 export interface ManifestEntry {
   /** Of the store or the repartition topic. */
@@ -15,12 +18,19 @@ export interface ManifestEntry {
   /** Without the application's id. */
   readonly topic: string
   readonly layout: string
+  /** Null until the topic has been created. Release 0.1.0 omits it. */
+  readonly topicId?: string | null
 }
 
 export interface Manifest {
   readonly version: number
   readonly entries: readonly ManifestEntry[]
+  /** By name. Release 0.1.0 omits it. */
+  readonly inputs?: FirstInputs
 }
+
+/** Each input's present id, and how many of its partitions existed when the application first started. */
+type FirstInputs = Readonly<Record<string, Pick<TopicFacts, 'id' | 'partitionCount'>>>
 
 const KEY = 'manifest'
 const READ_TIMEOUT_MS = 30_000
@@ -62,11 +72,44 @@ export async function readManifest(client: Client, applicationId: string): Promi
   return manifest
 }
 
-export async function writeManifest(
+/** Adds the ids of the internal topics that exist, by which a later start recognizes them. */
+export function identified(
+  manifest: Manifest,
+  applicationId: string,
+  existing: TopicCatalog,
+  inputs: FirstInputs,
+): Manifest {
+  const entries = manifest.entries.map((entry) => ({
+    ...entry,
+    topicId: existing.get(`${applicationId}-${entry.topic}`)?.id ?? null,
+  }))
+  return { ...manifest, entries, inputs }
+}
+
+/** Reports the inputs that were created again since the last start. */
+export function noteInputs(
+  previous: Manifest | null,
+  inputs: TopicCatalog,
+  warn: (warning: Warning) => void,
+): FirstInputs {
+  const known = new Map(Object.entries(previous?.inputs ?? {}))
+  const noted = [...inputs].map(([topic, facts]) => {
+    const first = known.get(topic) ?? facts
+    if (first.id === facts.id) return [topic, first]
+    const message = `Topic ${topic} was deleted and created again. Any records of the old one that were not committed are lost.`
+    warn({ kind: 'topic-changed', topic, message })
+    return [topic, { id: facts.id, partitionCount: 0 }]
+  })
+  return Object.fromEntries(noted)
+}
+
+export async function updateManifest(
   client: Client,
   applicationId: string,
+  previous: Manifest | null,
   manifest: Manifest,
 ): Promise<void> {
+  if (JSON.stringify(previous) === JSON.stringify(manifest)) return
   const producer = client.producer()
   await producer
     .send(manifestTopicOf(applicationId), {
@@ -91,6 +134,6 @@ export function orphanedTopics(
     layouts.has(topic) ? `${name} was "${layout}" and is now "${layouts.get(topic)}"` : `${name} is gone`,
   )
   throw new TopologyError(
-    `The topology would orphan state: ${changes.join('; ')}. Keep the state by giving the operator its old name, drop it with discardState: ${JSON.stringify(refused.map(({ name }) => name))}, or start over with \`sluice streams reset\`.`,
+    `The topology would orphan state: ${changes.join('; ')}. Keep the state by giving the operator its old name, drop it with discardState: ${JSON.stringify(refused.map(({ name }) => name))}, or ${RESET_ADVICE}.`,
   )
 }

@@ -1,7 +1,7 @@
 /** Returns an application to its start. Local state needs no cleanup, because it is tied to the ids of the deleted changelogs. */
 import { type Client, ClientError } from '../../client/index.ts'
 import { TopologyError } from '../errors.ts'
-import { describeExisting } from './internal-topics.ts'
+import { describeExisting } from './catalog.ts'
 import { manifestTopicOf, readManifest } from './manifest.ts'
 
 export interface ResetPlan {
@@ -14,7 +14,7 @@ export interface ResetPlan {
 /** Throws if the application is unknown, or still running. */
 export async function planReset(client: Client, applicationId: string): Promise<ResetPlan> {
   const manifestTopic = manifestTopicOf(applicationId)
-  if (!(await describeExisting(client, [manifestTopic])).has(manifestTopic))
+  if (!(await describeExisting(client.admin, [manifestTopic])).has(manifestTopic))
     throw new TopologyError(`There is no application ${applicationId}: topic ${manifestTopic} does not exist`)
 
   const [group] = await client.admin.describeGroups([applicationId]).catch((error: unknown) => {
@@ -29,7 +29,7 @@ export async function planReset(client: Client, applicationId: string): Promise<
   const listed =
     (await readManifest(client, applicationId))?.entries.map(({ topic }) => `${applicationId}-${topic}`) ?? []
   return {
-    topics: [...(await describeExisting(client, listed)).keys(), manifestTopic],
+    topics: [...(await describeExisting(client.admin, listed)).keys(), manifestTopic],
     hasGroup: group !== undefined,
   }
 }

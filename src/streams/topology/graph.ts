@@ -33,6 +33,8 @@ export interface NodeContext {
   /** Null in a punctuation. */
   readonly source: RecordSource | null
   forward(record: StreamRecord): void
+  /** For a result of earlier records, such as a closed window. Skipping the current record would lose both. */
+  forwardHeld(record: StreamRecord): void
   store<Store>(definition: StoreDefinition<Store>): Store
   /** A number that commits with the store. */
   mark(definition: StoreDefinition, name: string): Mark

@@ -32,7 +32,10 @@ describe('a persistent query', () => {
     await own.virtual.pass(500)
     expect(await metricsOf(api, id)).toEqual([
       'failed 0',
+      'halted_tasks 0',
+      'stalled_tasks 0',
       'lag 0',
+      'lost_records_total 0',
       'records_total 16',
       'late_records_total 1',
       'processing_errors_total 14',

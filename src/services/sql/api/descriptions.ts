@@ -1,5 +1,6 @@
 /** Streams, tables and queries in the JSON of ksqlDB's API. */
 
+import { timeoutSignal } from '../../../runtime/waiting.ts'
 import { type Catalog, type PersistentQuery, queriesReading, queriesWriting } from '../catalog/catalog.ts'
 import type { Source, SourceColumn } from '../catalog/source.ts'
 import { inputsOf, type Step } from '../planner/plan.ts'
@@ -15,6 +16,8 @@ import type {
   SourceDescription,
   SourceInfo,
 } from './entities.ts'
+
+const HOSTS_TIMEOUT_MS = 3_000
 
 export function schemaInfo(type: SqlType): SchemaInfo {
   const member = type.kind === 'ARRAY' ? type.item : type.kind === 'MAP' ? type.value : null
@@ -47,12 +50,13 @@ export function sourceInfo({ kind, name, topic, keyFormat, valueFormat, window }
   }
 }
 
-/** The state is that on this server. `sources` is an addition, for drawing the graph of queries. */
+/** `problem` is an addition, and so is `sources`, for drawing the graph of queries. */
 export function runningQuery(
   { id, statement, plan, reads, writes }: PersistentQuery,
   { queries }: Engine,
 ): RunningQuery {
-  const state = queries.runs.get(id)?.state ?? 'RUNNING'
+  const run = queries.runs.get(id)
+  const state = run?.state ?? 'RUNNING'
   const sinks =
     plan.sink === null
       ? { sinks: [], sinkKafkaTopics: [] }
@@ -65,6 +69,7 @@ export function runningQuery(
     statusCount: { [state]: 1 },
     queryType: 'PERSISTENT',
     state,
+    problem: run?.problems[0]?.message,
   }
 }
 
@@ -159,21 +164,26 @@ export function executionPlan(step: Step, indent = ''): string {
   return `${indent} > [ ${step.kind.toUpperCase()} ] | ${detailOf(step)}\n${inputs.join('')}`
 }
 
+function withoutScheme(url: string): string {
+  return url.replace(/^\w+:\/\//, '')
+}
+
 /** For each query, the servers that are members of its group. */
 export async function fetchHosts(
   queries: readonly PersistentQuery[],
-  { client, applications }: Engine,
+  { client, applications, world }: Engine,
 ): Promise<string[][]> {
-  // A group does not exist until the query has started.
+  const signal = timeoutSignal(world.clock, HOSTS_TIMEOUT_MS)
+  // A group does not exist until the query has started, and a silent coordinator must not hide the query's problems.
   const groups = await Promise.all(
-    queries.map((query) => client.admin.describeGroups([applications.idOf(query)]).catch(() => [])),
+    queries.map((query) =>
+      client.admin.describeGroups([applications.idOf(query)], { signal }).catch(() => []),
+    ),
   )
-  return groups.map(
-    ([group]) => group?.members.map(({ clientId }) => clientId.replace(/^\w+:\/\//, '')) ?? [],
-  )
+  return groups.map(([group]) => group?.members.map(({ clientId }) => withoutScheme(clientId)) ?? [])
 }
 
-/** `processingLog` and `tasks` are additions. A task's stream time shows why a window is still open. */
+/** `problems`, `warnings`, `processingLog` and `tasks` are additions. A task's stream time shows why a window is still open. */
 export async function queryDescription(
   query: PersistentQuery,
   topology: string,
@@ -182,6 +192,9 @@ export async function queryDescription(
   const { id, statement, plan, reads, properties } = query
   const run = engine.queries.runs.get(id)
   const [hosts = []] = run === undefined ? [] : await fetchHosts([query], engine)
+  const problems = run?.problems ?? []
+  const ownUrl = engine.applications.url
+  const failing = problems.map(({ server = ownUrl }) => withoutScheme(server))
   return {
     id,
     statementText: statement,
@@ -192,10 +205,14 @@ export async function queryDescription(
     topology,
     executionPlan: executionPlan(plan.root),
     overriddenProperties: properties,
-    ksqlHostQueryStatus: Object.fromEntries(hosts.map((host) => [host, 'RUNNING'])),
+    ksqlHostQueryStatus: Object.fromEntries(
+      hosts.map((host) => [host, failing.includes(host) ? 'ERROR' : 'RUNNING']),
+    ),
     queryType: query.writes === '' ? 'PUSH' : 'PERSISTENT',
     state: run?.state,
-    queryErrors: run?.errors ?? [],
+    queryErrors: run?.health.errors ?? [],
+    problems,
+    warnings: run?.health.warnings ?? [],
     consumerGroupId: run && engine.applications.idOf(query),
     processingLog: run?.processingLog.latest ?? [],
     tasks: run?.streams?.metrics().tasks ?? [],

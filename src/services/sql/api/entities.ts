@@ -57,6 +57,7 @@ const runningQuery = s.named(
     statusCount: s.record(s.natural),
     queryType,
     state: queryState,
+    problem: optionalText,
   }),
 )
 
@@ -108,6 +109,18 @@ const queryDescription = s.named(
     queryType,
     state: s.optional(queryState),
     queryErrors: s.array(s.object({ timestamp: s.integer, errorMessage: s.string, type: s.string })),
+    problems: s.array(
+      s.object({
+        kind: s.choice(['halted', 'stalled']),
+        task: s.nullable(s.string),
+        message: s.string,
+        topic: optionalText,
+        partition: s.optional(s.natural),
+        offset: s.optional(s.natural),
+        server: optionalText,
+      }),
+    ),
+    warnings: s.array(s.object({ timestamp: s.integer, kind: s.string, message: s.string })),
     consumerGroupId: optionalText,
     processingLog: s.array(s.object({ timestamp: s.integer, message: s.string })),
     tasks: s.array(

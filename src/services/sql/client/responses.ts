@@ -58,6 +58,7 @@ export interface RunningQuery {
   readonly id: string
   readonly queryType: string
   readonly state: string
+  readonly problem?: string | undefined
   readonly queryString: string
   readonly sources?: readonly string[]
   readonly sinks: readonly string[]
@@ -95,6 +96,8 @@ export interface QueryDescription {
   readonly ksqlHostQueryStatus: Readonly<Record<string, string>>
   readonly overriddenProperties: Readonly<Record<string, string>>
   readonly queryErrors: readonly { readonly timestamp: number; readonly errorMessage: string }[]
+  readonly problems?: readonly { readonly kind: string; readonly message: string; readonly server?: string }[]
+  readonly warnings?: readonly { readonly timestamp: number; readonly message: string }[]
   readonly processingLog?: readonly { readonly timestamp: number; readonly message: string }[]
   readonly tasks?: readonly { id: string; role: string; lag: number | null; streamTimeMs: number | null }[]
 }

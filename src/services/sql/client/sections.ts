@@ -91,6 +91,9 @@ function queryTable(queries: readonly RunningQuery[]): Section {
     State: ({ state }) => state,
     Reads: ({ sources }) => sources?.join(', '),
     Writes: ({ sinks }) => sinks.join(', '),
+    ...(queries.some(({ problem }) => problem) && {
+      Problem: ({ problem = '' }: RunningQuery) => oneLine(problem),
+    }),
   })
 }
 
@@ -124,7 +127,7 @@ function sourceSections(source: SourceDescription): Section[] {
 }
 
 export function querySections(query: QueryDescription): Section[] {
-  const { queryErrors, processingLog = [], tasks = [] } = query
+  const { queryErrors, problems = [], warnings = [], processingLog = [], tasks = [] } = query
   const Time = ({ timestamp }: { timestamp: number }): string => timeOf(timestamp)
   return [
     facts({
@@ -137,6 +140,15 @@ export function querySections(query: QueryDescription): Section[] {
         .map((entry) => entry.join('='))
         .join(', '),
     }),
+    ...part(
+      'Problems',
+      table(problems, {
+        Kind: ({ kind }) => kind,
+        Server: ({ server = 'this one' }) => server,
+        Reason: ({ message }) => oneLine(message),
+      }),
+    ),
+    ...part('Warnings', table(warnings, { Time, Warning: ({ message }) => oneLine(message) })),
     ...part('Errors', table(queryErrors, { Time, Error: ({ errorMessage }) => oneLine(errorMessage) })),
     ...part('Processing log', table(processingLog, { Time, Message: ({ message }) => message })),
     text(query.statementText, 'Statement'),

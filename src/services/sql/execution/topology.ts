@@ -5,7 +5,7 @@ import { partitionOfKey } from '../../../client/internal.ts'
 import { DAY_MS } from '../../../common/time-zone.ts'
 import { StreamsBuilder } from '../../../streams/dsl/builder.ts'
 import type { KStream, KTable } from '../../../streams/dsl/fluent.ts'
-import type { RecordError } from '../../../streams/errors.ts'
+import { FutureTimestampError, type RecordError, RefusedWriteError } from '../../../streams/errors.ts'
 import type { Windowed } from '../../../streams/record.ts'
 import type { FailureAction } from '../../../streams/tasks/failures.ts'
 import type { Topology } from '../../../streams/topology/topology.ts'
@@ -244,15 +244,20 @@ async function writeTo(
   stamped.to(topic, { partitioner })
 }
 
-/** A record that cannot be read is logged and skipped, as in ksqlDB. Any other failure stops the query, and loses nothing. */
+function maySkip({ stage, cause }: RecordError, environment: Environment): boolean {
+  const { config } = environment
+  if (cause instanceof RefusedWriteError) return config.get('ksql.fail.on.production.error') === 'false'
+  if (stage !== 'decode') return false
+  if (cause instanceof TimestampError || cause instanceof FutureTimestampError)
+    return !throwsOnInvalidTimestamps(environment)
+  return config.get('ksql.fail.on.deserialization.error') !== 'true'
+}
+
+/** For a record that is at fault. By default, one that cannot be read is logged and skipped, as in ksqlDB. Any other halts its task. */
 export function failurePolicy(environment: Environment): (error: RecordError) => FailureAction {
-  return ({ stage, cause, message }) => {
-    const isFatal =
-      cause instanceof TimestampError
-        ? throwsOnInvalidTimestamps(environment)
-        : environment.config.get('ksql.fail.on.deserialization.error') === 'true'
-    if (stage !== 'decode' || isFatal) return 'fail'
-    environment.report(message)
+  return (error) => {
+    if (!maySkip(error, environment)) return 'halt'
+    environment.report(error.message)
     return 'skip'
   }
 }

@@ -6,6 +6,7 @@ import type { Client, PartitionOffset } from '../../../client/index.ts'
 import type { Cluster } from '../../../client/internal.ts'
 import { messageOf } from '../../../common/errors.ts'
 import type { Log } from '../../../runtime/log.ts'
+import type { StreamsEvent } from '../../../streams/runtime/events.ts'
 import type { StreamsOptions } from '../../../streams/runtime/options.ts'
 import { Streams } from '../../../streams/streams.ts'
 import { manifestTopicOf } from '../../../streams/topics/manifest.ts'
@@ -50,6 +51,11 @@ export class Applications {
     this.#log = log
   }
 
+  /** Of this server. */
+  get url(): string {
+    return this.#peers.url
+  }
+
   idOf({ id, epoch }: PersistentQuery): string {
     return `${this.#config.prefix}query.${id}.${epoch}`
   }
@@ -80,12 +86,14 @@ export class Applications {
     applicationId: string,
     plan: Plan,
     environment: TopologyEnvironment,
+    onEvent: (event: StreamsEvent) => void,
     consume?: (rows: RowStream) => void,
   ): Promise<Streams> {
     const { stateDir, storage, sessionTimeoutMs } = this.#config
     const numberOf = (name: string): number | undefined => Number(environment.config.get(name)) || undefined
     const isExactlyOnce =
       consume === undefined && environment.config.get('processing.guarantee') !== 'at_least_once'
+    const maxFutureMs = environment.config.get('ksql.timestamp.max.future.ms')
 
     const { brokers } = await this.#client.admin.describeCluster()
     const options: StreamsOptions = {
@@ -100,7 +108,11 @@ export class Applications {
       standbyReplicas: consume === undefined ? numberOf('num.standby.replicas') : 0,
       idleTimeoutMs: numberOf('ksql.idle.timeout.ms'),
       replicationFactor: Math.min(this.#config.replicationFactor, brokers.length),
+      wantedReplicas: this.#config.replicationFactor,
+      maxFutureMs: maxFutureMs === undefined ? undefined : Number(maxFutureMs),
       onError: failurePolicy(environment),
+      onTaskError: 'halt',
+      onEvent,
       queryTransport: (execute) => this.#peers.transportOf(applicationId, execute),
     }
     return new Streams(await buildTopology(plan, environment, consume), options)
@@ -109,6 +121,12 @@ export class Applications {
   async run(applicationId: string, streams: Streams, signal: AbortSignal): Promise<void> {
     this.#running.add(applicationId)
     await streams.run({ signal }).finally(() => this.#running.delete(applicationId))
+  }
+
+  /** For a query that is not running. It counts only the partitions that have a committed offset. */
+  async fetchLag(applicationId: string): Promise<number> {
+    const partitions = await this.#client.admin.listGroupLag(applicationId, { retryMs: 0 })
+    return partitions.reduce((sum, { lag }) => sum + (lag ?? 0), 0)
   }
 
   /** Fails while the application runs on another server. That one removes it then. */

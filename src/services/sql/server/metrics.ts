@@ -1,6 +1,8 @@
 /** The queries' metrics. They are read from the queries at each scrape. */
+
 import { Counter, Gauge, type Registry } from 'prom-client'
 import type { PersistentQueries, QueryRun } from './persistent-queries.ts'
+import type { QueryProblem } from './query-health.ts'
 import type { TransientQueries } from './transient-queries.ts'
 
 export function addMetrics(
@@ -26,17 +28,26 @@ export function addMetrics(
     })
   }
 
-  perQuery(Gauge, 'failed', '1 while the query waits for a restart after an error.', ({ state }) =>
-    Number(state === 'ERROR'),
-  )
+  const countOf = ({ localProblems }: QueryRun, kind: QueryProblem['kind']): number =>
+    localProblems.filter((problem) => problem.task !== null && problem.kind === kind).length
   perQuery(
     Gauge,
-    'lag',
-    'Input records that wait on this server.',
-    ({ streams }) =>
-      streams
-        ?.metrics()
-        .tasks.reduce((sum, { role, lag }) => sum + (role === 'running' ? (lag ?? 0) : 0), 0) ?? 0,
+    'failed',
+    '1 while the query has failed, or a task of it is halted or stalled.',
+    ({ state }) => Number(state === 'ERROR'),
+  )
+  perQuery(Gauge, 'halted_tasks', 'Tasks on this server that a failure has stopped.', (run) =>
+    countOf(run, 'halted'),
+  )
+  perQuery(Gauge, 'stalled_tasks', 'Tasks on this server that have work and do not advance.', (run) =>
+    countOf(run, 'stalled'),
+  )
+  perQuery(Gauge, 'lag', 'Input offsets of this server that are not committed.', ({ lag }) => lag)
+  perQuery(
+    Counter,
+    'lost_records_total',
+    'Input offsets that were deleted before they were read.',
+    ({ health }) => health.lostCount,
   )
   perQuery(
     Counter,
@@ -56,6 +67,18 @@ export function addMetrics(
     'Records that could not be read, and expressions that failed.',
     ({ processingLog }) => processingLog.count,
   )
+
+  const warnings: Counter = new Counter({
+    name: 'sluice_sql_query_warnings_total',
+    help: 'Warnings that EXPLAIN shows, such as of lost input or an event time far in the future.',
+    labelNames: ['query', 'kind'],
+    registers: [registry],
+    collect() {
+      warnings.reset()
+      for (const [query, { health }] of runs)
+        for (const [kind, count] of health.warningCounts) warnings.inc({ query, kind }, count)
+    },
+  })
 
   const running: Gauge = new Gauge({
     name: 'sluice_sql_transient_queries',

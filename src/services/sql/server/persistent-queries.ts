@@ -1,15 +1,18 @@
 /** Runs this server's share of every persistent query, and restarts one that fails. */
 
 import { type Backoff, backoffMs } from '../../../common/backoff.ts'
-import { messageOf } from '../../../common/errors.ts'
+import { bestEffort, messageOf } from '../../../common/errors.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { pause } from '../../../runtime/waiting.ts'
+import type { StreamsEvent } from '../../../streams/runtime/events.ts'
 import type { Streams } from '../../../streams/streams.ts'
 import type { Catalog, PersistentQuery } from '../catalog/catalog.ts'
 import type { TopologyEnvironment } from '../execution/topology.ts'
 import type { Applications } from './applications.ts'
+import type { Peers } from './peers.ts'
 import { ProcessingLog } from './processing-log.ts'
+import { QueryHealth, type QueryProblem } from './query-health.ts'
 
 export interface QueryServices extends Pick<TopologyEnvironment, 'functions' | 'schemas'> {
   readonly applications: Applications
@@ -18,19 +21,19 @@ export interface QueryServices extends Pick<TopologyEnvironment, 'functions' | '
 }
 
 const RESTART_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 }
-const ERRORS_KEPT = 10
 
 export class QueryRun {
   readonly query: PersistentQuery
   readonly environment: TopologyEnvironment
   readonly processingLog: ProcessingLog
-  readonly errors: { readonly timestamp: number; readonly errorMessage: string; readonly type: 'UNKNOWN' }[] =
-    []
+  readonly health: QueryHealth
   streams: Streams | null = null
   /** Resolves after the first attempt to create `streams`. */
   readonly created: Promise<void>
   readonly #creation = Promise.withResolvers<void>()
-  #hasFailed = false
+  /** Why the query as a whole has stopped. Null once it runs again. */
+  #failure: string | null = null
+  #lagAtFailure = 0
   readonly #stop = new AbortController()
   readonly #done: Promise<void>
 
@@ -39,6 +42,7 @@ export class QueryRun {
     const { functions, schemas, clock, log } = services
     this.query = query
     this.processingLog = new ProcessingLog(query.id, clock, log)
+    this.health = new QueryHealth(query.id, clock, log)
     this.environment = {
       functions,
       schemas,
@@ -53,12 +57,37 @@ export class QueryRun {
 
   get state(): 'RUNNING' | 'PAUSED' | 'ERROR' {
     if (this.query.isPaused) return 'PAUSED'
-    return this.#hasFailed && this.streams?.state !== 'running' ? 'ERROR' : 'RUNNING'
+    return this.problems.length > 0 ? 'ERROR' : 'RUNNING'
+  }
+
+  get localProblems(): QueryProblem[] {
+    if (this.#failure !== null) return [{ kind: 'halted', task: null, message: this.#failure }]
+    return this.streams?.metrics().problems.map(({ error: _, ...problem }) => problem) ?? []
+  }
+
+  /** Those of another server have its URL. */
+  get problems(): (QueryProblem & { readonly server?: string })[] {
+    const elsewhere = [...this.health.elsewhere].flatMap(([server, problems]) =>
+      problems.map((problem) => ({ ...problem, server })),
+    )
+    return [...this.localProblems, ...elsewhere]
+  }
+
+  /** Of this server's tasks. A query that has failed has none, and then it is the whole group's. */
+  get lag(): number {
+    return this.#failure === null ? (this.streams?.metrics().lag ?? 0) : this.#lagAtFailure
   }
 
   stop(): Promise<void> {
     this.#stop.abort()
     return this.#done
+  }
+
+  #onEvent(event: StreamsEvent): void {
+    // A task that cannot restore keeps the query from running, and its problem says more than an earlier failure.
+    if (event.type === 'problem' || (event.type === 'state' && event.state === 'running'))
+      this.#failure = null
+    this.health.onEvent(event)
   }
 
   async #supervise({ applications, clock, log }: QueryServices): Promise<void> {
@@ -70,14 +99,18 @@ export class QueryRun {
       try {
         // `created` resolves only after the assignment, or after the error has been recorded.
         this.streams = await applications
-          .create(id, query.plan, this.environment)
+          .create(id, query.plan, this.environment, (event) => this.#onEvent(event))
           .finally(() => clock.endOfTurn(this.#creation.resolve))
         await applications.run(id, this.streams, signal)
       } catch (error) {
         const errorMessage = messageOf(error)
-        this.#hasFailed = true
-        if (this.errors.push({ timestamp: clock.wallMs(), errorMessage, type: 'UNKNOWN' }) > ERRORS_KEPT)
-          this.errors.shift()
+        this.#failure = errorMessage
+        this.health.addError(errorMessage)
+        void bestEffort(
+          applications.fetchLag(id).then((lag) => {
+            this.#lagAtFailure = lag
+          }),
+        )
 
         if (clock.monotonicMs() - startMs > RESTART_BACKOFF.maxMs) retries = 0
         const delayMs = backoffMs(RESTART_BACKOFF, retries)
@@ -117,6 +150,22 @@ export class PersistentQueries {
       const old = this.runs.get(id)
       if (old?.query !== query) this.runs.set(id, new QueryRun(query, this.#services, old?.stop()))
     }
+  }
+
+  /** For other servers, by query id. */
+  get localProblems(): Record<string, QueryProblem[]> {
+    return Object.fromEntries([...this.runs].map(([id, run]) => [id, run.localProblems]))
+  }
+
+  /** Fetches the problems of the tasks that other servers run, so that every server reports the same state. */
+  async pollPeers(peers: Peers): Promise<void> {
+    const urls = new Set([...this.runs.values()].flatMap(({ streams }) => streams?.endpoints ?? []))
+    urls.delete(peers.url)
+    const reports = await Promise.all(
+      [...urls].map(async (url) => [url, await peers.fetchProblems(url)] as const),
+    )
+    for (const [id, { health }] of this.runs)
+      health.elsewhere = new Map(reports.map(([url, problems]) => [url, problems[id] ?? []]))
   }
 
   /** Resolves when the queries that have been terminated no longer write. */

@@ -27,11 +27,13 @@ export async function print(
   { topic, fromBeginning, interval }: StatementOf<'print'>,
   registry: RegistryClient | null,
   signal: AbortSignal,
+  report: (message: string) => void,
 ): Promise<Batches> {
   const records = await scanTopic(client, topic, {
     from: fromBeginning ? 'earliest' : 'latest',
     ends: false,
     signal,
+    report,
   })
   return (async function* () {
     let count = 0

@@ -113,7 +113,7 @@ async function* tableRows(
     )
   if (streams.state === 'stopped' && run.state === 'ERROR')
     throw new StoreUnavailableError(
-      `Query ${query.id}, which holds table ${plan.source.name}, has failed: ${run.errors.at(-1)?.errorMessage}`,
+      `Query ${query.id}, which holds table ${plan.source.name}, has failed: ${run.health.errors.at(-1)?.errorMessage}`,
     )
 
   if (!readers.has(run)) readers.set(run, valueReader(run))
@@ -140,7 +140,12 @@ async function* streamRows(
   environment: TopologyEnvironment,
   signal: AbortSignal,
 ): AsyncIterable<Row[]> {
-  const records = await scanTopic(client, plan.source.topic, { from: 'earliest', ends: true, signal })
+  const records = await scanTopic(client, plan.source.topic, {
+    from: 'earliest',
+    ends: true,
+    signal,
+    report: environment.report,
+  })
   for await (const rows of sourceRows(records, baseOf(plan.step) as StepOf<'source'>, environment))
     yield rows.map(([, row]) => row).filter((row) => row !== null)
 }

@@ -1,5 +1,7 @@
 /** Runs a push query: straight from its topic if it needs no state, and otherwise as an application of its own. */
+
 import type { Client } from '../../../client/index.ts'
+import type { StreamsEvent } from '../../../streams/runtime/events.ts'
 import { boundsOfKey, type Key, rowOfKey } from '../execution/keys.ts'
 import { baseOf, rowsAfterBase } from '../execution/rows.ts'
 import type { TopologyEnvironment } from '../execution/topology.ts'
@@ -43,6 +45,7 @@ export async function pushFromTopic(
     from: startOf(base, environment.config),
     ends: false,
     signal,
+    report: environment.report,
   })
   const resultsOf = rowsAfterBase(selection.step, environment)
   return (async function* () {
@@ -74,10 +77,18 @@ export async function pushFromApplication(
     return null
   }
 
+  // A client cannot see a task that has halted or is retrying, so its query ends with the error.
+  const failure = Promise.withResolvers<Error>()
+  const onEvent = (event: StreamsEvent): void => {
+    if (event.type === 'problem' && event.error !== undefined) failure.resolve(event.error)
+    if (event.type === 'warning') environment.report(event.message)
+  }
+
   const streams = await applications.create(
     id,
     { root: selection.step, sink: null },
     environment,
+    onEvent,
     (rows) => void rows.mapValuesAsync(deliver, { concurrency: 1 }),
   )
   await applications.commitStart(id, selection.step, environment.config)
@@ -85,7 +96,7 @@ export async function pushFromApplication(
   return (async function* () {
     let outcome: { readonly error?: unknown } | null = null
     const end = (result: { readonly error?: unknown }): void => {
-      outcome = result
+      outcome ??= result
       arrival.resolve()
     }
     const halt = (): void => {
@@ -99,6 +110,7 @@ export async function pushFromApplication(
       () => end({}),
       (error: unknown) => end({ error }),
     )
+    void failure.promise.then((error) => end({ error }))
     track(running.then(() => applications.remove(id)))
 
     try {

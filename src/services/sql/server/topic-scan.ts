@@ -1,8 +1,9 @@
 /** Reads a topic without a group, for the queries that need no state. */
 
-import type { Client, ConsumerRecord } from '../../../client/index.ts'
+import type { Client, ConsumerRecord, PositionReset } from '../../../client/index.ts'
+import { describeReset } from '../../../client/internal.ts'
 import { blameOf } from '../../../common/failures.ts'
-import { RecordError } from '../../../streams/errors.ts'
+import { RecordError, StoreUnavailableError } from '../../../streams/errors.ts'
 import { inputDecoder } from '../../../streams/tasks/input.ts'
 import type { Key } from '../execution/keys.ts'
 import { type InputRecord, rowReader, timestampReader } from '../execution/rows.ts'
@@ -15,13 +16,19 @@ export type RecordBatches = AsyncIterable<readonly ConsumerRecord[]>
 
 /** The position passes transaction markers without a record, so a scan with an end must look at it now and then. */
 const POLL_MS = 100
+/** A scan with an end has a client that waits for all of it. One without outlasts an outage. */
+const RETRY_TIMEOUT_MS = 30_000
+
+interface ScanOptions {
+  readonly from: 'earliest' | 'latest'
+  readonly ends: boolean
+  readonly signal: AbortSignal
+  /** Receives each gap in what the scan reads. */
+  report(message: string): void
+}
 
 /** It fixes its offsets before it resolves. With `ends`, it stops at the records that were committed then. */
-export async function scanTopic(
-  client: Client,
-  topic: string,
-  options: { readonly from: 'earliest' | 'latest'; readonly ends: boolean; readonly signal: AbortSignal },
-): Promise<RecordBatches> {
+export async function scanTopic(client: Client, topic: string, options: ScanOptions): Promise<RecordBatches> {
   const { signal } = options
   const starts = await client.admin.listOffsets([topic], options.from)
   const ends = options.ends
@@ -29,8 +36,20 @@ export async function scanTopic(
     : null
   const endOf = new Map(ends?.map(({ partition, offset }) => [partition, offset]))
 
+  const onReset = (reset: PositionReset): void => {
+    // The offsets at which it would stop are those of another log.
+    if (options.ends && reset.cause !== 'deleted')
+      throw new StoreUnavailableError(`Topic ${topic} was ${reset.cause} during the query. Run it again.`)
+    options.report(describeReset(reset))
+  }
+
   return (async function* () {
-    const consumer = client.consumer({ offsetReset: 'earliest', fetchMaxWaitMs: POLL_MS })
+    const consumer = client.consumer({
+      offsetReset: 'earliest',
+      fetchMaxWaitMs: POLL_MS,
+      retryTimeoutMs: options.ends ? RETRY_TIMEOUT_MS : undefined,
+      onReset,
+    })
     consumer.assign(starts.map(({ partition, offset }) => ({ topic, partition, offset })))
     try {
       while (

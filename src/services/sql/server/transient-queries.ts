@@ -107,7 +107,13 @@ export class TransientQueries {
       kind: 'print',
       limit,
       columns: [{ name: 'RECORD', type: STRING }],
-      batches: await print(this.#engine.client, statement, this.#registry, signal),
+      batches: await print(
+        this.#engine.client,
+        statement,
+        this.#registry,
+        signal,
+        this.#processingLog.report,
+      ),
     }
   }
 

@@ -57,6 +57,7 @@ const QUERY_COLUMNS: readonly Column<SqlOverview['queries'][number]>[] = [
   },
   { title: 'Reads', isOptional: true, value: ({ sources = [] }) => sources.join(', ') },
   { title: 'Writes', isOptional: true, value: ({ sinks }) => sinks.join(', ') },
+  { title: 'Problem', isOptional: true, value: ({ problem = '' }) => problem },
 ]
 
 const NO_SOURCES = (

@@ -1,0 +1,115 @@
+/** What an instance says about itself: problems, which last until their unit advances again, and warnings. */
+import type { PositionReset } from '../../client/index.ts'
+import { type ClientWorld, describeReset, partitionName } from '../../client/internal.ts'
+import type { Timer } from '../../runtime/clock.ts'
+import { repeat } from '../../runtime/waiting.ts'
+import type { Problem, StreamsEvent, Warning, WarningKind } from './events.ts'
+import type { StreamsConfig } from './options.ts'
+
+/** A task, or the instance as a whole. */
+export interface UnitReport {
+  readonly task: string | null
+  /** It has failed, and waits for another attempt. */
+  readonly problem?: Problem | undefined
+  /** Any change of it counts as progress. */
+  readonly progress: number
+  /** What it waits for. Null if it has no work. */
+  readonly waitsFor: string | null
+}
+
+const CHECK_INTERVAL_MS = 1_000
+/** Work may take 10 s to be noticed, and a stall must show within 30 s. A normal rebalance takes a session timeout. */
+const STALL_MS = 18_000
+
+export class Status {
+  readonly warnings: Record<WarningKind, number> = {
+    'input-lost': 0,
+    'topic-changed': 0,
+    'future-timestamp': 0,
+    durability: 0,
+  }
+  /** The input offsets that were deleted before they were read. */
+  lost = 0
+  readonly #config: StreamsConfig
+  readonly #world: ClientWorld
+  readonly #inspect: () => readonly UnitReport[]
+  readonly #warned = new Set<string>()
+  /** By partition. Work that is repeated meets the same gap again. */
+  readonly #lastResets = new Map<string, string>()
+  #waiting = new Map<string | null, { readonly progress: number; readonly sinceMs: number }>()
+  #problems = new Map<string | null, Problem>()
+  #checks: Timer | null = null
+
+  constructor(config: StreamsConfig, world: ClientWorld, inspect: () => readonly UnitReport[]) {
+    this.#config = config
+    this.#world = world
+    this.#inspect = inspect
+  }
+
+  get problems(): Problem[] {
+    return [...this.#problems.values()]
+  }
+
+  /** It has its own timer, because the processing loop may be what is stuck. */
+  start(): void {
+    this.#checks = repeat(this.#world.clock, CHECK_INTERVAL_MS, () => this.check())
+  }
+
+  stop(): void {
+    this.#checks?.cancel()
+    this.#problems.clear()
+  }
+
+  check(): void {
+    const nowMs = this.#world.clock.monotonicMs()
+    const previous = { waiting: this.#waiting, problems: this.#problems }
+    this.#waiting = new Map()
+    this.#problems = new Map()
+
+    for (const { task, problem, progress, waitsFor } of this.#inspect()) {
+      if (problem !== undefined) this.#problems.set(task, problem)
+      if (problem !== undefined || waitsFor === null) continue
+      const last = previous.waiting.get(task)
+      const sinceMs = last?.progress === progress ? last.sinceMs : nowMs
+      this.#waiting.set(task, { progress, sinceMs })
+      // A task's progress shows only when it commits.
+      if (nowMs - sinceMs < STALL_MS + (task === null ? 0 : this.#config.commitIntervalMs)) continue
+      const message = `${task === null ? 'The instance' : `Task ${task}`} makes no progress: ${waitsFor}`
+      this.#problems.set(task, { kind: 'stalled', task, message })
+    }
+
+    for (const [task, problem] of this.#problems)
+      if (previous.problems.get(task)?.message !== problem.message)
+        this.#emit({ type: 'problem', ...problem })
+    for (const task of previous.problems.keys())
+      if (!this.#problems.has(task)) this.#config.onEvent({ type: 'recovered', task })
+  }
+
+  warn(warning: Warning): void {
+    this.warnings[warning.kind]++
+    this.#emit({ type: 'warning', ...warning })
+  }
+
+  /** For a condition that lasts. */
+  warnOnce(warning: Warning): void {
+    if (this.#warned.has(warning.message)) return
+    this.#warned.add(warning.message)
+    this.warn(warning)
+  }
+
+  onInputReset(reset: PositionReset): void {
+    const { topic, partition, cause, offset, nextOffset } = reset
+    const message = describeReset(reset)
+    if (this.#lastResets.get(partitionName(reset)) === message) return
+    this.#lastResets.set(partitionName(reset), message)
+    if (cause === 'deleted') this.lost += nextOffset - offset
+    const kind = cause === 'deleted' ? 'input-lost' : 'topic-changed'
+    this.warn({ kind, message, topic, partition, offset, nextOffset })
+  }
+
+  #emit(event: StreamsEvent & { readonly message: string }): void {
+    const { applicationId, onEvent, hasEventHandler } = this.#config
+    if (hasEventHandler) onEvent(event)
+    else this.#world.warn?.(`Application ${applicationId}: ${event.message}`)
+  }
+}

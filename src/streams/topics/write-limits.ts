@@ -1,0 +1,154 @@
+/**
+ * Knows which records a broker would refuse, so that their write fails at once, while their input is being processed.
+ *
+ * A broker's refusal comes too late for that: the input's effects have been built upon, and a changelog record stands for many
+ * inputs. So the topics' configs are checked here. A refusal that they did not predict is remembered, and the work is repeated.
+ */
+import type { ClientError, ProducerRecord } from '../../client/index.ts'
+import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
+import { compress } from '../../protocol/records/compression.ts'
+import type { Clock } from '../../runtime/clock.ts'
+import { type Bytes, toBuffer } from '../encoding/bytes.ts'
+import { RefusedWriteError } from '../errors.ts'
+import type { StreamsConfig } from '../runtime/options.ts'
+
+type Part = string | Uint8Array | null | undefined
+
+/** Long enough to repeat the uncommitted work. Afterwards the broker decides again, because its reason may have gone. */
+const REMEMBER_MS = 60_000
+
+function partsOf({ key, value, headers = [] }: ProducerRecord): Part[] {
+  const own: readonly { key: string; value: Part }[] = Array.isArray(headers) ? headers : []
+  return [key, value, ...own.flatMap((header) => [header.key, header.value])]
+}
+
+function contentOf(record: ProducerRecord): Buffer {
+  return Buffer.concat(partsOf(record).map((part) => Buffer.from(part ?? '')))
+}
+
+/** It omits the framing, so it never exceeds what the broker counts. */
+function sizeOf(record: ProducerRecord): number {
+  if (!(record.headers as readonly unknown[] | undefined)?.length)
+    return (record.key?.length ?? 0) + (record.value?.length ?? 0)
+  return partsOf(record).reduce((sum, part) => sum + (part?.length ?? 0), 0)
+}
+
+interface Remembered {
+  readonly error: ClientError
+  matches(record: ProducerRecord): boolean
+}
+
+export class TopicLimits {
+  readonly #topic: string
+  readonly #config: Pick<StreamsConfig, 'producer' | 'commitIntervalMs'>
+  readonly #clock: Clock
+  #messageBytesMax = Number.POSITIVE_INFINITY
+  #needsKey = false
+  /** The largest size that is not known to be refused. */
+  #sizeMax = Number.POSITIVE_INFINITY
+  #remembered: Remembered[] = []
+  #forgetAtMs = 0
+
+  constructor(topic: string, config: Pick<StreamsConfig, 'producer' | 'commitIntervalMs'>, clock: Clock) {
+    this.#topic = topic
+    this.#config = config
+    this.#clock = clock
+  }
+
+  configure(messageBytesMax: number, needsKey: boolean): void {
+    if (messageBytesMax === this.#messageBytesMax && needsKey === this.#needsKey) return
+    this.#messageBytesMax = messageBytesMax
+    this.#needsKey = needsKey
+    this.#forget()
+  }
+
+  /** Throws `RefusedWriteError`. */
+  check(record: ProducerRecord): void {
+    if (this.#remembered.length > 0) this.#checkRemembered(record)
+    if (this.#needsKey && (record.key ?? null) === null)
+      throw new RefusedWriteError(this.#topic, 'INVALID_RECORD', 'it has no key, and the topic is compacted')
+
+    const size = sizeOf(record)
+    if (size <= this.#sizeMax || this.#sentSizeOf(record) + BATCH_HEADER_BYTES <= this.#messageBytesMax)
+      return
+    const reason = `it has ${size} bytes, and the topic's max.message.bytes is ${this.#messageBytesMax}`
+    throw new RefusedWriteError(this.#topic, 'MESSAGE_TOO_LARGE', reason)
+  }
+
+  /** For a store's entry. It copies nothing unless the entry is large. */
+  checkEntry(key: Bytes, value: Bytes): void {
+    if (key.length + value.length > this.#sizeMax) this.check({ key: toBuffer(key), value: toBuffer(value) })
+  }
+
+  /** Returns false if `check` could not tell the record again. */
+  remember(record: ProducerRecord, error: ClientError): boolean {
+    const matches = this.#matcherFor(record, error)
+    if (matches === null) return false
+    this.#remembered.push({ error, matches })
+    this.#forgetAtMs = this.#clock.monotonicMs() + REMEMBER_MS + this.#config.commitIntervalMs
+    return true
+  }
+
+  #matcherFor(refused: ProducerRecord, { code }: ClientError): Remembered['matches'] | null {
+    if (code === 'MESSAGE_TOO_LARGE' || code === 'RECORD_LIST_TOO_LARGE') {
+      const size = this.#sentSizeOf(refused)
+      this.#sizeMax = Math.min(this.#sizeMax, size - 1)
+      return (record) => sizeOf(record) >= size && this.#sentSizeOf(record) >= size
+    }
+
+    // The producer stamps a changelog record or a dead letter with the present time, so a clock is wrong.
+    const { timestampMs } = refused
+    if (code === 'INVALID_TIMESTAMP')
+      return timestampMs === undefined ? null : (record) => record.timestampMs === timestampMs
+
+    const content = contentOf(refused)
+    const size = sizeOf(refused)
+    this.#sizeMax = Math.min(this.#sizeMax, size - 1)
+    return (record) =>
+      sizeOf(record) === size && record.timestampMs === timestampMs && contentOf(record).equals(content)
+  }
+
+  #checkRemembered(record: ProducerRecord): void {
+    if (this.#clock.monotonicMs() >= this.#forgetAtMs) this.#forget()
+    const error = this.#remembered.find(({ matches }) => matches(record))?.error
+    if (error !== undefined) throw new RefusedWriteError(this.#topic, error.code, error.message)
+  }
+
+  #forget(): void {
+    this.#remembered = []
+    this.#sizeMax = this.#messageBytesMax - BATCH_HEADER_BYTES
+  }
+
+  /** The broker limits a batch after its compression. */
+  #sentSizeOf(record: ProducerRecord): number {
+    const { compression = 'none', compressionLevel } = this.#config.producer ?? {}
+    const size = sizeOf(record)
+    if (compression === 'none') return size
+    return Math.min(size, compress(compression, contentOf(record), compressionLevel).length)
+  }
+}
+
+export class WriteLimits {
+  readonly #topics = new Map<string, TopicLimits>()
+  readonly #config: StreamsConfig
+  readonly #clock: Clock
+
+  constructor(config: StreamsConfig, clock: Clock) {
+    this.#config = config
+    this.#clock = clock
+  }
+
+  /** Every topic that `of` was called for. */
+  get topics(): string[] {
+    return [...this.#topics.keys()]
+  }
+
+  of(topic: string): TopicLimits {
+    let limits = this.#topics.get(topic)
+    if (limits === undefined) {
+      limits = new TopicLimits(topic, this.#config, this.#clock)
+      this.#topics.set(topic, limits)
+    }
+    return limits
+  }
+}
