@@ -59,4 +59,18 @@ export const bugs = [
     to: 'if (true)',
     tests: [`${TESTS}/terminal.test.ts`],
   },
+  {
+    name: "a proxy's page with status 404 counts as an unknown schema",
+    file: `${SOURCE}/formats/schema-store.ts`,
+    from: 'MISSING_CODES.includes(error.errorCode)',
+    to: 'error.status === 404',
+    tests: [`${TESTS}/problems.test.ts`],
+  },
+  {
+    name: 'a server hides a task that has halted on another',
+    file: `${SOURCE}/server/persistent-queries.ts`,
+    from: 'return [...this.localProblems, ...elsewhere]',
+    to: 'return this.localProblems',
+    tests: [`${TESTS}/problems.test.ts`],
+  },
 ]

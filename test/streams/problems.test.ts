@@ -95,6 +95,26 @@ describe('a schema registry', () => {
     expect(test.received).toEqual(['n=1', 'a=1', 'c=3'])
   })
 
+  it('that is down for an output loses no result, and repeats none', async () => {
+    const { world, start, send, until, read } = await simulated([...ONE_PARTITION, 'avro'])
+    const registry = Object.assign(faultyRegistry(world.client().world.clock), { fault: OUTAGE })
+    const topology = topologyOf((builder) =>
+      builder
+        .stream(clicks)
+        .groupByKey()
+        .count()
+        .toStream()
+        .to(registry.topic('avro', { id: 1 })),
+    )
+    const { problems } = start(topology, { onError: 'skip' })
+    await send(clicks, at(0, 'a', 1), at(0, 'a', 1))
+    await world.advance('10s')
+    expect(problems()).toMatchObject([{ kind: 'stalled', offset: 0, message: containing('HTTP 503') }])
+    registry.fault = null
+    await until(() => problems().length === 0)
+    expect((await read('avro')).map(({ value }) => value)).toEqual([framed(1), framed(2)])
+  })
+
   it('that is down delays a global table, which says so', async () => {
     const test = await reading(OUTAGE, {}, (builder, topic) => builder.globalTable(topic, { name: 'g' }))
     await test.world.advance('25s')

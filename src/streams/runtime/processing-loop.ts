@@ -312,7 +312,8 @@ export class ProcessingLoop {
     const stores = tasks.running.flatMap((task) => task.stores)
     this.#dropUncommitted()
     for (const store of error instanceof StateError ? stores : [])
-      if (store.backend.hasFailed) services.restorer.discard(store, messageOf(error))
+      if (store.backend.hasFailed && !services.topics.incompleteStores.has(store.definition.name))
+        services.restorer.discard(store, messageOf(error))
 
     if (this.#member === null || this.#isStopping) return
     services.consumer.pause()

@@ -17,9 +17,18 @@ export interface UnitReport {
   readonly waitsFor: string | null
 }
 
+/** A unit's time with work and without progress. */
+interface Wait {
+  readonly progress: number
+  reportAtMs: number
+  stall: Problem | null
+}
+
 const CHECK_INTERVAL_MS = 1_000
 /** Work may take 10 s to be noticed, and a stall must show within 30 s. A normal rebalance takes a session timeout. */
 const STALL_MS = 18_000
+/** Work that is repeated waits for something else at every check, which would flood the log. */
+const REASON_INTERVAL_MS = 30_000
 
 export class Status {
   readonly warnings: Record<WarningKind, number> = {
@@ -36,7 +45,7 @@ export class Status {
   readonly #warned = new Set<string>()
   /** By partition. Work that is repeated meets the same gap again. */
   readonly #lastResets = new Map<string, string>()
-  #waiting = new Map<string | null, { readonly progress: number; readonly sinceMs: number }>()
+  #waiting = new Map<string | null, Wait>()
   #problems = new Map<string | null, Problem>()
   #checks: Timer | null = null
 
@@ -69,13 +78,19 @@ export class Status {
     for (const { task, problem, progress, waitsFor } of this.#inspect()) {
       if (problem !== undefined) this.#problems.set(task, problem)
       if (problem !== undefined || waitsFor === null) continue
-      const last = previous.waiting.get(task)
-      const sinceMs = last?.progress === progress ? last.sinceMs : nowMs
-      this.#waiting.set(task, { progress, sinceMs })
+
       // A task's progress shows only when it commits.
-      if (nowMs - sinceMs < STALL_MS + (task === null ? 0 : this.#config.commitIntervalMs)) continue
-      const message = `${task === null ? 'The instance' : `Task ${task}`} makes no progress: ${waitsFor}`
-      this.#problems.set(task, { kind: 'stalled', task, message })
+      const limitMs = STALL_MS + (task === null ? 0 : this.#config.commitIntervalMs)
+      const last = previous.waiting.get(task)
+      const wait: Wait =
+        last?.progress === progress ? last : { progress, reportAtMs: nowMs + limitMs, stall: null }
+      if (nowMs >= wait.reportAtMs) {
+        const subject = task === null ? 'The instance' : `Task ${task}`
+        wait.stall = { kind: 'stalled', task, message: `${subject} makes no progress: ${waitsFor}` }
+        wait.reportAtMs = nowMs + REASON_INTERVAL_MS
+      }
+      this.#waiting.set(task, wait)
+      if (wait.stall !== null) this.#problems.set(task, wait.stall)
     }
 
     for (const [task, problem] of this.#problems)

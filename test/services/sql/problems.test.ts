@@ -1,6 +1,8 @@
 /** What queries do, and say, when their registry, their topics or their cluster fail, in virtual time. */
+
 import { describe, expect, it } from 'vitest'
 import { writeFrame } from '../../../src/serde/framing.ts'
+import { startRegistry } from '../../../src/services/registry/registry.ts'
 import { sectionsOf } from '../../../src/services/sql/client/sections.ts'
 import { OUTAGE, SETUP_FAULTS } from '../../serde/faulty-registry.ts'
 import { avro, record } from '../../serde/support.ts'
@@ -149,6 +151,34 @@ describe('a persistent query', () => {
       problems: [{ message: containing('was deleted') }],
     })
     expect(await query.metrics()).toMatchObject({ failed: 1, lag: 1 })
+  })
+
+  it('says within 30 s that it cannot start without its registry, which blames a record only for its id', async () => {
+    await using own = await startSqlCluster()
+    const registry = await own.virtual.start(startRegistry)
+    const api = await own.start({ 'ksql.schema.registry.url': registry.url })
+    const query = await startQuery(
+      own,
+      api,
+      stream('e', 'k STRING KEY, n INT').replace('JSON', 'AVRO') + COUNTS,
+    )
+    await api.execute(`PAUSE ${query.id};`)
+    const frames = [0, -1, 2 ** 31 - 1].map((id) => writeFrame(id, Buffer.of(0)))
+    await own.send(
+      'e',
+      frames.map((value) => ({ key: 'k', value })),
+    )
+
+    registry.cutOff(api.host)
+    await api.execute(`RESUME ${query.id};`)
+    await own.virtual.pass(25_000)
+    expect(await query.explain()).toMatchObject({
+      state: 'ERROR',
+      problems: [{ message: containing('schema registry') }],
+    })
+    own.virtual.heal()
+    await own.virtual.until(async () => (await query.metrics()).processing_errors_total === 3)
+    expect((await query.explain()).state).toBe('RUNNING')
   })
 
   it('says within 30 s that its cluster is silent', async () => {

@@ -21,6 +21,12 @@ export interface QueryServices extends Pick<TopologyEnvironment, 'functions' | '
 }
 
 const RESTART_BACKOFF: Backoff = { initialMs: 1_000, maxMs: 60_000 }
+const SLOW_START_MS = 20_000
+const SLOW_START: QueryProblem = {
+  kind: 'stalled',
+  task: null,
+  message: 'The query cannot start: it waits for the schema registry or the cluster',
+}
 
 export class QueryRun {
   readonly query: PersistentQuery
@@ -31,8 +37,8 @@ export class QueryRun {
   /** Resolves after the first attempt to create `streams`. */
   readonly created: Promise<void>
   readonly #creation = Promise.withResolvers<void>()
-  /** Why the query as a whole has stopped. Null once it runs again. */
-  #failure: string | null = null
+  /** Why the query as a whole has stopped or has not started. Null once it runs. */
+  #problem: QueryProblem | null = null
   #lagAtFailure = 0
   readonly #stop = new AbortController()
   readonly #done: Promise<void>
@@ -61,7 +67,7 @@ export class QueryRun {
   }
 
   get localProblems(): QueryProblem[] {
-    if (this.#failure !== null) return [{ kind: 'halted', task: null, message: this.#failure }]
+    if (this.#problem !== null) return [this.#problem]
     return this.streams?.metrics().problems.map(({ error: _, ...problem }) => problem) ?? []
   }
 
@@ -75,7 +81,7 @@ export class QueryRun {
 
   /** Of this server's tasks. A query that has failed has none, and then it is the whole group's. */
   get lag(): number {
-    return this.#failure === null ? (this.streams?.metrics().lag ?? 0) : this.#lagAtFailure
+    return this.#problem === null ? (this.streams?.metrics().lag ?? 0) : this.#lagAtFailure
   }
 
   stop(): Promise<void> {
@@ -86,11 +92,24 @@ export class QueryRun {
   #onEvent(event: StreamsEvent): void {
     // A task that cannot restore keeps the query from running, and its problem says more than an earlier failure.
     if (event.type === 'problem' || (event.type === 'state' && event.state === 'running'))
-      this.#failure = null
+      this.#problem = null
     this.health.onEvent(event)
   }
 
-  async #supervise({ applications, clock, log }: QueryServices): Promise<void> {
+  /** It may wait for the registry or the cluster, and no application can say so yet. */
+  #create({ applications, clock }: QueryServices): Promise<Streams> {
+    const { query, environment } = this
+    const timer = clock.schedule(SLOW_START_MS, () => {
+      this.#problem = SLOW_START
+      this.health.onEvent({ type: 'problem', ...SLOW_START })
+    })
+    return applications
+      .create(applications.idOf(query), query.plan, environment, (event) => this.#onEvent(event))
+      .finally(() => timer.cancel())
+  }
+
+  async #supervise(services: QueryServices): Promise<void> {
+    const { applications, clock, log } = services
     const { query } = this
     const { signal } = this.#stop
     const id = applications.idOf(query)
@@ -98,13 +117,11 @@ export class QueryRun {
       const startMs = clock.monotonicMs()
       try {
         // `created` resolves only after the assignment, or after the error has been recorded.
-        this.streams = await applications
-          .create(id, query.plan, this.environment, (event) => this.#onEvent(event))
-          .finally(() => clock.endOfTurn(this.#creation.resolve))
+        this.streams = await this.#create(services).finally(() => clock.endOfTurn(this.#creation.resolve))
         await applications.run(id, this.streams, signal)
       } catch (error) {
         const errorMessage = messageOf(error)
-        this.#failure = errorMessage
+        this.#problem = { kind: 'halted', task: null, message: errorMessage }
         this.health.addError(errorMessage)
         void bestEffort(
           applications.fetchLag(id).then((lag) => {

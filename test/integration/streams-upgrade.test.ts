@@ -1,0 +1,194 @@
+/**
+ * Release 0.1.0 starts a Streams application and SQL queries with state. This checkout joins them, takes over their files, and at
+ * last restores from the changelogs alone. Each result must appear once, and in order.
+ */
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
+import { Client } from '../../src/client/index.ts'
+import { startCluster } from '../../src/embedded/testing.ts'
+import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
+import * as current from '../../src/streams/index.ts'
+import { sqlClient } from '../services/sql/api.ts'
+import { spawnSluice } from '../services/support.ts'
+import { buildRelease, SECOND_RELEASE } from '../support/releases.ts'
+
+const SHOPS = ['a', 'b', 'c', 'd', 'e', 'f']
+const ROUND_ORDERS = 10 * SHOPS.length
+const HOUR_MS = 3_600_000
+/** All records fall into one window, which stays open across the upgrade. */
+const START_MS = (Math.floor(Date.now() / HOUR_MS) - 2) * HOUR_MS
+const WAIT = { timeout: 60_000, interval: 100 }
+const TEST = { timeout: 240_000 }
+
+const directory = temporaryDirectory('sluice-upgrade-')
+let release: string
+
+beforeAll(() => {
+  release = buildRelease(SECOND_RELEASE, directory.path)
+}, TEST.timeout)
+afterAll(directory.remove)
+
+/** Each round pays the orders of the round before, so every match of the join needs state that another process wrote. */
+async function startShop() {
+  const cluster = await startCluster({
+    topics: ['orders', 'payments'].map((name) => ({ name, partitions: 3 })),
+  })
+  const client = new Client({ bootstrap: cluster.bootstrap })
+  onTestFinished(() => client.close().then(() => cluster.close()))
+  const producer = client.producer()
+  const results = { counts: [], hourly: [], paid: [] }
+  let count = 0
+
+  const recordsFrom = (first: number) =>
+    Array.from({ length: ROUND_ORDERS }, (_, index) => first + index).map((n) => ({
+      key: `o${n}`,
+      value: JSON.stringify({ shop: SHOPS[n % SHOPS.length] }),
+      timestampMs: START_MS + n,
+    }))
+  const expected = () => {
+    const counts = SHOPS.flatMap((shop) =>
+      Array.from({ length: count / SHOPS.length }, (_, n) => `${shop} ${n + 1}`),
+    )
+    const paid = Array.from({ length: count - ROUND_ORDERS }, (_, n) => `o${n}`).sort()
+    return { counts, hourly: counts, paid }
+  }
+  const found = () => {
+    const byShop = (records) =>
+      records
+        .map(({ key, value }) => `${String(key)[0]} ${JSON.parse(value).N}`)
+        .sort((a, b) => a.charCodeAt(0) - b.charCodeAt(0))
+    const paid = results.paid.map(({ key }) => String(key)).sort()
+    return { counts: byShop(results.counts), hourly: byShop(results.hourly), paid }
+  }
+
+  void (async () => {
+    const topics = Object.keys(results)
+    for await (const record of client.consumer({ topics, waitForTopics: true, fetchMaxWaitMs: 50 }))
+      results[record.topic].push(record)
+  })()
+  return {
+    bootstrap: cluster.bootstrap,
+    members: async (groupId) => (await client.admin.describeGroups([groupId]))[0].members,
+    async send() {
+      if (count > 0) await producer.send('payments', recordsFrom(count - ROUND_ORDERS))
+      await producer.send('orders', recordsFrom(count))
+      count += ROUND_ORDERS
+    },
+    settle: () => expect.poll(found, WAIT).toEqual(expected()),
+  }
+}
+
+/** `start` takes a version and the name of a state directory. Records are in flight at each change. */
+async function upgrade(shop, start, groupIds: () => Promise<string[]>) {
+  const old = await start('old', 'first')
+  await shop.send()
+  await shop.settle()
+
+  await shop.send()
+  const joined = await start('new', 'second')
+  for (const groupId of await groupIds())
+    await expect
+      .poll(
+        async () => (await shop.members(groupId)).filter(({ assignment }) => assignment.length > 0).length,
+        WAIT,
+      )
+      .toBe(2)
+  await shop.send()
+  await shop.settle()
+
+  await shop.send()
+  await Promise.all([old.stop(), joined.stop()])
+  for (const state of ['first', 'empty']) {
+    await shop.send()
+    const successor = await start('new', state)
+    await shop.send()
+    await shop.settle()
+    expect(await successor.complaints()).toEqual([])
+    await successor.stop()
+  }
+}
+
+function topologyOf({ defineTopic, serializers, StreamsBuilder, windows }) {
+  const topic = (name) => defineTopic(name, { key: serializers.string, value: serializers.json() })
+  const builder = new StreamsBuilder()
+  const orders = builder.stream(topic('orders'))
+  const byShop = orders
+    .selectKey((_id, { shop }) => shop)
+    .repartition({ name: 'shops' })
+    .groupByKey()
+
+  byShop
+    .count({ name: 'counts' })
+    .toStream()
+    .mapValues((N) => ({ N }))
+    .to(topic('counts'))
+  byShop
+    .windowedBy(windows.tumbling({ sizeMs: HOUR_MS }))
+    .count({ name: 'hourly' })
+    .toStream()
+    .map(({ key }, N) => [key, { N }])
+    .to(topic('hourly'))
+  orders.join(builder.stream(topic('payments')), (order) => order, { withinMs: HOUR_MS }).to(topic('paid'))
+  return builder.build()
+}
+
+it('continues a Streams application of 0.1.0', TEST, async () => {
+  const shop = await startShop()
+  const libraries = {
+    old: await import(pathToFileURL(join(release, 'src/streams/index.ts')).href),
+    new: current,
+  }
+  const start = (version, state) => {
+    const complaints = []
+    const streams = new libraries[version].Streams(topologyOf(libraries[version]), {
+      applicationId: 'shop',
+      client: { bootstrap: shop.bootstrap },
+      stateDir: join(directory.path, 'streams', state),
+      onEvent: (event) =>
+        ['state-discarded', 'problem', 'warning'].includes(event.type) && complaints.push(event),
+    })
+    const running = streams.run()
+    onTestFinished(() => streams.close())
+    return { complaints: () => complaints, stop: () => streams.close().then(() => running) }
+  }
+  await upgrade(shop, start, async () => ['shop'])
+})
+
+const SQL = `
+  CREATE STREAM orders (id STRING KEY, shop STRING) WITH (KAFKA_TOPIC='orders', VALUE_FORMAT='JSON');
+  CREATE STREAM payments (order_id STRING KEY, shop STRING) WITH (KAFKA_TOPIC='payments', VALUE_FORMAT='JSON');
+  CREATE TABLE counts WITH (KAFKA_TOPIC='counts') AS SELECT shop, COUNT(*) AS n FROM orders GROUP BY shop;
+  CREATE TABLE hourly WITH (KAFKA_TOPIC='hourly') AS SELECT shop, COUNT(*) AS n FROM orders WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY shop;
+  CREATE STREAM paid WITH (KAFKA_TOPIC='paid') AS SELECT id, o.shop FROM orders o JOIN payments WITHIN 1 HOUR ON id = order_id;`
+
+it('continues the SQL queries of 0.1.0', TEST, async () => {
+  const shop = await startShop()
+  let api: ReturnType<typeof sqlClient>
+  const queries = async () => (await api.execute('SHOW QUERIES EXTENDED;'))[0].queryDescriptions
+  const start = async (version, state) => {
+    const stateDir = `ksql.streams.state.dir=${join(directory.path, 'sql', state)}`
+    const words = [
+      'sql',
+      'start',
+      '--bootstrap',
+      [shop.bootstrap].flat().join(),
+      '--listen',
+      '127.0.0.1:0',
+      '--set',
+      stateDir,
+    ]
+    const server = spawnSluice(words, {}, version === 'old' ? join(release, 'bin/sluice.js') : undefined)
+    onTestFinished(() => server[Symbol.asyncDispose]())
+    api = sqlClient(`http://${(await server.line(/^listening on (.+)/))[1]}`)
+    if (version === 'old') await api.execute(SQL)
+    return {
+      complaints: async () => (await queries()).flatMap((query) => [...query.queryErrors, ...query.warnings]),
+      async stop() {
+        server.child.kill('SIGTERM')
+        expect((await server.exited).code).toBe(0)
+      },
+    }
+  }
+  await upgrade(shop, start, async () => (await queries()).map(({ consumerGroupId }) => consumerGroupId))
+})
