@@ -27,16 +27,25 @@ interface Conversion {
   value(value: Data, schema: Schema | null): Data
 }
 
+function convertDefault(schema: Schema, conversion: Conversion): Data | undefined {
+  try {
+    return schema.defaultValue == null ? undefined : conversion.value(schema.defaultValue, schema)
+  } catch (error) {
+    // A required field has its own values, so a default such as '' for a date must not fail every record.
+    if (schema.optional) throw error
+    return undefined
+  }
+}
+
 /** Applies each conversion to its field. The empty name stands for the whole key or value. */
 function converting(conversions: ReadonlyMap<string, Conversion>, usesDefaults: boolean): Operation {
   const whole = conversions.get('')
   const convertSchema = (schema: Schema, conversion: Conversion | undefined): Schema => {
     if (conversion === undefined) return schema
-    const { optional, defaultValue } = schema
     return {
       ...conversion.schema(schema),
-      optional,
-      defaultValue: defaultValue == null ? undefined : conversion.value(defaultValue, schema),
+      optional: schema.optional,
+      defaultValue: convertDefault(schema, conversion),
     }
   }
   const schemaOf = perSchema((schema: Schema): Schema => {

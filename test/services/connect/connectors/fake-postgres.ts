@@ -18,6 +18,8 @@ export const serverError = (code, message, more = {}) =>
 
 function typeOf(declared) {
   const [, name, digits = 6] = /^(\w*)(?:\((\d)\))?/.exec(declared?.toLowerCase() ?? '')
+  const [, precision, scale] = /^numeric\((\d+),(\d+)\)/i.exec(declared ?? '') ?? []
+  if (precision) return { kind: 'decimal', precision: Number(precision), scale: Number(scale) }
   const kind =
     { integer: 'int64', bigint: 'int64', timestamp: 'datetime', timestamptz: 'instant' }[name] ?? 'string'
   return { kind, fractionDigits: Number(digits) }

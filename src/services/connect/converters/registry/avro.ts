@@ -56,11 +56,13 @@ const CONNECT_TYPES = {
   null: 'string',
 } as const
 
-/** Of the primitives, only these have a default whose JSON is the same in both models. */
-const defaultOf = (schema: Schema): Data | undefined =>
-  schema.defaultValue == null || !(schema.type in AVRO_TYPES) || schema.type === 'bytes'
-    ? undefined
-    : toPrimitive(schema, schema.defaultValue)
+/** As Avro's JSON, in which a byte is a character. Optional bytes have none, so that their unions keep the order of 0.1.0. */
+function defaultOf(schema: Schema): Data | undefined {
+  if (schema.defaultValue == null || !(schema.type in AVRO_TYPES)) return undefined
+  const primitive = toPrimitive(schema, schema.defaultValue)
+  if (!Buffer.isBuffer(primitive)) return primitive
+  return schema.optional ? undefined : primitive.toString('latin1')
+}
 
 class AvroWriter {
   /** Avro defines a name once, and refers to it after that. */

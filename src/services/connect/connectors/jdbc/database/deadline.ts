@@ -1,12 +1,12 @@
 /**
  * How long a call to the database may stay silent, unless the URL says so.
  *
- * A client cannot tell a dead connection from a long query. So a call that was cut off gets twice the time when it is repeated,
- * and every query ends in the end, after attempts that together took less than twice its time.
+ * A client cannot tell a dead connection from a long query. So a call that was cut off gets twice the time when it is repeated.
+ * A long query thus succeeds eventually, after attempts that together took less than twice its time.
  */
 
 const INITIAL_MS = 60_000
-/** An extension that no call has needed for this long has been caused by an outage. */
+/** An extension expires unless calls keep needing it, because an outage causes one too. */
 const EXTENSION_LIFETIME_MS = 24 * 3_600_000
 
 export class AdaptiveDeadline {

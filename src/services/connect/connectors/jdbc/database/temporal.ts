@@ -6,7 +6,8 @@ import { DataError, Timestamp } from '../../../api/index.ts'
 /** What MySQL stores for "no date". */
 export const ZERO_DATE = '0000-00-00'
 
-const DATETIME = /^(\d{4})-(\d\d)-(\d\d)(?: (\d\d):(\d\d):(\d\d)(?:\.(\d{1,9}))?(?:\+00)?)?$/
+const DATETIME = /^\d{4}-\d\d-\d\d(?: \d\d:\d\d:\d\d(?:\.\d{1,9})?(?:\+00)?)?$/
+const FRACTION_START = 20
 const TIME = /^(-?)(\d+):(\d\d):(\d\d)(?:\.(\d{1,9}))?$/
 const NANOS_PER_MS = 1_000_000n
 const NANOS_PER_SECOND = 1_000_000_000n
@@ -15,6 +16,18 @@ const nanosOf = (fraction: string): bigint => BigInt(fraction.padEnd(9, '0'))
 const twoDigits = (number: number | bigint): string => String(number).padStart(2, '0')
 const fractionText = (nanos: number | bigint): string =>
   `.${String(nanos).padStart(9, '0')}`.replace(/000$/, '')
+
+/** Reads `count` digits, padded with zeros if fewer follow. Capturing them would take several times as long. */
+function digitsAt(text: string, start: number, count: number): number {
+  let value = 0
+  let hasEnded = false
+  for (let index = start; index < start + count; index++) {
+    const digit = index < text.length ? text.charCodeAt(index) - 48 : -1
+    hasEnded ||= digit < 0
+    value = value * 10 + (hasEnded ? 0 : digit)
+  }
+  return value
+}
 
 function clockText(seconds: bigint): string {
   return `${twoDigits(seconds / 3600n)}:${twoDigits((seconds / 60n) % 60n)}:${twoDigits(seconds % 60n)}`
@@ -34,18 +47,15 @@ export class DatetimeParser {
 
   /** `nanos` is the whole fraction of the second. Null for an infinity, or a day that no calendar has. */
   parts(text: string): { readonly secondMs: number; readonly nanos: number } | null {
-    const [, year, month, day, hours = 0, minutes = 0, seconds = 0, fraction = ''] = DATETIME.exec(text) ?? []
-    if (year === undefined) return null
-    if (this.#day === '' || !text.startsWith(this.#day)) {
-      this.#day = text.slice(0, 10)
-      this.#enterDay(epochDayOf(Number(year), Number(month), Number(day)) * DAY_MS)
-    }
+    if (!DATETIME.test(text)) return null
+    if (this.#day === '' || !text.startsWith(this.#day)) this.#enterDay(text.slice(0, 10))
     if (Number.isNaN(this.#midnightMs)) return null
 
-    const wallMs = this.#midnightMs + (Number(hours) * 3600 + Number(minutes) * 60 + Number(seconds)) * 1000
+    const seconds = digitsAt(text, 11, 2) * 3600 + digitsAt(text, 14, 2) * 60 + digitsAt(text, 17, 2)
+    const wallMs = this.#midnightMs + seconds * 1000
     return {
       secondMs: this.#offsetMs === null ? instantOf(wallMs, this.#zone) : wallMs - this.#offsetMs,
-      nanos: Number(fraction) * 10 ** (9 - fraction.length),
+      nanos: text[FRACTION_START - 1] === '.' ? digitsAt(text, FRACTION_START, 9) : 0,
     }
   }
 
@@ -56,7 +66,9 @@ export class DatetimeParser {
     throw new DataError('it is a zero date, which zeroDateTimeBehavior=CONVERT_TO_NULL reads as null')
   }
 
-  #enterDay(midnightMs: number): void {
+  #enterDay(day: string): void {
+    const midnightMs = epochDayOf(digitsAt(day, 0, 4), digitsAt(day, 5, 2), digitsAt(day, 8, 2)) * DAY_MS
+    this.#day = day
     this.#midnightMs = midnightMs
     if (Number.isNaN(midnightMs)) return
     const before = this.#zone.offsetMsAt(midnightMs - DAY_MS)
@@ -66,8 +78,8 @@ export class DatetimeParser {
 
 /** The first valid day that the database sorts after a date that is invalid, or before the year 1. */
 export function firstDayAfter(invalid: string): string {
-  const [, year, month, day] = DATETIME.exec(invalid) ?? []
-  if (year === undefined) return '0001-01-01'
+  if (!DATETIME.test(invalid)) return '0001-01-01'
+  const [year, month, day] = invalid.split(/[- ]/)
   if (month === '00') return `${year}-01-01`
   // December has every day that MySQL can store.
   return `${year}-${day === '00' ? month : twoDigits(Number(month) + 1)}-01`
