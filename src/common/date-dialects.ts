@@ -221,10 +221,66 @@ const lenientZone = (part: Part): Part => ({
   syntax: '(?:GMT|UTC)?[+-]\\d\\d(?::?\\d\\d)?|Z|UTC|GMT',
 })
 
+/** SimpleDateFormat takes a name for one offset, whatever the date. IST is left out, which it takes for Israel's. */
+const NAMED_OFFSETS = new Map(
+  Object.entries({
+    '-10': 'HST',
+    '-09': 'AKST',
+    '-08': 'PST AKDT',
+    '-07': 'MST PDT',
+    '-06': 'CST MDT',
+    '-05': 'EST CDT',
+    '-04': 'AST EDT',
+    '-03:30': 'NST',
+    '-03': 'ADT BRT',
+    '-02:30': 'NDT',
+    '+00': 'WET',
+    '+01': 'BST CET MET WAT WEST',
+    '+02': 'CAT CEST EET MEST SAST',
+    '+03': 'EAT EEST',
+    '+05': 'PKT',
+    '+07': 'ICT WIB',
+    '+08': 'AWST HKT SGT',
+    '+09': 'JST KST',
+    '+09:30': 'ACST',
+    '+10': 'AEST',
+    '+11': 'AEDT',
+    '+12': 'NZST',
+    '+13': 'NZDT',
+  }).flatMap(([offset, names]) => names.split(' ').map((one) => [one, offset] as const)),
+)
+
+const namedZone = (part: Part): Part => ({
+  ...part,
+  syntax: `${lenientZone(part).syntax}|[A-Za-z]{3,4}`,
+  read(text, found) {
+    const id = NAMED_OFFSETS.get(text.toUpperCase()) ?? text.toUpperCase()
+    if (!/^([+-]|Z$|UTC|GMT)/.test(id)) throw new TimeError(`Unknown time zone name ${text}`)
+    found.zone = timeZone(id)
+  },
+})
+
+/** Weeks start on Sunday and belong to the year of their Saturday, as in Java's default locale. */
+function weekBased(letter: (width: number) => Pick<Part, 'print'>): Letter {
+  return (width) => {
+    const { print } = letter(width)
+    return {
+      ...lenientDigits(width),
+      print: ({ local, ...moment }) =>
+        print({ ...moment, local: new Date(local.getTime() + (6 - local.getUTCDay()) * DAY_MS) }),
+      read() {
+        throw new TimeError('Weeks and their years cannot be parsed')
+      },
+    }
+  }
+}
+
 /** `java.text`, which Kafka Connect's transforms use. */
 export const SIMPLE_DATE_FORMAT: Dialect = {
   letters: {
     y: lenientNumber('y'),
+    Y: weekBased(number('y')),
+    w: weekBased((width) => ({ print: ({ local }) => padded(Math.ceil(FIELDS.D.of(local) / 7), width) })),
     M: (width) => (width > 2 ? lenientName('M', MONTHS) : lenientNumber('M'))(width),
     d: lenientNumber('d'),
     E: lenientName('e', WEEKDAYS),
@@ -235,11 +291,11 @@ export const SIMPLE_DATE_FORMAT: Dialect = {
     s: lenientNumber('s'),
     S: milliseconds,
     X: (width) => lenientZone(offset(width, 'Z')),
-    Z: () => lenientZone(offset(2)),
-    z: (width) => lenientZone(zoneName(width)),
+    Z: () => namedZone(offset(2)),
+    z: (width) => namedZone(zoneName(width)),
   },
   unsupported: (letters) =>
-    `the pattern letter ${letters[0]} is not supported; use y M d H h m s S E a X Z z`,
+    `the pattern letter ${letters[0]} is not supported; use y Y M w d H h m s S E a X Z z`,
   hasSections: false,
   isLenient: true,
   unclosedQuote: '',

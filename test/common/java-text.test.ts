@@ -43,7 +43,7 @@ it('names the letters that a dialect does not have', () => {
   expect(datePatternProblem('YYYY', DATE_TIME_FORMATTER)).toBe(
     'The pattern letters YYYY are not supported. For the year, use yyyy',
   )
-  expect(datePatternProblem('ww', SIMPLE_DATE_FORMAT)).toMatch(/^the pattern letter w is not supported/)
+  expect(datePatternProblem('WW', SIMPLE_DATE_FORMAT)).toMatch(/^the pattern letter W is not supported/)
   expect(datePatternProblem('MMM', JODA_TIME)).toMatch(/^MMM is not supported/)
   expect(datePatternProblem('MM', JODA_TIME)).toBeUndefined()
 })

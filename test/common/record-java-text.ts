@@ -22,6 +22,18 @@ const PRINTED = {
 }
 const ZONES = ['UTC', 'Europe/Berlin', 'America/St_Johns', 'Asia/Kolkata', '-08:00', 'GMT+01:00']
 const LOCAL = 'yyyy-MM-dd HH:mm'
+const ZONE_NAMES =
+  'HST AKST PST AKDT MST PDT CST MDT EST CDT AST EDT NST ADT BRT NDT WET BST CET MET WAT WEST CAT CEST EET MEST SAST EAT EEST ' +
+  'PKT ICT WIB AWST HKT SGT JST KST ACST AEST AEDT NZST NZDT pst utc XYZ'
+const NEW_YEAR_DAYS = [
+  '2021-12-25',
+  '2021-12-26',
+  '2022-01-01',
+  '2022-01-02',
+  '2022-12-31',
+  '2023-01-01',
+  '2024-12-30',
+]
 
 /** A pattern, and the texts to parse with it. */
 const PARSED = {
@@ -101,6 +113,9 @@ const PARSED = {
       '2024-01-01 10:00 +2400',
     ],
     [`${LOCAL} z`, '2024-01-01 10:00 UTC', '2024-01-01 10:00 GMT'],
+    [`${LOCAL} z`, ...ZONE_NAMES.split(' ').map((name) => `2024-01-15 10:00 ${name}`)],
+    [`${LOCAL} Z`, '2024-07-15 10:00 PST', '2024-07-15 10:00 CEST'],
+    ['EEE MMM dd HH:mm:ss zzz yyyy', 'Mon Jul 15 10:00:01 BST 2024', 'Mon Jul 15 10:00:01 CET 2024'],
   ],
 }
 /** Around the hours that are skipped and repeated. Lord Howe shifts by half an hour, and Apia skipped a day. */
@@ -153,6 +168,12 @@ const cases = [
   ...Object.entries(PRINTED).flatMap(([library, patterns]) =>
     patterns.flatMap((pattern) => TIMES.map((time) => [`${library} print`, pattern, 'UTC', time])),
   ),
+  ...NEW_YEAR_DAYS.map((day) => [
+    'SimpleDateFormat print',
+    'YYYY-MM-dd YY Y w ww',
+    'UTC',
+    `${day}T23:00:00Z`,
+  ]),
   ...ZONES.map((zone) => [
     'DateTimeFormatter print',
     'dd HH:mm X XX XXX XXXX XXXXX x xx xxx Z ZZZZZ VV',

@@ -1,7 +1,8 @@
 /**
- * Has pyarrow and fastavro read the S3 sink's files in every codec: `node test/interop/s3-files.ts`. Needs CONNECTOR_SERVERS,
- * and PYTHON with `pip install pyarrow fastavro cramjam`.
+ * Has other implementations read the sinks' files: large ones in every codec, and the extremes of every type. `npm run interop:sinks`
+ * needs CONNECTOR_SERVERS, and PYTHON with `pip install pyarrow duckdb avro fastavro cramjam`.
  */
+
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -9,6 +10,7 @@ import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.t
 import { Decimal, schemas, Timestamp, testSink } from '../../src/services/connect/api/index.ts'
 import { s3Sink } from '../../src/services/connect/connectors/s3/connector.ts'
 import { startS3 } from '../integration/connectors/servers.ts'
+import { compareValues } from './sink-values.ts'
 
 process.env.AWS_EC2_METADATA_DISABLED = 'true'
 
@@ -72,3 +74,4 @@ for (const format of FORMATS) {
 }
 const reader = join(import.meta.dirname, 's3-files.py')
 execFileSync(process.env.PYTHON ?? 'python3', [reader, String(ROWS), ...paths], { stdio: 'inherit' })
+await compareValues(store, directory.path)

@@ -140,13 +140,19 @@ async function validate(call: Call, name?: string): Promise<void> {
   const plugin = config['connector.class']
   if (plugin === undefined) throw new Error('connector.class: is required')
   const path = `/connector-plugins/${encodeURIComponent(plugin)}/config/validate`
-  const { configs }: { configs: { value: { errors: string[] } | null }[] } = JSON.parse(
+  const {
+    configs,
+    warnings = [],
+  }: { configs: { value: { errors: string[] } | null }[]; warnings?: string[] } = JSON.parse(
     await call.connect('PUT', path, JSON.stringify(config)),
   )
   const errors = configs.flatMap(({ value }) => value?.errors ?? [])
-  await printResult(call.terminal, call.flags.output, errors.length > 0 ? errors : 'The config is valid.', {
+  const verdict = errors.length > 0 ? errors : ['The config is valid.']
+  const lines = [...verdict, ...warnings.map((warning) => `Warning: ${warning}`)]
+  await printResult(call.terminal, call.flags.output, lines, {
     name: config.name,
     errors,
+    ...(warnings.length > 0 && { warnings }),
   })
   if (errors.length > 0) call.terminal.setExitCode(1)
 }

@@ -1,4 +1,5 @@
 /** One file, so that the slow servers start once. */
+
 import { afterAll, beforeAll, describe, it } from 'vitest'
 import { Authority } from '../../cluster/support/certificates.ts'
 import { jdbcCases } from './jdbc-suite.ts'
@@ -7,6 +8,7 @@ import { valueCases } from './jdbc-values.ts'
 import { runPipeline } from './pipeline.ts'
 import { s3KillCases } from './s3-kills.ts'
 import { s3Cases } from './s3-suite.ts'
+import { searchLimitCases } from './search-limits.ts'
 import { searchCases } from './search-suite.ts'
 import { startMariadb, startMysql, startPostgres, startS3, startSearch } from './servers.ts'
 import { runUpgrade } from './upgrade.ts'
@@ -84,6 +86,7 @@ describe('the Elasticsearch sink', () => {
   // SeaweedFS needs 15 s before it takes objects. They pass during these cases.
   needs('search', 's3')
   searchCases(() => servers.search)
+  searchLimitCases(() => servers.search)
 })
 
 describe('the S3 sink', () => {

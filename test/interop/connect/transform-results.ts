@@ -90,9 +90,11 @@ export function printSnapshot(results: string[]): string {
   }).join('')
 }
 
+const CLOCK = { wallMs: () => Date.parse('2027-01-01') }
+
 async function create(kind, [name, properties]) {
   const plugin = await plugins.load(kind, name)
-  return plugin.create(parseConfig(plugin.config, properties), { isKey: false, properties })
+  return plugin.create(parseConfig(plugin.config, properties), { isKey: false, properties, clock: CLOCK })
 }
 
 async function apply({ reader, input, chain, writer }) {

@@ -155,12 +155,12 @@ describe("a connector's config", () => {
       ['topics.regex'],
     ],
     [
-      { ...SINK, 'topic.creation.default.partitions': 1, 'transaction.boundary': 'poll' },
-      ['topic.creation.default.partitions', 'transaction.boundary'],
+      { ...SINK, 'topic.creation': 1, 'transaction.boundry': 'poll' },
+      ['topic.creation', 'transaction.boundry'],
     ],
     [
       { ...SOURCE, topics: 'a', 'offsets.storage.topic': 'o', 'topic.creation.enable': true },
-      ['offsets.storage.topic', 'topics'],
+      ['offsets.storage.topic'],
     ],
     [
       {
@@ -218,6 +218,48 @@ describe("a connector's config", () => {
   ])('%# has problems in $1', async (properties, keys) => {
     const { config, problems } = await inspect(properties)
     expect([[...problems.keys()], config === null]).toEqual([keys, keys.length > 0])
+  })
+
+  const S3 = {
+    'connector.class': 'S3Sink',
+    topics: 'a',
+    's3.bucket.name': 'lake',
+    'flush.size': 1,
+    'format.class': 'JsonFormat',
+  }
+  const SEARCH = { 'connector.class': 'ElasticsearchSink', topics: 'a', 'connection.url': 'http://es' }
+  it.each([
+    [S3, 'table.name.format', 'is ignored, because it is a config of JdbcSinkConnector'],
+    [S3, 'key.ignore', 'is ignored, because it is a config of ElasticsearchSinkConnector'],
+    [
+      S3,
+      'confluent.topic.bootstrap.servers',
+      "is ignored, because it is a config of Confluent's commercial connectors",
+    ],
+    [SINK, 'topic.creation.default.partitions', 'is ignored, because it is a config of sources'],
+    [SINK, 'transaction.boundary', 'is ignored, because it is a config of sources'],
+    [SOURCE, 'topics', 'is ignored, because it is a config of sinks'],
+    [
+      SINK,
+      'key.converter.basic.auth.user.info',
+      'is ignored, because it is a config of the converters with a registry',
+    ],
+    [SINK, 'transforms.forgotten.type', 'is ignored, because its alias is not listed in transforms'],
+    [SINK, '_comment', undefined],
+  ])('%#: may have $1, which $2', async (base, name, warning) => {
+    const { problems, warnings } = await inspect({ ...base, [name]: 'x' })
+    expect([[...problems], warnings.get(name)]).toEqual([[], warning])
+  })
+
+  it.each([
+    [S3, 'topic.dir', 'is unknown; did you mean topics.dir?'],
+    [S3, 'error.tolerance', 'is unknown; did you mean errors.tolerance?'],
+    [S3, 'value.converter.schema.enable', 'is unknown; did you mean value.converter.schemas.enable?'],
+    [S3, 'tombstone.encoded.partition', 'is unknown; correct or remove it'],
+    [SEARCH, 'connection.user', 'is unknown; did you mean connection.username?'],
+    [{ 'connector.class': 'Raw' }, 'batch.size', 'is unknown; correct or remove it'],
+  ])('%#: must not have $1, which could change the result', async (base, name, problem) => {
+    expect([...(await inspect({ ...base, [name]: 'x' })).problems]).toEqual([[name, problem]])
   })
 
   it('may have any key in a task, whose connector has added it', async () => {

@@ -141,7 +141,10 @@ describe('the registry converters', () => {
     const idOf = async (own, configs) =>
       (await (await open('Avro', configs)).serialize('latest', own, { n: 1 })).readInt32BE(1)
     const first = await idOf(named)
-    await expect(idOf(wide, { 'auto.register.schemas': 'false' })).rejects.toThrow(/not found/i)
+    await expect(idOf(wide, { 'auto.register.schemas': 'false' })).rejects.toMatchObject({
+      blame: 'setup',
+      cause: { name: 'RegistryError', errorCode: 40403 },
+    })
     expect(await idOf(wide, { 'auto.register.schemas': 'false', 'use.latest.version': 'true' })).toBe(first)
     expect(await idOf(wide, { 'use.latest.version': 'true' })).not.toBe(first)
   })

@@ -152,6 +152,21 @@ describe('configs', () => {
     },
   )
 
+  it('warns of an ignored key in the validation and in the status', async (test) => {
+    const config = { ...SOURCE, name: 'warned', 'transforms.forgotten.type': 'Filter' }
+    const message = 'transforms.forgotten.type: is ignored, because its alias is not listed in transforms'
+    const { body } = await call('PUT /connector-plugins/ScriptedSource/config/validate', config)
+    expect(body).toMatchObject({ error_count: 0, warnings: [message] })
+
+    await create(test, 'warned', config)
+    await virtual.until(async () =>
+      expect((await worker.status('warned')).connector).toMatchObject({
+        state: 'RUNNING',
+        problems: [{ kind: 'warning', message }],
+      }),
+    )
+  })
+
   it('reports the problems of each key, and of undeclared ones, without storing anything', async () => {
     const { body } = await call('PUT /connector-plugins/ScriptedSink/config/validate', {
       name: 'v',

@@ -120,6 +120,8 @@ export function keysOf(definition: ConfigDefinition): [string, ConfigKey][] {
   return Object.entries(definition.keys as Record<string, ConfigKey>)
 }
 
+export const UNKNOWN_KEY = 'is unknown; correct or remove it'
+
 function undeclaredProblem(definition: ConfigDefinition, name: string, text: string): string | undefined {
   const { unsupported = {}, accepted = [] } = definition
   const rule = Object.hasOwn(unsupported, name) ? unsupported[name] : undefined
@@ -130,7 +132,7 @@ function undeclaredProblem(definition: ConfigDefinition, name: string, text: str
     return isAllowed ? undefined : `is not supported: ${rule.reason}`
   }
   if (accepted.some((one) => (typeof one === 'string' ? one === name : one.test(name)))) return undefined
-  return 'is unknown; correct or remove it'
+  return UNKNOWN_KEY
 }
 
 /** `isForeign` selects the undeclared keys that someone else validates. `config` is complete only without problems. */

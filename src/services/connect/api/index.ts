@@ -71,5 +71,6 @@ export {
   defineTransform,
   type PredicatePlugin,
   type Transform,
+  type TransformContext,
   type TransformPlugin,
 } from './transform.ts'

@@ -24,13 +24,31 @@ export function logicalTypeOf(schema: Schema | null | undefined): LogicalType | 
   return { kind: 'decimal', scale, precision: precision === undefined ? null : Number(precision) }
 }
 
+/** Like `withScale`, whose error quotes the value. */
+export function rescale(value: Decimal, scale: number): Decimal {
+  if (value.scale === scale) return value
+  if (value.scale > scale && value.unscaled % 10n ** BigInt(value.scale - scale) !== 0n)
+    throw new DataError(`The number has more than ${scale} decimal places`)
+  return value.withScale(scale)
+}
+
+/** Avro and Parquet need a scale between 0 and the precision. The result holds the same numbers. */
+export function portableDecimal(
+  logical: LogicalType & { kind: 'decimal' },
+  defaultPrecision: number,
+): { precision: number; scale: number } {
+  const scale = Math.max(logical.scale, 0)
+  const precision = logical.precision === null ? defaultPrecision : logical.precision + scale - logical.scale
+  return { precision: Math.max(precision, scale), scale }
+}
+
 /** The bytes or the count of units that store a logical value. Throws instead of rounding. Other values pass. */
 export function toPrimitive(schema: Schema, value: Data): Data {
   const logical = logicalTypeOf(schema)
   if (logical === null || value === null) return value
   if (logical.kind === 'decimal') {
     if (!(value instanceof Decimal)) throw new DataError('A Decimal schema needs a Decimal value')
-    return value.withScale(logical.scale).toBytes()
+    return rescale(value, logical.scale).toBytes()
   }
   if (!(value instanceof Timestamp)) throw new DataError(`A ${logical.kind} schema needs a Timestamp value`)
   const unit = NANOS_PER[logical.unit]
@@ -44,6 +62,8 @@ export function toPrimitive(schema: Schema, value: Data): Data {
 export function fromPrimitive(schema: Schema, value: Data): Data {
   const logical = logicalTypeOf(schema)
   if (logical === null || value === null) return value
-  if (logical.kind === 'decimal') return Decimal.fromBytes(value as Buffer, logical.scale)
-  return new Timestamp(BigInt(value as number | bigint) * NANOS_PER[logical.unit])
+  if (logical.kind === 'decimal' && Buffer.isBuffer(value)) return Decimal.fromBytes(value, logical.scale)
+  if (logical.kind !== 'decimal' && (typeof value === 'bigint' || Number.isInteger(value)))
+    return new Timestamp(BigInt(value as number | bigint) * NANOS_PER[logical.unit])
+  throw new DataError(`A ${logical.kind} cannot be stored as ${schema.type}`)
 }

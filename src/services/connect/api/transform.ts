@@ -1,5 +1,7 @@
 /** The plugins that work on single records: transforms, predicates and converters. */
 
+import type { Clock } from '../../../runtime/clock.ts'
+import type { Log } from '../../../runtime/log.ts'
 import type { Properties } from './config.ts'
 import type { Awaitable, Plugin, PluginWorld } from './connector.ts'
 import type { ConnectRecord } from './records.ts'
@@ -8,9 +10,15 @@ import type { Data, Schema, SchemaAndValue } from './schema.ts'
 /** Returns the record, a changed copy (`{ ...record, value }`), or null to drop it. It must not modify the record. */
 export type Transform = (record: ConnectRecord) => ConnectRecord | null
 
+export interface TransformContext {
+  readonly clock: Clock
+  readonly log: Log
+}
+
 export interface TransformPlugin<Config = unknown> extends Plugin<Config> {
   readonly type: 'transformation'
-  create(config: Config): Transform
+  /** The worker always passes `context`. A test need not. */
+  create(config: Config, context?: TransformContext): Transform
 }
 
 export interface PredicatePlugin<Config = unknown> extends Plugin<Config> {

@@ -1,7 +1,9 @@
 /** Parses a connector's properties: its own keys, the worker's, and those of its converters, transforms and clients. */
+
 import type { ConsumerOptions, ProducerOptions } from '../../../client/index.ts'
-import { keysOf } from '../api/config.ts'
+import { keysOf, UNKNOWN_KEY } from '../api/config.ts'
 import {
+  type Awaitable,
   type ConfigDefinition,
   ConfigError,
   type Connector,
@@ -24,6 +26,7 @@ import {
   STAGE_CONFIG,
   TOPIC_GROUP_CONFIG,
 } from './common-configs.ts'
+import { intendedKey, ownerOfConnectorKey, ownerOfConverterKey } from './foreign-keys.ts'
 import { CONVERTER_ROLES, type ConverterRole, type WorkerConfig } from './worker-config.ts'
 
 export interface Configured<Plugin> {
@@ -46,12 +49,15 @@ export interface ConnectorConfig extends Configured<Connector> {
   readonly stages: readonly Stage[]
   readonly producer: ProducerOptions
   readonly consumer: ConsumerOptions
+  readonly warnings: Inspection['warnings']
 }
 
 export interface Inspection {
   /** Null if there are problems. */
   readonly config: ConnectorConfig | null
   readonly problems: Map<string, string>
+  /** About the keys that are ignored. */
+  readonly warnings: ReadonlyMap<string, string>
   /** What applies to the properties, with the prefix of each definition's keys. */
   readonly sections: readonly {
     readonly prefix: string
@@ -73,6 +79,7 @@ function declares(definition: ConfigDefinition, name: string): boolean {
 
 class Inspector {
   readonly problems = new Map<string, string>()
+  readonly warnings = new Map<string, string>()
   readonly sections: Inspection['sections'][number][] = []
   readonly #properties: Properties
   readonly #plugins: Plugins
@@ -93,6 +100,8 @@ class Inspector {
     const typed: ConfigDefinition = plugin.type === 'sink' ? SINK_CONFIG : SOURCE_CONFIG
     const own = this.#parse('', 'Common', typed, properties, (name) => !declares(typed, name))
     const prefixes = [
+      // JSON has no comments, so configs have keys such as _comment.
+      '_',
       ...['transforms.', 'predicates.', 'producer.override.', 'consumer.override.', 'admin.override.'],
       ...CONVERTER_ROLES.map((role) => `${role}.converter.`),
       ...(plugin.type === 'source' ? ['topic.creation.'] : []),
@@ -101,6 +110,9 @@ class Inspector {
     const isForeign = (name: string): boolean =>
       isTask || declares(COMMON_CONFIG, name) || declares(typed, name) || isUnder(name, prefixes)
     const config = this.#parse('', 'Connector', plugin.config, properties, isForeign)
+    await this.#reviewUnknown('', properties, [plugin.config, typed, COMMON_CONFIG], (name) =>
+      ownerOfConnectorKey(name, plugin),
+    )
     if (plugin.type === 'source') this.#checkTopicGroups(own as SourceConfig)
 
     const converters = {
@@ -123,6 +135,7 @@ class Inspector {
       source: own as SourceConfig,
       converters: converters as ConnectorConfig['converters'],
       stages,
+      warnings: this.warnings,
       producer: producerOptions(producer),
       consumer: { ...consumerOptions(consumer), groupId: consumer['group.id'] || `connect-${common.name}` },
     }
@@ -139,6 +152,33 @@ class Inspector {
     for (const [name, problem] of problems) this.problems.set(prefix + name, problem)
     if (group !== null) this.sections.push({ prefix, group, definition })
     return config
+  }
+
+  /** Turns the problem of a key that belongs elsewhere into a warning, and suggests a key for the others. */
+  async #reviewUnknown(
+    prefix: string,
+    properties: Properties,
+    definitions: readonly ConfigDefinition[],
+    ownerOf: (name: string) => Awaitable<string | undefined>,
+  ): Promise<void> {
+    for (const name of Object.keys(properties)) {
+      if (this.problems.get(prefix + name) !== UNKNOWN_KEY) continue
+      const intended = intendedKey(name, definitions, properties)
+      const owner = intended === undefined ? await ownerOf(name) : undefined
+
+      if (intended !== undefined)
+        this.problems.set(prefix + name, `is unknown; did you mean ${prefix}${intended}?`)
+      if (owner === undefined) continue
+      this.problems.delete(prefix + name)
+      this.warnings.set(prefix + name, `is ignored, because it is a config of ${owner}`)
+    }
+  }
+
+  #warnOfUnlisted(list: 'transforms' | 'predicates', aliases: readonly string[]): void {
+    const listed = aliases.map((alias) => `${list}.${alias}.`)
+    for (const name of Object.keys(this.#properties))
+      if (name.startsWith(`${list}.`) && !isUnder(name, listed))
+        this.warnings.set(name, `is ignored, because its alias is not listed in ${list}`)
   }
 
   async #load<Kind extends PluginKind>(kind: Kind, key: string, name: string | undefined) {
@@ -174,6 +214,9 @@ class Inspector {
       own === 'plugin.version' ||
       (own.startsWith('schema.registry.ssl.') && this.#properties[`${key}.${own}`] === undefined)
     const config = this.#parse(`${key}.`, key, plugin.config, properties, isForeign)
+    await this.#reviewUnknown(`${key}.`, properties, [plugin.config], (own) =>
+      ownerOfConverterKey(own, plugin),
+    )
     return { plugin, config, properties }
   }
 
@@ -193,6 +236,9 @@ class Inspector {
   }
 
   async #stages({ transforms = [], predicates = [] }: CommonConfig): Promise<Stage[]> {
+    this.#warnOfUnlisted('transforms', transforms)
+    this.#warnOfUnlisted('predicates', predicates)
+
     const byAlias = new Map<string, Configured<PredicatePlugin> | undefined>()
     for (const alias of predicates)
       byAlias.set(alias, await this.#configure('predicate', `predicates.${alias}.`, `Predicates: ${alias}`))
@@ -245,6 +291,7 @@ export async function inspectConnector(
   return {
     config: await inspector.inspect(isTask),
     problems: inspector.problems,
+    warnings: inspector.warnings,
     sections: inspector.sections,
   }
 }

@@ -1,4 +1,5 @@
 /** Values and schemas in the JSON of Kafka's JsonConverter. */
+
 import {
   type Data,
   DataError,
@@ -12,6 +13,7 @@ import {
   setField,
   toPrimitive,
 } from '../api/index.ts'
+import { rescale } from '../api/logical-types.ts'
 import { floatText } from '../api/text.ts'
 import { printExactJson } from './exact-json.ts'
 import { checkInt64, checkSmallInteger, entriesOf, inField, mismatch, resolveNull } from './values.ts'
@@ -99,7 +101,7 @@ function readPrimitive(schema: Schema, json: Data, options: JsonOptions): Data {
       if (typeof json !== schema.type) break
       return json
     case 'int64':
-      return checkInt64(schema, json instanceof Decimal ? json.withScale(0).unscaled : json)
+      return checkInt64(schema, json instanceof Decimal ? rescale(json, 0).unscaled : json)
     case 'float32':
     case 'float64':
       if (!isNumeric(json) && !['NaN', 'Infinity', '-Infinity'].includes(json as string)) break

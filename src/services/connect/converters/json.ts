@@ -1,4 +1,7 @@
 /** Kafka's JsonConverter: plain JSON, or an envelope of schema and payload. */
+import { isUtf8 } from 'node:buffer'
+import { messageOf } from '../../../common/errors.ts'
+import { isFramed } from '../../../serde/framing.ts'
 import {
   DataError,
   defineConfig,
@@ -13,9 +16,31 @@ import { type JsonOptions, readSchema, readValue, writeSchema, writeValue } from
 import { decodeUtf8, NULL_VALUE } from './simple.ts'
 import { cached, perSchema } from './values.ts'
 
+type Role = 'key' | 'value'
+
 const PAYLOAD = ',"payload":'
 
-function envelopeReader(options: JsonOptions): (text: string) => SchemaAndValue {
+/** Data that is not JSON at all usually has the wrong converter, and then so has every record. */
+function adviceFor(bytes: Buffer, role: Role): string {
+  if (isFramed(bytes) && bytes[0] === 0)
+    return `If a registry's serializer wrote the ${role}s, set ${role}.converter to AvroConverter, ProtobufConverter or JsonSchemaConverter`
+  if (!isUtf8(bytes) || bytes.includes(0))
+    return `If the ${role}s are binary, set ${role}.converter to ByteArrayConverter, or to that of a number, such as LongConverter`
+  return `If the ${role}s are plain text, set ${role}.converter=StringConverter`
+}
+
+/** Null if the bytes are JSON, or at least start like it. */
+function explainSyntax(bytes: Buffer, role: Role): DataError | null {
+  try {
+    parseExactJson(decodeUtf8(bytes))
+    return null
+  } catch (error) {
+    const isMeantAsJson = /^\s*[[{]/.test(bytes.toString('latin1', 0, 100))
+    return isMeantAsJson ? null : new DataError(`${messageOf(error)}. ${adviceFor(bytes, role)}`)
+  }
+}
+
+function envelopeReader(options: JsonOptions, role: Role): (text: string) => SchemaAndValue {
   const schemas = new Map<string, Schema>()
   /** The start of the last envelope. Most records repeat it, and it is often longer than their payload. */
   let last: { readonly prefix: string; readonly schema: Schema } | null = null
@@ -30,7 +55,7 @@ function envelopeReader(options: JsonOptions): (text: string) => SchemaAndValue 
     const envelope = parseExactJson(text)
     if (!isStruct(envelope) || Object.keys(envelope).sort().join() !== 'payload,schema')
       throw new DataError(
-        'With schemas.enable=true, a record needs exactly the fields "schema" and "payload". For plain JSON, set schemas.enable=false on the converter',
+        `With schemas.enable=true, a ${role} needs exactly the fields "schema" and "payload". For plain JSON, set ${role}.converter.schemas.enable=false`,
       )
     const payload = envelope.payload ?? null
     if (envelope.schema === null) return { schema: null, value: payload }
@@ -59,7 +84,8 @@ export const jsonConverter = defineConverter({
     // Configs that switch between converters often keep the registry's URL.
     { accepted: ['schemas.cache.size', 'schema.registry.url'] },
   ),
-  create(config) {
+  create(config, context) {
+    const role = context.isKey ? 'key' : 'value'
     const options = {
       isDecimalNumeric: config['decimal.format'] === 'NUMERIC',
       replacesNull: config['replace.null.with.default'],
@@ -68,7 +94,12 @@ export const jsonConverter = defineConverter({
     const fixed =
       hasEnvelope && config['schema.content'] ? readSchema(parseExactJson(config['schema.content'])) : null
     const schemaText = perSchema((schema: Schema) => writeSchema(schema, options))
-    const readEnvelope = envelopeReader(options)
+    const readEnvelope = envelopeReader(options, role)
+    const read = (text: string): SchemaAndValue => {
+      if (fixed !== null) return { schema: fixed, value: readValue(fixed, parseExactJson(text), options) }
+      return hasEnvelope ? readEnvelope(text) : { schema: null, value: parseExactJson(text) }
+    }
+
     return {
       serialize(_topic, schema, value) {
         if (schema === null && value === null) return null
@@ -77,9 +108,11 @@ export const jsonConverter = defineConverter({
       },
       deserialize(_topic, bytes) {
         if (bytes === null || bytes.length === 0) return NULL_VALUE
-        const text = decodeUtf8(bytes)
-        if (fixed !== null) return { schema: fixed, value: readValue(fixed, parseExactJson(text), options) }
-        return hasEnvelope ? readEnvelope(text) : { schema: null, value: parseExactJson(text) }
+        try {
+          return read(decodeUtf8(bytes))
+        } catch (error) {
+          throw explainSyntax(bytes, role) ?? error
+        }
       },
     }
   },

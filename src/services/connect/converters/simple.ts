@@ -14,7 +14,7 @@ import {
   toText,
 } from '../api/index.ts'
 import { printExactJson } from './exact-json.ts'
-import { mismatch } from './values.ts'
+import { checkInt64, checkSmallInteger, mismatch } from './values.ts'
 
 export const NULL_VALUE: SchemaAndValue = { schema: null, value: null }
 
@@ -99,6 +99,8 @@ function numberConverter<Value extends Data>(
         const bytes = Buffer.alloc(size)
         if ((given?.type ?? type) !== type || typeof value !== typeof read(bytes))
           throw mismatch(schema, value)
+        if (type === 'int16' || type === 'int32') checkSmallInteger(schema, type, value)
+        if (type === 'int64') checkInt64(schema, value)
         write(bytes, value as Value)
         return bytes
       },

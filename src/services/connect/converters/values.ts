@@ -1,4 +1,6 @@
 /** Checks values against their schemas, for the converters. */
+import { messageOf } from '../../../common/errors.ts'
+import { blameOf } from '../../../common/failures.ts'
 import { type Data, DataError, type Schema } from '../api/index.ts'
 
 const INTEGER_BITS = { int8: 8, int16: 16, int32: 32 } as const
@@ -10,7 +12,8 @@ export function mismatch(schema: Schema, value: unknown): DataError {
 }
 
 export function inField(error: unknown, name: string): unknown {
-  return error instanceof Error ? new DataError(`Field ${JSON.stringify(name)}: ${error.message}`) : error
+  if (blameOf(error) !== 'record') return error
+  return new DataError(`Field ${JSON.stringify(name)}: ${messageOf(error)}`)
 }
 
 /** What a null stands for. As in Kafka, a default replaces it even in an optional field, unless that is turned off. */

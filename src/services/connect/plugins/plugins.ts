@@ -1,9 +1,12 @@
 /** Finds plugins by the names that configs use. */
+
 import type { Connector } from '../api/connector.ts'
 import type { ConverterPlugin, PredicatePlugin, TransformPlugin } from '../api/transform.ts'
 import { BUILT_IN_CONNECTORS } from '../connectors/built-in.ts'
 import { jsonConverter } from '../converters/json.ts'
 import { bytesConverter, headerConverter, numberConverters, stringConverter } from '../converters/simple.ts'
+import { COMMUNITY_TRANSFORMS } from '../transforms/community.ts'
+import { CONFLUENT_TRANSFORMS } from '../transforms/confluent.ts'
 import { FIELD_TRANSFORMS } from '../transforms/fields.ts'
 import { PREDICATES, RECORD_TRANSFORMS } from '../transforms/records.ts'
 import { VALUE_TRANSFORMS } from '../transforms/values.ts'
@@ -51,7 +54,14 @@ const BUILT_IN: readonly PluginEntry[] = [
     names: ['io.confluent.connect.json.JsonSchemaConverter'],
     load: async () => (await import('../converters/registry/json-schema.ts')).jsonSchemaConverter,
   },
-  ...[...FIELD_TRANSFORMS, ...VALUE_TRANSFORMS, ...RECORD_TRANSFORMS, ...PREDICATES].map(entryOf),
+  ...[
+    ...FIELD_TRANSFORMS,
+    ...VALUE_TRANSFORMS,
+    ...RECORD_TRANSFORMS,
+    ...CONFLUENT_TRANSFORMS,
+    ...COMMUNITY_TRANSFORMS,
+    ...PREDICATES,
+  ].map(entryOf),
 ]
 
 function shortNames(name: string): string[] {

@@ -152,6 +152,7 @@ export const validation = s.named(
   s.object({
     name: s.string,
     error_count: s.natural,
+    warnings: s.optional(strings),
     groups: strings,
     configs: s.array(s.object({ definition: s.nullable(configKey), value: configValue })),
   }),

@@ -85,7 +85,7 @@ export function describeKey(name: string, key: ConfigKey, group: string | null =
 }
 
 export function describeValidation(pluginName: string, submitted: Properties, inspection: Inspection) {
-  const { sections, problems } = inspection
+  const { sections, problems, warnings } = inspection
   const shown = secretsOf(inspection).hideAll(submitted)
   const describeValue = (name: string, preset: string | null, choices: readonly string[] = []) => ({
     name,
@@ -107,6 +107,7 @@ export function describeValidation(pluginName: string, submitted: Properties, in
   return {
     name: pluginName,
     error_count: problems.size,
+    ...(warnings.size > 0 && { warnings: [...warnings].map(([name, warning]) => `${name}: ${warning}`) }),
     groups: [...new Set(sections.map(({ group }) => group))],
     configs: [
       ...declared,

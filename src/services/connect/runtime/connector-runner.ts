@@ -67,6 +67,7 @@ export async function runConnector(
         isStale = false
         await run.health.watch('the task configs', abortable(reconfigure(instance), run.signal))
         run.health.onRunning()
+        for (const [key, warning] of config.warnings) run.health.note('warning', key, `${key}: ${warning}`)
         // A stop rejects it with an error of its own, which is no failure.
         if (!isStale) await reportedElsewhere(once(events, 'stale', { signal: run.signal }))
       }

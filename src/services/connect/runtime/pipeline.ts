@@ -7,9 +7,11 @@ import type {
   ConnectRecord,
   Converter,
   Header,
+  Log,
   SchemaAndValue,
   SinkRecord,
   Transform,
+  TransformContext,
 } from '../api/index.ts'
 import type { ConnectorConfig, Stage } from '../config/connector-config.ts'
 import type { ConverterRole } from '../config/worker-config.ts'
@@ -28,8 +30,8 @@ export interface Step {
 
 const NO_HEADERS: readonly Header[] = []
 
-function transformOf({ plugin, config, predicate, negate }: Stage): Transform {
-  const transform = plugin.create(config)
+function transformOf({ plugin, config, predicate, negate }: Stage, context: TransformContext): Transform {
+  const transform = plugin.create(config, context)
   const test = predicate?.plugin.create(predicate.config)
   return test === undefined ? transform : (record) => (test(record) === negate ? record : transform(record))
 }
@@ -42,7 +44,11 @@ export class Pipeline {
   readonly #transforms: readonly { readonly step: Step; readonly apply: Transform }[]
   readonly #isRaw: boolean
 
-  private constructor(config: ConnectorConfig, converters: Record<ConverterRole, Converter>) {
+  private constructor(
+    config: ConnectorConfig,
+    converters: Record<ConverterRole, Converter>,
+    context: TransformContext,
+  ) {
     const stepOf = (role: ConverterRole): Step => ({
       stage: `${role.toUpperCase()}_CONVERTER`,
       className: config.converters[role].plugin.name,
@@ -52,22 +58,26 @@ export class Pipeline {
     this.#steps = { key: stepOf('key'), value: stepOf('value'), header: stepOf('header') }
     this.#transforms = config.stages.map((stage) => ({
       step: { stage: 'TRANSFORMATION', className: stage.plugin.name, unclaimed: 'record' },
-      apply: transformOf(stage),
+      apply: transformOf(stage, context),
     }))
     this.#isRaw = config.plugin.usesRawBytes === true && config.stages.length === 0
     this.step = this.#steps.key
   }
 
-  static async open(connector: ConnectorConfig, { clock, http }: PluginWorld): Promise<Pipeline> {
+  static async open(connector: ConnectorConfig, { clock, http }: PluginWorld, log: Log): Promise<Pipeline> {
     const create = (role: ConverterRole): Awaitable<Converter> => {
       const { plugin, config, properties } = connector.converters[role]
       return plugin.create(config, { isKey: role === 'key', properties, clock, http })
     }
-    return new Pipeline(connector, {
-      key: await create('key'),
-      value: await create('value'),
-      header: await create('header'),
-    })
+    return new Pipeline(
+      connector,
+      {
+        key: await create('key'),
+        value: await create('value'),
+        header: await create('header'),
+      },
+      { clock, log },
+    )
   }
 
   readonly encode = (given: ConnectRecord): Awaitable<EncodedRecord | null> => {

@@ -47,7 +47,7 @@ export async function runTask(
   const role = plugin.type === 'source' ? 'producer' : 'consumer'
   const connection = { ...worker.connections[role], clientId: `connector-${role}-${connector}-${task}` }
 
-  const pipeline = await Pipeline.open(config, worker.world)
+  const pipeline = await Pipeline.open(config, worker.world, run.log)
   await withPluginContext(worker, config, run, connection, (context) => {
     const environment: TaskEnvironment = {
       worker,

@@ -3,7 +3,6 @@
 import { SIMPLE_DATE_FORMAT } from '../../../common/date-dialects.ts'
 import { DatePattern, datePatternProblem as problemIn } from '../../../common/date-pattern.ts'
 import { UTC } from '../../../common/time-zone.ts'
-import { createNodeClock } from '../../../runtime/node/clock.ts'
 import { DataError } from '../api/index.ts'
 
 export function datePatternProblem(text: string): string | undefined {
@@ -23,10 +22,8 @@ export function dateFormatter(text: string): (ms: number) => string {
 }
 
 /** Like Java's, it chooses the century of a year of two digits by the time of its creation. */
-export function dateParser(text: string): (input: string) => number {
+export function dateParser(text: string, createdMs: number): (input: string) => number {
   const pattern = new DatePattern(text, SIMPLE_DATE_FORMAT)
-  // A transform has no world, and needs only the year.
-  const createdMs = createNodeClock().wallMs()
   return (input) => {
     try {
       return pattern.parse(input, UTC, createdMs)

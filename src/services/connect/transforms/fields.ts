@@ -1,5 +1,6 @@
 /** The transforms that add, remove, rename and move fields. */
 import {
+  ConfigError,
   type ConnectRecord,
   type Data,
   DataError,
@@ -36,7 +37,7 @@ const inserted = (what: string) =>
 
 function offsetOf(record: ConnectRecord): bigint {
   const { offset } = record as SinkRecord
-  if (offset === undefined) throw new DataError('offset.field is only for sink connectors')
+  if (offset === undefined) throw new ConfigError('offset.field', 'is only for sink connectors')
   return BigInt(offset)
 }
 

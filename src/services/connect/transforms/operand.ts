@@ -12,6 +12,7 @@ import {
   type SchemaAndValue,
   type Struct,
   type StructSchema,
+  type TransformContext,
   type TransformPlugin,
 } from '../api/index.ts'
 
@@ -25,22 +26,31 @@ export const syntaxVersion = key.choice(['V1', 'V2'], {
   default: 'V1',
 })
 
+export const PARTS = [
+  { part: 'key', suffix: '$Key' },
+  { part: 'value', suffix: '$Value' },
+] as const
+
+export function partOf(record: ConnectRecord, part: 'key' | 'value'): SchemaAndValue {
+  return {
+    schema: (part === 'key' ? record.keySchema : record.valueSchema) ?? null,
+    value: record[part] ?? null,
+  }
+}
+
 export function keyAndValue<Config>(
   name: string,
   config: ConfigDefinition<Config>,
-  create: (config: Config) => Operation,
+  create: (config: Config, context?: TransformContext) => Operation,
 ): TransformPlugin[] {
-  return (['key', 'value'] as const).map((part) =>
+  return PARTS.map(({ part, suffix }) =>
     defineTransform({
-      name: `${PACKAGE}.${name}$${part === 'key' ? 'Key' : 'Value'}`,
+      name: `${PACKAGE}.${name}${suffix}`,
       config,
-      create(parsed) {
-        const operate = create(parsed)
+      create(parsed, context) {
+        const operate = create(parsed, context)
         return (record) => {
-          const { schema, value } = operate(
-            { schema: record[`${part}Schema`] ?? null, value: record[part] ?? null },
-            record,
-          )
+          const { schema, value } = operate(partOf(record, part), record)
           return part === 'key'
             ? { ...record, key: value, keySchema: schema }
             : { ...record, value, valueSchema: schema }

@@ -1,5 +1,7 @@
 /** The transforms that route or drop records or change their headers, and the predicates. */
+import { messageOf } from '../../../common/errors.ts'
 import {
+  ConfigError,
   DataError,
   defineConfig,
   definePredicate,
@@ -11,7 +13,7 @@ import {
 import { compilePattern, patternProblem } from '../config/patterns.ts'
 import { cached, perSchema } from '../converters/values.ts'
 import { dateFormatter, datePatternProblem } from './date-format.ts'
-import { fieldSchema, fieldsOf, PACKAGE, replacesNull, withFields } from './operand.ts'
+import { fieldSchema, fieldsOf, PACKAGE, PARTS, replacesNull, withFields } from './operand.ts'
 
 const nonEmpty = (items: readonly string[]): string | undefined =>
   items.length > 0 ? undefined : 'must not be empty'
@@ -28,11 +30,18 @@ export const regexRouter = defineTransform({
     const route = (topic: string): string => {
       const matcher = pattern.matcher(topic)
       if (!matcher.matches() || !matcher.find(0)) return topic
-      const expanded = replacement.replace(
-        /\\(.)|\$(\d)|\$\{(\w+)\}/g,
-        (_, escaped, index, name) => escaped ?? matcher.group(name ?? Number(index)) ?? '',
-      )
-      return expanded + topic.slice(matcher.end())
+      try {
+        const expanded = replacement.replace(
+          /\\(.)|\$(\d)|\$\{(\w+)\}/g,
+          (_, escaped, index, name) => escaped ?? matcher.group(name ?? Number(index)) ?? '',
+        )
+        return expanded + topic.slice(matcher.end())
+      } catch (error) {
+        throw new ConfigError(
+          'replacement',
+          `refers to a group that regex does not have: ${messageOf(error)}`,
+        )
+      }
     }
     return (record) => ({ ...record, topic: cached(topics, record.topic, () => route(record.topic)) })
   },
@@ -102,9 +111,9 @@ const headerFromConfig = defineConfig(
   },
 )
 
-const headerFrom = (['key', 'value'] as const).map((part) =>
+const headerFrom = PARTS.map(({ part, suffix }) =>
   defineTransform({
-    name: `${PACKAGE}.HeaderFrom$${part === 'key' ? 'Key' : 'Value'}`,
+    name: `${PACKAGE}.HeaderFrom${suffix}`,
     config: headerFromConfig,
     create({ fields, headers: names, operation, 'replace.null.with.default': usesDefaults }) {
       const schemaOf = perSchema((schema: StructSchema) =>

@@ -1,4 +1,5 @@
 /** The transforms that change the values of fields: Cast, MaskField and TimestampConverter. */
+import { assert } from '../../../common/assert.ts'
 import {
   type ConfigOf,
   type Data,
@@ -220,22 +221,24 @@ const timestampConfig = defineConfig(
     'replace.null.with.default': replacesNull,
   },
   {
-    check: (config) =>
-      config['target.type'] === 'string' && config.format === ''
-        ? { format: 'is required for the target type string' }
-        : {},
+    check({ format, 'target.type': target }) {
+      if (target === 'string')
+        return format === '' ? { format: 'is required for the target type string' } : {}
+      // Java would read YYYY-MM-dd as the first day of the year's first week.
+      const hasWeeks = /[Yw]/.test(format.replace(/'[^']*'/g, ''))
+      return hasWeeks ? { format: 'cannot parse weeks and their years. For the year, use yyyy' } : {}
+    },
   },
 )
 
 const floorTo = (nanos: bigint, unit: bigint): bigint => nanos - (((nanos % unit) + unit) % unit)
 
-function timestampConversion({
-  format,
-  'target.type': target,
-  'unix.precision': precision,
-}: ConfigOf<typeof timestampConfig>): Conversion {
+function timestampConversion(
+  { format, 'target.type': target, 'unix.precision': precision }: ConfigOf<typeof timestampConfig>,
+  nowMs: number,
+): Conversion {
   const print = dateFormatter(format)
-  const parse = dateParser(format)
+  const parse = dateParser(format, nowMs)
   const unit = UNIX_NANOS[precision]
   const nanosOf = (value: Data): bigint => {
     if (value instanceof Timestamp) return value.epochNanos
@@ -260,8 +263,10 @@ function timestampConversion({
   }
 }
 
-const timestampConverter = keyAndValue('TimestampConverter', timestampConfig, (config) =>
-  converting(new Map([[config.field, timestampConversion(config)]]), config['replace.null.with.default']),
-)
+const timestampConverter = keyAndValue('TimestampConverter', timestampConfig, (config, context) => {
+  assert(context !== undefined, 'TimestampConverter needs a clock')
+  const conversion = timestampConversion(config, context.clock.wallMs())
+  return converting(new Map([[config.field, conversion]]), config['replace.null.with.default'])
+})
 
 export const VALUE_TRANSFORMS = [cast, maskField, timestampConverter].flat()

@@ -82,6 +82,8 @@ describe('formats', () => {
 
   it.each([
     [schemas.decimal(1, { precision: 2 }), Decimal.from('10.5'), 'more than 2 digits'],
+    [schemas.time(), new Timestamp(86_400_000_000_000n), 'before 24:00'],
+    [schemas.time(), new Timestamp(-1_000_000n), 'at least 00:00'],
     [schemas.int8(), 128, 'does not fit in int8'],
     [schemas.string(), null, 'is null'],
     [schemas.float64(), '1', 'Expected float64'],
@@ -97,6 +99,22 @@ describe('formats', () => {
       message: expect.stringMatching(`^Field "c": .*${message}`),
     })
   })
+
+  it.each([
+    [schemas.decimal(-2, { precision: 1 }), '500', [0x01, 0xf4], { precision: 3, scale: 0 }],
+    [schemas.decimal(3, { precision: 1 }), '0.005', [5], { precision: 3, scale: 3 }],
+  ])(
+    'give an Avro decimal such as $1 a scale between 0 and its precision',
+    async (schema, text, unscaled, type) => {
+      const [, bytes] = await write({ 'format.class': 'AvroFormat' }, struct({ c: schema }), {
+        c: Decimal.from(text),
+      })
+      expect(await new avsc.streams.BlockDecoder().end(bytes).toArray()).toEqual([
+        { c: Buffer.from(unscaled) },
+      ])
+      expect(String(bytes)).toContain(`"scale":${type.scale},"precision":${type.precision},`)
+    },
+  )
 
   it('keep the sign of a zero among repeated floats in Parquet', async () => {
     const values = range(0, 100).map((n) => ({ c: n % 2 ? -0 : 0 }))

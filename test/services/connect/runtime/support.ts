@@ -117,7 +117,7 @@ export class TaskBench {
         config,
         context: { connectorName: 'c', taskId: 3, client, clock, signal: attempt.signal },
         run: attempt,
-        pipeline: await Pipeline.open(config, worker.world),
+        pipeline: await Pipeline.open(config, worker.world, run.log),
         errors: new ErrorPolicy(config.common, attempt, metrics, clock),
         metrics,
         trackTopic() {},

@@ -188,6 +188,7 @@ export const s3Config = defineConfig(
         's3.wan.mode',
         'connect.meta.data',
       ],
+      ...['enable.conditional.writes', 's3.send.digest', 'shutdown.timeout.ms', 'max.write.duration.ms'],
       /^s3\.elastic\.buffer\./,
     ],
     unsupported: {
@@ -203,6 +204,7 @@ export const s3Config = defineConfig(
       'store.kafka.headers': ONLY_VALUES,
       'enhanced.avro.schema.support': { reason: 'enums are written as strings', allowed: ['false'] },
       'format.bytearray.separator': { reason: 'each record ends with a line feed', allowed: ['\\n'] },
+      'hive.integration': { reason: 'the sink only writes objects', allowed: ['false'] },
       's3.object.tagging': { reason: 'objects are not tagged', allowed: ['false'] },
       's3.sse.customer.key': { reason: 'use s3.ssea.name' },
       's3.proxy.url': { reason: 'the sink connects directly' },

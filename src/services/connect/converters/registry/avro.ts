@@ -1,4 +1,5 @@
 /** Maps between Connect's schemas and Avro's, with the `connect.*` properties of Confluent's converter. */
+
 import { avroTypeOf } from '../../../../serde/avro/avro-schema.ts'
 import { branchesByKind, type ValueKind } from '../../../../serde/avro/logical-types.ts'
 import {
@@ -25,6 +26,7 @@ import {
   Timestamp,
   toPrimitive,
 } from '../../api/index.ts'
+import { portableDecimal, rescale } from '../../api/logical-types.ts'
 import { parseExactJson, printExactJson } from '../exact-json.ts'
 import { type Format, registryConverter } from './converter.ts'
 import { hasStringKeys, toValue } from './to-value.ts'
@@ -97,12 +99,15 @@ class AvroWriter {
       }
     }
     const logical = logicalTypeOf(schema)
+    const decimal = logical?.kind === 'decimal' ? portableDecimal(logical, DEFAULT_PRECISION) : undefined
     const annotations = {
-      ...(logical?.kind === 'decimal' && {
-        scale: logical.scale,
-        precision: logical.precision ?? DEFAULT_PRECISION,
-      }),
+      scale: decimal?.scale,
+      precision: decimal?.precision,
       ...metadata,
+      // Confluent's converter takes the scale from here.
+      'connect.parameters': decimal
+        ? { ...schema.parameters, scale: String(decimal.scale) }
+        : schema.parameters,
       'connect.type': schema.type === 'int8' || schema.type === 'int16' ? schema.type : undefined,
       logicalType:
         logical?.kind === 'time' || logical?.kind === 'timestamp'
@@ -274,8 +279,16 @@ function readerOf(type: AvroType, path: readonly string[]): Reader {
   }
 }
 
-const toLeaf = (schema: Schema, data: Data): unknown =>
-  data instanceof Decimal ? data : toPrimitive(schema, data)
+function toLeaf(schema: Schema, data: Data): unknown {
+  const logical = data instanceof Decimal ? logicalTypeOf(schema) : null
+  if (logical?.kind !== 'decimal') return toPrimitive(schema, data)
+
+  // The codec's own errors would quote the number.
+  const { precision, scale } = portableDecimal(logical, DEFAULT_PRECISION)
+  const decimal = rescale(data as Decimal, scale)
+  if (decimal.precision > precision) throw new DataError(`The decimal has more than ${precision} digits`)
+  return decimal
+}
 
 export function avroWriter(schema: Schema): ReturnType<Format['writer']> {
   return {

@@ -1,8 +1,10 @@
 /** What Confluent's Avro, Protobuf and JSON Schema converters share: configs, subjects, framing and caches. */
 
+import { rethrowClaimed, withBlame } from '../../../../common/failures.ts'
 import { schemaOfFrame } from '../../../../serde/decode-record.ts'
-import { readFrame, writeFrame } from '../../../../serde/framing.ts'
+import { isFramed, readFrame, writeFrame } from '../../../../serde/framing.ts'
 import type { RegistryClient } from '../../../../serde/registry/client.ts'
+import { RegistryError } from '../../../../serde/registry/errors.ts'
 import type { ParsedSchema, SchemaType } from '../../../../serde/schema.ts'
 import { ServiceConfig } from '../../../common/config.ts'
 import { registryClientOf } from '../../../common/registry-client.ts'
@@ -92,14 +94,22 @@ class RegistryConverter implements Converter {
 
   deserialize(topic: string, bytes: Buffer | null): SchemaAndValue | Promise<SchemaAndValue> {
     if (bytes === null) return NULL_VALUE
+    if (!isFramed(bytes))
+      throw new DataError(
+        `The ${this.#field} does not start with a schema id. If no registry's serializer wrote it, set ${this.#field}.converter to StringConverter, JsonConverter or ByteArrayConverter`,
+      )
     const { id, payload } = readFrame(bytes)
     return (
       this.#decoders.get(id)?.(payload) ??
-      schemaOfFrame(this.#registry, id, `${topic}-${this.#field}`).then((writer) => {
-        if (writer.schemaType !== this.#format.schemaType)
-          throw new DataError(`Schema ${id} is of type ${writer.schemaType}, not ${this.#format.schemaType}`)
-        return cached(this.#decoders, id, () => this.#format.reader(writer))(payload)
-      })
+      schemaOfFrame(this.#registry, id, `${topic}-${this.#field}`)
+        .catch(rethrowClaimed)
+        .then((writer) => {
+          if (writer.schemaType !== this.#format.schemaType)
+            throw new DataError(
+              `Schema ${id} is of type ${writer.schemaType}, not ${this.#format.schemaType}`,
+            )
+          return cached(this.#decoders, id, () => this.#format.reader(writer))(payload)
+        })
     )
   }
 
@@ -111,9 +121,16 @@ class RegistryConverter implements Converter {
     const recordName = index === 0 ? this.#field : (await this.#registry.parse(source)).recordName
     if (recordName === undefined) throw new DataError('The subject name strategy needs a named struct')
     const subject = index === 1 ? recordName : `${topic}-${recordName}`
-    const resolved = await (!register && this.#config['use.latest.version']
-      ? this.#registry.resolveVersion(subject)
-      : this.#registry.resolveSchema(subject, source, { register, normalize }))
+    const resolving =
+      !register && this.#config['use.latest.version']
+        ? this.#registry.resolveVersion(subject)
+        : this.#registry.resolveSchema(subject, source, { register, normalize })
+    const resolved = await resolving.catch((cause: unknown) => {
+      // "Schema not found" blames a record that is read. Here it means that the schema is yet to be registered.
+      if (!(cause instanceof RegistryError) || cause.blame !== 'record') return rethrowClaimed(cause)
+      const message = `Subject ${subject} does not have the record's schema. Register it, or set auto.register.schemas=true`
+      throw withBlame(new Error(message, { cause }), 'setup')
+    })
     const codec = resolved.schema.codec()
     return (data) => writeFrame(resolved.id, codec.encode(toValue(data)))
   }

@@ -1,4 +1,5 @@
 /** Maps between Connect's schemas and Protobuf. What Protobuf cannot express is kept in `confluent.field_meta`. */
+
 import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
 import { DECIMAL, isOptional, TIMESTAMP } from '../../../../serde/protobuf/from-message.ts'
 import { describeMessage } from '../../../../serde/protobuf/protobuf-schema.ts'
@@ -16,6 +17,7 @@ import {
   Timestamp,
   type TimeUnit,
 } from '../../api/index.ts'
+import { rescale } from '../../api/logical-types.ts'
 import { cached } from '../values.ts'
 import { registryConverter } from './converter.ts'
 import { hasStringKeys, toValue } from './to-value.ts'
@@ -139,7 +141,7 @@ function wellKnownReader(typeName: string, parameters: Parameters): Reader | nul
       Number(scale),
       precision === undefined ? {} : { precision: Number(precision) },
     )
-    return { schema, read: (value) => (value as Decimal).withScale(Number(scale)) }
+    return { schema, read: (value) => rescale(value as Decimal, Number(scale)) }
   }
   if (typeName !== DATE && typeName !== TIME) return null
   return {

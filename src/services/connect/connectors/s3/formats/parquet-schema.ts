@@ -1,4 +1,5 @@
 /** Maps Connect's schemas to Parquet's, and its values to what the Parquet writer takes. */
+
 import type { SchemaElement } from 'hyparquet-writer'
 import {
   type Data,
@@ -10,8 +11,10 @@ import {
   logicalTypeOf,
   type Schema,
   type StructSchema,
+  Timestamp,
   toPrimitive,
 } from '../../../api/index.ts'
+import { NANOS_PER, portableDecimal, rescale } from '../../../api/logical-types.ts'
 import {
   checkInt64,
   checkSmallInteger,
@@ -40,15 +43,6 @@ const PRIMITIVES = {
   bytes: { type: 'BYTE_ARRAY' },
 } as const satisfies Record<string, Type>
 
-/** Parquet has no negative scale. */
-function decimalOf(logical: LogicalType & { kind: 'decimal' }): { precision: number; scale: number } {
-  const scale = Math.max(logical.scale, 0)
-  return {
-    precision: Math.max((logical.precision ?? DEFAULT_PRECISION) + scale - logical.scale, scale),
-    scale,
-  }
-}
-
 /** Never BYTE_ARRAY, for which the writer stores zero as no bytes. Arrow and Java refuse that. */
 function decimalType({ precision, scale }: { precision: number; scale: number }): Type {
   if (precision > PRECISION_MAX) return PRIMITIVES.string
@@ -60,7 +54,7 @@ function decimalType({ precision, scale }: { precision: number; scale: number })
 }
 
 function logicalType(logical: LogicalType): Type {
-  if (logical.kind === 'decimal') return decimalType(decimalOf(logical))
+  if (logical.kind === 'decimal') return decimalType(portableDecimal(logical, DEFAULT_PRECISION))
   if (logical.kind === 'date') return { type: 'INT32', converted_type: 'DATE' }
   const unit = ({ millis: 'MILLIS', micros: 'MICROS', nanos: 'NANOS' } as const)[logical.unit]
   const type = logical.kind === 'time' ? 'TIME' : 'TIMESTAMP'
@@ -114,16 +108,23 @@ export function toRow(schema: StructSchema, value: Data): unknown[] {
   })
 }
 
+const isTimeOfDay = ({ epochNanos }: Timestamp): boolean => epochNanos >= 0n && epochNanos < NANOS_PER.days
+
 function toParquet(schema: Schema, given: Data): unknown {
   const present = given ?? resolveNull(schema, false)
   if (present === null) return null
   const logical = logicalTypeOf(schema)
   if (logical?.kind === 'decimal' && present instanceof Decimal) {
-    const { precision, scale } = decimalOf(logical)
-    const decimal = present.withScale(scale)
+    const { precision, scale } = portableDecimal(logical, DEFAULT_PRECISION)
+    const decimal = rescale(present, scale)
     if (decimal.precision > precision) throw new DataError(`The decimal has more than ${precision} digits`)
     return precision > PRECISION_MAX ? String(decimal) : decimal.unscaled
   }
+  if (logical?.kind === 'time' && present instanceof Timestamp && !isTimeOfDay(present))
+    throw new DataError(
+      'A Parquet time must be at least 00:00 and before 24:00; convert it with the Cast transform',
+    )
+
   const value = toPrimitive(schema, present)
   switch (schema.type) {
     case 'struct':
