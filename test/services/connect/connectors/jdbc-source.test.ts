@@ -323,6 +323,20 @@ describe('a table that fails', () => {
     expect([await source.poll(), source.halts, source.warnings.size]).toEqual([[], [], 1])
   })
 
+  it('because a column begins to allow NULL between two pages writes no default for it', async () => {
+    const database = new FakePostgres(
+      `CREATE TABLE t (id INTEGER PRIMARY KEY, n TEXT NOT NULL DEFAULT 'x'); ${insert(1, 2, 3)}`,
+    )
+    const source = await start(database, { mode: 'incrementing' })
+    await source.poll()
+    for (const sql of ['DROP TABLE t', 'CREATE TABLE t (id INTEGER PRIMARY KEY, n TEXT)', insert(3)])
+      database.sql(sql)
+    expect([await source.poll(), source.halts[0].error.message]).toEqual([
+      [],
+      expect.stringContaining('Column n began to allow NULL'),
+    ])
+  })
+
   it('is not blamed for a refused login', async () => {
     const database = new FakePostgres(SCRIPT)
     const source = await start(database, { mode: 'bulk' })

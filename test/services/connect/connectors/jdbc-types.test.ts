@@ -319,6 +319,19 @@ describe('the dialects', () => {
     )
   })
 
+  it.each([
+    ["'it\\'s\\n\\\\'", "it's\n\\"],
+    ["'it''s'", "it's"],
+    ['-1.50', '-1.50'],
+    ["'?'", null],
+    ['NULL', null],
+    ['current_timestamp()', null],
+    ["concat('a','b')", null],
+  ])('read the default %s of a column in MySQL or MariaDB', async (printed, defaultText) => {
+    const session = { query: async () => ({ rows: [['c', 0, 0, 0, 'text', printed, null]] }) }
+    expect(await mysqlDialect.describeTable(session, {})).toMatchObject([{ defaultText }])
+  })
+
   it("list the URL's database in MySQL, unless a pattern selects others", async () => {
     const session = { query: async (sql, values) => [/table_schema (=|LIKE) \S+/.exec(sql)[0], values] }
     expect(await mysqlDialect.listTables(session, null)).toEqual(['table_schema = DATABASE()', []])

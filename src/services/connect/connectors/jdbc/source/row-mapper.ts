@@ -170,8 +170,11 @@ export function rowMapper(
     ),
     toStruct(row) {
       const struct: Record<string, Data> = {}
-      for (const [index, { name, read, nullsZeroDate }] of fields.entries()) {
+      for (const [index, { name, schema, read, nullsZeroDate }] of fields.entries()) {
         const value = row[index] ?? null
+        // A converter would write the default in its place.
+        if (value === null && !schema.optional)
+          throw new Error(`Column ${name} began to allow NULL during the pass`)
         try {
           const isNull = value === null || (nullsZeroDate && String(value).startsWith(ZERO_DATE))
           setField(struct, name, isNull ? null : read(value))
