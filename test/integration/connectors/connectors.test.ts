@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, describe, it } from 'vitest'
 import { Authority } from '../../cluster/support/certificates.ts'
+import { changedTopicCases } from './changed-topics.ts'
 import { jdbcCases } from './jdbc-suite.ts'
 import { mysqlCases, postgresCases, tableCases } from './jdbc-tables.ts'
 import { valueCases } from './jdbc-values.ts'
@@ -93,6 +94,11 @@ describe('the S3 sink', () => {
   needs('s3')
   s3Cases(() => servers.s3)
   s3KillCases(() => servers.s3)
+})
+
+describe('changed topics', () => {
+  needs('search', 's3')
+  changedTopicCases(servers)
 })
 
 describe('an upgrade', () => {
