@@ -4,6 +4,7 @@
 # The web console: http://localhost:8080
 # `docker compose --profile platform up` adds the Schema Registry at localhost:8081, the REST Proxy at 8082, Connect at 8083 and SQL at 8088.
 # Metrics: localhost:9644 to 9646. The ports have no authentication, so they are published on loopback only.
+# Docker Engine before 28 lets other machines of the local network reach such ports.
 x-node: &node
   image: sluice
   build: .
@@ -106,7 +107,9 @@ services:
     <<: *service
     # Without the registry, Connect or SQL, only the pages and records that need them report an error.
     command: console start --listen 0.0.0.0:8080 --registry http://registry:8081 --connect http://connect:8083 --sql http://sql:8088 --set allowed.hosts=console
-    environment: *service-settings
+    environment:
+      <<: *service-settings
+      CONSOLE_UNREACHABLE_SERVICE_HINT: Start it with "docker compose --profile platform up".
     healthcheck:
       test: [CMD, /sluice/docker/healthcheck, ':8080', /readyz]
     ports: ['127.0.0.1:8080:8080']

@@ -44,19 +44,29 @@ export async function connectionOptions(
   environment: Environment,
   world: LoginWorld,
 ): Promise<Pick<ClusterOptions, 'bootstrap' | 'ssl' | 'sasl'>> {
-  const { SLUICE_COMMAND_CONFIG, SLUICE_PROFILE, SLUICE_BOOTSTRAP } = environment
-  const flagged = fileOf(flags.commandConfig, flags.profile, environment)
-  const file = flagged ?? fileOf(SLUICE_COMMAND_CONFIG || undefined, SLUICE_PROFILE || undefined, environment)
+  const isFlagged = (flags.commandConfig ?? flags.profile) !== undefined
+  const file = propertiesFileOf(flags, environment)
   const settings = file && (await readSettings(file, environment, world))
   const bootstrap =
     flags.bootstrap ??
-    (flagged && settings?.bootstrap) ??
-    SLUICE_BOOTSTRAP ??
+    (isFlagged ? settings?.bootstrap : undefined) ??
+    environment.SLUICE_BOOTSTRAP ??
     settings?.bootstrap ??
     BOOTSTRAP_DEFAULT
   // Kafka's clients accept and ignore a listener name in front of an address.
   const addresses = bootstrap.split(',').map((address) => address.replace(/^\s*\w+:\/\//, ''))
   return { bootstrap: addresses, ssl: settings?.ssl, sasl: settings?.sasl }
+}
+
+export function propertiesFileOf(
+  flags: ConnectionFlags,
+  environment: Environment,
+): PropertiesFile | undefined {
+  const { SLUICE_COMMAND_CONFIG, SLUICE_PROFILE } = environment
+  return (
+    fileOf(flags.commandConfig, flags.profile, environment) ??
+    fileOf(SLUICE_COMMAND_CONFIG || undefined, SLUICE_PROFILE || undefined, environment)
+  )
 }
 
 function fileOf(

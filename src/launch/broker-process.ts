@@ -133,7 +133,9 @@ export async function startBrokerProcess(
   for (const { host, port } of broker.endpoints)
     await terminal.write(`listening on ${host === '' ? '0.0.0.0' : host}:${port}\n`)
   if (broker.endpoints.length === 0) await terminal.write(`node ${config.nodeId} takes part in the quorum\n`)
-  if (await services.start(broker.endpoints.slice(0, 1).map(connectable)))
+  const first = broker.endpoints.slice(0, 1)
+  const isSecured = first.some(({ name }) => config.securityProtocols.get(name) !== 'PLAINTEXT')
+  if (await services.start(first.map(connectable), isSecured))
     await terminal.write(brokerGreeting(config, broker.endpoints))
   else stop('failed service', 1)
 }

@@ -48,9 +48,9 @@ function supervise(
     })
   }
 
-  const onAllReady = async ({ isSecured }: LocalNode): Promise<void> => {
+  const onAllReady = async ({ isSecured, isAddressSecured }: LocalNode): Promise<void> => {
     const addresses = nodes.map(({ address }) => address)
-    if (await services.start(addresses.map(connectable)))
+    if (await services.start(addresses.map(connectable), isAddressSecured))
       return terminal.write(clusterGreeting(addresses, isSecured))
     exitCode = 1
     stopAll()

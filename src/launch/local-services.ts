@@ -8,6 +8,21 @@ import { shellCommand } from '../runtime/node/invocation.ts'
 import type { Processes, StartedProcess } from '../runtime/processes.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 
+interface Listening {
+  readonly scheme: string
+  readonly address: string
+}
+
+/** A service prints this line before its address. */
+export const USES_TLS = 'using TLS'
+
+/** Without settings, the services would wait for a cluster that closes their connections. */
+function hasClientSettings(environment: Terminal['environment']): boolean {
+  const isSetting = (name: string): boolean =>
+    /^SLUICE_(COMMAND_CONFIG|PROFILE)$|_SECURITY_PROTOCOL$/.test(name)
+  return Object.entries(environment).some(([name, value]) => value && isSetting(name))
+}
+
 export class LocalServices {
   readonly #terminal: Terminal
   readonly #processes: Processes
@@ -22,20 +37,30 @@ export class LocalServices {
   }
 
   /** Starts them in order, so that each can be connected to the earlier ones. Resolves to false if one fails. */
-  async start(bootstrap: readonly string[]): Promise<boolean> {
+  async start(bootstrap: readonly string[], isSecured: boolean): Promise<boolean> {
+    if (isSecured && this.#names.length > 0 && !hasClientSettings(this.#terminal.environment)) {
+      this.#terminal.writeError(
+        'sluice: the services of --with need a login to this cluster. Set SLUICE_COMMAND_CONFIG to a file of client properties, such as admin.properties, or set SLUICE_PROFILE.\n',
+      )
+      return false
+    }
+
     const connections: [flag: string, url: string, users: readonly ServiceName[]][] = []
     for (const name of this.#names) {
       if (this.#isStopping) break
-      const address = await this.#startOne(name, [
+      const listening = await this.#startOne(name, [
         name,
         'start',
         '--bootstrap',
         bootstrap.join(),
+        ...(isSecured ? ['--kafka-logins'] : []),
         ...connections.flatMap(([flag, url, users]) => (users.includes(name) ? [flag, url] : [])),
       ])
-      if (address === null) return this.#isStopping
+      if (listening === null) return this.#isStopping
+
+      const { scheme, address } = listening
       await this.#terminal.write(`${name} listening on ${address}\n`)
-      const url = `http://${address.replace('0.0.0.0', '127.0.0.1')}`
+      const url = `${scheme}://${address.replace('0.0.0.0', '127.0.0.1')}`
       if (name === 'registry') connections.push(['--registry', url, this.#names])
       if (name === 'connect') connections.push(['--connect', url, ['sql', 'console']])
       if (name === 'sql') connections.push(['--sql', url, ['console']])
@@ -51,15 +76,17 @@ export class LocalServices {
   }
 
   /** Resolves to its address, or to null if it exits first. */
-  #startOne(name: ServiceName, programArguments: readonly string[]): Promise<string | null> {
-    const ready = Promise.withResolvers<string | null>()
+  #startOne(name: ServiceName, programArguments: readonly string[]): Promise<Listening | null> {
+    const ready = Promise.withResolvers<Listening | null>()
     const exit = Promise.withResolvers<void>()
     let isReady = false
+    let scheme = 'http'
     const child = this.#processes.start(programArguments, {
       onLine(text) {
+        if (text === USES_TLS) scheme = 'https'
         if (!text.startsWith('listening on ')) return
         isReady = true
-        ready.resolve(text.slice('listening on '.length))
+        ready.resolve({ scheme, address: text.slice('listening on '.length) })
       },
       onExit: (_isClean, cause) => {
         exit.resolve()

@@ -16,6 +16,8 @@ import { repeat } from '../runtime/waiting.ts'
 import { ServiceConfig } from '../services/common/config.ts'
 import type { RunningService, ServiceDefinition } from '../services/common/service.ts'
 import { nodeServiceWorld } from '../services/common/world.ts'
+import { USES_TLS } from './local-services.ts'
+import { serviceDefaults } from './service-defaults.ts'
 
 const KEEP_ALIVE_MS = 3_600_000
 
@@ -35,10 +37,25 @@ export async function startServiceProcess(
   const definition = await SERVICES[name]()
   const overrides = [...options.overrides]
   if (options.bootstrap !== undefined) overrides.push([definition.bootstrapConfig, options.bootstrap])
-  const sources = { file: options.configFile, environment: terminal.environment, overrides }
-  const config = ServiceConfig.load(sources, definition.environmentPrefix)
+  const { environment } = terminal
+  const { configFile, commandConfigFile, connection, usesKafkaLogins } = options
+  const defaults = serviceDefaults(name, options, environment)
+  const config = ServiceConfig.load(
+    { file: configFile, environment, overrides, defaults },
+    definition.environmentPrefix,
+  )
+
+  const configFiles = [configFile, commandConfigFile].flatMap((file) => file ?? [])
+  const explain = (error: NodeJS.ErrnoException): never => {
+    if (error.code !== 'EADDRINUSE') throw error
+    throw new Error(
+      `${error.message}. Choose another address with ${definition.environmentPrefix}LISTENERS=127.0.0.1:PORT`,
+    )
+  }
   await serve(terminal, name, config, (log) =>
-    definition.start({ config, log, world: nodeServiceWorld, connection: options.connection }),
+    definition
+      .start({ config, log, world: nodeServiceWorld, connection, configFiles, usesKafkaLogins })
+      .catch(explain),
   )
 }
 
@@ -70,5 +87,7 @@ export async function serve(
     terminal.exit(1)
   }
   service.failure.catch(fail)
+  if (service.url.startsWith('https:') && terminal.environment.SLUICE_SUPERVISED === 'true')
+    await terminal.write(`${USES_TLS}\n`)
   for (const address of service.addresses) await terminal.write(`listening on ${address}\n`)
 }

@@ -49,7 +49,7 @@ async function inBroker(text, own = {}) {
 }
 
 async function inConnect(text, own = {}, directories = []) {
-  const providers = new ConfigProviders(new ServiceConfig(configsWith(own)), directories)
+  const providers = new ConfigProviders(new ServiceConfig(configsWith(own)), { directories, ownFiles: [] })
   return (await providers.resolve({ text })).properties.text
 }
 
@@ -112,4 +112,22 @@ it('refuses an unknown class when a worker starts, and leaves the placeholder of
 
 it('counts a text as a placeholder only if it has nothing else', () => {
   expect(['${a:b}${c:d:e}', 'x${a:b}', '${a}', ''].map(isPlaceholder)).toEqual([true, false, false, false])
+})
+
+it("keeps Connect's providers from keys, log directories and the worker's own files", async () => {
+  mkdirSync(join(allowed, 'logs'))
+  for (const name of ['logs/meta.properties', 'client.key']) writeFileSync(join(allowed, name), 'user=ada')
+  const resolveWith = (text, paths) =>
+    new ConfigProviders(
+      new ServiceConfig(configsWith({ 'config.providers.file.param.allowed.paths': paths })),
+      {
+        directories: [root],
+        ownFiles: [join(root, 'alias/db')],
+      },
+    ).resolve({ text: `\${file:${allowed}/${text}:user}` })
+
+  await expect(resolveWith('logs/meta.properties', allowed)).rejects.toThrow('log directory')
+  await expect(resolveWith('inside', allowed)).rejects.toThrow("the worker's own files")
+  await expect(resolveWith('client.key', '')).rejects.toThrow('a key')
+  expect((await resolveWith('client.key', allowed)).secrets).toEqual(['ada'])
 })

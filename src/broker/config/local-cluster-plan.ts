@@ -22,6 +22,8 @@ export interface LocalNode {
   readonly address: Address
   /** Whether a listener uses TLS or SASL. */
   readonly isSecured: boolean
+  /** Whether the listener at `address` does. */
+  readonly isAddressSecured: boolean
   readonly arguments: readonly string[]
 }
 
@@ -74,7 +76,13 @@ export function planLocalCluster(count: number, sources: Required<ConfigSources>
       sources.file === null ? [] : ['--config', sources.file],
       ...configs.map(([name, value]) => ['--set', `${name}=${value}`]),
     ]
-    return { id, address, isSecured: secured.length > 0, arguments: ['start', ...options.flat()] }
+    return {
+      id,
+      address,
+      isSecured: secured.length > 0,
+      isAddressSecured: secured[0]?.isSecured ?? false,
+      arguments: ['start', ...options.flat()],
+    }
   })
   return { ...diagnostics, nodes }
 }
@@ -116,15 +124,23 @@ function singleNodeConfigProblems(entries: ConfigEntries): string[] {
 }
 
 /** All client listeners if any of them uses TLS or SASL, and otherwise none. Each node adds its offset to every port. */
-function securedListeners(entries: ConfigEntries, count: number, problems: string[]): Endpoint[] {
+function securedListeners(
+  entries: ConfigEntries,
+  count: number,
+  problems: string[],
+): (Endpoint & { readonly isSecured: boolean })[] {
   const statics = valuesOf(entries)
   const protocols = new SecurityProtocols(statics, { problems, warnings: [] })
   const controllerNames = configList(statics.get('controller.listener.names')?.toUpperCase() ?? 'CONTROLLER')
   const listeners = endpointsOf(statics, 'listeners', problems)
     .filter(({ name }) => !controllerNames.includes(name))
-    .map((listener) => ({ ...listener, host: listener.host || '0.0.0.0' }))
+    .map((listener) => ({
+      ...listener,
+      host: listener.host || '0.0.0.0',
+      isSecured: protocols.resolve(listener.name) !== 'PLAINTEXT',
+    }))
   const [first] = listeners
-  if (first === undefined || listeners.every(({ name }) => protocols.resolve(name) === 'PLAINTEXT')) return []
+  if (first === undefined || !listeners.some(({ isSecured }) => isSecured)) return []
   const ports = [...listeners.map(({ port }) => port), first.port + CONTROLLER_PORT_OFFSET]
   const overlap = ports.some((port, index) =>
     ports.slice(index + 1).some((other) => Math.abs(port - other) < count),

@@ -4,6 +4,7 @@ import type { Command } from 'commander'
 import { ConnectClient, type ConnectError, parseServerUrl } from '../../formats/connect-client.ts'
 import type { HttpRequest } from '../../runtime/http-client.ts'
 import type { CliContext } from '../context.ts'
+import { serviceLogin } from '../service-login.ts'
 
 export interface ConnectFlags {
   readonly connect?: string
@@ -26,18 +27,25 @@ export function withConnectFlags(command: Command): Command {
     .option('--connect-ca <file>', "PEM file with the authority of the worker's certificate")
 }
 
-export function connectOf({ terminal, world }: CliContext, flags: ConnectFlags): CallConnect {
+export async function connectOf(context: CliContext, flags: ConnectFlags): Promise<CallConnect> {
+  const { terminal, world } = context
   const { http, readFile } = world
   if (!http) throw new Error('HTTP is not available in a simulation')
 
   const { SLUICE_CONNECT, SLUICE_CONNECT_TOKEN: token } = terminal.environment
-  const address = parseServerUrl(flags.connect ?? (SLUICE_CONNECT || CONNECT_DEFAULT))
+  const url = flags.connect ?? (SLUICE_CONNECT || CONNECT_DEFAULT)
+  const address = parseServerUrl(url)
   if (address === null) throw new Error(`--connect: expected a URL such as ${CONNECT_DEFAULT}`)
-  const ca = flags.connectCa === undefined ? undefined : readFile?.(flags.connectCa)
+  const login = await serviceLogin(context, flags, url)
+  const ca = flags.connectCa === undefined ? login.ca : readFile?.(flags.connectCa)
   if (ca === null) throw new Error(`cannot read ${flags.connectCa}: no such file`)
 
-  const authorization = token ? `Bearer ${token}` : address.authorization
-  const client = new ConnectClient(http, { ...address, authorization, tls: ca && { ca: ca.toString() } })
+  const authorization = token ? `Bearer ${token}` : (address.authorization ?? login.authorization)
+  const client = new ConnectClient(http, {
+    ...address,
+    authorization,
+    tls: ca ? { ca: ca.toString() } : undefined,
+  })
   return (method, path, body) =>
     client.call(method, path, body, TIMEOUT_MS).catch((error: ConnectError) => {
       if (error.status !== null) throw error

@@ -209,10 +209,10 @@ export function addConnectorCommands(program: Command, context: CliContext): voi
     const command = withConnectFlags(connector.command(usage).description(description)).addOption(
       outputOption(),
     )
-    return command.action(() => {
+    return command.action(async () => {
       const flags = command.opts<Flags>()
-      return run(
-        { ...context, flags, connect: connectOf(context, flags) },
+      return await run(
+        { ...context, flags, connect: await connectOf(context, flags) },
         ...(command.args as [string, string]),
       )
     })

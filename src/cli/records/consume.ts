@@ -74,11 +74,10 @@ class RecordPrinter {
   readonly #codecs: RecordCodecs
   readonly #format: ReturnType<typeof compileFormat>
 
-  constructor(context: CliContext, flags: ConsumeFlags) {
-    const { terminal } = context
+  constructor(terminal: Terminal, flags: ConsumeFlags, codecs: RecordCodecs) {
     this.#terminal = terminal
     this.#output = flags.output
-    this.#codecs = codecsOf(flags, context)
+    this.#codecs = codecs
     this.#format = compileFormat(flags.format, terminal.outputIsTerminal, (placeholder) =>
       warn(terminal, `--format has no placeholder ${placeholder}; sluice consume --help lists them`),
     )
@@ -121,7 +120,7 @@ async function consume(
   if (group !== undefined && (partitions !== undefined || (start !== EARLIEST && start !== LATEST)))
     throw new Error('--group cannot be combined with --partition, --offset or --timestamp')
 
-  const printer = new RecordPrinter(context, flags)
+  const printer = new RecordPrinter(context.terminal, flags, await codecsOf(flags, context))
   const stop = stopOnSignal(context)
   let isOutputOpen = true
   // Leave the group, or the next member would wait for this one's session to expire.

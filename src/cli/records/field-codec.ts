@@ -25,21 +25,21 @@ function builtInCodec(encoding: 'raw' | BinaryEncoding): FieldCodec {
   }
 }
 
-export function codecsOf(flags: CodecFlags, context: CliContext): RecordCodecs {
+export async function codecsOf(flags: CodecFlags, context: CliContext): Promise<RecordCodecs> {
   let registry: RegistryClient | undefined
-  const codecOf = (field: 'key' | 'value'): FieldCodec => {
+  const codecOf = async (field: 'key' | 'value'): Promise<FieldCodec> => {
     const encoding = flags[`${field}Encoding`]
     if (encoding !== 'schema' && (flags[`${field}Schema`] ?? flags[`${field}Message`]))
       throw new Error(`--${field}-encoding ${encoding} cannot be combined with a schema or message`)
     if (encoding !== 'schema') return builtInCodec(encoding)
-    registry ??= registryOf(context, flags)
+    registry ??= await registryOf(context, flags)
     return schemaCodec(registry, {
       field,
       schema: flags[`${field}Schema`],
       message: flags[`${field}Message`],
     })
   }
-  return { key: codecOf('key'), value: codecOf('value') }
+  return { key: await codecOf('key'), value: await codecOf('value') }
 }
 
 export function withCodecFlags(command: Command): Command {

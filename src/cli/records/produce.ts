@@ -79,7 +79,9 @@ async function sendInput(
   flags: ProduceFlags,
 ): Promise<void> {
   const { terminal, world } = context
-  const input = new RecordInput(flags, codecsOf(flags, context), topic, (message) => warn(terminal, message))
+  const input = new RecordInput(flags, await codecsOf(flags, context), topic, (message) =>
+    warn(terminal, message),
+  )
   const stop = stopOnSignal(context)
   const sender = new BatchSender(world.clock, send, () => stop.abort())
   const isTyped = flags.file === '-' && terminal.inputIsTerminal

@@ -1,7 +1,9 @@
 /** The flags that say how to reach a schema registry. */
+
 import type { Command } from 'commander'
 import { RegistryClient } from '../../serde/registry/client.ts'
 import type { CliContext } from '../context.ts'
+import { serviceLogin } from '../service-login.ts'
 
 export interface RegistryFlags {
   readonly registry?: string
@@ -25,19 +27,23 @@ export function withRegistryFlags(command: Command): Command {
     .option('--registry-key <file>', 'PEM file with the key of that certificate')
 }
 
-export function registryOf({ terminal, world }: CliContext, flags: RegistryFlags): RegistryClient {
+export async function registryOf(context: CliContext, flags: RegistryFlags): Promise<RegistryClient> {
+  const { terminal, world } = context
   const { SLUICE_REGISTRY, SLUICE_REGISTRY_TOKEN: token } = terminal.environment
   const { clock, http, readFile } = world
   if (!http) throw new Error('HTTP is not available in a simulation')
-  const [ca, cert, key] = [flags.registryCa, flags.registryCert, flags.registryKey].map((path) => {
+
+  const url = flags.registry ?? (SLUICE_REGISTRY || REGISTRY_DEFAULT)
+  const login = await serviceLogin(context, flags, url)
+  const [ca = login.ca, cert, key] = [flags.registryCa, flags.registryCert, flags.registryKey].map((path) => {
     const pem = path === undefined ? undefined : readFile?.(path)
     if (pem === null) throw new Error(`cannot read ${path}: no such file`)
     return pem
   })
   return new RegistryClient(
     {
-      url: flags.registry ?? (SLUICE_REGISTRY || REGISTRY_DEFAULT),
-      auth: token ? { token } : undefined,
+      url,
+      auth: token ? { token } : login.auth,
       ssl: ca || cert || key ? { ca, cert, key } : undefined,
       retries: RETRIES,
     },

@@ -201,9 +201,9 @@ export function addSchemaCommands(program: Command, context: CliContext): void {
     run: (call: Call, ...words: string[]) => Promise<void>,
   ): Command => {
     const command = withRegistryFlags(parent.command(usage).description(description))
-    return command.action(() => {
+    return command.action(async () => {
       const flags = command.opts<Flags>()
-      return run({ ...context, registry: registryOf(context, flags), flags }, ...command.args)
+      return await run({ ...context, registry: await registryOf(context, flags), flags }, ...command.args)
     })
   }
   const addWithFile: typeof add = (...parameters) =>

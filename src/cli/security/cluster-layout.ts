@@ -23,7 +23,7 @@ export const REPLICATION_PORT_OFFSET = 100
 export const CONTROLLER_PORT_OFFSET = 1_000
 export const containerPorts = { clients: 29_092, replication: 29_093, controller: 9_192 } as const
 
-const LOOPBACK = ['localhost', '127.0.0.1', '::1']
+export const LOOPBACK = ['localhost', '127.0.0.1', '::1']
 const PROTOCOLS = 'CLIENT:SASL_SSL,REPLICATION:SSL,CONTROLLER:SSL'
 
 function nodeIds(count: number): number[] {

@@ -11,7 +11,8 @@ import type { Random } from '../../runtime/random.ts'
 import { randomSalt, saltPassword } from '../../security/sasl/scram-keys.ts'
 import { createAuthority, issueCertificate, type KeyPair } from '../../security/tls/certificates.ts'
 import { type CertificateFacts, describeCertificate } from '../../security/tls/key-stores.ts'
-import type { ClusterLayout } from './cluster-layout.ts'
+import { type ClusterLayout, LOOPBACK } from './cluster-layout.ts'
+import { SERVICE_HOSTS, SERVICES_DIRECTORY } from './compose-file.ts'
 import {
   ADMIN,
   adminProperties,
@@ -19,7 +20,10 @@ import {
   containerClientProperties,
   MECHANISM,
   NODE_NAME,
+  SERVICE_NAME,
+  SERVICES_USER,
   serverProperties,
+  servicesProperties,
 } from './templates.ts'
 
 export interface SecurityWorld {
@@ -74,7 +78,14 @@ export class SecurityDirectory {
     }))
 
     const password = random.bytes(PASSWORD_BYTES).toString('hex')
-    const credential = await adminCredential(password, random)
+    const servicesPassword = random.bytes(PASSWORD_BYTES).toString('hex')
+    const credentials = {
+      [ADMIN]: await initialCredential(ADMIN, password, random),
+      ...(composeFile !== null && {
+        [SERVICES_USER]: await initialCredential(SERVICES_USER, servicesPassword, random),
+      }),
+    }
+
     const admin = adminProperties(this.path, layout.bootstrap, password)
     this.#writeAll(this.path, OWNER_ONLY, {
       '.gitignore': '*\n',
@@ -87,27 +98,40 @@ export class SecurityDirectory {
       this.#writeAll(`${this.path}/${node.name}`, composeFile === null ? OWNER_ONLY : MOUNTED, {
         'ca.pem': authority.certificate,
         'node.pem': keyStoreOf(node.keys),
-        'server.properties': serverProperties(node, credential),
+        'server.properties': serverProperties(node, credentials),
         ...(composeFile !== null && { 'client.properties': containerClientProperties() }),
       })
+    if (composeFile !== null) {
+      const hosts = [...SERVICE_HOSTS, ...LOOPBACK]
+      this.#writeAll(`${this.path}/${SERVICES_DIRECTORY}`, MOUNTED, {
+        'ca.pem': authority.certificate,
+        'service.pem': keyStoreOf(
+          issueCertificate(authority, { name: SERVICE_NAME, hosts, nowMs, validDays }),
+        ),
+        'client.properties': servicesProperties(layout.nodes, servicesPassword),
+      })
+    }
 
     if (profileFile === null) return
     files.makeDirectory(profileFile.slice(0, profileFile.lastIndexOf('/')), OWNER_ONLY.directory)
     files.create(profileFile, admin, OWNER_ONLY.file)
   }
 
-  /** Gives every node a new key and a certificate for the same hosts. */
+  /** Gives every node, and the services, a new key and a certificate for the same hosts. */
   renew(validDays: number): { readonly file: string; readonly certificate: CertificateFacts }[] {
     const { clock, files } = this.#world
     const authority = this.#authority()
     const names = (files.list(this.path) ?? []).filter((name) => /^node(-\d+)?$/.test(name)).sort()
     if (names.length === 0) throw new Error(`${this.path} holds no node directories`)
-    const renewed = names.map((name) => {
-      const file = `${this.path}/${name}/node.pem`
+
+    const serviceFile = `${this.path}/${SERVICES_DIRECTORY}/service.pem`
+    const holders = names.map((node) => ({ name: NODE_NAME, file: `${this.path}/${node}/node.pem` }))
+    if (files.read(serviceFile) !== null) holders.push({ name: SERVICE_NAME, file: serviceFile })
+    const renewed = holders.map(({ name, file }) => {
       const hosts = this.#certificateIn(file).alternativeNames.map((host) => host.replace(/^[^:]+:/, ''))
       return {
         file,
-        keys: issueCertificate(authority, { name: NODE_NAME, hosts, nowMs: clock.wallMs(), validDays }),
+        keys: issueCertificate(authority, { name, hosts, nowMs: clock.wallMs(), validDays }),
       }
     })
     for (const { file, keys } of renewed) files.replace(file, keyStoreOf(keys))
@@ -166,9 +190,9 @@ export class SecurityDirectory {
 }
 
 /** Salted, so that the nodes' files do not hold the password itself. */
-async function adminCredential(password: string, random: Random): Promise<string> {
+async function initialCredential(user: string, password: string, random: Random): Promise<string> {
   const mechanism = scramMechanismByName(MECHANISM) as ScramMechanism
   const salt = randomSalt(random)
   const salted = await saltPassword(mechanism, password, salt, SCRAM_ITERATIONS_MIN)
-  return `${MECHANISM}=[name=${ADMIN},iterations=${SCRAM_ITERATIONS_MIN},salt=${salt.toString('base64')},saltedpassword=${salted.toString('base64')}]`
+  return `${MECHANISM}=[name=${user},iterations=${SCRAM_ITERATIONS_MIN},salt=${salt.toString('base64')},saltedpassword=${salted.toString('base64')}]`
 }

@@ -13,8 +13,8 @@ import {
   INSTALLED_DIRECTORY,
   localLayout,
 } from './cluster-layout.ts'
+import { composeFile } from './compose-file.ts'
 import type { SecurityDirectory } from './security-directory.ts'
-import { composeFile } from './templates.ts'
 
 /** Supplied by the entry point. */
 export interface SecurityHost {
@@ -79,6 +79,7 @@ function startHints(
       'Build the image in a checkout of Sluice, and start the cluster:',
       '  docker build --tag sluice .',
       `  docker compose --file ${quote(`${dir}/docker-compose.yml`)} up --detach`,
+      'For the console and the other services, add --profile platform before "up".',
     ]
   if (hosts === undefined) {
     const count = nodes > 1 ? ['--nodes', String(nodes)] : []
@@ -159,7 +160,7 @@ export function addSecurityCommands(
       }))
       await printRows(terminal, output, rows, ['file', 'serialNumber', 'expires'])
       terminal.writeError(
-        'A running node loads its new file within seconds. Copy it to a node on another host.\n',
+        'A running node loads its new file within seconds. Copy it to a node on another host. Services load theirs at a restart.\n',
       )
     })
   withCommonFlags(security.command('issue'))

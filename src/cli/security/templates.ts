@@ -4,6 +4,10 @@ import { containerPorts, INSTALLED_DIRECTORY, type NodeLayout } from './cluster-
 export const ADMIN = 'admin'
 /** All nodes have this common name, so that adding one changes no `super.users`. */
 export const NODE_NAME = 'sluice-node'
+/** The user as which the services of a Compose cluster log in. */
+export const SERVICES_USER = 'sluice-services'
+/** The common name of their certificate, which has no rights. */
+export const SERVICE_NAME = 'sluice-service'
 export const MECHANISM = 'SCRAM-SHA-512'
 
 type Configs = Readonly<Record<string, string>>
@@ -24,8 +28,9 @@ function keyStore(path: string): Configs {
   return { 'ssl.keystore.type': 'PEM', 'ssl.keystore.location': path }
 }
 
-/** `adminCredential` is an entry of `sasl.scram.initial.users`. */
-export function serverProperties({ configs, runtimeDirectory }: NodeLayout, adminCredential: string): string {
+/** `credentials` has an entry of `sasl.scram.initial.users` for each super user. */
+export function serverProperties({ configs, runtimeDirectory }: NodeLayout, credentials: Configs): string {
+  const superUsers = [...Object.keys(credentials), `CN=${NODE_NAME}`].map((name) => `User:${name}`)
   return [
     section('Clients log in with SCRAM over TLS. Nodes use mutual TLS on REPLICATION and CONTROLLER.', {
       ...configs,
@@ -39,23 +44,34 @@ export function serverProperties({ configs, runtimeDirectory }: NodeLayout, admi
     }),
     section('The initial users are created only at the first start of a cluster.', {
       'sasl.enabled.mechanisms': MECHANISM,
-      'sasl.scram.initial.users': adminCredential,
+      'sasl.scram.initial.users': Object.values(credentials).join(';'),
     }),
     section('Everyone except these principals needs ACLs.', {
       'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
-      'super.users': `User:${ADMIN};User:CN=${NODE_NAME}`,
+      'super.users': superUsers.join(';'),
     }),
   ].join('\n')
 }
 
-export function adminProperties(directory: string, bootstrap: string, password: string): string {
-  return section("The administrator's login, for --command-config of sluice and of Kafka's tools.", {
+function scramLogin(directory: string, bootstrap: string, user: string, password: string): Configs {
+  return {
     'bootstrap.servers': bootstrap,
     'security.protocol': 'SASL_SSL',
     ...trustStore(directory),
     'sasl.mechanism': MECHANISM,
-    'sasl.jaas.config': `org.apache.kafka.common.security.scram.ScramLoginModule required username="${ADMIN}" password="${password}";`,
-  })
+    'sasl.jaas.config': `org.apache.kafka.common.security.scram.ScramLoginModule required username="${user}" password="${password}";`,
+  }
+}
+
+export function adminProperties(directory: string, bootstrap: string, password: string): string {
+  const login = scramLogin(directory, bootstrap, ADMIN, password)
+  return section("The administrator's login, for --command-config of sluice and of Kafka's tools.", login)
+}
+
+export function servicesProperties(nodes: readonly NodeLayout[], password: string): string {
+  const bootstrap = nodes.map(({ hosts: [host] }) => `${host}:${containerPorts.clients}`).join()
+  const login = scramLogin(INSTALLED_DIRECTORY, bootstrap, SERVICES_USER, password)
+  return section("The services' login. They use it only as far as a caller's own rights go.", login)
 }
 
 export function certificateClientProperties(directory: string, keyStorePath: string): string {
@@ -73,32 +89,4 @@ export function containerClientProperties(): string {
     ...keyStore(`${INSTALLED_DIRECTORY}/node.pem`),
     ...trustStore(INSTALLED_DIRECTORY),
   })
-}
-
-export function composeFile(nodes: readonly NodeLayout[], port: number): string {
-  const services = nodes.map(
-    ({ name }, index) => `
-  sluice-${index + 1}:
-    <<: *node
-    hostname: sluice-${index + 1}
-    ports: ['127.0.0.1:${port + index}:${port + index}']
-    volumes: ['sluice-${index + 1}:/data', './${name}:${INSTALLED_DIRECTORY}:ro,z']
-`,
-  )
-  return `# Clients on this machine: see admin.properties. Clients in other containers: sluice-1:${containerPorts.clients}.
-# Each node mounts only its own directory, so no container sees ca.key. The image has a health check.
-x-node: &node
-  image: \${SLUICE_IMAGE:-sluice}
-  # Built from a checkout. A registry may hold something else under that name.
-  pull_policy: never
-  restart: unless-stopped
-  # A graceful shutdown syncs every log, which can take longer than the default of 10 s.
-  stop_grace_period: 1m
-  environment:
-    SLUICE_CONFIG: ${INSTALLED_DIRECTORY}/server.properties
-    SLUICE_COMMAND_CONFIG: ${INSTALLED_DIRECTORY}/client.properties
-
-services:${services.join('')}
-volumes:
-${nodes.map((_, index) => `  sluice-${index + 1}:\n`).join('')}`
 }

@@ -2,7 +2,7 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import type { ClusterOptions } from '../../client/internal.ts'
 import { type CliContext, collectPair } from '../context.ts'
-import { type ConnectionFlags, connectionOptions } from '../profile.ts'
+import { type ConnectionFlags, connectionOptions, propertiesFileOf } from '../profile.ts'
 
 /** In the order in which `--with` starts them. */
 const SERVICES = {
@@ -20,6 +20,11 @@ const NAMES = Object.keys(SERVICES) as ServiceName[]
 export interface ServiceOptions {
   readonly configFile: string | null
   readonly overrides: readonly (readonly [string, string])[]
+  /** The configs that `--registry`, `--connect` and `--sql` have set. */
+  readonly serviceUrls: readonly (readonly [config: string, url: string])[]
+  readonly usesKafkaLogins: boolean
+  /** Where `connection` comes from. */
+  readonly commandConfigFile: string | undefined
   /** Set if the flag was given, which overrides the configs. */
   readonly bootstrap: string | undefined
   /** What the other commands would connect with. The configs override it. */
@@ -33,6 +38,7 @@ interface Flags extends ConnectionFlags {
   readonly registry?: string
   readonly connect?: string
   readonly sql?: string
+  readonly kafkaLogins?: boolean
   readonly config?: string
   readonly set?: Readonly<Record<string, string>>
 }
@@ -43,6 +49,10 @@ export function parseServiceNames(text: string): ServiceName[] {
   if (wanted.some((name) => name !== 'all' && !Object.hasOwn(SERVICES, name)))
     throw new InvalidArgumentError(`expected all, or some of ${NAMES.join(',')}.`)
   return NAMES.filter((name) => wanted.includes(name) || wanted.includes('all'))
+}
+
+export function defaultPortOf(name: ServiceName): number {
+  return SERVICES[name].port
 }
 
 const connectConfigOf = (name: ServiceName): string => (name === 'sql' ? 'ksql.connect.url' : 'connect.url')
@@ -56,11 +66,22 @@ async function loadOptions(
   const overrides = Object.entries(flags.set ?? {})
   if (files.length > 0) overrides.push(['connector.files', files.join()])
   if (flags.listen !== undefined) overrides.push(['listeners', flags.listen])
-  if (flags.registry !== undefined) overrides.push(['schema.registry.url', flags.registry])
-  if (flags.connect !== undefined) overrides.push([connectConfigOf(name), flags.connect])
-  if (flags.sql !== undefined) overrides.push(['sql.url', flags.sql])
+
+  const serviceUrls: [string, string][] = []
+  if (flags.registry !== undefined) serviceUrls.push(['schema.registry.url', flags.registry])
+  if (flags.connect !== undefined) serviceUrls.push([connectConfigOf(name), flags.connect])
+  if (flags.sql !== undefined) serviceUrls.push(['sql.url', flags.sql])
+
   const connection = await connectionOptions(flags, terminal.environment, { readFile: () => null, ...world })
-  return { configFile: flags.config ?? null, overrides, bootstrap: flags.bootstrap, connection }
+  return {
+    configFile: flags.config ?? null,
+    overrides: [...overrides, ...serviceUrls],
+    serviceUrls,
+    usesKafkaLogins: flags.kafkaLogins === true,
+    commandConfigFile: propertiesFileOf(flags, terminal.environment)?.path,
+    bootstrap: flags.bootstrap,
+    connection,
+  }
 }
 
 export function addServiceCommands(program: Command, context: CliContext, start: StartService): void {
@@ -77,6 +98,10 @@ export function addServiceCommands(program: Command, context: CliContext, start:
       .option(
         '--listen <host:port>',
         `address to listen on; port 0 picks a free one (default: 127.0.0.1:${port})`,
+      )
+      .option(
+        '--kafka-logins',
+        'on a secured cluster, log callers in to Kafka, and log in to the other services',
       )
       .option('--config <file>', 'a properties file')
       .option(

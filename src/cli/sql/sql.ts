@@ -1,7 +1,9 @@
 /** The flags of `sluice sql` and `sluice sql test`. The entry point supplies both, because they need the SQL engine. */
+
 import type { Command } from 'commander'
 import type { TlsClientOptions } from '../../runtime/tls.ts'
 import { type CliContext, collectPair } from '../context.ts'
+import { serviceLogin } from '../service-login.ts'
 
 type Input = { readonly sql: string } | { readonly file: string }
 type Variables = Readonly<Record<string, string>>
@@ -37,20 +39,22 @@ interface Flags {
 const SERVER_DEFAULT = 'http://127.0.0.1:8088'
 const DEFINE = ['-d, --define <name=value>', 'define a variable, repeatable'] as const
 
-function serverOf({ terminal, world }: CliContext, flags: Flags): Server {
+async function serverOf(context: CliContext, flags: Flags): Promise<Server> {
+  const { terminal, world } = context
   const { SLUICE_SQL, SLUICE_SQL_TOKEN: token } = terminal.environment
   const address = flags.server ?? (SLUICE_SQL || SERVER_DEFAULT)
   if (!/^https?:\/\//.test(address) || !URL.canParse(address))
     throw new Error(`--server: expected a URL such as ${SERVER_DEFAULT}`)
   const { origin, pathname, username, password, protocol } = new URL(address)
   const login = Buffer.from(decodeURIComponent(`${username}:${password}`)).toString('base64')
-  const ca = flags.serverCa === undefined ? undefined : world.readFile?.(flags.serverCa)
+  const profile = await serviceLogin(context, flags, address)
+  const ca = flags.serverCa === undefined ? profile.ca : world.readFile?.(flags.serverCa)
   if (ca === null) throw new Error(`cannot read ${flags.serverCa}: no such file`)
   if (ca && protocol !== 'https:') throw new Error('--server-ca needs an https URL')
   return {
     url: origin + pathname,
-    authorization: token ? `Bearer ${token}` : username ? `Basic ${login}` : undefined,
-    tls: ca && { ca: ca.toString() },
+    authorization: token ? `Bearer ${token}` : username ? `Basic ${login}` : profile.authorization,
+    tls: ca ? { ca: ca.toString() } : undefined,
   }
 }
 
@@ -71,9 +75,9 @@ export function addSqlCommands(program: Command, context: CliContext, host: SqlH
     )
     .option(...DEFINE, collectPair)
     .option('--json', 'print one JSON object per row or response')
-    .action((flags: Flags) =>
+    .action(async (flags: Flags) =>
       host.shell({
-        server: serverOf(context, flags),
+        server: await serverOf(context, flags),
         inputs,
         variables: flags.define ?? {},
         isJson: flags.json === true,

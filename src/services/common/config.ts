@@ -9,6 +9,7 @@ export interface ConfigSources {
   readonly file: string | null
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly overrides: readonly (readonly [string, string])[]
+  readonly defaults?: readonly (readonly [string, string])[]
 }
 
 /** Ignoring one of these, or a misspelling of one, would run the service with less protection than its operator wants. */
@@ -44,23 +45,35 @@ function environmentEntries(environment: ConfigSources['environment'], prefix: s
 /** Remembers which configs were read, so that the others can be reported. Errors never contain a value. */
 export class ServiceConfig {
   readonly #values: ReadonlyMap<string, string>
+  readonly #defaults: ReadonlyMap<string, string>
   #read = new Set<string>()
 
-  constructor(entries: Iterable<readonly [string, string]>) {
+  /** Unlike the entries, `defaults` need not be read. */
+  constructor(
+    entries: Iterable<readonly [string, string]>,
+    defaults: Iterable<readonly [string, string]> = [],
+  ) {
     this.#values = new Map(entries)
+    this.#defaults = new Map(defaults)
   }
 
-  static load({ file, environment, overrides }: ConfigSources, environmentPrefix: string): ServiceConfig {
-    return new ServiceConfig([
-      ...(file === null ? [] : fileEntries(file)),
-      ...environmentEntries(environment, environmentPrefix),
-      ...overrides,
-    ])
+  static load(
+    { file, environment, overrides, defaults }: ConfigSources,
+    environmentPrefix: string,
+  ): ServiceConfig {
+    return new ServiceConfig(
+      [
+        ...(file === null ? [] : fileEntries(file)),
+        ...environmentEntries(environment, environmentPrefix),
+        ...overrides,
+      ],
+      defaults,
+    )
   }
 
   /** A view in which the configs that start with `prefix` also go by the rest of their name. */
   alsoWithout(prefix: string, pattern: RegExp): ServiceConfig {
-    const view = new ServiceConfig([...this.#values, ...this.section(prefix, pattern)])
+    const view = new ServiceConfig([...this.#values, ...this.section(prefix, pattern)], this.#defaults)
     view.#read = this.#read
     return view
   }
@@ -68,7 +81,10 @@ export class ServiceConfig {
   /** The value of the first name that is set. An empty value is returned as it is. */
   text(...names: readonly string[]): string | undefined {
     for (const name of names) this.#read.add(name)
-    return names.map((name) => this.#values.get(name)?.trim()).find((value) => value !== undefined)
+    const candidates = [this.#values, this.#defaults].flatMap((values) =>
+      names.map((name) => values.get(name)),
+    )
+    return candidates.find((value) => value !== undefined)?.trim()
   }
 
   list(name: string): string[] {
@@ -99,9 +115,14 @@ export class ServiceConfig {
 
   /** The configs under `prefix` whose remaining name matches `pattern`, without the prefix. */
   section(prefix: string, pattern: RegExp): Map<string, string> {
-    const names = [...this.#values.keys()].filter(
-      (name) => name.startsWith(prefix) && pattern.test(name.slice(prefix.length)),
+    const isIn = (name: string): boolean => name.startsWith(prefix) && pattern.test(name.slice(prefix.length))
+    const given = [...this.#values.keys()].filter(isIn)
+    // The operator's trust store replaces the default one, whichever configs describe it.
+    const hasTrustStore = given.some((name) => name.includes('ssl.truststore.'))
+    const defaults = [...this.#defaults.keys()].filter(
+      (name) => isIn(name) && !(hasTrustStore && name.includes('ssl.truststore.')),
     )
+    const names = [...defaults, ...given]
     return new Map(names.map((name) => [name.slice(prefix.length), this.text(name) ?? '']))
   }
 

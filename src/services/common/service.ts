@@ -10,12 +10,21 @@ import type { ServiceWorld } from './world.ts'
 
 export type KafkaConnection = Pick<ClusterOptions, 'bootstrap' | 'ssl' | 'sasl'>
 
+export function hasCredentials(connection: KafkaConnection | undefined): boolean {
+  const { sasl, ssl } = connection ?? {}
+  return sasl !== undefined || (typeof ssl === 'object' && ssl.key !== undefined)
+}
+
 export interface ServiceContext {
   readonly config: ServiceConfig
   readonly log: Log
   readonly world: ServiceWorld
   /** For what the configs leave unset. It comes from the command line's `--bootstrap` and profile. */
   readonly connection: KafkaConnection
+  /** The files from which the process has read its configs and its login. */
+  readonly configFiles?: readonly string[]
+  /** If the service has a Kafka login, `authentication.method` defaults to KAFKA. */
+  readonly usesKafkaLogins?: boolean
 }
 
 export interface RunningService extends AsyncDisposable {

@@ -22,6 +22,7 @@ import {
 import { watchReplicas } from '../common/state-replicas.ts'
 import { ConfigError, validateConfig } from './api/index.ts'
 import { WorkerGroup } from './cluster/worker-group.ts'
+import type { FileRules } from './config/allowed-directories.ts'
 import { ConfigProviders } from './config/providers.ts'
 import { type WorkerConfig, workerConfigOf } from './config/worker-config.ts'
 import { parseExactJson } from './converters/exact-json.ts'
@@ -57,6 +58,15 @@ async function loadConnections(context: ServiceContext) {
     admin: await kafkaConnection(inherited, 'admin.'),
   }
   return { connection, connections }
+}
+
+function fileRulesOf({ configFiles = [] }: ServiceContext, config: WorkerConfig, host: string): FileRules {
+  const { allowedDirectories, offsetFile } = config
+  const presets = isLoopback(host) ? [process.cwd()] : []
+  return {
+    directories: allowedDirectories.length > 0 ? allowedDirectories : presets,
+    ownFiles: offsetFile === null ? configFiles : [...configFiles, offsetFile],
+  }
 }
 
 async function checkConverters({ converters }: WorkerConfig, plugins: Plugins): Promise<void> {
@@ -114,12 +124,12 @@ export function startConnect(service: ServiceContext): Promise<RunningService> {
         defaultPort: 8083,
         bodyBytesMax: BODY_BYTES_MAX,
         tlsPrefix: 'listeners.https.',
+        connection,
         mapError,
       }),
     )
-    const presets = isLoopback(server.listener.host) ? [process.cwd()] : []
-    const directories = config.allowedDirectories.length > 0 ? config.allowedDirectories : presets
-    const providers = new ConfigProviders(service.config, directories)
+    const files = fileRulesOf(service, config, server.listener.host)
+    const providers = new ConfigProviders(service.config, files)
     server.checkConfigs()
 
     const plugins = new Plugins(await loadPluginPath(config.pluginPath, log))
@@ -140,7 +150,7 @@ export function startConnect(service: ServiceContext): Promise<RunningService> {
       log,
       plugins,
       providers,
-      directories,
+      files,
       metrics,
       client,
       connections,

@@ -1,4 +1,4 @@
 /** What the console uses of Connect. It imports no other file of this module. */
 export { defineConfig, key } from './api/config.ts'
-export { HIDDEN, Secrets, scrub } from './config/secrets.ts'
+export { HIDDEN, type RestoreScope, Secrets, scrub } from './config/secrets.ts'
 export { parseExactJson, printExactJson } from './converters/exact-json.ts'

@@ -17,7 +17,7 @@ import {
 import { SqlClient } from '../sql/console-entry.ts'
 import { addAssetRoutes } from './assets.ts'
 import { loadConnectClient } from './connect/connect-client.ts'
-import { mapConsoleError } from './errors.ts'
+import { mapConsoleError, withHint } from './errors.ts'
 import { consoleLimits } from './limits.ts'
 import { ScanSlots } from './records/scan-slots.ts'
 import { addAdministrationRoutes } from './routes/administration.ts'
@@ -59,6 +59,7 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
     const connect = await loadConnectClient(config, world.http)
     const sql = await loadServiceAddress(config, 'sql', 8088)
     const prices = readPrices(config)
+    const hint = config.text('unreachable.service.hint')
     const isReadOnly = config.boolean('read.only', false)
 
     const server = resources.add(
@@ -67,7 +68,8 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
         defaultPort: 8080,
         bodyBytesMax: consoleLimits.bodyBytesMax,
         hasOwnLogin: access.needsLogin,
-        mapError: mapConsoleError,
+        connection: access.connection,
+        mapError: (error) => withHint(mapConsoleError(error), hint),
       }),
     )
     server.checkConfigs()
@@ -79,18 +81,19 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
     await addAssetRoutes(server.app, world.random)
 
     const router = new Router(server.app, sessions, log, isReadOnly)
+    const asUser = router.requiring('kafka')
     addLoginRoutes(router, sessions, access)
-    addClusterRoutes(router, [
+    addClusterRoutes(asUser, [
       ...(registry ? (['registry'] as const) : []),
       ...(connect ? (['connect'] as const) : []),
       ...(sql ? (['sql'] as const) : []),
     ])
-    addTopicRoutes(router)
-    addRecordRoutes(router, scans)
-    addScanRoutes(router, scans)
-    addGroupRoutes(router)
-    addAdministrationRoutes(router)
-    addUsageRoutes(router, prices)
+    addTopicRoutes(asUser)
+    addRecordRoutes(asUser, scans)
+    addScanRoutes(asUser, scans)
+    addGroupRoutes(asUser)
+    addAdministrationRoutes(asUser)
+    addUsageRoutes(asUser, prices)
     if (registry !== null) addSchemaRoutes(router, registry)
     if (connect !== null) addConnectRoutes(router, connect)
     if (sql !== null) addSqlRoutes(router, new SqlClient(sql, world), scans)

@@ -1,8 +1,10 @@
 /** Translates the errors of Kafka, the registry and the schema formats to HTTP. */
+
 import { ClientError } from '../../client/index.ts'
 import { RegistryError } from '../../serde/registry/errors.ts'
 import { InvalidSchemaError, SerdeError } from '../../serde/schema.ts'
 import { HttpError } from '../common/http/errors.ts'
+import { FORBIDDEN } from '../common/security/rights.ts'
 
 const STATUSES: readonly (readonly [RegExp, number])[] = [
   [/^SASL_AUTHENTICATION_FAILED$/, 401],
@@ -14,7 +16,8 @@ const STATUSES: readonly (readonly [RegExp, number])[] = [
 ]
 
 export function mapConsoleError(error: unknown): HttpError | null {
-  if (error instanceof HttpError) return error
+  if (error instanceof HttpError)
+    return error.errorCode === FORBIDDEN ? new HttpError(403, error.message) : error
   if (error instanceof SerdeError || error instanceof InvalidSchemaError)
     return new HttpError(400, error.message)
   // The registry's 401 concerns the console's credentials, not the user's session.
@@ -26,6 +29,12 @@ export function mapConsoleError(error: unknown): HttpError | null {
   const [, status = error.retriable ? 503 : 400] =
     STATUSES.find(([pattern]) => pattern.test(error.code)) ?? []
   return new HttpError(status, error.message)
+}
+
+/** Only the operator knows how the other services are started. */
+export function withHint(error: HttpError | null, hint: string | undefined): HttpError | null {
+  if (!hint || error?.status !== 502 || !error.message.startsWith('Cannot reach')) return error
+  return new HttpError(error.errorCode, `${error.message.replace(/\.$/, '')}. ${hint}`)
 }
 
 /** For a `catch`: a part of a page that the user may not see, or that is unavailable, is left out. */

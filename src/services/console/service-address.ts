@@ -4,6 +4,7 @@ import type { ServerAddress } from '../../runtime/http-client.ts'
 import { readHostFile } from '../../runtime/node/host-files.ts'
 import { clientTlsOptions } from '../../security/tls/client-options.ts'
 import type { ServiceConfig } from '../common/config.ts'
+import { basicAuthorizationOf } from '../common/http/authentication.ts'
 
 /** Null if `NAME.url` is not set. */
 export async function loadServiceAddress(
@@ -18,14 +19,11 @@ export async function loadServiceAddress(
     throw new Error(
       `${name}.url: expected one URL such as http://localhost:${usualPort}. A login goes in ${name}.basic.auth.user.info`,
     )
-  const userInfo = config.text(`${name}.basic.auth.user.info`)
-  if (userInfo && !userInfo.includes(':'))
-    throw new Error(`${name}.basic.auth.user.info: expected USER:PASSWORD`)
   // With an http URL they stay unread, which refuses the start.
   const settings = url.protocol === 'https:' ? config.section(`${name}.`, /^ssl\./) : new Map()
   return {
     url: url.origin + url.pathname,
-    authorization: userInfo ? `Basic ${Buffer.from(userInfo).toString('base64')}` : undefined,
+    authorization: basicAuthorizationOf(config, `${name}.basic.auth.user.info`),
     tls: settings.size > 0 ? await clientTlsOptions(settings, readHostFile) : undefined,
   }
 }

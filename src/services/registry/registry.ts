@@ -67,13 +67,14 @@ function readInto(
 }
 
 function addRoutes(context: RouteContext, isModeMutable: boolean): void {
-  context.routes.add(
+  const general = context.routes.requiring('login')
+  general.add(
     'GET /',
     { id: 'ping', summary: 'Check that the registry responds', response: s.object({}) },
     () => ({}),
   )
   // Confluent's serializers look a topic's subject up here, and fall back to the subject name strategy.
-  context.routes.add(
+  general.add(
     'GET /associations/resources/:namespace/:name',
     {
       id: 'listAssociations',
@@ -103,6 +104,7 @@ export function startRegistry(context: ServiceContext): Promise<RunningService> 
         title: 'Sluice Schema Registry',
         defaultPort: 8081,
         bodyBytesMax: registryLimits.bodyBytesMax,
+        connection,
         rewriteUrl: rewriteContextPath,
         mapError: mapRegistryError,
       }),

@@ -1,10 +1,12 @@
 /** How the proxy connects to Kafka, and with whose credentials. */
+
 import type { ProducerOptions } from '../../client/index.ts'
 import type { ServiceConfig } from '../common/config.ts'
+import { authenticationMethodOf } from '../common/http/authentication.ts'
+import { callerMechanismOf, PASSWORD_MECHANISMS } from '../common/security/logins.ts'
 import { kafkaConnection, type ServiceContext } from '../common/service.ts'
 import type { KafkaAccess } from './callers.ts'
 
-const PASSWORD_MECHANISMS = ['scram-sha-512', 'scram-sha-256', 'plain'] as const
 /** Shorter than the client's default, because an HTTP request is waiting. */
 const DELIVERY_TIMEOUT_MS = 30_000
 
@@ -28,7 +30,9 @@ export async function loadKafkaAccess(context: ServiceContext): Promise<KafkaAcc
   const protocol = config.text('client.security.protocol')?.toUpperCase()
   const hasSasl =
     protocol === undefined ? context.connection.sasl !== undefined : protocol.startsWith('SASL_')
-  if (!hasSasl || config.text('authentication.method') !== undefined)
+  const sharesLogin =
+    config.text('authentication.method') !== undefined && authenticationMethodOf(config) !== 'KAFKA'
+  if (!hasSasl || sharesLogin)
     return {
       connection: await kafkaConnection(context, 'client.', 'bootstrap.servers'),
       callerMechanism: null,
@@ -38,9 +42,7 @@ export async function loadKafkaAccess(context: ServiceContext): Promise<KafkaAcc
     throw new Error(
       "client.sasl.*: callers log in with their own credentials. To let them share the proxy's, set authentication.method to BASIC, BEARER or NONE.",
     )
-  const own =
-    PASSWORD_MECHANISMS.find((mechanism) => mechanism === context.connection.sasl?.mechanism) ??
-    PASSWORD_MECHANISMS[0]
+  const own = callerMechanismOf(context.connection)
   const mechanism = config.choice(['client.sasl.mechanism'], [...PASSWORD_MECHANISMS, 'oauthbearer'], own)
   const connection = await kafkaConnection(context, 'client.', 'bootstrap.servers', { omitsLogin: true })
   return { connection, callerMechanism: mechanism === 'oauthbearer' ? own : mechanism, producer }

@@ -5,11 +5,6 @@ export const restLimits = {
   /** Of the records in one response. At least one record is returned. */
   responseBytesMax: 16 * 1024 * 1024,
   recordsPerResponseMax: 5_000,
-  /** Callers with different credentials, each with its own connections. */
-  connectionsMax: 500,
-  connectionIdleMs: 300_000,
-  /** A password that was changed or a token that has expired works for at most this long. */
-  loginRecheckMs: 60_000,
   /** Live tails and reads without an instance, at one time. */
   readersMax: 100,
   pollTimeoutMsMax: 60_000,

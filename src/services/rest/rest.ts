@@ -11,7 +11,7 @@ import {
   type ServiceContext,
   type ServiceDefinition,
 } from '../common/service.ts'
-import { Callers } from './callers.ts'
+import { openCallers } from './callers.ts'
 import { mapRestError } from './errors.ts'
 import { loadKafkaAccess } from './kafka-access.ts'
 import { restLimits } from './limits.ts'
@@ -54,7 +54,7 @@ export function startRestProxy(context: ServiceContext): Promise<RunningService>
     const access = await loadKafkaAccess(context)
     const registry = await registryClientOf(config, world)
     const encoders = registry && new SchemaEncoders(registry)
-    const callers = resources.add(new Callers(access, world))
+    const callers = resources.add(openCallers(access, world))
     const instances = resources.add(
       new ConsumerInstances(world, {
         countMax: config.integer('consumer.instances.max', 500),
@@ -69,6 +69,7 @@ export function startRestProxy(context: ServiceContext): Promise<RunningService>
         defaultPort: 8082,
         bodyBytesMax: restLimits.bodyBytesMax,
         hasOwnLogin: access.callerMechanism !== null,
+        connection: access.connection,
         hasStreamedRequests: true,
         // Confluent Server has the same v3 under this prefix.
         rewriteUrl: (url) => url.replace(/^\/kafka(?=\/v3\/)/, ''),

@@ -1,8 +1,10 @@
 /** The routes whose handlers receive the caller's Kafka client. */
-import type { FastifyInstance, FastifyReply } from 'fastify'
+
+import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { Admin, PartitionDetails, TopicDetails } from '../../client/index.ts'
 import { type Exchange, Routes } from '../common/http/api/routes.ts'
 import * as s from '../common/http/api/schema.ts'
+import { setCaller, whenClosed } from '../common/http/caller.ts'
 import type { Caller, Callers } from './callers.ts'
 import { restError } from './errors.ts'
 
@@ -44,27 +46,33 @@ export function callerRoutes(
   mediaType: string,
 ): Routes<Call> {
   const mediaTypes = [...new Set(['application/json', mediaType])]
-  const routes = new Routes(app, {
+  const mediaTypeFor = ({ headers }: FastifyRequest): string =>
+    headers.accept === 'application/json' ? 'application/json' : mediaType
+  const admitted = new WeakMap<FastifyRequest, Caller>()
+  const routes = Routes.of(app, {
     consumes: mediaTypes,
     produces: mediaTypes,
     refuse: ({ message }) => restError('unprocessable', message),
     fastify: { exposeHeadRoute: false },
+    async admit({ request, reply }) {
+      const { login, release } = await callers
+        .acquire(request.headers.authorization)
+        .catch((error: unknown) => {
+          reply.type(mediaTypeFor(request)).header('www-authenticate', 'Basic realm="sluice"')
+          throw error
+        })
+      whenClosed(reply, release)
+      admitted.set(request, login)
+      if (login.identity !== '') setCaller(request, login)
+    },
   })
 
-  return routes.around<Call>(async ({ request, reply }, next) => {
-    reply.type(request.headers.accept === 'application/json' ? 'application/json' : mediaType)
-    const caller = await callers.acquire(request.headers.authorization).catch((error: unknown) => {
-      reply.header('www-authenticate', 'Basic realm="sluice"')
-      throw error
-    })
-
+  return routes.requiring('kafka').around<Call>(({ request, reply }, next) => {
+    const caller = admitted.get(request) as Caller
     const baseUrl = advertisedUrl ?? `${request.protocol}://${request.host}`
     const signal = (): AbortSignal => signalOf(reply, stopping)
-    try {
-      return await next({ request, reply, caller, admin: caller.client.admin, baseUrl, signal })
-    } finally {
-      callers.release(caller)
-    }
+    reply.type(mediaTypeFor(request))
+    return next({ request, reply, caller, admin: caller.client.admin, baseUrl, signal })
   })
 }
 

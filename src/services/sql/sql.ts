@@ -111,7 +111,7 @@ async function open(
   const { log, world } = context
   const config = sqlConfigOf(context.config)
   const { connection, registry, connect, functions } = await loadDependencies(context, config)
-  const http = await createHttpServer(context, HTTP_OPTIONS)
+  const http = await createHttpServer(context, { ...HTTP_OPTIONS, connection })
   http.checkConfigs()
   if (config.storage === 'memory')
     log.info('State is kept in memory, and is restored from the cluster at each start')
@@ -136,10 +136,10 @@ async function open(
 
   const routes = createRoutes(app)
   addMetrics(http.metrics, queries, services.transient)
-  addInfoRoutes(routes, engine, () => peers.url)
+  addInfoRoutes(routes.requiring('login'), engine, () => peers.url)
   if (config.queriesFile === null) {
-    addStatementRoute(routes, services, log)
-    addQueryRoutes(routes, services, log)
+    addStatementRoute(routes.requiring('request'), services, log)
+    addQueryRoutes(routes.requiring('request'), services, log)
     await addInsertsRoute(app, services, log)
   } else await runQueriesFile(config.queriesFile, engine)
 

@@ -79,7 +79,7 @@ describe.skipIf(!hasDocker)('a Compose cluster from sluice security init', () =>
     const renewed: { serialNumber: string }[] = JSON.parse(sluice('security renew -o json'))
     await expect
       .poll(() => Promise.all(NODES.map(servedSerialNumber)), { timeout: 20_000, interval: 250 })
-      .toEqual(renewed.map(({ serialNumber }) => serialNumber))
+      .toEqual(renewed.slice(0, NODES.length).map(({ serialNumber }) => serialNumber))
     await load.more(50)
 
     // The restarted node connects to the others with the new certificates, on every listener.

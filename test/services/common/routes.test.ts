@@ -52,7 +52,8 @@ describe('a schema', () => {
 it('validates a request only after its wrappers have admitted it, and never alters a response', async () => {
   const app = fastify()
   const refusal = (statusCode) => Object.assign(new Error('refused'), { statusCode })
-  new Routes(app, { refuse: () => refusal(422) })
+  Routes.of(app, { refuse: () => refusal(422) })
+    .requiring('login')
     .around(({ request }, next) => (request.headers.authorization ? next({}) : Promise.reject(refusal(401))))
     .add(
       'GET /:n',

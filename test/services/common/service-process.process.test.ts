@@ -1,6 +1,11 @@
 /** `sluice SERVICE start` and `sluice start --with`, as processes. */
-import { expect, it, onTestFinished } from 'vitest'
+import { once } from 'node:events'
+import { writeFileSync } from 'node:fs'
+import { createServer } from 'node:net'
+import { describe, expect, it, onTestFinished } from 'vitest'
+import { serviceDefaults } from '../../../src/launch/service-defaults.ts'
 import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+import { freePortWith } from '../../cluster/support/free-port.ts'
 import { avro } from '../registry/schemas.ts'
 import { httpClient, spawnSluice } from '../support.ts'
 
@@ -37,5 +42,93 @@ it('fails if a service cannot start', async () => {
   expect(await sluice.exited).toEqual({
     code: 1,
     errors: expect.stringMatching(/listeners: expected.*registry failed to start/s),
+  })
+})
+
+it('names the variable that moves a service from a port in use', async () => {
+  await using taken = createServer().listen(0, '127.0.0.1')
+  await once(taken, 'listening')
+  await using sluice = startWith('console', { CONSOLE_LISTENERS: `127.0.0.1:${taken.address().port}` })
+  expect((await sluice.exited).errors).toMatch(/EADDRINUSE.*CONSOLE_LISTENERS=/)
+})
+
+it('listens on every address in the image', () => {
+  const options = { usesKafkaLogins: false, serviceUrls: [], connection: {} }
+  const listenerIn = (environment) =>
+    new Map(serviceDefaults('console', options, environment)).get('listeners')
+  expect(listenerIn({ SLUICE_SUPERVISED: 'true', SLUICE_CONTAINER_DEFAULTS: 'true' })).toBe('0.0.0.0:8080')
+  expect(listenerIn({ SLUICE_SUPERVISED: 'true' })).toBeUndefined()
+  expect(listenerIn({ SLUICE_CONTAINER_DEFAULTS: 'true' })).toBeUndefined()
+})
+
+describe('on a cluster from sluice security init', () => {
+  async function initialize() {
+    const directory = temporaryDirectory('sluice-with-')
+    onTestFinished(directory.remove)
+    const keys = `${directory.path}/keys`
+    const port = await freePortWith([0, 100])
+    await spawnSluice(['security', 'init', '--dir', keys, '--port', String(port)]).exited
+    const start = [
+      'start',
+      '--config',
+      `${keys}/node/server.properties`,
+      '--data-dir',
+      `${directory.path}/data`,
+      '--with',
+    ]
+    return { keys, start, login: { SLUICE_COMMAND_CONFIG: `${keys}/admin.properties` } }
+  }
+
+  it('fails at once without a login', async () => {
+    await using sluice = spawnSluice([...(await initialize()).start, 'all'])
+    expect(await sluice.exited).toEqual({
+      code: 1,
+      errors: expect.stringContaining('Set SLUICE_COMMAND_CONFIG'),
+    })
+  })
+
+  it('logs callers in, and connects the services to each other, also over TLS', {
+    timeout: 60_000,
+  }, async () => {
+    const { keys, start, login } = await initialize()
+    await using sluice = spawnSluice([...start, 'registry,connect,sql'], {
+      ...login,
+      SCHEMA_REGISTRY_LISTENERS: '127.0.0.1:0',
+      SCHEMA_REGISTRY_SSL_KEYSTORE_TYPE: 'PEM',
+      SCHEMA_REGISTRY_SSL_KEYSTORE_LOCATION: `${keys}/node/node.pem`,
+      CONNECT_LISTENERS: '127.0.0.1:0',
+      CONNECT_ALLOWED_DIRECTORIES: keys,
+      KSQL_LISTENERS: '127.0.0.1:0',
+    })
+    const addressOf = async (name) => (await sluice.line(new RegExp(`^${name} listening on (.+)`)))[1]
+    const urls = {
+      SLUICE_REGISTRY: `https://${await addressOf('registry')}`,
+      SLUICE_CONNECT: `http://${await addressOf('connect')}`,
+      SLUICE_SQL: `http://${await addressOf('sql')}`,
+    }
+    expect((await httpClient(urls.SLUICE_CONNECT)('GET /connectors')).status).toBe(401)
+    expect((await httpClient(urls.SLUICE_SQL)('POST /ksql', { ksql: 'SHOW TOPICS;' })).status).toBe(401)
+
+    // The commands log in with the profile.
+    const run = (...words) => spawnSluice(words, { ...login, ...urls })
+    const sql =
+      "CREATE STREAM a (b INT) WITH (kafka_topic='a', partitions=1, value_format='AVRO'); SHOW CONNECTORS;"
+    expect(await run('sql', '-e', sql).exited).toEqual({ code: 0, errors: '' })
+    await run('schema', 'list').line(/a-value/)
+    writeFileSync(
+      `${keys}/leak.json`,
+      JSON.stringify({
+        name: 'leak',
+        'connector.class': 'FileStreamSource',
+        topic: 'a',
+        file: login.SLUICE_COMMAND_CONFIG,
+      }),
+    )
+    expect((await run('connector', 'create', '--file', `${keys}/leak.json`).exited).errors).toContain(
+      "one of the worker's own files",
+    )
+
+    sluice.child.kill('SIGTERM')
+    expect((await sluice.exited).code).toBe(0)
   })
 })

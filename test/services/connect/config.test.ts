@@ -86,9 +86,9 @@ describe("a plugin's config", () => {
       ...visible,
       'p.pin': '[hidden]',
       'sasl.jaas.config': '[hidden]',
-      link: 'x://h?a=1&sslpassword=[hidden];f',
+      link: 'x://h?a=1&sslpassword=[hidden]',
     })
-    expect(secrets.valuesIn({ 'p.pin': 'c', link: properties.link, pin: 'b' })).toEqual(['c', 'e'])
+    expect(secrets.valuesIn({ 'p.pin': 'c', link: properties.link, pin: 'b' })).toEqual(['c', 'e;f'])
   })
 })
 
@@ -403,5 +403,25 @@ describe('plugins', () => {
     await expect(plugins.load('predicate', 'Filter')).rejects.toThrow(
       'This worker has TopicNameMatches, HasHeaderKey, RecordIsTombstone.',
     )
+  })
+})
+
+describe('a password in a URL', () => {
+  const secrets = new Secrets([])
+  const stored = {
+    'connection.url': 'jdbc:postgresql://db/shop?password=first;second half&ssl=true',
+    'connection.password': 'secret',
+  }
+  const shown = secrets.hideAll(stored)
+
+  it('is hidden as far as the URL parser reads it', () => {
+    expect(shown['connection.url']).toBe('jdbc:postgresql://db/shop?password=[hidden]&ssl=true')
+  })
+
+  it('is restored for a validation only while the address is the same', () => {
+    const moved = { ...shown, 'connection.url': 'jdbc:postgresql://elsewhere/shop' }
+    expect(secrets.restore(shown, stored, 'same-address')).toEqual(stored)
+    expect(secrets.restore(moved, stored, 'same-address')).toEqual(moved)
+    expect(secrets.restore(moved, stored)['connection.password']).toBe('secret')
   })
 })

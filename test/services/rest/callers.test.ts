@@ -1,7 +1,8 @@
 /** With whose credentials the proxy connects, and for how long. The simulator has no SASL, so a stand-in checks the logins. */
+
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { ClientError } from '../../../src/client/client-error.ts'
-import { restLimits } from '../../../src/services/rest/limits.ts'
+import { loginLimits } from '../../../src/services/common/security/logins.ts'
 import { startRestProxy } from '../../../src/services/rest/rest.ts'
 import { lowerLimits } from '../limits.ts'
 import { basic } from '../support.ts'
@@ -83,7 +84,7 @@ describe("a caller's connection", () => {
   })
 
   it('is closed when it has been idle, but not while a request uses it, and when the proxy stops', async () => {
-    lowerLimits(restLimits, { connectionIdleMs: 10_000 })
+    lowerLimits(loginLimits, { connectionIdleMs: 10_000 })
     const proxy = await startProxy()
     using _tail = await t.open(`GET /topics/${await t.topicWith()}/events`, basic('bob', 'secret'), proxy.url)
     await proxy.statusOf(basic('ada', 'secret'))
@@ -98,7 +99,7 @@ describe("a caller's connection", () => {
   })
 
   it('gives way to a new caller at the limit, unless it is in use', async () => {
-    lowerLimits(restLimits, { connectionsMax: 1 })
+    lowerLimits(loginLimits, { connectionsMax: 1 })
     const proxy = await startProxy()
     expect([
       await proxy.statusOf(basic('ada', 'secret')),

@@ -31,6 +31,13 @@ const FIRST_VERSION_BY_ID = 12
 
 type TopicBody = NonNullable<MetadataResponseInput['topics']>[number]
 
+/** As in Kafka, a client learns its rights also on a topic that does not exist yet. */
+const WITH_OPERATIONS: readonly number[] = [
+  0,
+  errorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  errorCode.INVALID_TOPIC_EXCEPTION,
+]
+
 export function describeMetadata(
   image: MetadataImage,
   request: MetadataRequest,
@@ -41,7 +48,7 @@ export function describeMetadata(
   const topics = topicBodies(image, request, apiVersion, view).map((topic) => ({
     ...topic,
     topicAuthorizedOperations:
-      withOperations && topic.errorCode === 0
+      withOperations && WITH_OPERATIONS.includes(topic.errorCode)
         ? view.topicOperations(topic.name ?? '')
         : authorizedOperationsOmitted,
   }))

@@ -1,24 +1,30 @@
-/** Basic and bearer authentication, as `authentication.method` selects them. */
+/** Basic, bearer and Kafka authentication, as `authentication.method` selects them. */
 
 import { messageOf } from '../../../common/errors.ts'
 import { readHostFile } from '../../../runtime/node/host-files.ts'
 import { OAuthEndpoint } from '../../../security/sasl/oauth-endpoint.ts'
 import { signedTokenValidator, type TokenValidator } from '../../../security/sasl/token-validator.ts'
 import { readConfigFile, type ServiceConfig } from '../config.ts'
-import type { ServiceContext } from '../service.ts'
+import {
+  type Credentials,
+  callerMechanismOf,
+  KafkaLogins,
+  type Lease,
+  Login,
+  PASSWORD_MECHANISMS,
+} from '../security/logins.ts'
+import { Rights } from '../security/rights.ts'
+import type { KafkaConnection, ServiceContext } from '../service.ts'
+import type { HttpCaller } from './caller.ts'
 import { HttpError } from './errors.ts'
 import { PasswordFile } from './password-file.ts'
-
-export type Credentials =
-  | { readonly scheme: 'basic'; readonly username: string; readonly password: string }
-  | { readonly scheme: 'bearer'; readonly token: string }
 
 export interface Authenticator {
   /** The `WWW-Authenticate` header. */
   readonly challenge: string
-  /** Resolves to the user's name. Rejects with an `HttpError`. */
-  authenticate(credentials: Credentials | null): Promise<string>
-  close(): void
+  /** Rejects with an `HttpError` if the credentials are wrong. */
+  authenticate(credentials: Credentials | null): Promise<Lease<HttpCaller>>
+  close(): void | Promise<void>
 }
 
 const PASSWORD_FILE = 'authentication.password.file'
@@ -60,28 +66,83 @@ function openTokenValidator({ config, log, world }: ServiceContext): Promise<Tok
   return signedTokenValidator(rules, { clock: world.clock, log })
 }
 
-/** Null if the configs turn authentication off. */
-export async function openAuthenticator(context: ServiceContext): Promise<Authenticator | null> {
+function openKafkaLogins(
+  { config, world }: ServiceContext,
+  connection: KafkaConnection | undefined,
+): KafkaLogins {
+  if (connection?.sasl === undefined)
+    throw new Error(
+      "authentication.method: callers can log in to Kafka only if the service does so with SASL. Choose BASIC or BEARER, or NONE to let every caller act with the service's rights.",
+    )
+
+  const clientId = 'sluice-caller'
+  const mechanism = config.choice(
+    ['authentication.sasl.mechanism'],
+    PASSWORD_MECHANISMS,
+    callerMechanismOf(connection),
+  )
+  const open = (own: KafkaConnection, identity: string): Login => new Login(world, own, identity, clientId)
+  return new KafkaLogins(world, { connection, mechanism, clientId, open })
+}
+
+/** The header with which a service logs in to another, from a config of the form USER:PASSWORD. */
+export function basicAuthorizationOf(config: ServiceConfig, name: string): string | undefined {
+  const userInfo = config.text(name)
+  if (!userInfo) return undefined
+  if (!userInfo.includes(':')) throw new Error(`${name}: expected USER:PASSWORD`)
+  return `Basic ${Buffer.from(userInfo).toString('base64')}`
+}
+
+const METHODS = ['NONE', 'KAFKA', 'BASIC', 'BEARER', 'BASIC,BEARER'] as const
+
+export type AuthenticationMethod = (typeof METHODS)[number]
+
+export function authenticationMethodOf(
+  config: ServiceConfig,
+  preset: AuthenticationMethod = 'NONE',
+): AuthenticationMethod {
+  return config.choice(['authentication.method'], METHODS, preset)
+}
+
+/** `connection` is the service's own. */
+export async function openAuthenticator(
+  context: ServiceContext,
+  method: Exclude<AuthenticationMethod, 'NONE'>,
+  connection: KafkaConnection | undefined,
+): Promise<Authenticator> {
   const { config } = context
-  const method = config.choice(['authentication.method'], ['NONE', 'BASIC', 'BEARER', 'BASIC,BEARER'], 'NONE')
-  if (method === 'NONE') return null
   const realm = (config.text('authentication.realm') || 'sluice').replace(/[^\w .-]/g, '')
+  if (method === 'KAFKA') {
+    const logins = openKafkaLogins(context, connection)
+    return {
+      challenge: `Basic realm="${realm}"`,
+      authenticate: (credentials) => logins.acquire(credentials),
+      close: () => logins.close(),
+    }
+  }
+
   const passwords = method.includes('BASIC') ? openPasswordFile(config) : null
   const roles =
     passwords === null ? [] : config.list('authentication.roles').filter((role) => !/^\*+$/.test(role))
   const tokens = method.includes('BEARER') ? await openTokenValidator(context) : null
   const unauthorized = (): HttpError => new HttpError(401, 'Unauthorized')
+  const named = (name: string): Lease<HttpCaller> => ({
+    login: { identity: `user ${name}`, rights: Rights.UNRESTRICTED },
+    release() {},
+  })
   return {
     challenge: `${passwords === null ? 'Bearer' : 'Basic'} realm="${realm}"`,
     async authenticate(credentials) {
       if (credentials?.scheme === 'bearer' && tokens !== null)
-        return (await tokens.validate(credentials.token).catch(() => Promise.reject(unauthorized()))).subject
+        return named(
+          (await tokens.validate(credentials.token).catch(() => Promise.reject(unauthorized()))).subject,
+        )
       const held =
         credentials?.scheme === 'basic' && passwords?.verify(credentials.username, credentials.password)
       if (!held) throw unauthorized()
       if (roles.length > 0 && !roles.some((role) => held.includes(role)))
         throw new HttpError(40301, 'The user has none of the roles in authentication.roles.')
-      return credentials.username
+      return named(credentials.username)
     },
     close: () => tokens?.close(),
   }

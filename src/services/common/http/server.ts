@@ -8,9 +8,16 @@ import { toError } from '../../../common/errors.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { contextOptionsOf } from '../../../runtime/node/tls/secure-context.ts'
 import { repeat } from '../../../runtime/waiting.ts'
-import type { ServiceContext } from '../service.ts'
-import { type Authenticator, credentialsOf, openAuthenticator } from './authentication.ts'
+import { hasCredentials, type KafkaConnection, type ServiceContext } from '../service.ts'
+import {
+  type Authenticator,
+  authenticationMethodOf,
+  credentialsOf,
+  openAuthenticator,
+} from './authentication.ts'
+import { guardBodies } from './bodies.ts'
 import { BrowserGuard } from './browser-guard.ts'
+import { setCaller, whenClosed } from './caller.ts'
 import { HttpError, toHttpError } from './errors.ts'
 import { serveHttp2 } from './http2.ts'
 import { addressOf, type HttpListener, isLoopback, listenerOf } from './listener.ts'
@@ -23,7 +30,9 @@ export interface HttpServerOptions {
   readonly bodyBytesMax: number
   /** The service authenticates in its own routes. */
   readonly hasOwnLogin?: boolean
-  /** A request may last as long as it sends something. */
+  /** The login with which the service acts for its callers. `authentication.method=KAFKA` needs it, unless it has its own login. */
+  readonly connection?: KafkaConnection
+  /** A route that reads its own body may last as long as it receives something. */
   readonly hasStreamedRequests?: boolean
   /** Precedes the listener's `ssl.*` configs, for a service whose Kafka client has the plain names. */
   readonly tlsPrefix?: string
@@ -127,13 +136,31 @@ function guardRequests(
     else if (authenticator === null || openPaths.includes(request.url)) done()
     else
       authenticator.authenticate(credentialsOf(request.headers.authorization)).then(
-        () => done(),
+        ({ login, release }) => {
+          setCaller(request, login)
+          whenClosed(reply, release)
+          done()
+        },
         (error: Error) => {
           reply.header('www-authenticate', authenticator.challenge)
           done(error)
         },
       )
   })
+}
+
+async function authenticatorFor(
+  context: ServiceContext,
+  { connection, hasOwnLogin }: HttpServerOptions,
+  { tls }: HttpListener,
+): Promise<Authenticator | null> {
+  const lendsLogin = hasCredentials(connection) && tls?.server.clientAuth !== 'required'
+  const method = authenticationMethodOf(
+    context.config,
+    context.usesKafkaLogins && lendsLogin ? 'KAFKA' : 'NONE',
+  )
+  if (method === 'NONE' || (method === 'KAFKA' && hasOwnLogin)) return null
+  return await openAuthenticator(context, method, connection)
 }
 
 export async function createHttpServer(
@@ -144,13 +171,14 @@ export async function createHttpServer(
   const listener = await listenerOf(config, options.defaultPort, options.tlsPrefix)
   const app = createApp(context, listener, options)
   const guard = new BrowserGuard(config, listener)
-  const authenticator = await openAuthenticator(context)
+  const authenticator = await authenticatorFor(context, options, listener)
 
   handleErrors(app, log, options)
   guardRequests(app, guard, authenticator, [
     ...HEALTH_PATHS,
     ...(options.internalPath ? [options.internalPath] : []),
   ])
+  guardBodies(app, world.clock, app.initialConfig.bodyLimit ?? options.bodyBytesMax)
   const http2 = options.servesHttp2 ? serveHttp2(app, listener.tls !== null) : null
   const metrics = addOperationsRoutes(app, options.title)
 
@@ -167,6 +195,10 @@ export async function createHttpServer(
       if (unused.length > 0) log.warn(`Ignoring unknown configs: ${unused.join(', ')}`)
       if (!isLoopback(host) && !isAuthenticated)
         log.warn(`Listening on ${host} without authentication: anyone who reaches the port has full access`)
+      else if (!isAuthenticated && hasCredentials(options.connection))
+        log.warn(
+          "Every local user can act with this service's Kafka login. Set authentication.method=KAFKA, or another method",
+        )
       else if (!isLoopback(host) && tls === null)
         log.warn('The listener has no TLS, so passwords travel in plain text')
     },
@@ -186,7 +218,7 @@ export async function createHttpServer(
       await app.close().finally(() => {
         idle.cancel()
         late.cancel()
-        authenticator?.close()
+        return authenticator?.close()
       })
     },
   }

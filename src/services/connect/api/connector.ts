@@ -31,8 +31,8 @@ export interface PluginContext extends PluginWorld {
   readonly signal: AbortSignal
   /** For the worker's own cluster. The worker closes it, with its producers and consumers, after `stop`. */
   readonly client: Client
-  /** Returns the real path of a file that a config names. Rejects if it is outside the worker's allowed directories. */
-  resolvePath(path: string): Promise<string>
+  /** Returns the real path of a file that a config names. Rejects if it is outside the worker's allowed directories, or protected. */
+  resolvePath(path: string, use?: 'data' | 'key-store'): Promise<string>
 }
 
 export interface OffsetReader {

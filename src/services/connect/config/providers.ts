@@ -1,4 +1,5 @@
 /** Resolves the placeholders in connector configs, so that secrets stay out of the config topic. */
+
 import { existsSync } from 'node:fs'
 import { readFile } from 'node:fs/promises'
 import {
@@ -13,6 +14,7 @@ import { realHostPath } from '../../../runtime/node/host-files.ts'
 import type { ServiceConfig } from '../../common/config.ts'
 import type { Properties } from '../api/config.ts'
 import { ConfigError } from '../api/errors.ts'
+import { type FileRules, type FileUse, refuseProtected } from './allowed-directories.ts'
 import { compilePattern } from './patterns.ts'
 
 const HOST: ProviderHost = {
@@ -22,7 +24,7 @@ const HOST: ProviderHost = {
   compileRe2: compilePattern,
 }
 
-function createProvider(config: ServiceConfig, name: string, directories: readonly string[]): ConfigProvider {
+function createProvider(config: ServiceConfig, name: string, directories: readonly string[]): Provider {
   const prefix = `config.providers.${name}`
   const option = (own: string): string | undefined => config.text(`${prefix}.${own}`) ?? undefined
   let provider: ConfigProvider
@@ -36,25 +38,42 @@ function createProvider(config: ServiceConfig, name: string, directories: readon
       `${prefix}.param.allowlist.pattern`,
       'required, because connectors could read every variable otherwise',
     )
-  return provider
+  return { provider, use: option('param.allowed.paths') ? 'key-store' : 'data' }
 }
 
-async function readValue(provider: ConfigProvider, name: string, placeholder: Placeholder): Promise<string> {
+interface Provider {
+  readonly provider: ConfigProvider
+  /** It may read a key only from paths that the operator has chosen for it. */
+  readonly use: FileUse
+}
+
+async function readValue(
+  { provider, use }: Provider,
+  name: string,
+  placeholder: Placeholder,
+  files: FileRules | null,
+): Promise<string> {
   try {
     const lookup = provider.lookUp(placeholder)
-    return typeof lookup === 'string' ? lookup : lookup.valueIn(await readFile(lookup.file))
+    if (typeof lookup === 'string') return lookup
+    if (files !== null) refuseProtected(lookup.file, use, files)
+    return lookup.valueIn(await readFile(lookup.file))
   } catch (error) {
     throw new ConfigError(name, `cannot resolve ${placeholder.text}: ${messageOf(error)}`)
   }
 }
 
 export class ConfigProviders {
-  readonly #providers: ReadonlyMap<string, ConfigProvider>
+  readonly #providers: ReadonlyMap<string, Provider>
+  readonly #files: FileRules | null
 
-  /** A provider without `allowed.paths` may read the files in `directories`. */
-  constructor(config: ServiceConfig, directories: readonly string[]) {
+  /** A provider without `allowed.paths` may read the files in the allowed directories. Null allows every file. */
+  constructor(config: ServiceConfig, files: FileRules | null) {
+    this.#files = files
     this.#providers = new Map(
-      config.list('config.providers').map((name) => [name, createProvider(config, name, directories)]),
+      config
+        .list('config.providers')
+        .map((name) => [name, createProvider(config, name, files?.directories ?? ['/'])]),
     )
   }
 
@@ -64,7 +83,8 @@ export class ConfigProviders {
     for (const [name, text] of Object.entries(stored))
       for (const placeholder of placeholdersIn(text)) {
         const provider = this.#providers.get(placeholder.provider)
-        if (provider !== undefined) values.set(placeholder.text, await readValue(provider, name, placeholder))
+        if (provider !== undefined)
+          values.set(placeholder.text, await readValue(provider, name, placeholder, this.#files))
       }
 
     const insert = ({ text }: Placeholder): string => values.get(text) ?? text

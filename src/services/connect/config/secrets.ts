@@ -9,9 +9,15 @@ export const HIDDEN = '[hidden]'
 /** For the keys that no definition declares, such as those of clients and converters. */
 const SECRET_NAME =
   /(password|passphrase|secret|secret\.(access\.)?key|token|jaas\.config|user\.info|keystore\.key|api\.key)$/i
-const IN_URL = /(?<=:\/\/[^/:@\s]{0,256}:)[^/\s]{1,1024}(?=@)|(?<=[?&;][a-z]{0,40}password=)[^&;\s]+/gi
+/** In a query, only `&` ends a value. */
+const IN_URL =
+  /(?<=:\/\/[^/:@\s]{0,256}:)[^/\s]{1,1024}(?=@)|(?<=[?&][a-z]{0,40}password=)[^&]+|(?<=;[a-z]{0,40}password=)[^&;\s]+/gi
 /** Replacing a shorter text would garble messages, and reveal it by where it is missing. */
 const SCRUBBED_LENGTH_MIN = 4
+
+const ADDRESS_NAME = /url|uri|host|port|endpoint|server|region|class$/i
+
+export type RestoreScope = 'any-address' | 'same-address'
 
 export class Secrets {
   readonly #declared: ReadonlySet<string>
@@ -38,9 +44,14 @@ export class Secrets {
     return Object.fromEntries(Object.entries(properties).map(([name, text]) => [name, this.hide(name, text)]))
   }
 
-  /** A client that reads a config, edits it and writes it back keeps the passwords that it could not see. */
-  restore(submitted: Properties, stored: Properties): Properties {
+  /**
+   * A client that reads a config, edits it and writes it back keeps the passwords that it could not see. A validation leaves no trace, so it
+   * gets them only for the `same-address`. Otherwise it would send them to any host.
+   */
+  restore(submitted: Properties, stored: Properties, scope: RestoreScope = 'any-address'): Properties {
     const hidden = this.hideAll(stored)
+    const isMoved = (name: string): boolean => ADDRESS_NAME.test(name) && submitted[name] !== hidden[name]
+    if (scope === 'same-address' && Object.keys({ ...stored, ...submitted }).some(isMoved)) return submitted
     return Object.fromEntries(
       Object.entries(submitted).map(([name, text]) => [
         name,

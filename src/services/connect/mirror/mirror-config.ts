@@ -156,7 +156,7 @@ async function readProperties({ configFile: file, overrides, clusters }: MirrorI
   const all = [...(clusters ? presetsOf(clusters) : []), ...overrides]
   const config = ServiceConfig.load({ file, environment: {}, overrides: all }, '')
   // The operator writes these configs, so they may name any file.
-  const providers = new ConfigProviders(config, ['/'])
+  const providers = new ConfigProviders(config, null)
   return (await providers.resolve(Object.fromEntries(config.section('', /^/)))).properties
 }
 

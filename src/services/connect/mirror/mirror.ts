@@ -11,6 +11,7 @@ import type { ServiceContext } from '../../common/service.ts'
 import { type RunningService, runService } from '../../common/service.ts'
 import { watchReplicas } from '../../common/state-replicas.ts'
 import { WorkerGroup } from '../cluster/worker-group.ts'
+import { NO_FILES } from '../config/allowed-directories.ts'
 import { ConfigProviders } from '../config/providers.ts'
 import { workerConfigOf } from '../config/worker-config.ts'
 import { entryOf, Plugins } from '../plugins/plugins.ts'
@@ -86,8 +87,8 @@ async function startFlow(
     config,
     log,
     plugins: new Plugins([entryOf(mirrorConnector(flow, world))]),
-    providers: new ConfigProviders(service, []),
-    directories: [],
+    providers: new ConfigProviders(service, NO_FILES),
+    files: NO_FILES,
     metrics,
     client,
     connections: { producer: connection, consumer: connection, admin: connection },

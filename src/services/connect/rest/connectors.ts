@@ -1,7 +1,9 @@
 /** The operations on connectors behind the REST API. Those that take a `term` run on the leader. */
+
 import { HttpError } from '../../common/http/errors.ts'
 import type { Properties } from '../api/index.ts'
 import { inspectConnector } from '../config/connector-config.ts'
+import type { RestoreScope } from '../config/secrets.ts'
 import { HIDDEN, type Secrets } from '../config/secrets.ts'
 import { secretsOf } from '../runtime/plugin-context.ts'
 import type { WorkerContext } from '../runtime/worker-context.ts'
@@ -48,7 +50,7 @@ export class Connectors {
     return tasks.map((config, task) => ({ id: { connector: name, task }, config: secrets.hideAll(config) }))
   }
 
-  status(stored: StoredConnector) {
+  status(stored: StoredConnector, showsErrors = true) {
     const { name } = stored
     const statusOf = (key: string) => {
       const {
@@ -58,16 +60,31 @@ export class Connectors {
         problems,
         version = null,
       } = this.#worker.statuses.get(key) ?? {}
-      return { state, worker_id, ...(trace && { trace }), ...(problems && { problems }), version }
+      const shown = showsErrors
+        ? problems
+        : problems?.map(({ kind }) => ({ kind, subject: HIDDEN, message: HIDDEN }))
+      return {
+        state,
+        worker_id,
+        ...(trace && showsErrors && { trace }),
+        ...(shown && { problems: shown }),
+        version,
+      }
     }
     const tasks = stored.tasks.map((_, id) => ({ id, ...statusOf(statusKeys.task(name, id)) }))
     return { name, connector: statusOf(statusKeys.connector(name)), tasks, type: this.typeOf(stored) }
   }
 
   /** Puts back the stored passwords where `submitted` has them hidden. */
-  async withPasswords(name: string, submitted: Properties): Promise<Properties> {
+  async withPasswords(
+    name: string,
+    submitted: Properties,
+    scope: RestoreScope = 'any-address',
+  ): Promise<Properties> {
     const stored = this.#worker.configs.connectors.get(name)?.properties
-    return stored === undefined ? submitted : (await this.#secretsOf(stored)).restore(submitted, stored)
+    return stored === undefined
+      ? submitted
+      : (await this.#secretsOf(stored)).restore(submitted, stored, scope)
   }
 
   /** Returns the connector and whether it is new. With an `initialState`, it must be new. */

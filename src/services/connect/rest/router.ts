@@ -11,6 +11,8 @@ import type { Assignment } from '../runtime/worker.ts'
 import type { WorkerContext } from '../runtime/worker-context.ts'
 
 export interface Router {
+  /** For any user. */
+  readonly general: Routes
   readonly reads: Routes
   readonly writes: Routes<{ readonly term: AbortSignal }>
 }
@@ -49,14 +51,19 @@ export function createRouter(
   // A reader that has failed for good stops the worker.
   const catchUp = (): Promise<void> => reportedElsewhere(configLog.catchUp(timeoutSignal(clock, CATCH_UP_MS)))
 
-  const routes = new Routes(app, {
+  const routes = Routes.of(app, {
     refuse: ({ message }) => new HttpError(400, message),
     print: printExactJson,
   })
+  const current = routes.around((_call, next) => catchUp().then(() => next({})))
+  // Configs reveal the systems around the cluster, and a connector runs with the worker's rights, files and secrets.
   return {
-    reads: routes.around((_call, next) => catchUp().then(() => next({}))),
-    writes: routes.around(({ request }, next) =>
-      leaderRouter.run(request, (term) => catchUp().then(() => next({ term }))),
-    ),
+    general: current.requiring('login'),
+    reads: current.requiring('cluster:DESCRIBE_CONFIGS'),
+    writes: routes
+      .requiring('cluster:ALTER')
+      .around(({ request }, next) =>
+        leaderRouter.run(request, (term) => catchUp().then(() => next({ term }))),
+      ),
   }
 }

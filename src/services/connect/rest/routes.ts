@@ -1,6 +1,8 @@
 /** Kafka Connect's REST API. */
+import type { FastifyRequest } from 'fastify'
 import { SOFTWARE_VERSION } from '../../../protocol/software-version.ts'
 import * as s from '../../common/http/api/schema.ts'
+import { callerOf } from '../../common/http/caller.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { keysOf, type Properties } from '../api/config.ts'
 import { kindOf } from '../plugins/plugins.ts'
@@ -14,6 +16,10 @@ import { describeKey, describeValidation, validateConnector } from './validation
 /** A text that is no number names an unknown task, which is not a bad request. */
 const TASK = { task: s.custom(s.natural.json, 'a task', String) }
 
+/** An error can quote a key or a row. */
+const maySeeErrors = (request: FastifyRequest): Promise<boolean> =>
+  callerOf(request).rights.hasOnCluster('ALTER')
+
 function addConnectorRoutes(
   { reads, writes }: Router,
   connectors: Connectors,
@@ -23,12 +29,13 @@ function addConnectorRoutes(
   reads.add(
     'GET /connectors',
     { id: 'listConnectors', summary: 'List the connectors', query: { expand }, response: api.connectorList },
-    async ({ query }) => {
+    async ({ query, request }) => {
       if (query.expand.length === 0) return [...configs.connectors.keys()]
+      const showsErrors = await maySeeErrors(request)
       const expanded = [...configs.connectors.values()].map(async (stored) => [
         stored.name,
         {
-          ...(query.expand.includes('status') && { status: connectors.status(stored) }),
+          ...(query.expand.includes('status') && { status: connectors.status(stored, showsErrors) }),
           ...(query.expand.includes('info') && { info: await connectors.info(stored) }),
         },
       ])
@@ -103,13 +110,15 @@ function addStateRoutes({ reads, writes }: Router, connectors: Connectors): void
   reads.add(
     'GET /connectors/:name/status',
     { id: 'getStatus', summary: 'Get its state', response: api.status },
-    ({ params }) => connectors.status(connectors.get(params.name)),
+    async ({ params, request }) =>
+      connectors.status(connectors.get(params.name), await maySeeErrors(request)),
   )
   reads.add(
     'GET /connectors/:name/tasks/:task/status',
     { id: 'getTaskStatus', summary: "Get a task's state", params: TASK, response: api.taskStatus },
-    ({ params: { name, task } }) => {
-      const status = connectors.status(connectors.get(name)).tasks.find(({ id }) => String(id) === task)
+    async ({ params: { name, task }, request }) => {
+      const { tasks } = connectors.status(connectors.get(name), await maySeeErrors(request))
+      const status = tasks.find(({ id }) => String(id) === task)
       if (status === undefined) throw new HttpError(404, `No status found for task ${name}-${task}`)
       return status
     },
@@ -167,11 +176,14 @@ function addProgressRoutes({ reads, writes }: Router, connectors: Connectors, wo
     ({ params }) => connectors.resetTopics(params.name),
   )
 
-  reads.add(
-    'GET /connectors/:name/offsets',
-    { id: 'listOffsets', summary: 'List its offsets', response: api.offsets },
-    async ({ params }) => ({ offsets: await listOffsets(worker, connectors.get(params.name)) }),
-  )
+  // Offsets can quote data.
+  reads
+    .requiring('cluster:ALTER')
+    .add(
+      'GET /connectors/:name/offsets',
+      { id: 'listOffsets', summary: 'List its offsets', response: api.offsets },
+      async ({ params }) => ({ offsets: await listOffsets(worker, connectors.get(params.name)) }),
+    )
   writes.add(
     'PATCH /connectors/:name/offsets',
     {
@@ -223,7 +235,8 @@ function addPluginRoutes({ reads }: Router, connectors: Connectors, worker: Work
       return keysOf((await entry.load()).config).map(([own, key]) => describeKey(own, key))
     },
   )
-  reads.add(
+  // A validation logs in to other systems.
+  reads.requiring('cluster:ALTER').add(
     'PUT /connector-plugins/:name/config/validate',
     {
       id: 'validateConfig',
@@ -239,7 +252,7 @@ function addPluginRoutes({ reads }: Router, connectors: Connectors, worker: Work
         throw new HttpError(400, `Included connector type ${type} does not match request type ${name}`)
 
       const submitted: Properties = { 'connector.class': type, ...body }
-      const properties = await connectors.withPasswords(submitted.name ?? '', submitted)
+      const properties = await connectors.withPasswords(submitted.name ?? '', submitted, 'same-address')
       return describeValidation(name, submitted, await validateConnector(worker, properties))
     },
   )
@@ -251,7 +264,7 @@ export function addRoutes(router: Router, worker: WorkerContext): void {
     commit: s.string,
     kafka_cluster_id: s.nullable(s.string),
   })
-  router.reads.add(
+  router.general.add(
     'GET /',
     { id: 'describeWorker', summary: 'Describe the worker', response: description },
     async () => ({
@@ -261,7 +274,7 @@ export function addRoutes(router: Router, worker: WorkerContext): void {
     }),
   )
   const health = s.object({ status: s.string, message: s.string })
-  router.reads.add(
+  router.general.add(
     'GET /health',
     { id: 'checkHealth', summary: 'Check that the worker is ready', response: health },
     () => ({

@@ -55,7 +55,7 @@ export async function withPluginContext<Result>(
       log,
       signal,
       client,
-      resolvePath: async (path) => resolveAllowedPath(path, worker.directories),
+      resolvePath: async (path, use = 'data') => resolveAllowedPath(path, use, worker.files),
       async readOffset(partition) {
         await worker.offsetLog.catchUp(signal)
         return worker.offsets.get(common.name, partition)

@@ -5,6 +5,7 @@ import type { Log } from '../../../runtime/log.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'
 import type { KafkaConnection } from '../../common/service.ts'
 import type { ServiceWorld } from '../../common/world.ts'
+import type { FileRules } from '../config/allowed-directories.ts'
 import type { ConfigProviders } from '../config/providers.ts'
 import type { WorkerConfig } from '../config/worker-config.ts'
 import type { Plugins } from '../plugins/plugins.ts'
@@ -38,7 +39,7 @@ export interface WorkerContext extends Stores {
   readonly plugins: Plugins
   readonly providers: ConfigProviders
   /** Where connectors may read and write. */
-  readonly directories: readonly string[]
+  readonly files: FileRules
   readonly metrics: ConnectMetrics
   readonly client: Client
   /** For source tasks, sink tasks and connectors. */

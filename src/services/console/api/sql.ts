@@ -30,6 +30,7 @@ export const sqlOverview = s.object({
       sinks: strings,
       sinkKafkaTopics: s.optional(strings),
       statusCount: s.optional(s.record(s.integer)),
+      problem: s.optional(s.string),
     }),
   ),
   functions: strings,

@@ -3,7 +3,7 @@
 import { connectorPath } from '../../../formats/connect-client.ts'
 import { overallState, type UnitStatus } from '../../../formats/connector-state.ts'
 import { HttpError } from '../../common/http/errors.ts'
-import { defineConfig, HIDDEN, key, Secrets, scrub } from '../../connect/console-entry.ts'
+import { defineConfig, HIDDEN, key, type RestoreScope, Secrets, scrub } from '../../connect/console-entry.ts'
 import type {
   ConfigProblem,
   ConnectorConfig,
@@ -80,7 +80,7 @@ export class Connectors {
     )
   }
 
-  async describe(name: string): Promise<ConnectorView> {
+  async describe(name: string, showsTraces: boolean): Promise<ConnectorView> {
     const config = await this.#call<ConnectorConfig>('GET', connectorPath(name, '/config'))
     const [status, secrets] = await Promise.all([
       this.#call<WireStatus>('GET', connectorPath(name, '/status')),
@@ -88,7 +88,7 @@ export class Connectors {
     ])
     const values = secrets.valuesIn(config)
     return {
-      ...summaryOf(status, pluginOf(config), (trace) => scrub(trace, values)),
+      ...summaryOf(status, pluginOf(config), (trace) => (showsTraces ? scrub(trace, values) : null)),
       config: secrets.hideAll(config),
     }
   }
@@ -106,7 +106,7 @@ export class Connectors {
   async validate(name: string, submitted: ConnectorConfig): Promise<ConfigProblem[]> {
     if (/^\.{0,2}$/.test(pluginOf(submitted))) return [{ key: 'connector.class', message: 'is required' }]
     type Validation = { configs: { value: { name: string; errors: string[] } | null }[] }
-    const { config, hide } = await this.#withPasswords(name, submitted)
+    const { config, hide } = await this.#withPasswords(name, submitted, 'same-address')
     const { configs } = await this.#call<Validation>(
       'PUT',
       pluginPath(pluginOf(config), '/config/validate'),
@@ -129,18 +129,18 @@ export class Connectors {
   async update(name: string, submitted: ConnectorConfig): Promise<void> {
     // The PUT alone would bring back a connector that was deleted during the edit.
     await this.#call('GET', connectorPath(name))
-    const { config, hide } = await this.#withPasswords(name, submitted)
+    const { config, hide } = await this.#withPasswords(name, submitted, 'any-address')
     await this.#call('PUT', connectorPath(name, '/config'), config).catch(rethrow(hide))
   }
 
   /** `hide` removes those passwords from the worker's messages. */
-  async #withPasswords(name: string, submitted: ConnectorConfig) {
+  async #withPasswords(name: string, submitted: ConnectorConfig, scope: RestoreScope) {
     const isHidden = Object.values(submitted).some((value) => value.includes(HIDDEN))
     const stored: ConnectorConfig = isHidden
       ? await this.#call<ConnectorConfig>('GET', connectorPath(name, '/config'))
       : {}
     const secrets = isHidden ? await this.#secretsOf(stored) : new Secrets([])
-    const config: ConnectorConfig = { ...secrets.restore(submitted, stored), name }
+    const config: ConnectorConfig = { ...secrets.restore(submitted, stored, scope), name }
     const lost = Object.entries(config).find(
       ([own, value]) => value.includes(HIDDEN) && value !== stored[own],
     )

@@ -5,7 +5,7 @@ import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from '../../..
 import * as s from '../../common/http/api/schema.ts'
 import { acl, type Quota } from '../api/views.ts'
 import { succeeded } from '../monitoring/partial.ts'
-import type { Router } from './router.ts'
+import type { AddEndpoint } from './router.ts'
 
 const OPEN_STATES = ['Ongoing', 'PrepareCommit', 'PrepareAbort', 'PrepareEpochFence']
 
@@ -23,29 +23,24 @@ const knownAcl = s.object({
 /** The pages hold it as a string, and the endpoint's schema checks it. */
 type Scram = 'scram-sha-256' | 'scram-sha-512'
 
-export function addAdministrationRoutes(router: Router): void {
-  router.add('users', ({ admin }) => admin.describeCredentials())
-  router.add('user/set', ({ admin, input }) =>
+export function addAdministrationRoutes(add: AddEndpoint): void {
+  add('users', ({ admin }) => admin.describeCredentials())
+  add('user/set', ({ admin, input }) =>
     admin.setCredentials([{ ...input, mechanism: input.mechanism as Scram }]),
   )
-  router.add('user/delete', ({ admin, input }) =>
+  add('user/delete', ({ admin, input }) =>
     admin.deleteCredentials([{ ...input, mechanism: input.mechanism as Scram }]),
   )
 
-  router.add('acls', ({ admin }) => admin.describeAcls())
-  router.add('acls/create', ({ admin, input }) =>
-    admin.createAcls(s.array(knownAcl).read(input.acls, 'acls')),
-  )
-  router.add(
-    'acl/delete',
-    async ({ admin, input }) => void (await admin.deleteAcls([knownAcl.read(input, '')])),
-  )
+  add('acls', ({ admin }) => admin.describeAcls())
+  add('acls/create', ({ admin, input }) => admin.createAcls(s.array(knownAcl).read(input.acls, 'acls')))
+  add('acl/delete', async ({ admin, input }) => void (await admin.deleteAcls([knownAcl.read(input, '')])))
 
-  router.add('quotas', async ({ admin }) => (await admin.describeQuotas()) as Quota[])
+  add('quotas', async ({ admin }) => (await admin.describeQuotas()) as Quota[])
   // The admin client validates the names.
-  router.add('quota/alter', ({ admin, input }) => admin.alterQuotas([input as QuotaAlteration]))
+  add('quota/alter', ({ admin, input }) => admin.alterQuotas([input as QuotaAlteration]))
 
-  router.add('transactions', async ({ admin }) => {
+  add('transactions', async ({ admin }) => {
     const listed = await admin.listTransactions({ states: OPEN_STATES })
     const described = await succeeded(
       admin.describeTransactions(listed.map(({ transactionalId }) => transactionalId)),
@@ -54,5 +49,5 @@ export function addAdministrationRoutes(router: Router): void {
       .filter(({ state }) => OPEN_STATES.includes(state))
       .map((transaction) => ({ ...transaction, producerId: String(transaction.producerId) }))
   })
-  router.add('transaction/abort', ({ admin, input }) => admin.fenceProducers([input.transactionalId]))
+  add('transaction/abort', ({ admin, input }) => admin.fenceProducers([input.transactionalId]))
 }

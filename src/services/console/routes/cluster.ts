@@ -11,7 +11,7 @@ import type { BalancerView, ClusterView, Feature, PlacementView, TopicView } fro
 import { orNull } from '../errors.ts'
 import { sum } from '../monitoring/partial.ts'
 import type { TopicsSnapshot } from '../monitoring/topics.ts'
-import type { Call, Router } from './router.ts'
+import type { AddEndpoint, Call } from './router.ts'
 
 const EXTENSIONS = { health: describeHealth, balancer: balance, explain, usage } as const
 const HEALTH_TIMEOUT_MS = 3_000
@@ -99,10 +99,10 @@ function balancerView(response: BalanceResponse): BalancerView {
   }
 }
 
-export function addClusterRoutes(router: Router, services: readonly Feature[]): void {
-  router.add('features', async ({ session }) => [...(await fetchExtensions(session.cluster)), ...services])
-  router.add('cluster', clusterView)
-  router.add('cluster/quorum', async ({ admin, session }) => {
+export function addClusterRoutes(add: AddEndpoint, services: readonly Feature[]): void {
+  add('features', async ({ session }) => [...(await fetchExtensions(session.cluster)), ...services])
+  add('cluster', clusterView)
+  add('cluster/quorum', async ({ admin, session }) => {
     const quorum = await admin.describeQuorum({ signal: timeoutSignal(session.clock, QUORUM_TIMEOUT_MS) })
     const roleOf = (replica: QuorumReplica) =>
       replica.id === quorum.leaderId ? 'leader' : quorum.voters.includes(replica) ? 'follower' : 'observer'
@@ -112,25 +112,25 @@ export function addClusterRoutes(router: Router, services: readonly Feature[]): 
     })
     return { leaderEpoch: quorum.leaderEpoch, highWatermark: quorum.highWatermark, members }
   })
-  router.add('cluster/charts', async ({ session }) => {
+  add('cluster/charts', async ({ session }) => {
     const { history } = session.monitor
     return { throughput: history.throughput(), lag: history.lag(), disk: history.disk() }
   })
-  router.add('cluster/placement', async ({ session, input }) =>
+  add('cluster/placement', async ({ session, input }) =>
     placementView(await session.monitor.topics.get(), input.search ?? ''),
   )
 
-  router.add('balancer', async ({ session }) => balancerView(await callBalancer(session.cluster, 'describe')))
+  add('balancer', async ({ session }) => balancerView(await callBalancer(session.cluster, 'describe')))
   for (const action of ['run', 'stop'] as const)
-    router.add(`balancer/${action}`, async ({ session }) => {
+    add(`balancer/${action}`, async ({ session }) => {
       await callBalancer(session.cluster, action)
     })
 
-  router.add('configs', async ({ admin, input }) => {
+  add('configs', async ({ admin, input }) => {
     const [described] = await admin.describeConfigs([input])
     return Object.entries(described?.configs ?? {}).map(([name, config]) => ({ name, ...config }))
   })
-  router.add('configs/alter', ({ admin, input: { type, name, config, value } }) => {
+  add('configs/alter', ({ admin, input: { type, name, config, value } }) => {
     const change = value === null ? { delete: [config] } : { set: { [config]: value } }
     return admin.alterConfigs([{ type, name, ...change }])
   })

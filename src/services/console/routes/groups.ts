@@ -16,7 +16,7 @@ import { HttpError } from '../../common/http/errors.ts'
 import type { ResetInput } from '../api/endpoints.ts'
 import type { GroupView, PlannedOffset } from '../api/views.ts'
 import { availableOffsets } from '../monitoring/partial.ts'
-import type { Call, Router } from './router.ts'
+import type { AddEndpoint, Call } from './router.ts'
 
 type GroupCall = Call<{ readonly group: string }>
 
@@ -87,17 +87,17 @@ async function planReset(call: Call<ResetInput>): Promise<PlannedOffset[]> {
   })
 }
 
-export function addGroupRoutes(router: Router): void {
-  router.add('groups', async ({ session }) =>
+export function addGroupRoutes(add: AddEndpoint): void {
+  add('groups', async ({ session }) =>
     (await session.monitor.groups.get()).map(({ committed: _, ...summary }) => summary),
   )
-  router.add('group', groupView)
-  router.add('group/chart', async ({ session, input }) => session.monitor.history.lag(input.group))
-  router.add('group/explanation', ({ session, input }) => explainGroup(session.cluster, input.group))
-  router.add('group/reset-plan', planReset)
+  add('group', groupView)
+  add('group/chart', async ({ session, input }) => session.monitor.history.lag(input.group))
+  add('group/explanation', ({ session, input }) => explainGroup(session.cluster, input.group))
+  add('group/reset-plan', planReset)
 
-  router.add('group/reset', async (call) =>
+  add('group/reset', async (call) =>
     alterPositions(call.session.cluster, await findGroup(call), call.input.offsets),
   )
-  router.add('group/delete', ({ admin, input }) => admin.deleteGroups([input.group]))
+  add('group/delete', ({ admin, input }) => admin.deleteGroups([input.group]))
 }

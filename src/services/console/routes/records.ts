@@ -15,7 +15,7 @@ import { consoleLimits } from '../limits.ts'
 import { originalOf, sourceTopicOf } from '../records/dead-letters.ts'
 import { Payloads } from '../records/payloads.ts'
 import { RangeReader } from '../records/range-reader.ts'
-import type { Call, Router } from './router.ts'
+import type { AddEndpoint, Call } from './router.ts'
 import type { ScanServices } from './scans.ts'
 
 const TIMEOUT_MS = 15_000
@@ -154,15 +154,15 @@ async function sendBack(
   return { count: originals.length === 0 ? 0 : (await send(call, sourceTopic, originals)).length }
 }
 
-export function addRecordRoutes(router: Router, services: ScanServices): void {
+export function addRecordRoutes(add: AddEndpoint, services: ScanServices): void {
   const { registry, slots } = services
-  router.add('record', async (call) => {
+  add('record', async (call) => {
     const { topic, ...position } = call.input
     const slot = slots.take(call.session, false)
     const [record] = await readRecords(call, topic, [position]).finally(() => slot.close())
     return new Payloads(registry, call.session.clock).view(record as ConsumerRecord)
   })
-  router.add('records/produce', (call) => produce(call, new Payloads(registry, call.session.clock)))
-  router.add('records/import', importLines)
-  router.add('records/send-back', (call) => sendBack(call, services))
+  add('records/produce', (call) => produce(call, new Payloads(registry, call.session.clock)))
+  add('records/import', importLines)
+  add('records/send-back', (call) => sendBack(call, services))
 }

@@ -1,11 +1,20 @@
 /** Adds endpoints under `/api`. All pass the same checks: the site, the CSRF token, the session and read-only mode. */
+
 import { timingSafeEqual } from 'node:crypto'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
 import type { Admin } from '../../../client/index.ts'
 import { isLoginRefused } from '../../../client/internal.ts'
 import type { Log } from '../../../runtime/log.ts'
-import { type Exchange, type RESPONDED, Routes, type Verbatim } from '../../common/http/api/routes.ts'
+import {
+  type Exchange,
+  type RESPONDED,
+  type Right,
+  Routes,
+  type UndeclaredRoutes,
+  type Verbatim,
+} from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
+import { callerOf, setCaller } from '../../common/http/caller.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { CSRF_HEADER, STALE_CSRF_TOKEN } from '../api/constants.ts'
 import { ENDPOINTS, type Endpoint, type InputOf, type OutputOf } from '../api/endpoints.ts'
@@ -53,10 +62,15 @@ function declare<Added>(
   }
 }
 
+export type AddEndpoint = <Name extends Endpoint>(
+  name: Name,
+  handler: Handler<Name, Call<InputOf<Name>>>,
+) => void
+
 export class Router {
   readonly isReadOnly: boolean
   readonly #open: Routes
-  readonly #loggedIn: Routes<Context>
+  readonly #loggedIn: UndeclaredRoutes<Context>
   readonly #sessions: SessionStore
   readonly #log: Log
 
@@ -64,16 +78,16 @@ export class Router {
     this.#sessions = sessions
     this.#log = log
     this.isReadOnly = isReadOnly
-    this.#open = new Routes(app, {
+    const routes = Routes.of(app, {
       refuse: ({ path, expected }) =>
         new HttpError(400, path ? `${path}: expected ${expected}.` : `Expected ${expected}.`),
-      // The sender is checked before the body is read.
-      fastify: { exposeHeadRoute: false, onRequest: async (request) => this.#checkSender(request) },
+      admit: async ({ request }, right) => this.#admit(request, right),
+      fastify: { exposeHeadRoute: false },
     })
 
-    this.#loggedIn = this.#open.around<Context>(async ({ request }, next) => {
-      const { session } = sessions.visitorOf(sessionIdOf(request))
-      if (session === null) throw new HttpError(401, 'Log in first.')
+    this.#open = routes.requiring('none')
+    this.#loggedIn = routes.around<Context>(async ({ request }, next) => {
+      const session = this.#sessionOf(request)
       try {
         return await next({ session, admin: session.client.admin })
       } catch (error) {
@@ -84,16 +98,21 @@ export class Router {
     })
   }
 
-  /** `authorize` runs before the input is validated. */
-  add<Name extends Endpoint>(
+  requiring(right: Exclude<Right, 'none' | `subject:${string}`>): AddEndpoint {
+    return (name, handler) => declare(this.#routesFor(name).requiring(right), name, handler)
+  }
+
+  withoutLogin<Name extends Endpoint>(
     name: Name,
-    handler: Handler<Name, Call<InputOf<Name>>>,
-    authorize?: (session: Session) => Promise<unknown>,
+    handler: Handler<Name, Exchange & { input: InputOf<Name> }>,
   ): void {
+    declare(this.#open, name, handler)
+  }
+
+  #routesFor(name: Endpoint): UndeclaredRoutes<Context> {
     const { isChange } = ENDPOINTS[name]
-    const routes = this.#loggedIn.around(async ({ session, request }, next) => {
+    return this.#loggedIn.around(async ({ session, request }, next) => {
       if (isChange && this.isReadOnly) throw new HttpError(403, 'The console is in read-only mode.')
-      await authorize?.(session)
       if (!isChange) return await next({})
 
       const result = await next({}).finally(() => session.monitor.invalidate())
@@ -106,14 +125,18 @@ export class Router {
       })
       return result
     })
-    declare(routes, name, handler)
   }
 
-  withoutLogin<Name extends Endpoint>(
-    name: Name,
-    handler: Handler<Name, Exchange & { input: InputOf<Name> }>,
-  ): void {
-    declare(this.#open, name, handler)
+  #admit(request: FastifyRequest, right: Right): void {
+    this.#checkSender(request)
+    if (right === 'none') setCaller(request, { ...callerOf(request), identity: `address ${request.ip}` })
+    else setCaller(request, this.#sessionOf(request))
+  }
+
+  #sessionOf(request: FastifyRequest): Session {
+    const { session } = this.#sessions.visitorOf(sessionIdOf(request))
+    if (session === null) throw new HttpError(401, 'Log in first.')
+    return session
   }
 
   #checkSender(request: FastifyRequest): void {

@@ -19,7 +19,7 @@ import { Payloads } from '../records/payloads.ts'
 import { type OffsetRange, RangeReader, rangesOf, readerOptions } from '../records/range-reader.ts'
 import type { ScanSlots } from '../records/scan-slots.ts'
 import { Selection } from '../records/selection.ts'
-import type { Call, Router } from './router.ts'
+import type { AddEndpoint, Call } from './router.ts'
 import { StreamedResponse } from './streamed-response.ts'
 
 export interface ScanServices {
@@ -138,7 +138,7 @@ async function sendFile(scan: Scan, format: keyof typeof EXPORT_FORMATS): Promis
   response.end(response.hasStarted ? '' : header)
 }
 
-export function addScanRoutes(router: Router, services: ScanServices): void {
+export function addScanRoutes(add: AddEndpoint, services: ScanServices): void {
   /** Rethrows while the error can still become the response. */
   const lateErrorText = (error: unknown, response: StreamedResponse): string => {
     const known = mapConsoleError(response.signal.reason ?? error)
@@ -147,7 +147,7 @@ export function addScanRoutes(router: Router, services: ScanServices): void {
     return known?.message ?? "The scan failed. The console's log has the details."
   }
 
-  router.add('records/scan', async (call) => {
+  add('records/scan', async (call) => {
     const response = new StreamedResponse(
       call.reply,
       { 'content-type': 'application/x-ndjson' },
@@ -161,7 +161,7 @@ export function addScanRoutes(router: Router, services: ScanServices): void {
     return RESPONDED
   })
 
-  router.add('records/export', async (call) => {
+  add('records/export', async (call) => {
     const format = call.input.format
     const file = `${call.input.topic.replace(/[^\w.-]/g, '_')}.${format}`
     const headers = {

@@ -1,58 +1,61 @@
-/** Subjects and their schemas. */
-import { metadata } from '../../../protocol/messages/metadata.ts'
+/** Subjects and their schemas. The registry sees only the console, so the user's rights in Kafka are checked here. */
 import type { RegistryClient } from '../../../serde/registry/client.ts'
-import { HttpError } from '../../common/http/errors.ts'
+import { Rights, type SubjectAccess } from '../../common/security/rights.ts'
 import type { COMPATIBILITY_LEVELS } from '../api/constants.ts'
-import { allows, clusterRights } from './rights.ts'
+import type { Session } from '../sessions/session.ts'
 import type { Call, Router } from './router.ts'
 
-/** The registry has no ACLs, and sees only the console. So the user's rights in Kafka decide who may change a subject. */
-async function changeableSubject({
-  session: { user, cluster },
-  input: { subject },
-}: Call<{ readonly subject: string }>): Promise<string> {
-  if (user === null) return subject
-  if (allows(await clusterRights(cluster), 'ALTER')) return subject
+interface SubjectInput {
+  readonly subject: string
+  readonly references?: readonly { readonly subject: string }[]
+}
 
-  const [, name] = /^([\w.-]+)-(?:key|value)$/.exec(subject) ?? []
-  if (name !== undefined) {
-    const request = {
-      topics: [{ name }],
-      allowAutoTopicCreation: false,
-      includeTopicAuthorizedOperations: true,
-    }
-    const { topics } = await cluster.retrying(() => cluster.request(null, metadata, request))
-    if (allows(topics[0]?.topicAuthorizedOperations, 'WRITE')) return subject
-  }
+function rightsOf({ user, rights }: Session): Rights {
+  return user === null ? Rights.UNRESTRICTED : rights
+}
 
-  const needed = name === undefined ? '' : `WRITE on the existing topic ${name}, or `
-  throw new HttpError(403, `To change the subject ${subject}, you need ${needed}ALTER on the cluster.`)
+/** Returns the input's subject. */
+async function authorize(access: SubjectAccess, { session, input }: Call<SubjectInput>): Promise<string> {
+  const referenced = input.references?.map(({ subject }) => subject) ?? []
+  await rightsOf(session).requireOnSubjects(access, [input.subject])
+  await rightsOf(session).requireOnSubjects('read', referenced)
+  return input.subject
 }
 
 export function addSchemaRoutes(router: Router, registry: RegistryClient): void {
-  router.add('subjects', () => registry.listSubjects())
-  router.add('subject', async ({ input: { subject } }) => {
+  const add = router.requiring('request')
+
+  add('subjects', async ({ session }) => {
+    const subjects = await registry.listSubjects()
+    const readable = await rightsOf(session).subjectsWith('read', subjects)
+    return subjects.filter((subject) => readable.has(subject))
+  })
+  add('subject', async (call) => {
+    const subject = await authorize('read', call)
     const [versions, config] = await Promise.all([
       registry.listVersions(subject),
       registry.getConfig(subject, { defaultToGlobal: true }),
     ])
     return { versions, compatibility: config?.compatibilityLevel ?? 'BACKWARD' }
   })
-  router.add('subject/version', ({ input }) => registry.getVersion(input.subject, input.version))
-  router.add('subject/check', ({ input: { subject, ...schema } }) =>
-    registry.checkCompatibility(subject, schema),
+  add('subject/version', async (call) =>
+    registry.getVersion(await authorize('read', call), call.input.version),
   )
-
-  router.add('subject/register', async (call) => {
+  add('subject/check', async (call) => {
     const { subject: _, ...schema } = call.input
-    const { id } = await registry.register(await changeableSubject(call), schema)
+    return await registry.checkCompatibility(await authorize('read', call), schema)
+  })
+
+  add('subject/register', async (call) => {
+    const { subject: _, ...schema } = call.input
+    const { id } = await registry.register(await authorize('write', call), schema)
     return { id }
   })
-  router.add('subject/set-compatibility', async (call) => {
+  add('subject/set-compatibility', async (call) => {
     const compatibilityLevel = call.input.compatibility as (typeof COMPATIBILITY_LEVELS)[number]
-    await registry.setConfig({ compatibilityLevel }, await changeableSubject(call))
+    await registry.setConfig({ compatibilityLevel }, await authorize('write', call))
   })
-  router.add('subject/delete', async (call) => {
-    await registry.deleteSubject(await changeableSubject(call))
+  add('subject/delete', async (call) => {
+    await registry.deleteSubject(await authorize('write', call))
   })
 }

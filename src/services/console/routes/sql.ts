@@ -28,8 +28,6 @@ import {
 } from '../../sql/console-entry.ts'
 import type { SqlRunEvent, SqlRunInput } from '../api/sql.ts'
 import type { ScanSlots } from '../records/scan-slots.ts'
-import type { Session } from '../sessions/session.ts'
-import { allows, clusterRights } from './rights.ts'
 import type { Call, Router } from './router.ts'
 import { StreamedResponse } from './streamed-response.ts'
 
@@ -47,18 +45,6 @@ interface Shared {
 /** A 401 or 403 would concern the console's credentials, and not the user's session. */
 function rethrow(error: unknown): never {
   throw error instanceof ServerError ? new HttpError(error.status === 400 ? 404 : 502, error.message) : error
-}
-
-/** Returns whether the user may also see records. */
-async function requireViewer({ session }: Call): Promise<boolean> {
-  const rights = await clusterRights(session.cluster)
-  if (allows(rights, 'ALTER') || allows(rights, 'DESCRIBE_CONFIGS')) return allows(rights, 'ALTER')
-  throw new HttpError(403, 'To see SQL, you need DESCRIBE and DESCRIBE_CONFIGS, or ALTER, on the cluster.')
-}
-
-async function requireAlter(session: Session): Promise<void> {
-  if (!allows(await clusterRights(session.cluster), 'ALTER'))
-    throw new HttpError(403, 'To run SQL, you need ALTER on the cluster.')
 }
 
 function allowedStatements(sql: string, isReadOnly: boolean): ScriptStatement[] {
@@ -116,12 +102,12 @@ async function run(
 }
 
 export function addSqlRoutes(router: Router, client: SqlClient, shared: Shared): void {
-  router.add('sql', async (call) => {
-    await requireViewer(call)
-    return await readOverview(client).catch(rethrow)
-  })
-  router.add('sql/query', async (call) => {
-    const maySeeRecords = await requireViewer(call)
+  const read = router.requiring('cluster:DESCRIBE_CONFIGS')
+  const manage = router.requiring('cluster:ALTER')
+
+  read('sql', () => readOverview(client).catch(rethrow))
+  read('sql/query', async (call) => {
+    const maySeeRecords = await call.session.rights.hasOnCluster('ALTER')
     const ksql = `EXPLAIN \`${call.input.id.replaceAll('`', '``')}\`;`
     const [entity]: unknown[] = await client
       .statement({ ksql }, timeoutSignal(call.session.clock, TIMEOUT_MS))
@@ -133,12 +119,8 @@ export function addSqlRoutes(router: Router, client: SqlClient, shared: Shared):
     }
     return [...querySections({ ...query, queryErrors: [], processingLog: [] }), note]
   })
-  router.add(
-    'sql/run',
-    async (call) => {
-      await run(call, allowedStatements(call.input.sql, router.isReadOnly), client, shared)
-      return RESPONDED
-    },
-    requireAlter,
-  )
+  manage('sql/run', async (call) => {
+    await run(call, allowedStatements(call.input.sql, router.isReadOnly), client, shared)
+    return RESPONDED
+  })
 }

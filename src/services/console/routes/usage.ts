@@ -8,7 +8,7 @@ import { HttpError } from '../../common/http/errors.ts'
 import type { UsageInput } from '../api/endpoints.ts'
 import type { UsageView } from '../api/views.ts'
 import { sum, sumOrNull } from '../monitoring/partial.ts'
-import type { Call, Router } from './router.ts'
+import type { AddEndpoint, Call } from './router.ts'
 
 const DAY_MS = 86_400_000
 const COLUMNS = ['topic', 'principal', 'bytesIn', 'bytesOut', 'storedByteHours', 'cost'] as const
@@ -36,9 +36,9 @@ async function usageView({ admin, input }: Call<UsageInput>, prices: PriceList |
   return { ...report, hasPrices: prices !== null, rows }
 }
 
-export function addUsageRoutes(router: Router, prices: PriceList | null): void {
-  router.add('usage', (call) => usageView(call, prices))
-  router.add('usage/export', async (call) => {
+export function addUsageRoutes(add: AddEndpoint, prices: PriceList | null): void {
+  add('usage', (call) => usageView(call, prices))
+  add('usage/export', async (call) => {
     const { rows } = await usageView(call, prices)
     call.reply
       .type('text/csv; charset=utf-8')

@@ -1,17 +1,19 @@
 /** The sessions of the logged-in users, or the one session that all visitors share if the cluster needs no login. */
 
 import { isLoginRefused } from '../../../client/internal.ts'
+import { messageOf } from '../../../common/errors.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { repeat } from '../../../runtime/waiting.ts'
 import type { SaslOptions } from '../../../security/sasl/sasl-options.ts'
 import { HttpError } from '../../common/http/errors.ts'
+import { loginLimits, verifyLogin } from '../../common/security/logins.ts'
 import type { ServiceWorld } from '../../common/world.ts'
 import type { LoginInput } from '../api/endpoints.ts'
 import { consoleLimits } from '../limits.ts'
 import type { KafkaAccess } from './kafka-access.ts'
 import { LoginLimiter } from './login-limiter.ts'
-import { Session } from './session.ts'
+import { CLIENT_ID, Session } from './session.ts'
 
 export interface Visitor {
   /** Null until the visitor has logged in. */
@@ -54,11 +56,14 @@ export class SessionStore {
   /** By the cookie's value. */
   readonly #logins = new Map<string, Login>()
   readonly #limiter = new LoginLimiter()
-  readonly #sweeper: Timer
+  readonly #timers: readonly Timer[]
 
   constructor(access: KafkaAccess, world: ServiceWorld, log: Log) {
     this.#world = world
-    this.#sweeper = repeat(world.clock, SWEEP_INTERVAL_MS, () => this.#endExpired())
+    this.#timers = [
+      repeat(world.clock, SWEEP_INTERVAL_MS, () => this.#endExpired()),
+      repeat(world.clock, loginLimits.recheckMs, () => this.#endRefused()),
+    ]
     this.#access = access
     this.#log = log
     const session = access.needsLogin ? null : new Session(world, access.connection, null, log)
@@ -117,7 +122,7 @@ export class SessionStore {
   }
 
   async close(): Promise<void> {
-    this.#sweeper.cancel()
+    for (const timer of this.#timers) timer.cancel()
     await Promise.all([
       this.#anonymous.session?.close(),
       ...[...this.#logins.keys()].map((id) => this.logOut(id)),
@@ -136,6 +141,16 @@ export class SessionStore {
       throw new HttpError(
         503,
         `The console has its maximum of ${consoleLimits.sessionsMax} sessions. Try again later.`,
+      )
+  }
+
+  /** A session's open connections would outlast a changed password or a deleted user. */
+  #endRefused(): void {
+    for (const [id, { session }] of this.#logins)
+      void verifyLogin(this.#world, session.connection, CLIENT_ID).catch((error: unknown) =>
+        isLoginRefused(error)
+          ? this.logOut(id)
+          : this.#log.debug(`Cannot check a login: ${messageOf(error)}`),
       )
   }
 

@@ -6,10 +6,12 @@ import { closeQuietly } from '../../../common/resources.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { HttpError } from '../../common/http/errors.ts'
+import { Rights } from '../../common/security/rights.ts'
 import type { KafkaConnection } from '../../common/service.ts'
 import type { ServiceWorld } from '../../common/world.ts'
 import { Monitor } from '../monitoring/monitor.ts'
 
+export const CLIENT_ID = 'sluice-console'
 /** A page waits for these, so they are shorter than the client's defaults. */
 const TIMING = { connectTimeoutMs: 3_000, requestTimeoutMs: 15_000, retryMs: 5_000 }
 const REMEDIES: Remedies = {
@@ -24,17 +26,23 @@ const REMEDIES: Remedies = {
 export class Session {
   /** Null if the cluster needs no login. */
   readonly user: string | null
+  readonly identity: string
+  readonly connection: KafkaConnection
   readonly clock: Clock
   readonly cluster: Cluster
   readonly client: Client
+  readonly rights: Rights
   readonly monitor: Monitor
   readonly #end = sharedAbortController()
 
   constructor(world: ServiceWorld, connection: KafkaConnection, user: string | null, log: Log) {
     this.user = user
+    this.identity = user === null ? '' : `user ${user}`
+    this.connection = connection
     this.clock = world.clock
-    this.cluster = world.connect({ ...connection, ...TIMING, clientId: 'sluice-console' }, REMEDIES)
+    this.cluster = world.connect({ ...connection, ...TIMING, clientId: CLIENT_ID }, REMEDIES)
     this.client = new Client(this.cluster)
+    this.rights = new Rights(this.cluster)
     this.monitor = new Monitor(this.cluster, world.clock, log)
   }
 

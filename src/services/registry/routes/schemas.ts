@@ -1,15 +1,19 @@
 /** `/schemas`: lookups by id and by guid, which deserializers make. */
+import type { FastifyRequest } from 'fastify'
 import { SCHEMA_TYPES } from '../../../serde/schema.ts'
 import { Verbatim } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
+import { forbidden } from '../../common/security/rights.ts'
 import { registryError } from '../errors.ts'
 import type { RegistryView } from '../registry-view.ts'
 import type { SchemaVersion } from '../store/records.ts'
 import { DEFAULT_CONTEXT, parseSubject, prefixMatcher } from '../subject.ts'
-import { formattedBody, pageOf, type RouteContext, versionBody } from './route-context.ts'
+import { formattedBody, pageOf, type RouteContext, readable, versionBody } from './route-context.ts'
 import { deleted, format, page, schemaText, storedSchema } from './shapes.ts'
 
-type Found = readonly [SchemaVersion, ...SchemaVersion[]]
+type Found = [SchemaVersion, ...SchemaVersion[]]
+
+const subjectOf = (stored: SchemaVersion): string => stored.subject
 
 const subject = s.described('Selects the context.', s.withDefault(s.string, ''))
 /** Any other text is an id that does not exist. */
@@ -28,31 +32,40 @@ function versionsWithId({ state }: RegistryView, id: string, subject: string): r
   return all.filter((_stored, index) => subjects[index]?.context === context)
 }
 
-/** An id never changes its meaning, so only a miss has to wait for other instances' writes. */
+/** An id never changes its meaning, so only a miss has to wait for other instances' writes. Returns the versions that the caller may read. */
 async function find(
   { store }: RouteContext,
+  request: FastifyRequest,
   name: string,
   lookUp: () => readonly SchemaVersion[],
 ): Promise<Found> {
-  const known = lookUp()
+  const known = await readable(request, lookUp(), subjectOf)
   if (known.length > 0) return known as Found
 
   const isCurrent = await store.refresh()
-  const found = lookUp()
+  const all = lookUp()
+  const found = await readable(request, all, subjectOf)
   if (found.length > 0) return found as Found
 
   // A consumer would take a 404 as proof that its record is invalid.
+  if (all.length > 0) throw forbidden(`read schema ${name}`, 'READ or WRITE on a topic that uses it')
   throw isCurrent
     ? registryError('schemaNotFound', `Schema ${name} not found`)
     : registryError('storeFailed', `Schema ${name} is unknown here, and the brokers do not respond.`)
 }
 
-function findById(context: RouteContext, id: string, subject: string): Promise<Found> {
-  return find(context, id, () => versionsWithId(context.view, id, subject))
+function findById(
+  context: RouteContext,
+  request: FastifyRequest,
+  id: string,
+  subject: string,
+): Promise<Found> {
+  return find(context, request, id, () => versionsWithId(context.view, id, subject))
 }
 
 function addLookups(context: RouteContext): void {
-  const { view, routes } = context
+  const { view } = context
+  const routes = context.routes.requiring('request')
   routes.add(
     'GET /schemas/ids/:id',
     {
@@ -62,8 +75,8 @@ function addLookups(context: RouteContext): void {
       query: { subject, format, fetchMaxId: s.flag },
       response: storedSchema,
     },
-    async ({ params, query }) => {
-      const [stored] = await findById(context, params.id, query.subject)
+    async ({ params, query, request }) => {
+      const [stored] = await findById(context, request, params.id, query.subject)
       const maxId = query.fetchMaxId ? view.state.maxId(parseSubject(stored.subject).context) : undefined
       return { ...(await formattedBody(view, stored, query.format)), maxId }
     },
@@ -77,34 +90,41 @@ function addLookups(context: RouteContext): void {
       query: { subject, format },
       response: schemaText,
     },
-    async ({ params, query }) => {
-      const [stored] = await findById(context, params.id, query.subject)
+    async ({ params, query, request }) => {
+      const [stored] = await findById(context, request, params.id, query.subject)
       return new Verbatim((await formattedBody(view, stored, query.format)).schema)
     },
   )
   routes.add(
     'GET /schemas/guids/:guid',
     { id: 'getSchemaByGuid', summary: 'Get a schema by guid', query: { format }, response: storedSchema },
-    async ({ params, query }) => {
+    async ({ params, query, request }) => {
       const guid = params.guid.toLowerCase()
-      const [stored] = await find(context, guid, () => view.state.withGuid(guid))
+      const [stored] = await find(context, request, guid, () => view.state.withGuid(guid))
       return await formattedBody(view, stored, query.format)
     },
   )
 }
 
 export function addSchemaRoutes(context: RouteContext): void {
-  const { view, routes, current } = context
+  const { view, routes } = context
+  const current = context.current.requiring('request')
   const uses = { params, query: { subject, deleted, ...page } }
-  const findUses = async (id: string, query: s.InferFields<typeof uses.query>): Promise<SchemaVersion[]> =>
-    (await findById(context, id, query.subject)).filter((stored) => query.deleted || !stored.deleted)
+  const findUses = async (
+    request: FastifyRequest,
+    id: string,
+    query: s.InferFields<typeof uses.query>,
+  ): Promise<SchemaVersion[]> =>
+    (await findById(context, request, id, query.subject)).filter((stored) => query.deleted || !stored.deleted)
 
   addLookups(context)
-  routes.add(
-    'GET /schemas/types',
-    { id: 'listSchemaTypes', summary: 'List the schema types', response: s.array(s.string) },
-    () => SCHEMA_TYPES,
-  )
+  routes
+    .requiring('login')
+    .add(
+      'GET /schemas/types',
+      { id: 'listSchemaTypes', summary: 'List the schema types', response: s.array(s.string) },
+      () => SCHEMA_TYPES,
+    )
   current.add(
     'GET /schemas/ids/:id/subjects',
     {
@@ -113,8 +133,8 @@ export function addSchemaRoutes(context: RouteContext): void {
       ...uses,
       response: s.array(s.string),
     },
-    async ({ params, query }) => {
-      const subjects = new Set((await findUses(params.id, query)).map((stored) => stored.subject))
+    async ({ params, query, request }) => {
+      const subjects = new Set((await findUses(request, params.id, query)).map((stored) => stored.subject))
       return pageOf(query, [...subjects].sort())
     },
   )
@@ -126,10 +146,13 @@ export function addSchemaRoutes(context: RouteContext): void {
       ...uses,
       response: s.array(s.object({ subject: s.string, version: s.integer })),
     },
-    async ({ params, query }) =>
-      pageOf(query, await findUses(params.id, query)).map(({ subject, version }) => ({ subject, version })),
+    async ({ params, query, request }) =>
+      pageOf(query, await findUses(request, params.id, query)).map(({ subject, version }) => ({
+        subject,
+        version,
+      })),
   )
-  current.add(
+  current.requiring('login').add(
     'GET /schemas',
     {
       id: 'listSchemas',
@@ -137,13 +160,13 @@ export function addSchemaRoutes(context: RouteContext): void {
       query: { subjectPrefix: s.withDefault(s.string, ''), deleted, latestOnly: s.flag, ...page },
       response: s.array(storedSchema),
     },
-    ({ query }) => {
+    async ({ query, request }) => {
       const versions = view.state.subjects
         .filter(prefixMatcher(query.subjectPrefix))
         .flatMap(({ qualified }) =>
           view.state.versionsOf(qualified, query.deleted).slice(query.latestOnly ? -1 : 0),
         )
-      return pageOf(query, versions).map(versionBody)
+      return pageOf(query, await readable(request, versions, subjectOf)).map(versionBody)
     },
   )
 }

@@ -20,8 +20,8 @@ const UNSUPPORTED_FIELDS = [
 
 /** Each route exists for the whole registry, and for a subject or context. */
 const LEVELS = [
-  { suffix: '', name: 'Global' },
-  { suffix: '/:subject', name: 'Subject' },
+  { suffix: '', name: 'Global', read: 'login', write: 'cluster:ALTER' },
+  { suffix: '/:subject', name: 'Subject', read: 'subject:read', write: 'subject:write' },
 ] as const
 
 type Level = (typeof LEVELS)[number]
@@ -45,23 +45,28 @@ function checkedChanges(body: s.Infer<typeof configChanges>, sent: JsonObject): 
   return { ...(compatibility && { compatibilityLevel: compatibility }), ...others }
 }
 
-function addConfigRoutes({ view, store, routes, current }: RouteContext, { suffix, name }: Level): void {
-  current.add(
-    `GET /config${suffix}`,
-    { id: `get${name}Config`, summary: 'Get a config', params, query, response: config },
-    ({ params, query }) => {
-      const scope = scopeOf(params)
-      if (scope === null || query.defaultToGlobal) return view.settings.config(scope)
+function addConfigRoutes(
+  { view, store, routes, current }: RouteContext,
+  { suffix, name, read, write }: Level,
+): void {
+  current
+    .requiring(read)
+    .add(
+      `GET /config${suffix}`,
+      { id: `get${name}Config`, summary: 'Get a config', params, query, response: config },
+      ({ params, query }) => {
+        const scope = scopeOf(params)
+        if (scope === null || query.defaultToGlobal) return view.settings.config(scope)
 
-      const own = view.state.configs.get(scope.qualified)
-      if (own !== undefined) return own
-      throw registryError(
-        'configNotFound',
-        `Subject '${scope.qualified}' does not have subject-level compatibility configured`,
-      )
-    },
-  )
-  routes.add(
+        const own = view.state.configs.get(scope.qualified)
+        if (own !== undefined) return own
+        throw registryError(
+          'configNotFound',
+          `Subject '${scope.qualified}' does not have subject-level compatibility configured`,
+        )
+      },
+    )
+  routes.requiring(write).add(
     `PUT /config${suffix}`,
     {
       id: `set${name}Config`,
@@ -79,35 +84,40 @@ function addConfigRoutes({ view, store, routes, current }: RouteContext, { suffi
       }))
     },
   )
-  routes.add(
-    `DELETE /config${suffix}`,
-    { id: `delete${name}Config`, summary: 'Delete a config', params, response: config },
-    ({ params, request }) => store.write(request, () => decideConfigDeletion(view, scopeOf(params))),
-  )
+  routes
+    .requiring(write)
+    .add(
+      `DELETE /config${suffix}`,
+      { id: `delete${name}Config`, summary: 'Delete a config', params, response: config },
+      ({ params, request }) => store.write(request, () => decideConfigDeletion(view, scopeOf(params))),
+    )
 }
 
-function addModeRoutes(context: RouteContext, { suffix, name }: Level, isMutable: boolean): void {
+function addModeRoutes(context: RouteContext, { suffix, name, read }: Level, isMutable: boolean): void {
   const { view, store, current } = context
-  const changing = context.routes.around((_call, next) => {
+  // In IMPORT mode, a caller chooses ids, which all subjects share.
+  const changing = context.routes.requiring('cluster:ALTER').around((_call, next) => {
     if (isMutable) return next({})
     throw registryError('notPermitted', 'Mode changes are not allowed, because mode.mutability is false.')
   })
 
-  current.add(
-    `GET /mode${suffix}`,
-    { id: `get${name}Mode`, summary: 'Get a mode', params, query, response: mode },
-    ({ params, query }) => {
-      const scope = scopeOf(params)
-      if (scope === null || query.defaultToGlobal) return { mode: view.settings.mode(scope) }
+  current
+    .requiring(read)
+    .add(
+      `GET /mode${suffix}`,
+      { id: `get${name}Mode`, summary: 'Get a mode', params, query, response: mode },
+      ({ params, query }) => {
+        const scope = scopeOf(params)
+        if (scope === null || query.defaultToGlobal) return { mode: view.settings.mode(scope) }
 
-      const own = view.state.modes.get(scope.qualified)
-      if (own !== undefined) return { mode: own }
-      throw registryError(
-        'modeNotFound',
-        `Subject '${scope.qualified}' does not have subject-level mode configured`,
-      )
-    },
-  )
+        const own = view.state.modes.get(scope.qualified)
+        if (own !== undefined) return { mode: own }
+        throw registryError(
+          'modeNotFound',
+          `Subject '${scope.qualified}' does not have subject-level mode configured`,
+        )
+      },
+    )
   changing.add(
     `PUT /mode${suffix}`,
     {
@@ -140,9 +150,11 @@ export function addSettingsRoutes(context: RouteContext, isModeMutable: boolean)
     addConfigRoutes(context, level)
     addModeRoutes(context, level, isModeMutable)
   }
-  context.current.add(
-    'GET /contexts',
-    { id: 'listContexts', summary: 'List contexts', query: page, response: s.array(s.string) },
-    ({ query }) => pageOf(query, context.view.state.contexts),
-  )
+  context.current
+    .requiring('login')
+    .add(
+      'GET /contexts',
+      { id: 'listContexts', summary: 'List contexts', query: page, response: s.array(s.string) },
+      ({ query }) => pageOf(query, context.view.state.contexts),
+    )
 }

@@ -1,7 +1,10 @@
 /** `/subjects` and `/compatibility`: registering, finding, testing and deleting versions. */
+import type { FastifyRequest } from 'fastify'
 import { Verbatim } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
+import { callerOf } from '../../common/http/caller.ts'
 import { isObject } from '../../common/http/json-body.ts'
+import { topicOfSubject } from '../../common/security/rights.ts'
 import { findVersion, parseCandidate } from '../candidate.ts'
 import { compatibilityProblems } from '../compatibility.ts'
 import { decideSubjectDeletion, decideVersionDeletion } from '../decide/delete.ts'
@@ -10,7 +13,7 @@ import { registryError } from '../errors.ts'
 import { type RegistryView, requireVersion, requireVersions } from '../registry-view.ts'
 import type { JsonObject, SchemaVersion } from '../store/records.ts'
 import { ALL_CONTEXTS, prefixMatcher, type Subject } from '../subject.ts'
-import { formattedBody, pageOf, type RouteContext, versionBody } from './route-context.ts'
+import { formattedBody, pageOf, type RouteContext, readable, versionBody } from './route-context.ts'
 import { deleted, format, newSchema, page, schemaText, storedSchema, subject, version } from './shapes.ts'
 
 const normalize = s.flag
@@ -26,10 +29,19 @@ function paramsOf({ settings }: RegistryView) {
   return { ofSubject: { params: { subject: target } }, ofVersion: { params: { subject: target, version } } }
 }
 
-function registrationOf(body: s.Infer<typeof newSchema>, normalize: boolean): Registration {
+/** A schema can be printed with its references resolved, so the caller must be able to read those. */
+async function registrationOf(
+  request: FastifyRequest,
+  body: s.Infer<typeof newSchema>,
+  normalize: boolean,
+): Promise<Registration> {
   const { references, id, version } = body
   if (new Set(references.map(({ name }) => name)).size < references.length)
     throw registryError('invalidSchema', 'references must have distinct names.')
+  await callerOf(request).rights.requireOnSubjects(
+    'read',
+    references.map(({ subject }) => subject),
+  )
 
   const unlessEmpty = (contract: JsonObject = {}) => (Object.keys(contract).length > 0 ? contract : undefined)
   return {
@@ -43,10 +55,11 @@ function registrationOf(body: s.Infer<typeof newSchema>, normalize: boolean): Re
 }
 
 function addListings({ view, current }: RouteContext): void {
+  const reading = current.requiring('subject:read')
   const { ofSubject, ofVersion } = paramsOf(view)
   const listing = { deleted, deletedOnly: s.flag, ...page }
 
-  current.add(
+  current.requiring('login').add(
     'GET /subjects',
     {
       id: 'listSubjects',
@@ -54,16 +67,17 @@ function addListings({ view, current }: RouteContext): void {
       query: { subjectPrefix: s.withDefault(s.string, ALL_CONTEXTS), ...listing },
       response: s.array(s.string),
     },
-    ({ query }) => {
+    async ({ query, request }) => {
       const isListed = ({ qualified }: Subject): boolean => {
         const isLive = view.state.versionsOf(qualified).length > 0
         return query.deletedOnly ? !isLive : isLive || query.deleted
       }
       const matching = view.state.subjects.filter(prefixMatcher(query.subjectPrefix))
-      return pageOf(query, matching.filter(isListed)).map(({ qualified }) => qualified)
+      const names = matching.filter(isListed).map(({ qualified }) => qualified)
+      return pageOf(query, await readable(request, names, (name) => name))
     },
   )
-  current.add(
+  reading.add(
     'GET /subjects/:subject/versions',
     {
       id: 'listVersions',
@@ -78,7 +92,7 @@ function addListings({ view, current }: RouteContext): void {
       return pageOf(query, listed).map((stored) => stored.version)
     },
   )
-  current.add(
+  reading.add(
     'GET /subjects/:subject/versions/:version/referencedby',
     {
       id: 'listReferrers',
@@ -99,6 +113,7 @@ function addListings({ view, current }: RouteContext): void {
 }
 
 function addLookups({ view, current }: RouteContext): void {
+  const reading = current.requiring('subject:read')
   const { ofSubject, ofVersion } = paramsOf(view)
   const query = { deleted, format }
   const texts = s.withDefault(s.array(s.string), [])
@@ -107,13 +122,13 @@ function addLookups({ view, current }: RouteContext): void {
     return formattedBody(view, found, format)
   }
 
-  current.add(
+  reading.add(
     'GET /subjects/:subject/versions/:version',
     { id: 'getVersion', summary: 'Get a version', ...ofVersion, query, response: storedSchema },
     ({ params, query }) =>
       respondWith(requireVersion(view, params.subject, params.version, query.deleted), query.format),
   )
-  current.add(
+  reading.add(
     'GET /subjects/:subject/versions/:version/schema',
     { id: 'getVersionText', summary: 'Get the text of a version', ...ofVersion, query, response: schemaText },
     async ({ params, query }) => {
@@ -121,7 +136,7 @@ function addLookups({ view, current }: RouteContext): void {
       return new Verbatim((await formattedBody(view, stored, query.format)).schema)
     },
   )
-  current.add(
+  reading.add(
     'GET /subjects/:subject/metadata',
     {
       id: 'findVersionByMetadata',
@@ -138,7 +153,7 @@ function addLookups({ view, current }: RouteContext): void {
       return respondWith(found, query.format)
     },
   )
-  current.add(
+  reading.add(
     'POST /subjects/:subject',
     {
       id: 'findVersion',
@@ -148,8 +163,8 @@ function addLookups({ view, current }: RouteContext): void {
       body: newSchema,
       response: storedSchema,
     },
-    async ({ params, query, body }) => {
-      const wanted = registrationOf(body, query.normalize)
+    async ({ params, query, body, request }) => {
+      const wanted = await registrationOf(request, body, query.normalize)
       requireVersions(view, params.subject, query.deleted)
       const candidate = await parseCandidate(view, params.subject, wanted, wanted.normalize)
       return await respondWith(await findVersion(view, candidate, query.deleted), query.format)
@@ -158,9 +173,10 @@ function addLookups({ view, current }: RouteContext): void {
 }
 
 function addChanges({ view, store, current }: RouteContext): void {
+  const changing = current.requiring('subject:write')
   const { ofSubject, ofVersion } = paramsOf(view)
 
-  current.add(
+  current.requiring('request').add(
     'POST /subjects/:subject/versions',
     {
       id: 'register',
@@ -171,20 +187,25 @@ function addChanges({ view, store, current }: RouteContext): void {
       response: storedSchema,
     },
     async ({ params, query, body, request }) => {
-      const wanted = registrationOf(body, query.normalize)
+      const mayChange = (): Promise<void> =>
+        callerOf(request).rights.requireOnSubjects('write', [params.subject.qualified])
+      // Serializers also register their imports again, in shared subjects that only an administrator may change.
+      if (topicOfSubject(params.subject.qualified) !== null) await mayChange()
+      const wanted = await registrationOf(request, body, query.normalize)
 
       // Producers register their schema whenever they start, which must work without a leader.
       const candidate = await parseCandidate(view, params.subject, wanted, wanted.normalize)
       const repeated = await findRepeat(view, candidate, wanted)
       if (repeated !== undefined) return versionBody(repeated)
 
+      await mayChange()
       return await store.write(request, async () => {
         const { records, result } = await decideRegistration(view, params.subject, wanted)
         return { records, result: versionBody(result) }
       })
     },
   )
-  current.add(
+  changing.add(
     'DELETE /subjects/:subject',
     {
       id: 'deleteSubject',
@@ -196,7 +217,7 @@ function addChanges({ view, store, current }: RouteContext): void {
     ({ params, query, request }) =>
       store.write(request, () => decideSubjectDeletion(view, params.subject, query.permanent)),
   )
-  current.add(
+  changing.add(
     'DELETE /subjects/:subject/versions/:version',
     {
       id: 'deleteVersion',
@@ -213,6 +234,7 @@ function addChanges({ view, store, current }: RouteContext): void {
 }
 
 function addCompatibility({ view, current }: RouteContext): void {
+  const reading = current.requiring('subject:read')
   const { ofSubject, ofVersion } = paramsOf(view)
   const check = {
     query: { normalize, verbose: s.flag },
@@ -223,6 +245,7 @@ function addCompatibility({ view, current }: RouteContext): void {
     ),
   }
   const test = async (
+    request: FastifyRequest,
     target: Subject,
     query: s.InferFields<typeof check.query>,
     body: s.Infer<typeof newSchema>,
@@ -231,19 +254,19 @@ function addCompatibility({ view, current }: RouteContext): void {
     const candidate = await parseCandidate(
       view,
       target,
-      registrationOf(body, query.normalize),
+      await registrationOf(request, body, query.normalize),
       query.normalize,
     )
     const messages = await compatibilityProblems(view, candidate, versions)
     return { is_compatible: messages.length === 0, ...(query.verbose && { messages }) }
   }
 
-  current.add(
+  reading.add(
     'POST /compatibility/subjects/:subject/versions',
     { id: 'testCompatibility', summary: 'Test a schema as its registration would', ...ofSubject, ...check },
-    ({ params, query, body }) => test(params.subject, query, body),
+    ({ params, query, body, request }) => test(request, params.subject, query, body),
   )
-  current.add(
+  reading.add(
     'POST /compatibility/subjects/:subject/versions/:version',
     {
       id: 'testCompatibilityWithVersion',
@@ -251,10 +274,11 @@ function addCompatibility({ view, current }: RouteContext): void {
       ...ofVersion,
       ...check,
     },
-    ({ params, query, body }) => {
+    ({ params, query, body, request }) => {
       const isFirst =
         params.version === 'latest' && view.state.versionsOf(params.subject.qualified).length === 0
       return test(
+        request,
         params.subject,
         query,
         body,

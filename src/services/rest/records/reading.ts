@@ -1,4 +1,5 @@
 /** Reads without a consumer instance: a page of one partition, and a live tail by server-sent events. Neither uses a group. */
+
 import { once } from 'node:events'
 import type { OutgoingHttpHeaders } from 'node:http'
 import type { Consumer, ConsumerRecord, PartitionOffset, TopicPartition } from '../../../client/index.ts'
@@ -8,6 +9,7 @@ import type { RegistryClient } from '../../../serde/registry/client.ts'
 import { RegistryError } from '../../../serde/registry/errors.ts'
 import { RESPONDED, type Routes, Verbatim } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
+import { Shares } from '../../common/security/shares.ts'
 import { mapRestError, restError } from '../errors.ts'
 import { restLimits } from '../limits.ts'
 import { type Call, fetchPartition, fetchTopic, ofPartition, partitionIn } from '../router.ts'
@@ -173,22 +175,25 @@ async function tail(
 }
 
 export function addReadingRoutes(routes: Routes<Call>, registry: RegistryClient | null, clock: Clock): void {
-  let readerCount = 0
+  const readers = new Shares(restLimits.readersMax)
   const withReader = async <Result>(
     { query, request, caller }: ReadCall,
     read: (reader: Reader) => Promise<Result>,
   ): Promise<Result> => {
     const value = query.format ?? formatOfMediaType(request.headers.accept) ?? 'binary'
     const format = recordFormatOf(query.key_format, value, registry, 'unprocessable')
-    if (readerCount >= restLimits.readersMax)
-      throw restError('tooMany', `${restLimits.readersMax} reads and tails are in progress.`)
+    const release = readers.take(caller.identity)
+    if (release === null)
+      throw restError(
+        'tooMany',
+        `Too many reads and tails are in progress. All users share ${restLimits.readersMax}.`,
+      )
 
-    readerCount++
     const consumer = caller.client.consumer(READER_OPTIONS)
     try {
       return await read({ consumer, format, clock })
     } finally {
-      readerCount--
+      release()
       void closeQuietly(consumer)
     }
   }

@@ -5,6 +5,7 @@ import { type Json, printJson } from '../../../serde/json.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import type { NewSchema } from '../../../serde/registry/types.ts'
 import { type ParsedSchema, type SchemaType, SerdeError } from '../../../serde/schema.ts'
+import type { Rights } from '../../common/security/rights.ts'
 import { restError } from '../errors.ts'
 import { NO_REGISTRY } from './formats.ts'
 
@@ -39,7 +40,11 @@ export class SchemaEncoders {
     this.#registry = registry
   }
 
-  async of(choice: SchemaChoice): Promise<SchemaEncoder> {
+  /** The registry sees only the proxy, so the caller's rights on the subject are checked here. */
+  async of(choice: SchemaChoice, rights: Rights): Promise<SchemaEncoder> {
+    const registers = choice.id === undefined && choice.text !== undefined
+    await rights.requireOnSubjects(registers ? 'write' : 'read', [choice.subject])
+
     const { schema, register } = await this.#resolve(choice)
     if ((choice.schemaType ?? schema.schemaType) !== schema.schemaType)
       throw restError(

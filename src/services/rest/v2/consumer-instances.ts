@@ -3,6 +3,7 @@
 import type { Timer } from '../../../runtime/clock.ts'
 import { randomUuid } from '../../../runtime/random.ts'
 import { repeat } from '../../../runtime/waiting.ts'
+import { Shares } from '../../common/security/shares.ts'
 import type { ServiceWorld } from '../../common/world.ts'
 import type { Caller } from '../callers.ts'
 import { restError } from '../errors.ts'
@@ -17,6 +18,9 @@ const SWEEP_INTERVAL_MS_MAX = 10_000
 
 export class ConsumerInstances {
   readonly #instances = new Map<string, ConsumerInstance>()
+  /** Give an instance's share back. */
+  readonly #releases = new Map<string, () => void>()
+  readonly #shares: Shares
   readonly #limits: InstanceLimits
   readonly #world: ServiceWorld
   readonly #timer: Timer
@@ -24,6 +28,7 @@ export class ConsumerInstances {
   constructor(world: ServiceWorld, limits: InstanceLimits) {
     this.#world = world
     this.#limits = limits
+    this.#shares = new Shares(limits.countMax)
     this.#timer = repeat(world.clock, Math.min(SWEEP_INTERVAL_MS_MAX, limits.idleTimeoutMs), () =>
       this.#closeIdle(),
     )
@@ -40,12 +45,19 @@ export class ConsumerInstances {
         'nameTaken',
         'Consumer with specified consumer ID already exists in the specified consumer group.',
       )
-    if (this.#instances.size >= this.#limits.countMax)
+    const release = this.#shares.take(caller.identity)
+    if (release === null)
       throw restError(
         'tooMany',
-        `The proxy has ${this.#limits.countMax} consumer instances. Delete some, or raise consumer.instances.max.`,
+        `The proxy has ${this.#instances.size} of ${this.#limits.countMax} consumer instances, and keeps some for other users. Delete some, or raise consumer.instances.max.`,
       )
-    this.#instances.set(key, new ConsumerInstance(this.#world, caller, options))
+    try {
+      this.#instances.set(key, new ConsumerInstance(this.#world, caller, options))
+      this.#releases.set(key, release)
+    } catch (error) {
+      release()
+      throw error
+    }
   }
 
   get(caller: Caller, group: string, name: string): ConsumerInstance {
@@ -59,7 +71,7 @@ export class ConsumerInstances {
 
   async delete(caller: Caller, group: string, name: string): Promise<void> {
     const instance = this.get(caller, group, name)
-    this.#instances.delete(keyOf(caller, group, name))
+    this.#remove(keyOf(caller, group, name))
     await instance.run(caller, () => instance.close())
   }
 
@@ -68,10 +80,16 @@ export class ConsumerInstances {
     await Promise.all([...this.#instances.values()].map((instance) => instance.close()))
   }
 
+  #remove(key: string): void {
+    this.#instances.delete(key)
+    this.#releases.get(key)?.()
+    this.#releases.delete(key)
+  }
+
   #closeIdle(): void {
     for (const [key, instance] of this.#instances) {
       if (instance.idleMs < this.#limits.idleTimeoutMs) continue
-      this.#instances.delete(key)
+      this.#remove(key)
       void instance.close()
     }
   }

@@ -62,7 +62,7 @@ interface Column {
 
 /** Encodes the keys or the values of all records. */
 async function encodeColumn(
-  { format, params, body }: ProduceCall,
+  { format, params, body, caller }: ProduceCall,
   field: 'key' | 'value',
   encoders: SchemaEncoders | null,
 ): Promise<Column> {
@@ -75,12 +75,15 @@ async function encodeColumn(
   const text = body[`${field}_schema`]
 
   if (schemaType !== undefined && (id !== undefined || text !== undefined)) {
-    const encoder = await requireEncoders(encoders).of({
-      schemaType,
-      subject: `${params.topic}-${field}`,
-      id,
-      text,
-    })
+    const encoder = await requireEncoders(encoders).of(
+      {
+        schemaType,
+        subject: `${params.topic}-${field}`,
+        id,
+        text,
+      },
+      caller.rights,
+    )
     return { payloads: encodeAll(encoder.encode), register: encoder.register }
   }
 

@@ -10,6 +10,7 @@ import { errorBody } from '../../common/http/api/openapi.ts'
 import { RESPONDED } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { parseJsonBody } from '../../common/http/json-body.ts'
+import type { Caller } from '../callers.ts'
 import { mapRestError, restError } from '../errors.ts'
 import { restLimits } from '../limits.ts'
 import { encodePlain, FORMATS, parseExactly, SCHEMA_TYPE_OF } from '../records/formats.ts'
@@ -90,6 +91,7 @@ const delivery = s.object({
 async function encodePart(
   given: s.Infer<typeof part> | undefined,
   defaultSubject: string,
+  { rights }: Caller,
   encoders: SchemaEncoders | null,
 ): Promise<Part> {
   const format = FORMATS.find((one) => one === given?.type?.toLowerCase())
@@ -107,13 +109,16 @@ async function encodePart(
     )
 
   const subject = choice.subject ?? defaultSubject
-  const { schemaType, encode, register } = await requireEncoders(encoders).of({
-    schemaType: format && SCHEMA_TYPE_OF[format],
-    subject,
-    id: choice.schema_id,
-    text: choice.schema,
-    version: choice.schema_version,
-  })
+  const { schemaType, encode, register } = await requireEncoders(encoders).of(
+    {
+      schemaType: format && SCHEMA_TYPE_OF[format],
+      subject,
+      id: choice.schema_id,
+      text: choice.schema,
+      version: choice.schema_version,
+    },
+    rights,
+  )
   const type = schemaType === 'JSON' ? 'JSONSCHEMA' : schemaType
   return { payload: encode(given.data, `${given.path}.data`), type, subject, register }
 }
@@ -130,8 +135,8 @@ async function sendRecord(
   if (partition !== undefined) partitionIn(topic, partition)
 
   const parts = [
-    await encodePart(record.key, `${topic.name}-key`, encoders),
-    await encodePart(record.value, `${topic.name}-value`, encoders),
+    await encodePart(record.key, `${topic.name}-key`, call.caller, encoders),
+    await encodePart(record.value, `${topic.name}-value`, call.caller, encoders),
   ]
   const [key, value] = await Promise.all(
     parts.map(async ({ payload, register, type, subject }) => {

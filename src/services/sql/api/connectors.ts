@@ -9,6 +9,7 @@ import {
 import type { HttpRequest } from '../../../runtime/http-client.ts'
 import { readHostFile } from '../../../runtime/node/host-files.ts'
 import { clientTlsOptions } from '../../../security/tls/client-options.ts'
+import { basicAuthorizationOf } from '../../common/http/authentication.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { ServiceContext } from '../../common/service.ts'
 import { SqlError } from '../errors.ts'
@@ -47,7 +48,9 @@ export class ConnectorStatements {
     // With an http URL they stay unread, which refuses the start.
     const settings = address.url.startsWith('https:') ? config.section('ksql.connect.', /^ssl\./) : new Map()
     const tls = settings.size > 0 ? await clientTlsOptions(settings, readHostFile) : undefined
-    return new ConnectorStatements(new ConnectClient(world.http, { ...address, tls }))
+    const authorization =
+      basicAuthorizationOf(config, 'ksql.connect.basic.auth.user.info') ?? address.authorization
+    return new ConnectorStatements(new ConnectClient(world.http, { ...address, authorization, tls }))
   }
 
   async create({ name, type, ifNotExists, properties }: StatementOf<'create-connector'>): Promise<Entity> {

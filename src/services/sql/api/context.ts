@@ -1,6 +1,7 @@
 /** What a request's statements are executed with. */
 
 import * as s from '../../common/http/api/schema.ts'
+import type { HttpCaller } from '../../common/http/caller.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { Engine } from '../server/engine.ts'
 import type { TransientQueries } from '../server/transient-queries.ts'
@@ -14,6 +15,7 @@ export interface Services {
 }
 
 export interface StatementContext extends Services {
+  readonly caller: HttpCaller
   readonly session: Session
   /** Aborts when the client has left. */
   readonly signal: AbortSignal

@@ -6,7 +6,7 @@ import { toError } from '../../../common/errors.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { RegistryError } from '../../../serde/registry/errors.ts'
 import { RecordError, StoreUnavailableError, TopologyError } from '../../../streams/errors.ts'
-import { Routes } from '../../common/http/api/routes.ts'
+import { Routes, type UndeclaredRoutes } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { HttpError, toHttpError } from '../../common/http/errors.ts'
 import { isUserError } from '../errors.ts'
@@ -29,8 +29,8 @@ export const statementError = s.named(
   }),
 )
 
-export function createRoutes(app: FastifyInstance): Routes {
-  return new Routes(app, { refuse: ({ message }) => new HttpError(40_000, message), error: apiError })
+export function createRoutes(app: FastifyInstance): UndeclaredRoutes {
+  return Routes.of(app, { refuse: ({ message }) => new HttpError(40_000, message), error: apiError })
 }
 
 export function mapError(error: unknown): HttpError | null {

@@ -101,7 +101,8 @@ function addStatusRoutes(routes: Routes, engine: Engine, url: () => string): voi
       return { isHealthy, details, serverState: 'READY' }
     },
   )
-  routes.add(
+  // The ids of commands name every stream and table.
+  routes.requiring('cluster:DESCRIBE_CONFIGS').add(
     'GET /status',
     {
       id: 'listCommands',

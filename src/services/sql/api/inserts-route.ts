@@ -6,13 +6,16 @@ import type { Log } from '../../../runtime/log.ts'
 import { isJsonObject, type Json } from '../../../serde/json.ts'
 import { type Exchange, RESPONDED } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
+import { callerOf } from '../../common/http/caller.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { isObject, parseJsonBody } from '../../common/http/json-body.ts'
+import type { Rights } from '../../common/security/rights.ts'
 import { requireSource } from '../catalog/catalog.ts'
 import type { Source } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
 import { SQL_LENGTH_MAX } from '../limits.ts'
 import { type InsertedRow, insertableColumn, insertedRow } from '../planner/insert-values.ts'
+import { authorizeInserting } from '../server/authorization.ts'
 import { Cursor } from '../syntax/cursor.ts'
 import { jsonReader, readJson } from '../types/json-readers.ts'
 import type { Services } from './context.ts'
@@ -64,13 +67,19 @@ function rowOf(json: Json, source: Source): InsertedRow {
   return insertedRow(source, new Map(values))
 }
 
-async function openTarget(line: Buffer, { engine }: Services): Promise<(json: Json) => Promise<unknown>> {
+interface Target {
+  readonly source: Source
+  insert(json: Json): Promise<unknown>
+}
+
+async function openTarget(line: Buffer, { engine }: Services, rights: Rights): Promise<Target> {
   const options = parseJsonBody(line)
   if (!isObject(options) || typeof options.target !== 'string')
     throw new HttpError(40_000, 'The first line must be a JSON object with a "target".')
   const source = requireSource(await engine.commands.catchUp(), new Cursor(options.target).peek().text)
+  await authorizeInserting(source, rights)
   const write = await engine.openWriter(source)
-  return (json) => write(rowOf(json, source))
+  return { source, insert: (json) => write(rowOf(json, source)) }
 }
 
 /** Stops at the first invalid row. Returns the acknowledgements, and whether all rows were stored. */
@@ -111,18 +120,21 @@ async function insertStream(
 ): Promise<typeof RESPONDED> {
   const isArray = request.headers.accept === 'application/json'
   const encoding = { type: isArray ? 'application/json' : DELIMITED, isArray }
-  let insert: ((json: Json) => Promise<unknown>) | undefined
+  const { rights } = callerOf(request)
+  let target: Target | undefined
   let stream: JsonStream | undefined
   let seq = 0
 
   try {
     for await (const all of linesOf(request.raw)) {
       const lines = all.filter((line) => line.toString().trim() !== '')
-      if (insert === undefined && lines.length === 0) continue
-      insert ??= await openTarget(lines.shift() as Buffer, services)
+      if (target === undefined && lines.length === 0) continue
+      target ??= await openTarget(lines.shift() as Buffer, services, rights)
       stream ??= new JsonStream(reply, encoding, services.engine.world.clock, lifetimeOf(reply).signal)
 
-      const { acks, isOk } = await insertAll(lines, insert, seq, log)
+      // The request may outlast the right.
+      await authorizeInserting(target.source, rights)
+      const { acks, isOk } = await insertAll(lines, target.insert, seq, log)
       seq += acks.length
       await stream.write(acks)
       if (!isOk) break
@@ -143,20 +155,22 @@ export async function addInsertsRoute(parent: FastifyInstance, services: Service
   await parent.register(async (app) => {
     app.removeAllContentTypeParsers()
     app.addContentTypeParser(/^application\/(json|vnd\.ksql)/, (_request, body, done) => done(null, body))
-    createRoutes(app).add(
-      'POST /inserts-stream',
-      {
-        id: 'insertRows',
-        summary: 'Insert rows, each of which is acknowledged when it is stored',
-        body: s.described(
-          'The first line. Each further line is a row, as an object.',
-          s.object({ target: s.string }),
-        ),
-        readsOwnBody: true,
-        response: s.described('In the delimited form, each item is a line.', s.array(acknowledgement)),
-        produces: ['application/json', DELIMITED],
-      },
-      (exchange) => insertStream(exchange, services, log),
-    )
+    createRoutes(app)
+      .requiring('request')
+      .add(
+        'POST /inserts-stream',
+        {
+          id: 'insertRows',
+          summary: 'Insert rows, each of which is acknowledged when it is stored',
+          body: s.described(
+            'The first line. Each further line is a row, as an object.',
+            s.object({ target: s.string }),
+          ),
+          readsOwnBody: true,
+          response: s.described('In the delimited form, each item is a line.', s.array(acknowledgement)),
+          produces: ['application/json', DELIMITED],
+        },
+        (exchange) => insertStream(exchange, services, log),
+      )
   })
 }

@@ -10,6 +10,13 @@ import { parseSignature } from '../functions/signature.ts'
 import { planCommand, plannerInput } from '../planner/commands.ts'
 import { planPull } from '../planner/pull.ts'
 import { planSelect, sourceNamesOf } from '../planner/select.ts'
+import {
+  authorizeExplaining,
+  authorizeReading,
+  authorizeSeeing,
+  guarded,
+  visibleCatalog,
+} from '../server/authorization.ts'
 import { PROPERTIES } from '../session.ts'
 import type { Listing, SourceKind, Statement } from '../syntax/ast.ts'
 import type { StatementContext } from './context.ts'
@@ -45,13 +52,14 @@ async function describeQuery(
 export async function describeSources(
   kind: SourceKind,
   isExtended: boolean,
-  { engine }: StatementContext,
+  { engine, caller }: StatementContext,
 ): Promise<Entity> {
-  const sources = [...engine.catalog.sources.values()].filter((source) => source.kind === kind)
+  const catalog = await visibleCatalog(engine.catalog, caller.rights)
+  const sources = [...catalog.sources.values()].filter((source) => source.kind === kind)
   return {
     '@type': 'source_descriptions',
     sourceDescriptions: await Promise.all(
-      sources.map((source) => sourceDescription(source, isExtended, engine.catalog, engine)),
+      sources.map((source) => sourceDescription(source, isExtended, catalog, engine)),
     ),
   }
 }
@@ -59,29 +67,27 @@ export async function describeSources(
 export async function describeSource(
   name: string,
   isExtended: boolean,
-  { engine }: StatementContext,
+  { engine, caller }: StatementContext,
 ): Promise<Entity> {
+  const source = requireSource(engine.catalog, name)
+  await authorizeSeeing(source, caller.rights)
+  const catalog = await visibleCatalog(engine.catalog, caller.rights)
   return {
     '@type': 'sourceDescription',
-    sourceDescription: await sourceDescription(
-      requireSource(engine.catalog, name),
-      isExtended,
-      engine.catalog,
-      engine,
-    ),
+    sourceDescription: await sourceDescription(source, isExtended, catalog, engine),
   }
 }
 
 async function listQueries(isExtended: boolean, context: StatementContext): Promise<Entity> {
-  const { engine, transient } = context
-  const queries = [...engine.catalog.queries.values()]
+  const { engine, transient, caller } = context
+  const queries = [...(await visibleCatalog(engine.catalog, caller.rights)).queries.values()]
   if (isExtended)
     return {
       '@type': 'query_descriptions',
       queryDescriptions: await Promise.all(queries.map((query) => describeQuery(query, context))),
     }
 
-  const pushed = [...transient.running].map(
+  const pushed = [...(await transient.visibleTo(caller))].map(
     ([id, { text, reads }]): RunningQuery => ({
       id,
       queryString: text,
@@ -99,11 +105,11 @@ async function listQueries(isExtended: boolean, context: StatementContext): Prom
 async function listTopics(
   showsAll: boolean,
   isExtended: boolean,
-  { engine: { client } }: StatementContext,
+  { engine: { client }, caller }: StatementContext,
 ): Promise<Entity> {
-  const names = (await client.admin.listTopics({ includeInternal: true }))
-    .filter((name) => showsAll || !isHidden(name))
-    .sort()
+  const all = await client.admin.listTopics({ includeInternal: true })
+  const visible = await caller.rights.topicsWith(all, 'DESCRIBE')
+  const names = [...visible].filter((name) => showsAll || !isHidden(name)).sort()
   const details = names.length === 0 ? [] : await existingOnly(client.admin.describeTopics(names))
   const groupIds = isExtended ? (await client.admin.listGroups()).map(({ groupId }) => groupId) : []
   const groups = groupIds.length === 0 ? [] : await existingOnly(client.admin.describeGroups(groupIds))
@@ -166,7 +172,8 @@ export async function show(
     case 'TABLES': {
       const kind = listing === 'STREAMS' ? 'STREAM' : 'TABLE'
       if (isExtended) return await describeSources(kind, true, context)
-      const sources = [...catalog.sources.values()].filter((source) => source.kind === kind).map(sourceInfo)
+      const visible = await visibleCatalog(catalog, context.caller.rights)
+      const sources = [...visible.sources.values()].filter((source) => source.kind === kind).map(sourceInfo)
       return kind === 'STREAM'
         ? { '@type': 'streams', streams: sources }
         : { '@type': 'tables', tables: sources }
@@ -232,11 +239,14 @@ export function describeFunction({
 async function explained(
   target: string | Statement,
   text: string,
-  { engine, session }: StatementContext,
+  { engine, session, caller: { rights } }: StatementContext,
 ): Promise<PersistentQuery | undefined> {
   if (typeof target === 'string') return engine.catalog.queries.get(target)
-  const { catalog, functions, topics, schemas } = engine
-  const input = { text, catalog, functions, topics, schemas, config: session.config }
+  const { catalog, functions } = engine
+  if ('query' in target) await authorizeReading(target.query, catalog, rights)
+  if (target.kind === 'insert-into') await authorizeSeeing(requireSource(catalog, target.name), rights)
+
+  const input = { text, catalog, functions, ...guarded(engine, rights), config: session.config }
   if (target.kind === 'create-as-select' || target.kind === 'insert-into')
     return (await planCommand(target, input)).query
   if (target.kind !== 'query') return undefined
@@ -268,5 +278,6 @@ export async function explain(
         ? `There is no persistent query ${target}. SHOW QUERIES lists them.`
         : 'EXPLAIN needs a statement with a query, or the id of one',
     )
+  await authorizeExplaining(query, context.caller.rights)
   return { '@type': 'queryDescription', queryDescription: await describeQuery(query, context) }
 }

@@ -5,6 +5,7 @@ import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
 import { type Exchange, RESPONDED, type Routes } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
+import { callerOf } from '../../common/http/caller.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { isObject } from '../../common/http/json-body.ts'
 import { SqlError } from '../errors.ts'
@@ -110,7 +111,12 @@ async function start(
   const { statement, text } = session.parse(first.text, services.engine.catalog)
   if (statement.kind !== 'query' && statement.kind !== 'print')
     throw new SqlError('This route takes SELECT and PRINT. Send other statements to /ksql.')
-  return await services.transient.start(statement, text, session.config, stop)
+  return await services.transient.start(statement, {
+    text,
+    config: session.config,
+    caller: callerOf(request),
+    stop,
+  })
 }
 
 async function respond(
@@ -138,6 +144,7 @@ async function respond(
       await stream.write([...pending, ...encoding.rows(next.value)])
       pending = []
     }
+    if (stop.signal.reason instanceof HttpError) throw stop.signal.reason
     // A pull query that was cut short must not look complete.
     if (stop.signal.aborted && result.kind.endsWith('pull'))
       throw new HttpError(50_303, 'The query was terminated.')
@@ -222,8 +229,8 @@ export function addQueryRoutes(routes: Routes, services: Services, log: Log): vo
   routes.add(
     'POST /close-query',
     { id: 'closeQuery', summary: 'End a push query', body: s.object({ queryId: s.string }), statuses: [200] },
-    ({ body }) => {
-      if (!services.transient.terminate(body.queryId))
+    async ({ body, request }) => {
+      if (!(await services.transient.terminate(body.queryId, callerOf(request))))
         throw new HttpError(40_000, 'No push query with this queryId runs on this server.')
     },
   )

@@ -2,6 +2,7 @@
 
 import type { Log } from '../../../runtime/log.ts'
 import { type Routes, Verbatim } from '../../common/http/api/routes.ts'
+import { callerOf } from '../../common/http/caller.ts'
 import { splitStatements } from '../syntax/lexer.ts'
 import { openSession, type Services, statementRequest } from './context.ts'
 import { entities, type ResponseEntity } from './entities.ts'
@@ -41,9 +42,9 @@ export function addStatementRoute(routes: Routes, services: Services, log: Log):
       response: entities,
       error: statementError,
     },
-    async ({ body, reply, progress }) => {
+    async ({ body, request, reply, progress }) => {
       const { sql, session } = await openSession(body, services)
-      const context = { ...services, session, signal: lifetimeOf(reply).signal }
+      const context = { ...services, caller: callerOf(request), session, signal: lifetimeOf(reply).signal }
       const statements = splitStatements(sql)
       await services.engine.commands.catchUp()
 

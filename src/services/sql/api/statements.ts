@@ -1,11 +1,14 @@
 /** Executes the statements of `POST /ksql`. */
+
 import { pause } from '../../../runtime/waiting.ts'
 import { HttpError } from '../../common/http/errors.ts'
+import type { Rights } from '../../common/security/rights.ts'
 import { requireSource } from '../catalog/catalog.ts'
 import { WithClause } from '../catalog/with-clause.ts'
 import { SqlError } from '../errors.ts'
 import { type CommandStatement, isCommand } from '../planner/commands.ts'
 import { checkWritable, evaluateValues, insertedRow } from '../planner/insert-values.ts'
+import { authorizeInserting, guarded } from '../server/authorization.ts'
 import type { Statement, StatementOf } from '../syntax/ast.ts'
 import type { StatementContext } from './context.ts'
 import type { Entity } from './entities.ts'
@@ -18,14 +21,15 @@ const ASSERT_POLL_MS = 100
 async function command(
   statement: CommandStatement,
   text: string,
-  { engine, transient, session }: StatementContext,
+  { engine, transient, session, caller }: StatementContext,
 ): Promise<Entity> {
   if (statement.kind === 'control-query' && statement.action === 'TERMINATE') {
-    if (statement.id === null) for (const id of transient.running.keys()) transient.terminate(id)
-    else if (transient.terminate(statement.id))
+    if (statement.id === null)
+      for (const { stop } of (await transient.visibleTo(caller)).values()) stop.abort()
+    else if (await transient.terminate(statement.id, caller))
       return { '@type': 'terminate_query', queryId: statement.id, wasTerminated: true }
   }
-  const { id, message, sequence, query } = await engine.execute(statement, text, session.config)
+  const { id, message, sequence, query } = await engine.execute(statement, text, session.config, { caller })
   return {
     '@type': 'currentStatus',
     commandId: id,
@@ -56,8 +60,9 @@ async function assertTopic(
   context: StatementContext,
 ): Promise<Entity> {
   const clause = new WithClause(properties, ['PARTITIONS', 'REPLICAS'])
+  const { topics } = guarded(context.engine, context.caller.rights)
   const findProblem = async (): Promise<string | null> => {
-    const details = await context.engine.topics.describe(topic)
+    const details = await topics.describe(topic)
     if ((details !== null) !== exists) return `Topic ${topic} ${exists ? 'does not exist' : 'exists'}`
     const mismatch = (['partitions', 'replicas'] as const).find(
       (name) => details !== null && (clause.integer(name.toUpperCase()) ?? details[name]) !== details[name],
@@ -72,7 +77,7 @@ async function assertSchema(
   { subject, id, exists, timeoutMs }: StatementOf<'assert-schema'>,
   context: StatementContext,
 ): Promise<Entity> {
-  const { schemas } = context.engine
+  const { schemas } = guarded(context.engine, context.caller.rights)
   const findProblem = async (): Promise<string | null> => {
     const isFound =
       (subject === null || (await schemas.latest(subject)) !== null) &&
@@ -83,20 +88,30 @@ async function assertSchema(
   return { '@type': 'assert_schema', subject, id, exists }
 }
 
+/** Connect sees only this server's login, so the rights that it asks of its callers are checked here. A description has traces. */
+async function authorizeConnectors(statement: Statement, rights: Rights): Promise<void> {
+  if (statement.kind.endsWith('-connector')) await rights.requireOnCluster('ALTER', 'manage connectors')
+  else if (statement.kind === 'show' && statement.listing.includes('CONNECTOR'))
+    await rights.requireOnCluster('DESCRIBE_CONFIGS', 'see connectors')
+}
+
 /** Returns null for a statement that has no entry in the response. */
 export async function executeStatement(
   statement: Statement,
   text: string,
   context: StatementContext,
 ): Promise<Entity | null> {
-  const { engine, connect, session } = context
+  const { engine, connect, session, caller } = context
   if (isCommand(statement)) return await command(statement, text, context)
+  await authorizeConnectors(statement, caller.rights)
+
   switch (statement.kind) {
     case 'set':
       session.set(statement)
       return null
     case 'insert-values': {
       const source = requireSource(engine.catalog, statement.name)
+      await authorizeInserting(source, caller.rights)
       checkWritable(source)
       const row = insertedRow(source, evaluateValues(statement, source, engine.functions))
       const write = await engine.openWriter(source)

@@ -169,7 +169,11 @@ export class SqlClient {
     const { status, body } = await this.#http
       .open({ url, method: 'POST', headers, body: JSON.stringify(json), tls, signal })
       .catch((error: unknown) => {
-        throw new ServerError(0, `Cannot reach the SQL server at ${this.origin}: ${messageOf(error)}`)
+        const reason =
+          (signal.reason as Error | undefined)?.name === 'TimeoutError'
+            ? 'it did not respond in time'
+            : messageOf(error)
+        throw new ServerError(0, `Cannot reach the SQL server at ${this.origin}: ${reason}`)
       })
     if (status === 200) return body
 

@@ -2,7 +2,10 @@
 
 import { type Client, ClientError, type Producer } from '../../../client/index.ts'
 import { reportedElsewhere } from '../../../common/errors.ts'
+import { ANONYMOUS } from '../../common/http/caller.ts'
 import { HttpError } from '../../common/http/errors.ts'
+import type { Rights } from '../../common/security/rights.ts'
+import { Shares } from '../../common/security/shares.ts'
 import type { ServiceWorld } from '../../common/world.ts'
 import { type Catalog, COMMAND_VERSION } from '../catalog/catalog.ts'
 import type { Config } from '../catalog/declared-source.ts'
@@ -17,6 +20,7 @@ import { type CommandStatement, type PlannedCommand, planCommand } from '../plan
 import { checkWritable, type InsertedRow } from '../planner/insert-values.ts'
 import type { TopicLookup } from '../planner/topics.ts'
 import type { Applications } from './applications.ts'
+import { authorizeCommand, authorizeReading, guarded } from './authorization.ts'
 import type { CommandLog } from './command-log.ts'
 import type { SqlConfig } from './config.ts'
 import type { PersistentQueries } from './persistent-queries.ts'
@@ -50,8 +54,8 @@ export class Engine implements EngineParts {
   readonly applications: Applications
   readonly queries: PersistentQueries
   readonly #producer: Producer
+  readonly #waiting = new Shares(WAITING_COMMANDS_MAX)
   #lastCommand: Promise<unknown> = Promise.resolve()
-  #waitingCount = 0
 
   readonly topics: TopicLookup = {
     describe: async (name) => {
@@ -83,14 +87,13 @@ export class Engine implements EngineParts {
     statement: CommandStatement,
     text: string,
     config: Config,
-    { isOnce = false } = {},
+    { isOnce = false, caller = ANONYMOUS } = {},
   ): Promise<PlannedCommand & { readonly sequence: number }> {
-    if (this.#waitingCount >= WAITING_COMMANDS_MAX)
-      throw new HttpError(42_900, 'Too many statements are waiting. Try again.')
-    this.#waitingCount++
+    const release = this.#waiting.take(caller.identity)
+    if (release === null) throw new HttpError(42_900, 'Too many statements are waiting. Try again.')
     const result = this.#lastCommand
-      .then(() => this.#execute(statement, text, config, isOnce))
-      .finally(() => this.#waitingCount--)
+      .then(() => this.#execute(statement, text, config, isOnce, caller.rights))
+      .finally(release)
     this.#lastCommand = reportedElsewhere(result)
     return result
   }
@@ -111,17 +114,22 @@ export class Engine implements EngineParts {
     text: string,
     config: Config,
     isOnce: boolean,
+    rights: Rights,
   ): Promise<PlannedCommand & { readonly sequence: number }> {
-    const { functions, schemas, topics } = this
+    const { functions } = this
+    const { schemas, topics } = guarded(this, rights)
     for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
       const catalog = await this.commands.catchUp()
       if (isOnce && this.commands.statements.has(text))
         return { id: '', message: 'Executed before', changes: [], sequence: -1 }
 
+      if ('query' in statement) await authorizeReading(statement.query, catalog, rights)
       const planned = await planCommand(statement, { text, catalog, functions, config, schemas, topics })
       const { id, changes, deleted } = planned
       if (changes.length === 0) return { ...planned, sequence: -1 }
-      await this.#prepare(planned, catalog)
+      await authorizeCommand(planned, catalog, rights)
+
+      await this.#prepare(planned, catalog, schemas)
       const command = { version: COMMAND_VERSION, base: catalog.sequence, id, statement: text, changes }
       if (!(await this.commands.submit(command))) continue
 
@@ -132,7 +140,7 @@ export class Engine implements EngineParts {
     throw new HttpError(50_301, 'Statements on other servers kept coming first. Try again.')
   }
 
-  async #prepare(planned: PlannedCommand, catalog: Catalog): Promise<void> {
+  async #prepare(planned: PlannedCommand, catalog: Catalog, schemas: SchemaStore): Promise<void> {
     const { newTopic, query } = planned
     const isNewQuery = query !== undefined && !catalog.queries.has(query.id)
     if (isNewQuery && catalog.queries.size >= this.config.persistentQueriesMax)
@@ -140,7 +148,7 @@ export class Engine implements EngineParts {
         `There are ${catalog.queries.size} persistent queries already, which is ksql.query.persistent.active.limit`,
       )
 
-    await registerSchemas(planned, this.schemas)
+    await registerSchemas(planned, schemas)
     if (newTopic) {
       const { replicas, ...topic } = newTopic
       await this.client.admin.createTopics(

@@ -1,9 +1,15 @@
 /** Starts push queries, pull queries and PRINT, and keeps track of those that run. */
+
 import { reportedElsewhere } from '../../../common/errors.ts'
+import { blameOf } from '../../../common/failures.ts'
 import type { Log } from '../../../runtime/log.ts'
+import { repeat } from '../../../runtime/waiting.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import { StoreUnavailableError } from '../../../streams/errors.ts'
-import { HttpError } from '../../common/http/errors.ts'
+import type { HttpCaller } from '../../common/http/caller.ts'
+import { HttpError, toHttpError } from '../../common/http/errors.ts'
+import { Shares } from '../../common/security/shares.ts'
+import type { Catalog } from '../catalog/catalog.ts'
 import type { Config } from '../catalog/declared-source.ts'
 import { SqlError } from '../errors.ts'
 import { baseOf } from '../execution/rows.ts'
@@ -14,6 +20,7 @@ import { planSelect, sourceNamesOf } from '../planner/select.ts'
 import type { Query, StatementOf } from '../syntax/ast.ts'
 import { STRING } from '../types/sql-types.ts'
 import { startOf } from './applications.ts'
+import { authorizeReading } from './authorization.ts'
 import type { Engine } from './engine.ts'
 import { print } from './print.ts'
 import { ProcessingLog } from './processing-log.ts'
@@ -23,11 +30,21 @@ import { limited, type QueryResult } from './results.ts'
 
 export type TransientStatement = StatementOf<'query' | 'print'>
 
-interface Running {
+interface Request {
   readonly text: string
-  readonly reads: readonly string[]
+  readonly config: Config
+  readonly caller: HttpCaller
+  /** The route aborts it when its response has ended, however it ends. */
   readonly stop: AbortController
 }
+
+interface Running extends Request {
+  readonly reads: readonly string[]
+  authorize(): Promise<void>
+}
+
+/** A query runs for at most this long after its caller has lost the right. */
+const REAUTHORIZE_MS = 10_000
 
 export class TransientQueries {
   /** Without the lookups by key, which end at once. */
@@ -35,35 +52,48 @@ export class TransientQueries {
   readonly #engine: Engine
   readonly #registry: RegistryClient | null
   readonly #processingLog: ProcessingLog
+  readonly #slots: Shares
   readonly #cleanups = new Set<Promise<unknown>>()
 
   constructor(engine: Engine, registry: RegistryClient | null, log: Log) {
     this.#engine = engine
     this.#registry = registry
+    this.#slots = new Shares(engine.config.transientQueriesMax)
     this.#processingLog = new ProcessingLog('of a client', engine.world.clock, log)
   }
 
-  /** The caller aborts `stop` when its response has ended, however it ends. */
-  async start(
-    statement: TransientStatement,
-    text: string,
-    config: Config,
-    stop: AbortController,
-  ): Promise<QueryResult> {
+  async start(statement: TransientStatement, request: Request): Promise<QueryResult> {
+    const { config, caller, stop } = request
     const reads = statement.kind === 'print' ? [] : sourceNamesOf(statement.query)
     // Another server may just have created it.
     if (reads.some((name) => !this.#engine.catalog.sources.has(name))) await this.#engine.commands.catchUp()
-    const register = (prefix: string): string => this.#register(this.#newId(prefix), { text, reads, stop })
+
+    // The query is planned on the catalog that was authorized, in which a name cannot change its topic.
+    const { catalog } = this.#engine
+    const authorize = (): Promise<void> =>
+      statement.kind === 'print'
+        ? caller.rights.requireOnTopics('READ', [statement.topic], 'print it')
+        : authorizeReading(statement.query, catalog, caller.rights)
+    await authorize()
+
+    const register = (prefix: string): string =>
+      this.#register(this.#newId(prefix), { ...request, reads, authorize })
     const result =
       statement.kind === 'print'
         ? await this.#print(statement, register, stop.signal)
-        : await this.#select(statement.query, config, register, stop.signal)
+        : await this.#select(statement.query, catalog, config, register, stop.signal)
     return { ...result, batches: limited(result.batches, result.limit) }
   }
 
+  /** The caller's own queries, or all for a caller with ALTER on the cluster. */
+  async visibleTo({ identity, rights }: HttpCaller): Promise<Map<string, Running>> {
+    const seesAll = await rights.hasOnCluster('ALTER')
+    return new Map([...this.running].filter(([, { caller }]) => seesAll || caller.identity === identity))
+  }
+
   /** Returns whether it ran on this server. */
-  terminate(id: string): boolean {
-    const running = this.running.get(id.toUpperCase())
+  async terminate(id: string, caller: HttpCaller): Promise<boolean> {
+    const running = (await this.visibleTo(caller)).get(id.toUpperCase())
     running?.stop.abort()
     return running !== undefined
   }
@@ -78,15 +108,29 @@ export class TransientQueries {
   }
 
   #register(id: string, running: Running): string {
-    const { transientQueriesMax } = this.#engine.config
-    if (this.running.size >= transientQueriesMax)
+    const { config, world } = this.#engine
+    const { caller, stop, authorize } = running
+    stop.signal.throwIfAborted()
+    const release = this.#slots.take(caller.identity)
+    if (release === null)
       throw new HttpError(
         40_003,
-        `This server runs ${transientQueriesMax} push queries and scans already, which is ksql.max.concurrent.push.queries.`,
+        this.running.size < config.transientQueriesMax
+          ? 'You run your share of the push queries and scans that ksql.max.concurrent.push.queries allows.'
+          : `This server runs ${this.running.size} push queries and scans already, which is ksql.max.concurrent.push.queries.`,
       )
-    running.stop.signal.throwIfAborted()
+
+    // If the cluster cannot say, the query cannot read either.
+    const endIfRefused = (error: unknown): void => {
+      if (blameOf(error) !== 'transient') stop.abort(toHttpError(error) ?? undefined)
+    }
+    const timer = repeat(world.clock, REAUTHORIZE_MS, () => void authorize().catch(endIfRefused))
     this.running.set(id, running)
-    running.stop.signal.addEventListener('abort', () => this.running.delete(id))
+    stop.signal.addEventListener('abort', () => {
+      timer.cancel()
+      release()
+      this.running.delete(id)
+    })
     return id
   }
 
@@ -119,11 +163,12 @@ export class TransientQueries {
 
   async #select(
     query: Query,
+    catalog: Catalog,
     config: Config,
     register: (prefix: string) => string,
     signal: AbortSignal,
   ): Promise<QueryResult> {
-    const { client, catalog, functions, schemas, topics, applications, queries } = this.#engine
+    const { client, functions, schemas, topics, applications, queries } = this.#engine
     const environment: TopologyEnvironment = {
       functions,
       schemas,

@@ -8,6 +8,7 @@ import * as s from './schema.ts'
 interface Operation {
   readonly id: string
   readonly summary: string
+  readonly right: string
   readonly params?: s.Fields
   readonly query?: s.Fields
   readonly headers?: s.Fields
@@ -23,6 +24,7 @@ declare module 'fastify' {
   interface FastifyContextConfig {
     /** Null leaves the route out of the document. */
     readonly operation?: (() => object) | null
+    readonly isStreamed?: boolean
   }
 }
 
@@ -64,6 +66,7 @@ export function describeOperation(url: string, operation: Operation): object {
   return {
     operationId: operation.id,
     summary: operation.summary,
+    'x-sluice-right': operation.right,
     parameters: [...inPath, ...parametersOf(query, 'query'), ...parametersOf(headers, 'header')],
     requestBody: body && { required: !body.isOptional, content: contentOf(body, operation.consumes) },
     responses: { ...Object.fromEntries(successes), default: failure },

@@ -3,11 +3,33 @@
  *
  * The schema of a response only documents and types it, so it never drops or converts a field.
  */
+
 import type { FastifyInstance, FastifyReply, FastifyRequest, RouteShorthandOptions } from 'fastify'
+import { callerOf } from '../caller.ts'
 import { describeOperation } from './openapi.ts'
 import * as s from './schema.ts'
 
 export type Method = 'GET' | 'POST' | 'PUT' | 'PATCH' | 'DELETE'
+
+/**
+ * What a caller needs, if the service logs its callers in to Kafka.
+ *
+ * - `none`: not even a login.
+ * - `login`: any user.
+ * - `kafka`: the handler acts on the caller's own connection, so the brokers decide.
+ * - `request`: it depends on what the request names, and the handler checks it.
+ * - `cluster:`: the operation, or ALTER, on the cluster. It is checked before the body is read.
+ * - `subject:`: the right to read or change the subject in the path, which `ApiOptions.authorize` checks.
+ */
+export type Right =
+  | 'none'
+  | 'login'
+  | 'kafka'
+  | 'request'
+  | 'cluster:DESCRIBE_CONFIGS'
+  | 'cluster:ALTER'
+  | 'subject:read'
+  | 'subject:write'
 
 export interface RouteSpec {
   /** The name of its method in a generated client. */
@@ -27,7 +49,7 @@ export interface RouteSpec {
   readonly consumes?: readonly string[]
   readonly produces?: readonly string[]
   readonly error?: s.Schema
-  /** The handler reads the body by itself, and `body` only documents it. */
+  /** The handler reads the body by itself, for as long as it takes, and `body` only documents it. */
   readonly readsOwnBody?: boolean
 }
 
@@ -41,7 +63,11 @@ export interface ApiOptions {
   readonly error?: s.Schema
   /** Replaces `JSON.stringify`. */
   readonly print?: (result: unknown) => string
-  readonly fastify?: RouteShorthandOptions
+  /** Runs before the body is read, for a service that logs its callers in by itself. */
+  admit?(exchange: Exchange, right: Right): Promise<void>
+  /** Runs just before the handler. */
+  authorize?(exchange: Exchange, right: Right, params: unknown): Promise<void>
+  readonly fastify?: Pick<RouteShorthandOptions, 'exposeHeadRoute'>
 }
 
 /** A response whose body is already printed. */
@@ -111,20 +137,39 @@ function inputReader({ params = {}, query = {}, body, readsOwnBody }: RouteSpec)
   })
 }
 
+/** Routes can be added only once their right is declared. */
+export interface UndeclaredRoutes<Context = unknown> {
+  requiring(right: Right): Routes<Context>
+  around<Added = unknown>(wrap: Wrapper<Context, Added>): UndeclaredRoutes<Context & Added>
+}
+
 export class Routes<Context = unknown, Prefix extends string = ''> {
   readonly #app: FastifyInstance
   readonly #options: ApiOptions
+  readonly #right: Right
   #prefix = ''
   #wrap: Wrapper<unknown, Context> = (_call, next) => next({} as Context)
 
-  constructor(app: FastifyInstance, options: ApiOptions) {
+  private constructor(app: FastifyInstance, options: ApiOptions, right: Right) {
     this.#app = app
     this.#options = options
+    this.#right = right
+  }
+
+  static of(app: FastifyInstance, options: ApiOptions): UndeclaredRoutes {
+    return new Routes(app, options, 'cluster:ALTER')
+  }
+
+  requiring(right: Right): Routes<Context, Prefix> {
+    const routes = new Routes<Context, Prefix>(this.#app, this.#options, right)
+    routes.#prefix = this.#prefix
+    routes.#wrap = this.#wrap
+    return routes
   }
 
   /** Routes that run inside `wrap`, and whose handlers also receive what it passes to `next`. */
   around<Added = unknown>(wrap: Wrapper<Context, Added>): Routes<Context & Added, Prefix> {
-    const routes = new Routes<Context & Added, Prefix>(this.#app, this.#options)
+    const routes = new Routes<Context & Added, Prefix>(this.#app, this.#options, this.#right)
     routes.#prefix = this.#prefix
     routes.#wrap = (exchange, next) =>
       this.#wrap(exchange, (context) =>
@@ -135,7 +180,7 @@ export class Routes<Context = unknown, Prefix extends string = ''> {
 
   /** Routes whose paths start with `prefix`. */
   under<More extends string>(prefix: More): Routes<Context, `${Prefix}${More}`> {
-    const routes = new Routes<Context, `${Prefix}${More}`>(this.#app, this.#options)
+    const routes = new Routes<Context, `${Prefix}${More}`>(this.#app, this.#options, this.#right)
     routes.#prefix = this.#prefix + prefix
     routes.#wrap = this.#wrap
     return routes
@@ -155,6 +200,7 @@ export class Routes<Context = unknown, Prefix extends string = ''> {
       try {
         return await this.#wrap({ request, reply }, async (context) => {
           const input = readInput(request) as Input<Route | Prefix, Spec>
+          await this.#options.authorize?.({ request, reply }, this.#right, input.params)
           return await handle({ request, reply, ...context, ...input })
         })
       } catch (error) {
@@ -167,12 +213,28 @@ export class Routes<Context = unknown, Prefix extends string = ''> {
       ...this.#options.fastify,
       method,
       url,
-      config: { operation: () => describeOperation(url, { ...this.#options, statuses: [status], ...spec }) },
+      config: {
+        operation: () =>
+          describeOperation(url, { ...this.#options, right: this.#right, statuses: [status], ...spec }),
+        isStreamed: spec.readsOwnBody === true,
+      },
+      onRequest: (request, reply) => this.#admit({ request, reply }),
       handler: async (request, reply) => {
         const result = await respond(request, reply.code(status))
         return result === RESPONDED ? reply : this.#send(reply, spec, result)
       },
     })
+  }
+
+  async #admit(exchange: Exchange): Promise<void> {
+    const right = this.#right
+    await this.#options.admit?.(exchange, right)
+    if (right !== 'cluster:ALTER' && right !== 'cluster:DESCRIBE_CONFIGS') return
+    const operation = right === 'cluster:ALTER' ? 'ALTER' : 'DESCRIBE_CONFIGS'
+    await callerOf(exchange.request).rights.requireOnCluster(
+      operation,
+      operation === 'ALTER' ? 'do this' : 'see this',
+    )
   }
 
   #send(reply: FastifyReply, spec: RouteSpec, result: unknown): FastifyReply {

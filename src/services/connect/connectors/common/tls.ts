@@ -8,7 +8,7 @@ export async function loadTls(properties: Properties, context: PluginContext): P
   const files = new Map<string, Buffer>()
   for (const name of ['ssl.keystore.location', 'ssl.truststore.location']) {
     const path = properties[name]?.trim()
-    if (path) files.set(path, await readFile(await context.resolvePath(path)))
+    if (path) files.set(path, await readFile(await context.resolvePath(path, 'key-store')))
   }
   const { clientTlsOptions } = await import('../../../../security/tls/client-options.ts')
   return await clientTlsOptions(new Map(Object.entries(properties)), (path) => files.get(path) ?? null)

@@ -162,7 +162,7 @@ export class Database {
     const options = Object.keys(tlsStores).length === 0 ? {} : await loadTls(tlsStores, this.#context)
     if (tlsIdentity === null) return { mode, options }
     const read = async (path: string): Promise<string> =>
-      readFile(await this.#context.resolvePath(path), 'utf8')
+      readFile(await this.#context.resolvePath(path, 'key-store'), 'utf8')
     const cert = await read(tlsIdentity.cert)
     const key = await read(tlsIdentity.key)
     return { mode, options: { ...options, ...tlsIdentity, cert, key } }

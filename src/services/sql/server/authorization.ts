@@ -1,0 +1,122 @@
+/**
+ * What a statement needs of its caller's rights in Kafka, since the server executes it with its own login.
+ *
+ * The catalog has no owners, so a stream, a table or a query belongs to those who have the rights on its topics.
+ */
+import { forbidden, type Rights } from '../../common/security/rights.ts'
+import { type Catalog, type Change, type PersistentQuery, requireSource } from '../catalog/catalog.ts'
+import { describeKind, type Source } from '../catalog/source.ts'
+import type { SchemaStore } from '../formats/schema-store.ts'
+import type { PlannedCommand } from '../planner/commands.ts'
+import { stepsOf } from '../planner/plan.ts'
+import { sourceNamesOf } from '../planner/select.ts'
+import type { TopicLookup } from '../planner/topics.ts'
+import type { Query } from '../syntax/ast.ts'
+
+export interface Lookups {
+  readonly topics: TopicLookup
+  readonly schemas: SchemaStore
+}
+
+/** What the planner finds out, and the schemas that a statement registers, are limited to the caller's rights. */
+export function guarded({ topics, schemas }: Lookups, rights: Rights): Lookups {
+  return {
+    topics: {
+      async describe(topic) {
+        await rights.requireOnTopics('DESCRIBE', [topic], 'use it')
+        return await topics.describe(topic)
+      },
+    },
+    schemas: {
+      async latest(subject) {
+        await rights.requireOnSubjects('read', [subject])
+        return await schemas.latest(subject)
+      },
+      async byId(id, subject) {
+        await rights.requireOnSubjects('read', subject === undefined ? [] : [subject])
+        return await schemas.byId(id, subject)
+      },
+      async register(subject, schemaType, text) {
+        await rights.requireOnSubjects('write', [subject])
+        return await schemas.register(subject, schemaType, text)
+      },
+      async delete(subject) {
+        await rights.requireOnSubjects('write', [subject])
+        await schemas.delete(subject)
+      },
+    },
+  }
+}
+
+/** Call it before planning, whose errors name columns. */
+export function authorizeReading(query: Query, catalog: Catalog, rights: Rights): Promise<void> {
+  const topics = sourceNamesOf(query).map((name) => requireSource(catalog, name).topic)
+  return rights.requireOnTopics('READ', topics, 'run this query')
+}
+
+export function authorizeInserting(source: Source, rights: Rights): Promise<void> {
+  return rights.requireOnTopics('WRITE', [source.topic], `insert into ${describeKind(source)}`)
+}
+
+/** Columns are a schema, so the rule is that of a subject. */
+export async function authorizeSeeing(source: Source, rights: Rights): Promise<void> {
+  if ((await rights.topicsWith([source.topic], 'READ', 'WRITE')).size === 0)
+    throw forbidden(`use ${describeKind(source)}`, `READ or WRITE on topic ${source.topic}`)
+}
+
+function topicsReadBy({ plan }: PersistentQuery): string[] {
+  return stepsOf(plan.root).flatMap((step) => (step.kind === 'source' ? [step.source.topic] : []))
+}
+
+/** A query's errors can quote its input. */
+export function authorizeExplaining(query: PersistentQuery, rights: Rights): Promise<void> {
+  return rights.requireOnTopics('READ', topicsReadBy(query), `see query ${query.id}`)
+}
+
+/** The part of the catalog that the caller may describe and explain. */
+export async function visibleCatalog(catalog: Catalog, rights: Rights): Promise<Catalog> {
+  const sourceTopics = [...catalog.sources.values()].map(({ topic }) => topic)
+  const used = await rights.topicsWith(sourceTopics, 'READ', 'WRITE')
+  const read = await rights.topicsWith([...catalog.queries.values()].flatMap(topicsReadBy), 'READ')
+
+  const sources = [...catalog.sources].filter(([, { topic }]) => used.has(topic))
+  const queries = [...catalog.queries].filter(([, query]) =>
+    topicsReadBy(query).every((topic) => read.has(topic)),
+  )
+  return { ...catalog, sources: new Map(sources), queries: new Map(queries) }
+}
+
+async function authorizeRunning(query: PersistentQuery, action: string, rights: Rights): Promise<void> {
+  await rights.requireOnTopics('READ', topicsReadBy(query), action)
+  if (query.plan.sink !== null) await rights.requireOnTopics('WRITE', [query.plan.sink.topic], action)
+}
+
+async function authorizeChange(change: Change, catalog: Catalog, rights: Rights): Promise<void> {
+  if (change.of === 'types') return await rights.requireOnCluster('ALTER', 'change a type')
+
+  if (change.of === 'queries') {
+    const old = catalog.queries.get(change.name)
+    if (old !== undefined) await authorizeRunning(old, `change query ${old.id}`, rights)
+    if (change.value !== null) await authorizeRunning(change.value, 'run this query', rights)
+    return
+  }
+
+  // Writers rely on a name, so a reader can remove only what CREATE SOURCE has declared.
+  const old = catalog.sources.get(change.name)
+  if (old?.isReadOnly) await authorizeSeeing(old, rights)
+  else if (old !== undefined)
+    await rights.requireOnTopics('WRITE', [old.topic], `change ${describeKind(old)}`)
+  if (change.value !== null) await authorizeSeeing(change.value, rights)
+}
+
+/** `catalog` is the one that the command was planned on. */
+export async function authorizeCommand(
+  { changes, newTopic, deleted }: PlannedCommand,
+  catalog: Catalog,
+  rights: Rights,
+): Promise<void> {
+  for (const change of changes) await authorizeChange(change, catalog, rights)
+  if (newTopic && !(await rights.hasOnCluster('CREATE')))
+    await rights.requireOnTopics('CREATE', [newTopic.name], 'create it')
+  if (deleted) await rights.requireOnTopics('DELETE', [deleted.topic], 'delete it')
+}

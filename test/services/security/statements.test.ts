@@ -1,0 +1,117 @@
+/** A SQL statement needs its caller's rights on what it reads and writes. */
+import { beforeAll, expect, it } from 'vitest'
+import { usePlatform } from './platform.ts'
+
+const platform = usePlatform()
+const run = (call, ksql: string) =>
+  call.sql(/^(SELECT|PRINT)/.test(ksql) ? 'POST /query' : 'POST /ksql', { ksql })
+const declared = (name: string, options = '') =>
+  `STREAM ${name} (id INT KEY, amount INT) WITH (kafka_topic='${name}', value_format='AVRO'${options});`
+
+beforeAll(async () => {
+  for (const name of ['payroll', 'orders', 'archive', 'doomed'])
+    await run(platform.admin, `CREATE ${declared(name, ', partitions=1')}`)
+  await platform.client.admin.createTopics([{ name: 'bare', partitions: 1 }])
+  await run(platform.admin, 'INSERT INTO payroll VALUES (1, 9000);')
+  await run(platform.admin, "INSERT INTO archive WITH (query_id='COPY') SELECT * FROM payroll;")
+})
+
+it.each([
+  ['SELECT * FROM payroll;', ['READ topic payroll']],
+  ["PRINT 'payroll' FROM BEGINNING LIMIT 1;", ['READ topic payroll']],
+  ['DESCRIBE payroll;', ['READ topic payroll']],
+  ['EXPLAIN COPY;', ['READ topic payroll']],
+  [
+    'EXPLAIN SELECT * FROM orders o JOIN payroll p WITHIN 1 DAY ON o.id = p.id EMIT CHANGES;',
+    ['READ topic orders', 'READ topic payroll'],
+  ],
+  ['INSERT INTO orders VALUES (1, 2);', ['WRITE topic orders']],
+  ['INSERT INTO orders SELECT * FROM payroll;', ['WRITE topic orders', 'READ topic payroll']],
+  [
+    "CREATE STREAM a WITH (kafka_topic='a') AS SELECT * FROM payroll;",
+    ['READ topic payroll', 'WRITE topic a', 'CREATE topic a'],
+  ],
+  [
+    "CREATE STREAM b WITH (kafka_topic='b') AS SELECT * FROM payroll;",
+    ['READ topic payroll', 'CREATE topic b', 'WRITE topic b'],
+  ],
+  [
+    "CREATE STREAM inferred WITH (kafka_topic='payroll', value_format='AVRO');",
+    ['DESCRIBE topic payroll', 'READ topic payroll'],
+  ],
+  [
+    "CREATE STREAM configs (x STRING) WITH (kafka_topic='connect-configs', value_format='KAFKA');",
+    ['DESCRIBE topic connect-configs', 'READ topic connect-configs'],
+  ],
+  // It registers a schema.
+  [`CREATE ${declared('bare')}`, ['READ topic bare', 'WRITE topic bare']],
+  ['ALTER STREAM orders ADD COLUMN note STRING;', ['READ topic orders', 'WRITE topic orders']],
+  ['PAUSE COPY;', ['READ topic payroll', 'WRITE topic archive']],
+  ['TERMINATE COPY;', ['WRITE topic archive', 'READ topic payroll']],
+  ['DROP STREAM doomed DELETE TOPIC;', ['WRITE topic doomed', 'DELETE topic doomed']],
+  ['CREATE TYPE money AS DECIMAL(9, 2);', ['ALTER cluster']],
+  ["ASSERT TOPIC 'payroll';", ['DESCRIBE topic payroll']],
+  ["ASSERT SCHEMA SUBJECT 'payroll-value';", ['READ topic payroll']],
+  ['SHOW CONNECTORS;', ['DESCRIBE cluster', 'DESCRIBE_CONFIGS cluster']],
+  ['DROP CONNECTOR IF EXISTS none;', ['DESCRIBE_CONFIGS cluster', 'ALTER cluster']],
+])('%s needs %j', async (ksql, needs) => {
+  const user = await platform.user()
+  for (const acl of needs) {
+    expect((await run(user.call, ksql)).body).toMatchObject({
+      error_code: 40301,
+      message: expect.stringContaining('you need'),
+    })
+    await user.grant(acl)
+  }
+  const { status, text } = await run(user.call, ksql)
+  expect(status, text).toBe(200)
+})
+
+it('lists only what the caller may use', async () => {
+  await run(platform.admin, 'INSERT INTO archive SELECT * FROM payroll;')
+  const user = await platform.user('READ topic archive')
+  for (const ksql of [
+    'SHOW STREAMS;',
+    'SHOW STREAMS EXTENDED;',
+    'SHOW ALL TOPICS;',
+    'DESCRIBE archive EXTENDED;',
+  ]) {
+    const { text } = await run(user.call, ksql)
+    expect(text, ksql).toContain('archive')
+    expect(text, ksql).not.toMatch(/payroll/i)
+  }
+  expect((await run(user.call, 'SHOW QUERIES;')).body[0].queries).toEqual([])
+})
+
+it('lets a reader drop what it has declared with CREATE SOURCE, and nothing else', async () => {
+  const { call } = await platform.user('READ topic payroll')
+  const statuses = []
+  for (const ksql of [
+    "CREATE SOURCE STREAM mine WITH (kafka_topic='payroll', value_format='AVRO');",
+    'DROP STREAM mine;',
+    'DROP STREAM inferred;',
+  ])
+    statuses.push((await run(call, ksql)).status)
+  expect(statuses).toEqual([200, 200, 403])
+})
+
+it('keeps a push query from other users, and ends it when its right is revoked', {
+  timeout: 30_000,
+}, async () => {
+  const [owner, other] = [
+    await platform.user('READ topic archive'),
+    await platform.user('READ topic archive'),
+  ]
+  const pushed = run(owner.call, 'SELECT * FROM archive EMIT CHANGES;')
+  const pushQueries = async (call) =>
+    (await run(call, 'SHOW QUERIES;')).body[0].queries.filter(({ queryType }) => queryType === 'PUSH')
+  await expect.poll(() => pushQueries(owner.call)).toHaveLength(1)
+  const [{ id }] = await pushQueries(platform.admin)
+
+  expect(await pushQueries(other.call)).toEqual([])
+  expect((await other.call.sql('POST /close-query', { queryId: id })).status).toBe(400)
+  expect(await pushQueries(owner.call)).toHaveLength(1)
+
+  await owner.revoke('READ topic archive')
+  expect((await pushed).body.at(-1).errorMessage).toMatchObject({ error_code: 40301 })
+})
