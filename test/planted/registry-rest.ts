@@ -61,8 +61,8 @@ export const bugs = [
   },
   {
     name: 'a changed password keeps working at the proxy',
-    file: `${SOURCE}/rest/callers.ts`,
-    from: ' || nowMs - caller.login.startMs > restLimits.loginRecheckMs',
+    file: `${SOURCE}/common/security/logins.ts`,
+    from: ' || startMs - entry.check.startMs > loginLimits.recheckMs',
     to: '',
     tests: [`${TESTS}/rest/callers.test.ts`],
   },
