@@ -16,7 +16,7 @@ async function read(chunks, flags = {}) {
     valueEncoding: 'raw',
     ...flags,
   }
-  const input = new RecordInput(all, codecsOf(all), 'orders', (warning) => warnings.push(warning))
+  const input = new RecordInput(all, await codecsOf(all), 'orders', (warning) => warnings.push(warning))
   const records = await Array.fromAsync(input.read(streamOf(...[chunks].flat())))
   return { records, warnings, texts: records.map(({ key, value }) => `${key}=${value}`) }
 }

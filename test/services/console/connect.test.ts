@@ -56,7 +56,7 @@ it('needs DESCRIBE_CONFIGS on the cluster to read, and ALTER to change', async (
   const [ada, bob, eve, nobody] = await Promise.all(['ada', 'bob', 'eve', 'nobody'].map(logIn))
   expect([await statusesOf(nobody, 'get'), await statusesOf(nobody, 'post')]).toEqual([[401], [401]])
   expect([await statusesOf(eve, 'get'), await statusesOf(eve, 'post')]).toEqual([[403], [403]])
-  expect([await statusesOf(bob, 'get'), await statusesOf(bob, 'post')]).toEqual([[200, 400, 404], [403]])
+  expect([await statusesOf(bob, 'get'), await statusesOf(bob, 'post')]).toEqual([[200, 400, 403, 404], [403]])
   expect(await statusesOf(ada, 'post')).toEqual([400, 404])
 
   const file = join(directory.path, 'in')
@@ -64,8 +64,10 @@ it('needs DESCRIBE_CONFIGS on the cluster to read, and ALTER to change', async (
   const config = { 'connector.class': 'FileStreamSource', file, topic: 'lines' }
   expect((await ada.post('connector/create', { name: 'lines', config })).status).toBe(200)
   await eventually(async () =>
-    (await bob.get('connector/offsets', { name: 'lines' })).body[0]?.offset.includes('"position":4'),
+    (await ada.get('connector/offsets', { name: 'lines' })).body[0]?.offset.includes('"position":4'),
   )
+  // An offset can quote data.
+  expect((await bob.get('connector/offsets', { name: 'lines' })).status).toBe(403)
   expect((await ada.post('connector/delete', { name: '..' })).status).toBe(400)
   expect((await ada.post('connector/update', { name: 'absent', config })).status).toBe(404)
   ada.headers['x-csrf-token'] = 'stale'

@@ -410,11 +410,12 @@ describe('a live tail', () => {
 
   it('counts against the limit of readers until its client leaves, and then stops fetching', async () => {
     const topic = await t.topicWith()
-    const pageStatus = async () => (await t.call(`GET /topics/${topic}/partitions/0/records`)).status
-    await t.virtual.pass(100)
     lowerLimits(restLimits, { readersMax: 1 })
+    const proxy = await t.virtual.start(startRestProxy)
+    const pageStatus = async () => (await proxy.call(`GET /topics/${topic}/partitions/0/records`)).status
+    await t.virtual.pass(100)
     {
-      using _tail = await t.open(`GET /topics/${topic}/events`)
+      using _tail = await t.open(`GET /topics/${topic}/events`, {}, proxy.url)
       expect(await pageStatus()).toBe(429)
     }
     await t.virtual.pass(500)

@@ -109,7 +109,7 @@ describe('Metadata', () => {
     expect(describeMetadata(image, { ...requested, topics: [] }, 0, view).topics).toHaveLength(1)
   })
 
-  it('includes authorized operations on request', () => {
+  it('includes authorized operations on request, also for a topic that does not exist', () => {
     const image = withTopic(cluster(null), 't')
     const request = {
       topics: named('t', 'absent'),
@@ -119,7 +119,7 @@ describe('Metadata', () => {
     }
     const body = describeMetadata(image, request, 8, view)
     expect(body.clusterAuthorizedOperations).toBe(8096)
-    expect(body.topics.map((topic) => topic.topicAuthorizedOperations)).toEqual([3576, -2147483648])
+    expect(body.topics.map((topic) => topic.topicAuthorizedOperations)).toEqual([3576, 3576])
   })
 })
 
