@@ -30,15 +30,33 @@ export function schemaOfFrame(
   return typeof id === 'number' ? registry.resolveId(id, subject) : registry.resolveGuid(id)
 }
 
-export async function decodeRecord(
+async function resolveRecord(
   registry: RegistryClient,
   bytes: Buffer,
-  { subject, idHeader }: DecodeOptions = {},
-): Promise<DecodedRecord> {
+  { subject, idHeader }: DecodeOptions,
+): Promise<Omit<DecodedRecord, 'value'> & { readonly payload: Buffer }> {
   // The header holds what would otherwise precede the payload, including Protobuf's message indexes.
   const { id, payload } = readFrame(idHeader ? Buffer.concat([idHeader, bytes]) : bytes)
   const schema = await schemaOfFrame(registry, id, subject)
   const message = schema.messageOf?.(payload)
-  const codec = schema.codec(message)
+  return { id, schema, message, codec: schema.codec(message), payload }
+}
+
+export async function decodeRecord(
+  registry: RegistryClient,
+  bytes: Buffer,
+  options: DecodeOptions = {},
+): Promise<DecodedRecord> {
+  const { id, schema, message, codec, payload } = await resolveRecord(registry, bytes, options)
   return { id, schema, message, codec, value: codec.decode(payload) as Value }
+}
+
+/** Returns JSON text in the readable form. */
+export async function decodeReadable(
+  registry: RegistryClient,
+  bytes: Buffer,
+  options: DecodeOptions = {},
+): Promise<string> {
+  const { codec, payload } = await resolveRecord(registry, bytes, options)
+  return codec.decodeReadable(payload)
 }

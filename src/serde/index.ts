@@ -1,6 +1,6 @@
 /** `sluice/serde`: Avro, JSON Schema and Protobuf, with a client for Confluent's Schema Registry API. */
 
-export { type DecodedRecord, type DecodeOptions, decodeRecord } from './decode-record.ts'
+export { type DecodedRecord, type DecodeOptions, decodeReadable, decodeRecord } from './decode-record.ts'
 export { loadParser } from './formats.ts'
 export { type Frame, isFramed, readFrame, writeFrame } from './framing.ts'
 export { RegistryClient, type ResolvedSchema } from './registry/client.ts'
@@ -20,6 +20,7 @@ export {
   type Codec,
   type CompatibilityOptions,
   type Dependency,
+  type EncodeOptions,
   type Incompatibility,
   InvalidSchemaError,
   type ParsedSchema,

@@ -17,10 +17,13 @@ export function isJsonObject(json: Json | undefined): json is JsonObject {
   return typeof json === 'object' && json !== null && !Array.isArray(json) && !(json instanceof JsonNumber)
 }
 
-/** Keeps every number as it was written. Throws a SyntaxError. Of two equal keys the last wins, as in `JSON.parse`. */
-export function parseJson(text: string, depthMax: number): Json {
+/**
+ * Keeps every number as it was written. Throws a SyntaxError. Of two equal keys with different values the last wins, as
+ * in `JSON.parse`, unless `onDuplicate` throws.
+ */
+export function parseJson(text: string, depthMax: number, onDuplicate?: (key: string) => void): Json {
   checkDepth(text, depthMax)
-  return parseWith(text, (number) => new JsonNumber(number)) as Json
+  return parseWith(text, (number) => new JsonNumber(number), onDuplicate) as Json
 }
 
 /**
@@ -45,8 +48,18 @@ function survivesDouble(text: string): boolean {
   return String(number) === text && (Number.isSafeInteger(number) || /[.e]/.test(text))
 }
 
-function parseWith(text: string, parseNumber: (text: string) => unknown): unknown {
-  return parse(text, null, { parseNumber, onDuplicateKey: ({ newValue }) => newValue })
+function parseWith(
+  text: string,
+  parseNumber: (text: string) => unknown,
+  onDuplicate?: (key: string) => void,
+): unknown {
+  return parse(text, null, {
+    parseNumber,
+    onDuplicateKey({ key, newValue }) {
+      onDuplicate?.(key)
+      return newValue
+    },
+  })
 }
 
 export function parseSchemaJson(text: string): Json {

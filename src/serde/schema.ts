@@ -41,14 +41,22 @@ export interface CompatibilityOptions {
   readonly proposed: 'reader' | 'writer'
 }
 
+export interface EncodeOptions {
+  /** Refuses a property that the schema does not name. Protobuf always does. */
+  readonly rejectUnknownFields?: boolean | undefined
+}
+
 /** Converts values of the data model to and from the bytes that follow the schema id. */
 export interface Codec {
   /** The full name of the Protobuf message that it encodes. */
   readonly message?: string
-  encode(value: unknown): Buffer
+  encode(value: unknown, options?: EncodeOptions): Buffer
   decode(payload: Buffer): unknown
-  /** Parses the format's own JSON encoding, without rounding numbers. */
-  fromJson(text: string): unknown
+  /** Encodes JSON text in the readable form, which is the same for all formats: `{"amount": 9.90, "coupon": "WINTER"}`. */
+  encodeReadable(text: string): Buffer
+  decodeReadable(payload: Buffer): string
+  /** Parses the format's own JSON encoding, without rounding numbers. `onWarning` reports a likely mistake. */
+  fromJson(text: string, onWarning?: (message: string) => void): unknown
   toJson(value: unknown): string
 }
 

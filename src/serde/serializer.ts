@@ -44,6 +44,8 @@ export interface SerializerOptions {
   readonly message?: string | undefined
   /** Avro and Protobuf decode into this schema. With `writer`, each record keeps the shape it was written in. Default: `schema`. */
   readonly readerSchema?: string | object | undefined
+  /** Refuses a property that the schema does not name, such as a misspelt one. Protobuf always does. Default: false. */
+  readonly rejectUnknownFields?: boolean | undefined
 }
 
 const schemaRule: OptionRule = {
@@ -76,7 +78,7 @@ export function protobufSerializer<T = Value>(
 /** Decodes every format. It encodes with the subject's latest version, or with `id`. */
 export function registrySerializer<T = Value>(
   registry: RegistryClient,
-  options: Pick<SerializerOptions, 'id' | 'subjectNameStrategy' | 'message'> = {},
+  options: Pick<SerializerOptions, 'id' | 'subjectNameStrategy' | 'message' | 'rejectUnknownFields'> = {},
 ): SchemaSerializer<T> {
   return new RegistrySerializer(registry, undefined, options)
 }
@@ -102,6 +104,7 @@ class RegistrySerializer<T> implements SchemaSerializer<T> {
       subjectNameStrategy: rule.anyOf(rule.oneOf(...STRATEGIES), rule.function),
       message: rule.string,
       readerSchema: schemaRule,
+      rejectUnknownFields: rule.boolean,
     })
     const { schema, readerSchema, references, id, useLatest } = options
     if (id !== undefined && useLatest) throw new TypeError('The serializer cannot have both id and useLatest')
@@ -128,7 +131,7 @@ class RegistrySerializer<T> implements SchemaSerializer<T> {
       // The options choose the schema, so even "schema not found" would fail every record.
       throw blameOf(error) === 'transient' ? error : withBlame(error, 'setup')
     }
-    return writeFrame(writer.id, writer.schema.codec(this.#options.message).encode(value))
+    return writeFrame(writer.id, writer.schema.codec(this.#options.message).encode(value, this.#options))
   }
 
   async deserialize(bytes: Buffer, context: SerdeContext): Promise<T> {

@@ -2,6 +2,7 @@
 
 import { messageOf } from '../common/errors.ts'
 import { blameOf, withBlame } from '../common/failures.ts'
+import { JsonNumber } from './json-number.ts'
 import { VALUE_DEPTH_MAX } from './limits.ts'
 import { SerdeError } from './schema.ts'
 import { quote } from './schema-text.ts'
@@ -42,9 +43,20 @@ export function mismatch(expected: string, value: unknown): SerdeError {
   return new SerdeError(`expected ${expected}, but found ${describe(value)}`)
 }
 
+/** A string is quoted: it is meant to be a name from the schema, and the difference may be one letter. */
+export function wrongSymbol(expected: string, value: unknown): SerdeError {
+  if (typeof value !== 'string') return mismatch(expected, value)
+  return new SerdeError(`expected ${expected}, but found ${quote(value)}`)
+}
+
+export function unknownField(typeName: string, name: string): SerdeError {
+  return new SerdeError(`${typeName} has no field ${quote(name)}`)
+}
+
 function describe(value: unknown): string {
   if (value === null || value === undefined) return String(value)
   if (Array.isArray(value)) return 'an array'
+  if (value instanceof JsonNumber) return 'a number'
   if (typeof value !== 'object') return `a ${typeof value}`
   return isRecord(value) ? 'an object' : `a ${value.constructor.name}`
 }

@@ -4,6 +4,7 @@ import { rolesOf, schemaTypeChanged, withinBudget } from '../compatibility.ts'
 import type { Declarations } from '../declarations.ts'
 import { type Json, parseJson, parseSchemaJson } from '../json.ts'
 import { VALUE_DEPTH_MAX, WORK_STEPS_MAX } from '../limits.ts'
+import { parseReadable } from '../readable/scalars.ts'
 import {
   type Codec,
   type CompatibilityOptions,
@@ -22,6 +23,7 @@ import { datumToJson, JsonReader } from './datum.ts'
 import { fromDatum } from './from-datum.ts'
 import { AvroParser } from './parser.ts'
 import { type AvroPrintOptions, printAvro } from './printer.ts'
+import { printReadable, readReadable } from './readable.ts'
 import { toDatum } from './to-datum.ts'
 import { type AvroType, isNamed, type NamedType, nameOf } from './types.ts'
 import { declareAvro } from './typescript.ts'
@@ -99,17 +101,26 @@ class AvroSchema implements ParsedSchema {
   codec(): Codec {
     const type = this.#root
     return {
-      encode: (value) =>
-        attempt('encode the value as Avro', () => this.#encoding().write(toDatum(type, value))),
+      encode: (value, options) =>
+        attempt('encode the value as Avro', () => this.#encoding().write(toDatum(type, value, options))),
       decode: this.resolver(this),
-      fromJson: (text) =>
+      encodeReadable: (text) =>
+        attempt('encode the value as Avro', () =>
+          this.#encoding().write(readReadable(type, parseReadable(text))),
+        ),
+      decodeReadable: (payload) =>
+        attempt('decode the Avro payload', () => printReadable(type, this.#encoding().read(payload))),
+      fromJson: (text, onWarning) =>
         attempt("read Avro's JSON encoding", () => {
           // Each union adds a level.
           const json = parseJson(text, 2 * VALUE_DEPTH_MAX + 2)
           const budget = new WorkBudget(WORK_STEPS_MAX + 4 * text.length)
-          return fromDatum(type, type, new JsonReader(budget, 'value').read(type, json))
+          return fromDatum(type, type, new JsonReader(budget, 'value', onWarning).read(type, json))
         }),
-      toJson: (value) => attempt("write Avro's JSON encoding", () => datumToJson(type, toDatum(type, value))),
+      toJson: (value) =>
+        attempt("write Avro's JSON encoding", () =>
+          datumToJson(type, toDatum(type, value, { ignorePrecision: true })),
+        ),
     }
   }
 

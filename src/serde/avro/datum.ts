@@ -7,9 +7,9 @@
  */
 import { isJsonObject, type Json, JsonNumber, type JsonObject } from '../json.ts'
 import { SerdeError } from '../schema.ts'
-import { quote } from '../schema-text.ts'
-import { checkValueDepth, located } from '../value-checks.ts'
+import { checkValueDepth, located, unknownField, wrongSymbol } from '../value-checks.ts'
 import { WorkBudget } from '../work-budget.ts'
+import { logicalTypeOf } from './logical-types.ts'
 import {
   type AvroType,
   type Field,
@@ -52,13 +52,19 @@ export function branchList(union: UnionType): string {
  */
 type Mode = 'value' | 'default' | 'registration'
 
+const SPELLS_NUMBER = /^[+-]?\d+([.,]\d+)?$/
+
 export class JsonReader {
   readonly #budget: WorkBudget
   readonly #mode: Mode
+  readonly #onWarning: ((message: string) => void) | undefined
+  /** The fields that lead to the value that is being read. */
+  readonly #fieldNames: string[] = []
 
-  constructor(budget: WorkBudget, mode: Mode) {
+  constructor(budget: WorkBudget, mode: Mode, onWarning?: (message: string) => void) {
     this.#budget = budget
     this.#mode = mode
+    this.#onWarning = onWarning
   }
 
   read(type: AvroType, json: Json, depth = 0): Datum {
@@ -80,8 +86,20 @@ export class JsonReader {
     )
       return json
     const datum = scalarFromJson(type, json)
+    if (datum === undefined && type.kind === 'enum' && typeof json === 'string')
+      throw wrongSymbol(expectation(type), json)
     if (datum === undefined) throw new SerdeError(`expected ${expectation(type)}`)
+    if (typeof json === 'string' && logicalTypeOf(type)) this.#checkDecimalBytes(json)
     return datum
+  }
+
+  /** "9.90" is valid, as the four bytes of 9593306.08. */
+  #checkDecimalBytes(text: string): void {
+    if (!this.#onWarning || !SPELLS_NUMBER.test(text)) return
+    const name = this.#fieldNames.join('.') || 'value'
+    this.#onWarning(
+      `the decimal ${name} looks like a number, but Avro's JSON encoding takes its characters as bytes, which gives another amount`,
+    )
   }
 
   #child(type: AvroType, json: Json, step: string | number, depth: number): Datum {
@@ -95,7 +113,7 @@ export class JsonReader {
   #record(type: RecordType, json: JsonObject, depth: number): Datum {
     const unknown =
       this.#mode === 'value' ? Object.keys(json).find((key) => !type.fields.has(key)) : undefined
-    if (unknown !== undefined) throw new SerdeError(`${type.fullName} has no field ${quote(unknown)}`)
+    if (unknown !== undefined) throw unknownField(type.fullName, unknown)
     const record: DatumObject = {}
     for (const field of type.fields.values()) {
       const given = Object.hasOwn(json, field.name) ? json[field.name] : undefined
@@ -103,7 +121,9 @@ export class JsonReader {
         given === undefined && this.#mode === 'value' ? new JsonReader(this.#budget, 'default') : this
       const source = given === undefined ? field.default : given
       if (source === undefined) throw new SerdeError(`the field ${field.name} is missing and has no default`)
+      this.#fieldNames.push(field.name)
       record[field.key] = reader.#child(field.type, source, field.name, depth)
+      this.#fieldNames.pop()
     }
     return record
   }
@@ -175,6 +195,8 @@ function scalarFromJson(type: AvroType, json: Json): Datum | undefined {
 
 function expectation(type: AvroType): string {
   if (type.kind === 'enum') return `one of the symbols ${[...type.symbols].slice(0, 10).join(', ')}`
+  if (logicalTypeOf(type)?.kind === 'decimal')
+    return "the decimal's bytes, not its digits. The readable form takes a number such as 9.90"
   if (type.kind === 'fixed') return `a string of ${type.size} characters from U+0000 to U+00FF`
   if (type.kind === 'bytes') return 'a string of characters from U+0000 to U+00FF'
   return `a value of type ${nameOf(type)}`

@@ -1,5 +1,5 @@
 /** Validates a value of the data model against an Avro type, and converts it to a datum. */
-import { SerdeError } from '../schema.ts'
+import { type EncodeOptions, SerdeError } from '../schema.ts'
 import {
   checkValueDepth,
   isRecord,
@@ -10,13 +10,20 @@ import {
   toBuffer,
   toDecimal,
   toTimestamp,
+  unknownField,
+  wrongSymbol,
 } from '../value-checks.ts'
 import { Decimal, Timestamp } from '../values.ts'
 import { branchList, branchNamed, type Datum, type DatumObject, defaultOf, wrap } from './datum.ts'
 import { branchesByKind, logicalTypeOf, type ValueKind } from './logical-types.ts'
 import type { AvroType, RecordType, UnionType } from './types.ts'
 
-export function toDatum(type: AvroType, value: unknown, depth = 0): Datum {
+interface DatumOptions extends EncodeOptions {
+  /** For printing what another producer has written: a decimal may have more digits than its type allows. */
+  readonly ignorePrecision?: boolean
+}
+
+export function toDatum(type: AvroType, value: unknown, options: DatumOptions = {}, depth = 0): Datum {
   checkValueDepth(depth)
   switch (type.kind) {
     case 'null':
@@ -37,29 +44,39 @@ export function toDatum(type: AvroType, value: unknown, depth = 0): Datum {
       return toLong(type, value)
     case 'bytes':
     case 'fixed':
-      return toBytes(type, value)
+      return toBytes(type, value, options)
     case 'enum':
       if (typeof value === 'string' && type.symbols.has(value)) return value
-      throw mismatch(`one of the symbols ${[...type.symbols].slice(0, 10).join(', ')}`, value)
+      throw wrongSymbol(`one of the symbols ${[...type.symbols].slice(0, 10).join(', ')}`, value)
     case 'array':
       if (!Array.isArray(value)) throw mismatch('an array', value)
-      return Array.from(value, (item, index) => child(type.items, item, index, depth))
+      return Array.from(value, (item, index) => child(type.items, item, index, options, depth))
     case 'map':
       if (!isRecord(value)) throw mismatch('an object', value)
-      if (Object.hasOwn(value, '__proto__')) throw new SerdeError('the map key __proto__ is not supported')
+      checkMapKeys(value)
       return Object.fromEntries(
-        Object.entries(value).map(([key, item]) => [key, child(type.values, item, key, depth)]),
+        Object.entries(value).map(([key, item]) => [key, child(type.values, item, key, options, depth)]),
       )
     case 'record':
-      return toRecord(type, value, depth)
+      return toRecord(type, value, options, depth)
     case 'union':
-      return toUnion(type, value, depth)
+      return toUnion(type, value, options, depth)
   }
 }
 
-function child(type: AvroType, value: unknown, step: string | number, depth: number): Datum {
+export function checkMapKeys(map: object): void {
+  if (Object.hasOwn(map, '__proto__')) throw new SerdeError('the map key __proto__ is not supported')
+}
+
+function child(
+  type: AvroType,
+  value: unknown,
+  step: string | number,
+  options: DatumOptions,
+  depth: number,
+): Datum {
   try {
-    return toDatum(type, value, depth + 1)
+    return toDatum(type, value, options, depth + 1)
   } catch (error) {
     throw located(error, step)
   }
@@ -78,12 +95,12 @@ function toLong(type: AvroType, value: unknown): bigint {
   return long
 }
 
-function toBytes(type: AvroType, value: unknown): Buffer {
+function toBytes(type: AvroType, value: unknown, { ignorePrecision }: DatumOptions): Buffer {
   const size = type.kind === 'fixed' ? type.size : undefined
   const logical = logicalTypeOf(type)
   if (logical?.kind === 'decimal') {
     const decimal = toDecimal(value).withScale(logical.scale)
-    if (decimal.precision > logical.precision)
+    if (!ignorePrecision && decimal.precision > logical.precision)
       throw new SerdeError(`the decimal has more than ${logical.precision} digits`)
     return decimal.toBytes(size)
   }
@@ -93,18 +110,24 @@ function toBytes(type: AvroType, value: unknown): Buffer {
   return bytes
 }
 
-/** Properties that are not fields are ignored, as in TypeScript's structural typing. */
-function toRecord(type: RecordType, value: unknown, depth: number): Datum {
+/** By default, properties that are not fields are ignored, as in TypeScript's structural typing. */
+function toRecord(type: RecordType, value: unknown, options: DatumOptions, depth: number): Datum {
   if (!isRecord(value)) throw mismatch(`an object for ${type.fullName}`, value)
+  if (options.rejectUnknownFields) {
+    const unknown = Object.keys(value).find((key) => !type.fields.has(key) && value[key] !== undefined)
+    if (unknown !== undefined) throw unknownField(type.fullName, unknown)
+  }
+
   const record: DatumObject = {}
   for (const field of type.fields.values()) {
     const given = propertyOf(value, field.name)
-    record[field.key] = given === undefined ? defaultOf(field) : child(field.type, given, field.name, depth)
+    record[field.key] =
+      given === undefined ? defaultOf(field) : child(field.type, given, field.name, options, depth)
   }
   return record
 }
 
-function toUnion(union: UnionType, value: unknown, depth: number): Datum {
+function toUnion(union: UnionType, value: unknown, options: DatumOptions, depth: number): Datum {
   if (value === null && union.branches.has('null')) return null
   const byKind = branchesByKind(union)
   if (byKind) {
@@ -112,12 +135,12 @@ function toUnion(union: UnionType, value: unknown, depth: number): Datum {
       .map((kind) => byKind.get(kind))
       .find(Boolean)
     if (!branch) throw mismatch(`one of ${branchList(union)}`, value)
-    return wrap(branch, toDatum(branch, value, depth))
+    return wrap(branch, toDatum(branch, value, options, depth))
   }
   const [entry, extra] = isRecord(value) ? Object.entries(value) : []
   const branch = entry && !extra ? branchNamed(union, entry[0]) : undefined
   if (!entry || !branch) throw mismatch(`an object whose only key names one of ${branchList(union)}`, value)
-  return wrap(branch, toDatum(branch, entry[1], depth))
+  return wrap(branch, toDatum(branch, entry[1], options, depth))
 }
 
 /** The kinds of branch that can take a value, best first. */

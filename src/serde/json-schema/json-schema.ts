@@ -1,16 +1,20 @@
 /** `ParsedSchema` for JSON Schema, drafts 4 to 2020-12. */
 import { rolesOf, schemaTypeChanged, withinBudget } from '../compatibility.ts'
 import type { Declarations } from '../declarations.ts'
-import { compactJson, parseSchemaJson, printJson } from '../json.ts'
+import { compactJson, parseJson, parseSchemaJson, printJson } from '../json.ts'
 import { parseJsonValue, printJsonValue } from '../json-values.ts'
+import { VALUE_DEPTH_MAX, WORK_STEPS_MAX } from '../limits.ts'
+import { parseReadable } from '../readable/scalars.ts'
 import type { Codec, CompatibilityOptions, Incompatibility, ParsedSchema, SchemaParser } from '../schema.ts'
 import { cleanText, forEachDependency } from '../schema-text.ts'
 import { attempt } from '../value-checks.ts'
+import { WorkBudget } from '../work-budget.ts'
 import { JsonSchemaChecker } from './checker.ts'
 import { JsonSchemaCompiler } from './compiler.ts'
 import type { SchemaNode } from './node.ts'
 import { declareJsonSchema } from './typescript.ts'
-import { compileValidator } from './validator.ts'
+import { rejectUnknownProperties } from './unknown-properties.ts'
+import { compileValidator, STEPS_PER_CHARACTER } from './validator.ts'
 
 const utf8 = new TextDecoder('utf-8', { fatal: true })
 
@@ -55,14 +59,23 @@ class JsonSchema implements ParsedSchema {
 
   /** `decode` does not validate: Confluent's serializers do not by default, so a topic may hold such records. */
   codec(): Codec {
-    const validated = (text: string): string => {
-      this.#validate ??= compileValidator(this.#root)
-      this.#validate(text)
-      return text
-    }
     return {
-      encode: (value) =>
-        attempt('encode the value as JSON', () => Buffer.from(validated(printJsonValue(value)))),
+      encode: (value, options) =>
+        attempt('encode the value as JSON', () =>
+          this.#encode(printJsonValue(value), options?.rejectUnknownFields),
+        ),
+      encodeReadable: (text) =>
+        attempt('encode the value as JSON', () => {
+          parseReadable(text)
+          return this.#encode(compactJson(text), true)
+        }),
+      decodeReadable: (payload) =>
+        attempt('decode the JSON payload', () => {
+          const text = utf8.decode(payload)
+          // Only checks the syntax. The text keeps its digits and the order of its keys.
+          parseJson(text, VALUE_DEPTH_MAX)
+          return compactJson(text)
+        }),
       decode: (payload) => attempt('decode the JSON payload', () => parseJsonValue(utf8.decode(payload))),
       fromJson: (text) => attempt('read the JSON', () => parseJsonValue(text)),
       toJson: (value) => attempt('write the JSON', () => printJsonValue(value)),
@@ -71,5 +84,16 @@ class JsonSchema implements ParsedSchema {
 
   declare(declarations: Declarations): void {
     declareJsonSchema(this.#root, declarations)
+  }
+
+  #encode(text: string, rejectsUnknown = false): Buffer {
+    // First, because a misspelt property also makes a required one missing.
+    if (rejectsUnknown) {
+      const budget = new WorkBudget(WORK_STEPS_MAX + STEPS_PER_CHARACTER * text.length)
+      rejectUnknownProperties([this.#root], parseJson(text, VALUE_DEPTH_MAX), budget)
+    }
+    this.#validate ??= compileValidator(this.#root)
+    this.#validate(text)
+    return Buffer.from(text)
   }
 }

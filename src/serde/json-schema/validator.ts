@@ -25,7 +25,7 @@ import { isMultiple } from './value-rules.ts'
 
 /** The other formats are annotations. Some of their expressions backtrack. */
 const FORMATS = ['date', 'time', 'date-time', 'duration', 'email', 'ipv4', 'ipv6', 'uuid'] as const
-const STEPS_PER_CHARACTER = 20
+export const STEPS_PER_CHARACTER = 20
 
 /** The returned function throws a `SerdeError` if the JSON text is not valid under the schema. */
 export function compileValidator(root: SchemaNode): (text: string) => void {

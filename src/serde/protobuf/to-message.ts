@@ -13,6 +13,8 @@ import {
   toBuffer,
   toDecimal,
   toTimestamp,
+  unknownField,
+  wrongSymbol,
 } from '../value-checks.ts'
 import { DECIMAL, is64Bit, TIMESTAMP } from './from-message.ts'
 
@@ -39,7 +41,7 @@ export function toMessage(type: DescMessage, value: unknown, depth = 0): Reflect
     keys.length > used
       ? keys.find((key) => record[key] !== undefined && !type.fields.some(({ name }) => name === key))
       : undefined
-  if (unknown !== undefined) throw new SerdeError(`${type.typeName} has no field ${quote(unknown)}`)
+  if (unknown !== undefined) throw unknownField(type.typeName, unknown)
   return message
 }
 
@@ -84,7 +86,7 @@ function toEnum(type: DescEnum, value: unknown): number {
   const known = type.values.find(({ name, number }) => name === value || number === value)
   if (known) return known.number
   if (type.open && typeof value === 'number' && (value | 0) === value) return value
-  throw mismatch(
+  throw wrongSymbol(
     `one of ${type.values
       .slice(0, 10)
       .map(({ name }) => name)

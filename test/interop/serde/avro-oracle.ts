@@ -2,8 +2,8 @@
 import { execFileSync } from 'node:child_process'
 import { loadParser } from '../../../src/serde/formats.ts'
 import { InvalidSchemaError } from '../../../src/serde/schema.ts'
+import { chooser } from '../../serde/generated/random.ts'
 import { java } from '../programs.ts'
-import { chooser } from './random.ts'
 
 /** Java gives no verdict on some of these, and at least 5,000 must remain. */
 const VALID_PAIRS = 6000

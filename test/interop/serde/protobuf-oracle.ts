@@ -7,8 +7,8 @@ import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/pr
 import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
 import { loadParser } from '../../../src/serde/formats.ts'
 import { SCALAR_TYPES } from '../../../src/serde/protobuf/descriptors.ts'
+import { chooser } from '../../serde/generated/random.ts'
 import { buf } from './peers.ts'
-import { chooser } from './random.ts'
 
 const GENERATED_FILES = 500
 const FIXTURES = join(import.meta.dirname, '../../serde/fixtures')
