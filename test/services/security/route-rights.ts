@@ -184,7 +184,8 @@ const webConsole = [
   [/\/subject\//, [WRITE], { input: { ...NEW_SCHEMA, compatibility: 'NONE' } }],
 
   [/\/(connectors|plugins|sql)$/, VIEWER],
-  [/\/(connector|plugin|sql\/query)$/, VIEWER, { input: { name: '$', id: '$' }, fails: 404 }],
+  [/\/plugin$/, VIEWER, { input: { name: 'FileStreamSink' } }],
+  [/\/(connector|sql\/query)$/, VIEWER, { input: { name: '$', id: '$' }, fails: 404 }],
   [/\/connector\/validate$/, ALTER, { input: { name: '$', config: {} } }],
   [/\/connector\//, ALTER, { input: { name: '$', config: {}, task: 0 }, fails: [400, 404] }],
   [/\/sql\/run$/, ALTER, { input: { sql: 'SHOW STREAMS;', from: 'latest' } }],
