@@ -62,7 +62,7 @@ export const bugs = [
   {
     name: 'the JDBC sink writes the records after the one at which a partition halts',
     file: `${SOURCE}/connectors/jdbc/sink/batch-writer.ts`,
-    from: 'all.filter(({ record }) => failures.admits(record))',
+    from: 'all.filter(({ record }) => failures.allows(record))',
     to: 'all',
     tests: [`${TESTS}/connectors/jdbc-sink.test.ts`],
   },

@@ -1,6 +1,5 @@
 /** The Elasticsearch and OpenSearch sink. `put` returns when the server has responded for every record. */
 import { partitionName } from '../../../../client/internal.ts'
-import { toError } from '../../../../common/errors.ts'
 import {
   defineSink,
   isRetriable,
@@ -11,13 +10,13 @@ import {
   type SinkTaskContext,
   type TopicPartition,
 } from '../../api/index.ts'
+import { BatchFailures } from '../common/batch-failures.ts'
 import { Routing } from '../common/routing.ts'
 import { type Action, actionOf, ignoresKey, indexOf, isIgnored, withVersion } from './actions.ts'
 import { requestsOf, sendWithRetries } from './bulk-writer.ts'
 import { type ElasticsearchConfig, elasticsearchConfig } from './config.ts'
 import { Conflicts } from './conflicts.ts'
 import { mappingOf } from './documents.ts'
-import { BatchFailures } from './failures.ts'
 import type { Conflict } from './refusals.ts'
 import { SearchClient } from './search-client.ts'
 import { TopicOwners } from './topic-owners.ts'
@@ -47,7 +46,7 @@ class ElasticsearchTask implements SinkTask {
   }
 
   async put(records: readonly SinkRecord[]): Promise<void> {
-    const failures = new BatchFailures(this.#context)
+    const failures = new BatchFailures(this.#context, (record, error) => this.#defer(record, error))
     await this.#write(await this.#actionsOf(records, failures), failures)
     await this.#owners.save()
 
@@ -56,7 +55,7 @@ class ElasticsearchTask implements SinkTask {
       !this.#deferred.get(partitionName(action.record.original))?.resumeMs
     await this.#overwrite(due.filter(mayWrite), failures)
 
-    failures.report((record, error) => this.#defer(record, error))
+    failures.report()
     this.#conflicts.onReported(failures.records)
     this.#resumeDue()
   }
@@ -72,9 +71,7 @@ class ElasticsearchTask implements SinkTask {
   async onTopicDeleted(partitions: readonly TopicPartition[]): Promise<void> {
     const failures = new BatchFailures(this.#context)
     await this.#overwrite(this.#conflicts.heldFor(partitions), failures)
-    failures.report((_record, error) => {
-      throw error
-    })
+    failures.report()
   }
 
   close(partitions: readonly TopicPartition[]): void {
@@ -100,7 +97,7 @@ class ElasticsearchTask implements SinkTask {
         actions.push(action)
       } catch (error) {
         if (isRetriable(error)) throw error
-        failures.add(record, toError(error), config['drop.invalid.message'] && record.value !== null)
+        failures.add(record, error, config['drop.invalid.message'] && record.value !== null)
       }
     }
     return actions

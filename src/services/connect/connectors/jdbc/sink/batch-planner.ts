@@ -1,8 +1,8 @@
 /** Prepares the tables of a batch, and divides its records into statements. */
 import { DataError, type SinkRecord, type SinkTaskContext } from '../../../api/index.ts'
+import type { BatchFailures } from '../../common/batch-failures.ts'
 import type { Database } from '../database/database.ts'
 import { type Session, type TableColumn, tableLabel } from '../database/dialect.ts'
-import type { BatchFailures } from './batch-failures.ts'
 import { columnEncoder } from './column-encoder.ts'
 import type { SinkConfig } from './config.ts'
 import { type Column, hasSameLayout, type Layout, layoutOf } from './layout.ts'
@@ -61,7 +61,7 @@ export class BatchPlanner {
   async plan(session: Session, records: readonly SinkRecord[], failures: BatchFailures): Promise<Chunk[]> {
     const chunks: Chunk[] = []
     for (const run of runsOf(records)) {
-      if (!run.some((record) => failures.admits(record))) continue
+      if (!run.some((record) => failures.allows(record))) continue
       const binding = await this.#prepare(session, run[0]).catch((error: unknown) => {
         for (const record of run) failures.add(record, error)
         return null

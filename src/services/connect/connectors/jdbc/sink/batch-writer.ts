@@ -1,9 +1,9 @@
 /** Writes a batch of records in one transaction, and isolates the records that the database refuses. */
 
 import { DataError, isRetriable, type SinkRecord, type SinkTaskContext } from '../../../api/index.ts'
+import { BatchFailures } from '../../common/batch-failures.ts'
 import { type Database, RefusedRowError } from '../database/database.ts'
 import { type Session, tableLabel } from '../database/dialect.ts'
-import { BatchFailures } from './batch-failures.ts'
 import { BatchPlanner, type Chunk } from './batch-planner.ts'
 import type { SinkConfig } from './config.ts'
 import type { Layout } from './layout.ts'
@@ -49,7 +49,7 @@ export class BatchWriter {
   async #writeAll(session: Session, records: readonly SinkRecord[]): Promise<BatchFailures | null> {
     const failures = new BatchFailures(this.#context)
     const chunks = await this.#planner.plan(session, records, failures)
-    if (failures.hasHalts) return null
+    if (failures.hasStops) return null
 
     const commit = async (): Promise<void> => {
       for (const chunk of chunks) await this.#execute(session, chunk)
@@ -76,7 +76,7 @@ export class BatchWriter {
   }
 
   async #bisect(session: Session, { layout, entries: all }: Chunk, failures: BatchFailures): Promise<void> {
-    const entries = all.filter(({ record }) => failures.admits(record))
+    const entries = all.filter(({ record }) => failures.allows(record))
     const [first, second] = entries
     if (first === undefined) return
 

@@ -1,5 +1,11 @@
-/** What becomes of the records of one batch that were not written. */
+/**
+ * Collects the records of a batch that a sink has not written.
+ *
+ * The worker learns of them only after the others are written, because it takes the records before a halt as written, and because a
+ * retry of the batch would report them twice.
+ */
 import { partitionName } from '../../../../client/internal.ts'
+import { toError } from '../../../../common/errors.ts'
 import { type Blame, blameOf } from '../../../../common/failures.ts'
 import type { SinkRecord, SinkTaskContext } from '../../api/index.ts'
 
@@ -11,45 +17,54 @@ interface Failure {
   readonly maySkip: boolean
 }
 
-/** They are reported last, so that a retry of the batch does not report them twice. */
+/** Receives the record at which a partition waits after a transient failure. */
+type Defer = (record: SinkRecord, error: Error) => void
+
 export class BatchFailures {
   readonly #context: SinkTaskContext
+  readonly #defer: Defer | undefined
   readonly #failures: Failure[] = []
   /** By partition, the offset of the first failed record that is not skipped. */
   readonly #stops = new Map<string, number>()
 
-  constructor(context: SinkTaskContext) {
+  /** Without `defer`, `add` throws a transient error, which repeats the whole batch. */
+  constructor(context: SinkTaskContext, defer?: Defer) {
     this.#context = context
+    this.#defer = defer
   }
 
   get records(): ReadonlySet<SinkRecord> {
     return new Set(this.#failures.map(({ record }) => record))
   }
 
-  add(record: SinkRecord, error: Error, maySkip = false): void {
-    const blame = blameOf(error)
-    this.#failures.push({ record, error, blame, maySkip })
+  get hasStops(): boolean {
+    return this.#stops.size > 0
+  }
+
+  add(record: SinkRecord, thrown: unknown, maySkip = false): void {
+    const blame = blameOf(thrown)
+    if (blame === 'transient' && this.#defer === undefined) throw thrown
+    this.#failures.push({ record, error: toError(thrown), blame, maySkip })
 
     const isSkipped = blame === 'record' && (maySkip || this.#context.toleratesErrors)
-    if (!isSkipped && this.allows(record)) this.#stops.set(partitionName(record.original), record.offset)
+    if (!isSkipped && this.allows(record))
+      this.#stops.set(partitionName(record.original), record.original.offset)
   }
 
   /** False if the record's partition has stopped at it or before it. */
   allows({ original }: SinkRecord): boolean {
-    return this.#stops.size === 0 || original.offset < this.#stopOf(original)
+    return !this.hasStops || original.offset < this.#stopOf(original)
   }
 
-  /** `defer` receives the record at which a partition waits, for a transient failure. */
-  report(defer: (record: SinkRecord, error: Error) => void): void {
+  report(): void {
     const context = this.#context
-    for (const { record, error, blame, maySkip } of this.#failures.sort(
-      (a, b) => a.record.offset - b.record.offset,
-    )) {
+    const ordered = this.#failures.toSorted((a, b) => a.record.original.offset - b.record.original.offset)
+    for (const { record, error, blame, maySkip } of ordered) {
       const { topic, partition, offset } = record.original
       // It will be delivered again.
       if (offset > this.#stopOf(record.original)) continue
 
-      if (blame === 'transient') defer(record, error)
+      if (blame === 'transient') this.#defer?.(record, error)
       else if (blame === 'record' && maySkip && !context.toleratesErrors)
         context.log.warn('Skipped a record', { topic, partition, offset, reason: error.message })
       else context.handleFailure(record, error)
