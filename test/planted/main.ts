@@ -1,4 +1,4 @@
-/** `npm run test:planted [TEXT]`: checks that the quick tests catch each planted bug whose file or name has the text. */
+/** `npm run test:planted [TEXT]`: checks that the tests catch each planted bug whose file or name has the text. */
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'

@@ -22,7 +22,7 @@ export function plantBug({ name, file, from, to }, copy: string): () => void {
   return () => writeFileSync(path, text)
 }
 
-/** The lists beside this file. Each bug names the quick tests that must catch it. */
+/** The lists beside this file. Each bug names the tests that must catch it. */
 export async function loadBugs() {
   const names = readdirSync(import.meta.dirname).filter(
     (name) => !/^(main|planting|.*\.test)\.ts$/.test(name),

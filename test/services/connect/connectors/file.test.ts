@@ -164,14 +164,15 @@ it.each([
 })
 
 it.each([
-  ['', 0],
-  ['half', 1],
-])('reads a file again that is rewritten in place, and warns if it had %j unread', async (rest, warnings) => {
+  ['', 'its last known end'],
+  ['half', 'at least 4 more bytes are gone'],
+])('reads a file again that is rewritten in place with %j unread, and warns', async (rest, warning) => {
   const { file, start } = setUp(csv('1') + rest)
   await using source = await start()
   await take(source, 2)
   writeFileSync(file, csv('2', 'three and more'))
-  expect([await take(source, 3), source.warnings.size]).toEqual([[HEADER, '2', 'three and more'], warnings])
+  expect(await take(source, 3)).toEqual([HEADER, '2', 'three and more'])
+  expect([...source.warnings.values()]).toEqual([expect.stringContaining(warning)])
 })
 
 it('continues at an offset that has only a position and a head', async () => {

@@ -142,9 +142,11 @@ class FileSourceTask implements SourceTask {
 
   async #onChanged({ path, offset, pendingBytes }: LineReader): Promise<void> {
     if (await this.#openAt(offset)) return
-    const message = `${path} was truncated or rewritten after it was read up to byte ${offset.position}`
-    if (pendingBytes > 0) this.#reportLoss(`${message}, and at least ${pendingBytes} more bytes are gone`)
-    else this.#context.log.warn(`${message}, which was its end when it was last seen`)
+    // Lines may have been written and truncated between two polls.
+    const rest = pendingBytes > 0 ? `and at least ${pendingBytes} more bytes are gone` : 'its last known end'
+    this.#reportLoss(
+      `${path} was truncated or rewritten after it was read up to byte ${offset.position}, ${rest}`,
+    )
   }
 
   async #wasReplaced(reader: LineReader): Promise<boolean> {
