@@ -8,16 +8,20 @@ export interface SerializerContext {
   readonly field: 'key' | 'value'
 }
 
-/** Never sees null: a null key and a tombstone bypass it. It may be asynchronous, for example to look up a schema. */
-export interface Serializer<T> {
-  serialize(value: T, context: SerializerContext): Uint8Array | Promise<Uint8Array>
+/**
+ * Never sees null: a null key and a tombstone bypass it. It may be asynchronous, for example to look up a schema.
+ *
+ * `Input` is for a serializer that accepts more than it returns. `NoInfer` keeps it from widening a consumer's `T`.
+ */
+export interface Serializer<T, Input = NoInfer<T>> {
+  serialize(value: Input, context: SerializerContext): Uint8Array | Promise<Uint8Array>
   deserialize(bytes: Buffer, context: SerializerContext): T | Promise<T>
 }
 
-export interface Topic<Key = Buffer, Value = Buffer> {
+export interface Topic<Key = Buffer, Value = Buffer, KeyInput = NoInfer<Key>, ValueInput = NoInfer<Value>> {
   readonly name: string
-  readonly key: Serializer<Key>
-  readonly value: Serializer<Value>
+  readonly key: Serializer<Key, KeyInput>
+  readonly value: Serializer<Value, ValueInput>
 }
 
 const bytes: Serializer<Buffer> = { serialize: (value) => value, deserialize: (value) => value }
@@ -87,15 +91,15 @@ const serializerRule = {
 }
 
 /** A key or value without a serializer is a Buffer. */
-export function defineTopic<Key = Buffer, Value = Buffer>(
+export function defineTopic<Key = Buffer, Value = Buffer, KeyInput = Key, ValueInput = Value>(
   name: string,
-  options: { readonly key?: Serializer<Key>; readonly value?: Serializer<Value> } = {},
-): Topic<Key, Value> {
+  options: { readonly key?: Serializer<Key, KeyInput>; readonly value?: Serializer<Value, ValueInput> } = {},
+): Topic<Key, Value, KeyInput, ValueInput> {
   if (!rule.text.accepts(name)) throw invalidOption('defineTopic needs the name of a topic')
   checkOptions('defineTopic', options, { key: serializerRule, value: serializerRule })
   return {
     name,
-    key: options.key ?? (bytes as Serializer<Key>),
-    value: options.value ?? (bytes as Serializer<Value>),
+    key: options.key ?? (bytes as Serializer<Key, KeyInput>),
+    value: options.value ?? (bytes as Serializer<Value, ValueInput>),
   }
 }

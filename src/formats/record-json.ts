@@ -4,13 +4,15 @@
  * Bytes that are not UTF-8 are written in base64. `keyEncoding`, `valueEncoding`, or the third element of a header then
  * says so.
  */
-import type { RecordHeaders } from '../client/index.ts'
+import type { ConsumerRecord, RecordHeaders } from '../client/index.ts'
 import { type BinaryEncoding, decodeBinary, utf8Of } from './bytes.ts'
 
 /** Text is held in a Buffer, so that the `raw` codec passes any bytes through. Nulls never reach a codec. */
 export interface FieldCodec {
   /** If set, JSON output marks the field with this encoding, and JSON input reverses it without a flag. */
   readonly encoding?: BinaryEncoding
+  /** If set, the text is JSON, and JSON output holds an object or array as such instead of in a string. */
+  readonly isNested?: boolean
   toBytes(text: Buffer, topic: string): Buffer | Promise<Buffer>
   toText(bytes: Buffer, topic: string): Buffer | Promise<Buffer>
 }
@@ -43,6 +45,9 @@ const FIELDS = [
   'headers',
 ]
 
+const TIMESTAMP_MAX = 2 ** 52 - 1
+const ISO_TIME = /^(\d{4}-\d\d-\d\d)[T ]\d\d:\d\d(:\d\d(\.\d+)?)?(Z|[+-]\d\d:?\d\d)$/
+
 function jsonField(text: Buffer | null, encoding?: BinaryEncoding): [string | null, BinaryEncoding?] {
   if (text === null) return [null]
   const utf8 = utf8Of(text)
@@ -62,6 +67,27 @@ export function keyAndValueJson(
   const [key, keyEncoding] = jsonField(record.key, codecs?.key.encoding)
   const [value, valueEncoding] = jsonField(record.value, codecs?.value.encoding)
   return { key, ...(keyEncoding && { keyEncoding }), value, ...(valueEncoding && { valueEncoding }) }
+}
+
+export function printRecord(record: ConsumerRecord, codecs?: RecordCodecs): string {
+  const { topic, partition, offset, timestampMs: timestamp, headers } = record
+  const json = {
+    topic,
+    partition,
+    offset,
+    timestamp,
+    ...keyAndValueJson(record, codecs),
+    headers: headersJson(headers),
+  }
+  if (!codecs?.key.isNested && !codecs?.value.isNested) return JSON.stringify(json)
+
+  // A nested string would be read back as the codec's text, and a nested null as a tombstone.
+  const isNested = (name: string, content: unknown): boolean =>
+    (name === 'key' || name === 'value') && codecs[name].isNested === true && /^[[{]/.test(String(content))
+  const members = Object.entries(json).map(
+    ([name, content]) => `"${name}":${isNested(name, content) ? content : JSON.stringify(content)}`,
+  )
+  return `{${members.join(',')}}`
 }
 
 function bytesOf(field: string, text: string, encoding: unknown): Buffer {
@@ -97,6 +123,25 @@ function integerOf(
   throw new Error(`"${field}" must be an integer from ${min} to ${max}`)
 }
 
+function timestampOf(json: Record<string, unknown>): number | undefined {
+  const { timestamp, offset } = json
+  if (typeof timestamp === 'string') return parseIsoTime(timestamp)
+  const number = integerOf(json, 'timestamp', -1, TIMESTAMP_MAX)
+  // `date +%s` prints ten digits. As milliseconds they would be in early 1970, and retention would delete the record.
+  // A record with an offset is a copy from a topic, whose timestamp is exact.
+  return offset === undefined && /^\d{10}$/.test(String(number)) ? Number(number) * 1_000 : number
+}
+
+function parseIsoTime(text: string): number {
+  const [, date] = ISO_TIME.exec(text) ?? []
+  const ms = Date.parse(text)
+  // Date.parse reads February 30 as a day in March.
+  if (date !== undefined && ms >= 0 && new Date(date).toJSON().startsWith(date)) return ms
+  throw new Error(
+    '"timestamp" must be an integer, or a time since 1970 with an offset, such as "2026-03-01T12:00Z"',
+  )
+}
+
 /** `bytes` holds one JSON object. Its topic and offset are ignored. */
 export async function parseRecord(bytes: Buffer, codecs: RecordCodecs, topic: string): Promise<InputRecord> {
   const text = utf8Of(bytes)
@@ -124,6 +169,6 @@ export async function parseRecord(bytes: Buffer, codecs: RecordCodecs, topic: st
     value: await fieldOf('value', codecs.value),
     headers: parseHeaders(json.headers),
     partition: integerOf(json, 'partition', 0, 2 ** 31 - 1),
-    timestampMs: integerOf(json, 'timestamp', -1, 2 ** 52 - 1),
+    timestampMs: timestampOf(json),
   }
 }

@@ -11,16 +11,57 @@ export interface Member {
   readonly doc?: string | undefined
 }
 
+/** The kinds of value that are encoded from more types than they are decoded as. */
+type ConvertedKind = 'bigint' | 'bytes' | 'decimal' | 'timestamp'
+
 export class Declarations {
   readonly #rootName: string
-  readonly #names = new Map<object, string>()
+  #names = new Map<object, string>()
+  /** Set while the input types are declared. */
+  #decodedNames: ReadonlyMap<object, string> | undefined
   /** The last suffix of each name in use. */
   readonly #taken = new Map<string, number>([...IMPORTED, 'Buffer'].map((name) => [name, 1]))
   readonly #pending: (() => string)[] = []
+  readonly #blocks: string[] = []
   readonly #imports = new Set<string>()
 
   constructor(rootName: string) {
     this.#rootName = this.#reserve(rootName)
+  }
+
+  /** Whether the types describe what a codec encodes, rather than what it decodes. */
+  get isInput(): boolean {
+    return this.#decodedNames !== undefined
+  }
+
+  /** Completes the decoded types, so that their names do not depend on the input types. */
+  beginInputs(): void {
+    this.#printPending()
+    this.#decodedNames = this.#names
+    this.#names = new Map()
+  }
+
+  converted(kind: ConvertedKind): string {
+    const { isInput } = this
+    switch (kind) {
+      case 'bigint':
+        return isInput ? 'bigint | number' : 'bigint'
+      case 'bytes':
+        return isInput ? this.#global('Uint8Array') : 'Buffer'
+      case 'decimal':
+        return `${this.imported('Decimal')}${isInput ? ' | string | number | bigint' : ''}`
+      case 'timestamp':
+        return `${this.imported('Timestamp')}${isInput ? ` | ${this.#global('Date')} | string` : ''}`
+    }
+  }
+
+  arrayOf(items: string): string {
+    return `${this.isInput ? 'readonly ' : ''}${arrayType(items)}`
+  }
+
+  /** A codec treats undefined as absent. */
+  optional(member: Member): Member {
+    return { ...member, optional: true, type: this.isInput ? `${member.type} | undefined` : member.type }
   }
 
   /** The name of a type that `sluice/serde` exports. */
@@ -33,7 +74,9 @@ export class Declarations {
   named(type: object, preferredName: string | undefined, body: () => string, doc?: string): string {
     const known = this.#names.get(type)
     if (known) return known
-    const name = preferredName === undefined ? this.#rootName : this.#reserve(preferredName)
+    const decodedName = this.#decodedNames?.get(type)
+    const wanted = decodedName === undefined ? preferredName : `${decodedName}Input`
+    const name = wanted === undefined ? this.#rootName : this.#reserve(wanted)
     this.#names.set(type, name)
     this.#pending.push(() => `${comment(doc)}export type ${name} = ${body()}\n`)
     return name
@@ -45,12 +88,21 @@ export class Declarations {
   }
 
   print(): string {
-    const blocks: string[] = []
-    // A body may append to the list.
-    for (const declaration of this.#pending) blocks.push(declaration())
+    this.#printPending()
     const imports = IMPORTED.filter((name) => this.#imports.has(name))
-    if (imports.length > 0) blocks.unshift(`import type { ${imports.join(', ')} } from ${MODULE}\n`)
-    return blocks.join('\n')
+    const header = imports.length > 0 ? [`import type { ${imports.join(', ')} } from ${MODULE}\n`] : []
+    return [...header, ...this.#blocks].join('\n')
+  }
+
+  #printPending(): void {
+    // A body may append to the list.
+    for (const declaration of this.#pending) this.#blocks.push(declaration())
+    this.#pending.length = 0
+  }
+
+  /** A schema may have a type of the same name, such as `google.type.Date`. */
+  #global(name: string): string {
+    return this.#taken.has(name) ? `globalThis.${name}` : name
   }
 
   /** PascalCase also avoids TypeScript's keywords. */

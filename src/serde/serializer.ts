@@ -15,8 +15,9 @@ export interface SerdeContext {
   readonly field: 'key' | 'value'
 }
 
-export interface SchemaSerializer<T> {
-  serialize(value: T, context: SerdeContext): Promise<Buffer>
+/** `typescriptTypes` generates both `T`, which is decoded, and the wider `Input`. */
+export interface SchemaSerializer<T, Input = NoInfer<T>> {
+  serialize(value: Input, context: SerdeContext): Promise<Buffer>
   deserialize(bytes: Buffer, context: SerdeContext): Promise<T>
 }
 
@@ -54,36 +55,36 @@ const schemaRule: OptionRule = {
     rule.string.accepts(value) || (rule.object.accepts(value) && !(value instanceof Uint8Array)),
 }
 
-export function avroSerializer<T = Value>(
+export function avroSerializer<T = Value, Input = NoInfer<T>>(
   registry: RegistryClient,
   options: SerializerOptions = {},
-): SchemaSerializer<T> {
+): SchemaSerializer<T, Input> {
   return new RegistrySerializer(registry, 'AVRO', options)
 }
 
-export function jsonSchemaSerializer<T = Value>(
+export function jsonSchemaSerializer<T = Value, Input = NoInfer<T>>(
   registry: RegistryClient,
   options: Omit<SerializerOptions, 'readerSchema'> = {},
-): SchemaSerializer<T> {
+): SchemaSerializer<T, Input> {
   return new RegistrySerializer(registry, 'JSON', options)
 }
 
-export function protobufSerializer<T = Value>(
+export function protobufSerializer<T = Value, Input = NoInfer<T>>(
   registry: RegistryClient,
   options: SerializerOptions = {},
-): SchemaSerializer<T> {
+): SchemaSerializer<T, Input> {
   return new RegistrySerializer(registry, 'PROTOBUF', options)
 }
 
 /** Decodes every format. It encodes with the subject's latest version, or with `id`. */
-export function registrySerializer<T = Value>(
+export function registrySerializer<T = Value, Input = NoInfer<T>>(
   registry: RegistryClient,
   options: Pick<SerializerOptions, 'id' | 'subjectNameStrategy' | 'message' | 'rejectUnknownFields'> = {},
-): SchemaSerializer<T> {
+): SchemaSerializer<T, Input> {
   return new RegistrySerializer(registry, undefined, options)
 }
 
-class RegistrySerializer<T> implements SchemaSerializer<T> {
+class RegistrySerializer<T, Input> implements SchemaSerializer<T, Input> {
   readonly #registry: RegistryClient
   readonly #schemaType: SchemaType | undefined
   readonly #options: SerializerOptions
@@ -122,7 +123,7 @@ class RegistrySerializer<T> implements SchemaSerializer<T> {
       readerSchema === 'writer' || schemaType === 'JSON' ? undefined : (source(readerSchema) ?? this.#own)
   }
 
-  async serialize(value: T, context: SerdeContext): Promise<Buffer> {
+  async serialize(value: Input, context: SerdeContext): Promise<Buffer> {
     let writer: ResolvedSchema
     try {
       writer = await this.#writer(context)

@@ -1,14 +1,14 @@
 /** `sluice schema`, and the registry flags of `produce` and `consume`, against real registries. */
 import { startCluster } from 'sluice/testing'
-import { afterAll, beforeAll, expect, it } from 'vitest'
+import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { runProgram } from '../../src/cli/program.ts'
 import { createNodeClientWorld } from '../../src/client/node-world.ts'
 import { nodeHttpClient } from '../../src/runtime/node/http/client.ts'
-import { RegistryClient } from '../../src/serde/index.ts'
+import { decodeRecord, RegistryClient } from '../../src/serde/index.ts'
 import { startRegistry } from '../../src/services/registry/registry.ts'
 import { streamOf } from '../cli/simulated-terminal.ts'
 import { serviceContext } from '../services/support.ts'
-import { SHOP } from './shop-schemas.ts'
+import { ORDER_SCHEMA, ORDER_TEXT, SHOP } from './shop-schemas.ts'
 import { field, record } from './support.ts'
 
 let cluster = null
@@ -70,6 +70,95 @@ it.each(Object.entries(SHOP))(
     })
   },
 )
+
+describe('an order with a decimal, a time and an optional field', () => {
+  const typed =
+    '{"id":"9007199254740993","amount":"9.9","placed":"2026-03-01T13:00+01:00","coupon":"WINTER"}\n'
+
+  it('is stored as it was typed, printed readably, and copied through JSON records', async () => {
+    for (const topic of ['typed', 'copied'])
+      await sluice(`schema register ${topic}-value a.avsc`, ORDER_SCHEMA)
+    await sluice('produce typed --value-encoding readable --value-schema typed-value:1', typed)
+    expect((await sluice('consume typed --value-encoding readable')).output).toBe(`${ORDER_TEXT}\n`)
+
+    const { output } = await sluice('consume typed --value-encoding readable -o jsonl')
+    expect(output).toContain(`"key":null,"value":${ORDER_TEXT},"headers":[]}`)
+    await sluice('produce copied --value-encoding readable --input json', output)
+    const stored = Buffer.from((await sluice('consume copied --format %v{hex}')).output, 'hex')
+    const { value } = await decodeRecord(new RegistryClient({ url: cluster.registryUrl }), stored)
+    expect(value).toMatchObject({
+      id: 2n ** 53n + 1n,
+      amount: { unscaled: 990n, scale: 2 },
+      coupon: 'WINTER',
+    })
+
+    expect(
+      await sluice('produce typed --value-encoding readable', typed + typed.replace('coupon', 'cupon')),
+    ).toMatchObject({
+      exitCode: 1,
+      errors: expect.stringMatching(/line 2: .*shop.Order has no field "cupon"/),
+    })
+  })
+
+  it("causes one warning if its digits are taken as bytes in Avro's JSON encoding", async () => {
+    await sluice('schema register spelt-value a.avsc', ORDER_SCHEMA)
+    const produce = async (amount: string) =>
+      (
+        await sluice(
+          'produce spelt --value-encoding schema',
+          `{"id":1,"amount":${amount},"placed":0}\n`.repeat(2),
+        )
+      ).errors
+    expect(await produce('"9.90"')).toMatch(
+      /^[^\n]*the decimal amount looks like a number[^\n]*--value-encoding readable.\n2 records sent/,
+    )
+    expect(await produce('"\\u0003Þ"')).toBe('2 records sent to spelt\n')
+    expect(await produce('12.50')).toContain("expected the decimal's bytes, not its digits")
+  })
+})
+
+it('keeps a null and a string of a schema apart from a tombstone in JSON records', async () => {
+  await sluice('schema register notes-value a.avsc', '["null","string"]')
+  await sluice('produce notes --value-encoding readable -Z -k k', 'null\n"null"\n\n')
+  const records = await sluice('consume notes --value-encoding readable -o json-array')
+  expect(JSON.parse(records.output).map(({ value }) => value)).toEqual(['null', '"null"', null])
+})
+
+it('prints a decimal beyond its precision, and the records before one that cannot be decoded', async () => {
+  const schema = record('R', { n: { type: 'bytes', logicalType: 'decimal', precision: 3, scale: 1 } })
+  const { id } = await jsonOf('schema register loose-value a.avsc', schema)
+  const frames = ['0205', '042710', '0206', '7f'].map(
+    (payload) => `${id.toString(16).padStart(10, '0')}${payload}`,
+  )
+  await sluice('produce loose --value-encoding hex -p 0', frames.join('\n'))
+  expect(await sluice('consume loose --value-encoding readable')).toEqual({
+    output: '{"n":0.5}\n{"n":1000.0}\n{"n":0.6}\n',
+    errors: expect.stringContaining('loose-0 at offset 3'),
+    exitCode: 1,
+  })
+  expect((await sluice('consume loose --value-encoding schema')).output.match(/\n/g)).toHaveLength(3)
+})
+
+describe('the timestamp of a JSON record', () => {
+  it.each([
+    ['"timestamp":1772366400', 1_772_366_400_000],
+    ['"timestamp":1772366400001', 1_772_366_400_001],
+    ['"timestamp":"2026-03-01T13:00+01:00"', 1_772_366_400_000],
+    ['"timestamp":1772366400,"offset":0', 1_772_366_400],
+  ])('%s is %d ms', async (fields, ms) => {
+    await sluice('produce times --input json -p 0', `{"value":"a",${fields}}`)
+    expect((await sluice('consume times -p 0 --offset -1 --format %T')).output).toBe(String(ms))
+  })
+
+  it.each(['2026-03-01T12:00', '2026-02-30T12:00Z', '01/03/2026', '1969-12-31T23:59Z'])(
+    'is not %s',
+    async (text) => {
+      expect((await sluice('produce times --input json', { value: 'a', timestamp: text })).errors).toContain(
+        'a time since 1970 with an offset',
+      )
+    },
+  )
+})
 
 it('checks, warns, prints and deletes', async () => {
   const version = (scale, more = {}) =>

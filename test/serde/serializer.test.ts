@@ -5,6 +5,7 @@ import { SchemaRegistry } from '@kafkajs/confluent-schema-registry'
 import { Client, defineTopic } from 'sluice/client'
 import {
   avroSerializer,
+  decodeReadable,
   decodeRecord,
   jsonSchemaSerializer,
   protobufSerializer,
@@ -37,6 +38,19 @@ describe.each([
   ['JSON', jsonSchemaSerializer],
   ['PROTOBUF', protobufSerializer],
 ])('%s', (type, serializerOf) => {
+  it('names a misspelt field with rejectUnknownFields', async () => {
+    const serializer = serializerOf(registry, {
+      ...(await orderOptions(registry, type)),
+      rejectUnknownFields: true,
+    })
+    const misspelt = { ...ORDER, total: { ...ORDER.total, curency: 'EUR' } }
+    await expect(serializer.serialize(misspelt, at(`strict-${type}`))).rejects.toThrow(
+      /at total: .* "curency"/,
+    )
+    const bytes = await serializer.serialize({ ...ORDER, unset: undefined }, at(`strict-${type}`))
+    expect(JSON.parse(await decodeReadable(registry, bytes))).toEqual(ORDER)
+  })
+
   it('carries records through sluice/client', async () => {
     const topic = defineTopic(`orders-${type}`, {
       value: serializerOf(registry, await orderOptions(registry, type)),

@@ -30,3 +30,18 @@ export async function orderOptions(registry, schemaType: keyof typeof SHOP) {
   const { version } = await registry.register(subject, { schemaType, schema: money })
   return { schema: order, references: [{ name, subject, version }] }
 }
+
+export const ORDER_SCHEMA = {
+  type: 'record',
+  name: 'shop.Order',
+  fields: [
+    { name: 'id', type: 'long' },
+    { name: 'amount', type: { type: 'bytes', logicalType: 'decimal', precision: 10, scale: 2 } },
+    { name: 'placed', type: { type: 'long', logicalType: 'timestamp-micros' } },
+    { name: 'coupon', type: ['null', 'string'], default: null },
+  ],
+}
+
+/** An `ORDER_SCHEMA` in the readable form. */
+export const ORDER_TEXT =
+  '{"id":9007199254740993,"amount":9.90,"placed":"2026-03-01T12:00:00.000Z","coupon":"WINTER"}'

@@ -5,6 +5,7 @@ import { join, resolve } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
 import { Decimal, Timestamp, typescriptTypes } from '../../src/serde/index.ts'
+import { ORDER_SCHEMA } from './shop-schemas.ts'
 import { avro, field, fixture, jsonSchema, protobuf, record } from './support.ts'
 
 const ROOT = resolve(import.meta.dirname, '../..')
@@ -17,6 +18,7 @@ const CASES = [
         price: { type: 'bytes', logicalType: 'decimal', precision: 9, scale: 2 },
         at: ['null', { type: 'long', logicalType: 'timestamp-micros' }],
         parent: ['null', 'Order'],
+        day: field(record('Date', {}), { default: {} }),
         either: { type: 'array', items: [record('b.Buffer', { raw: 'bytes' }), record('c.Buffer', {})] },
         kinds: { type: 'map', values: { type: 'enum', name: 'class', symbols: ['A'] } },
       }),
@@ -74,32 +76,22 @@ function literal(value): string {
   if (typeof value === 'bigint') return `${value}n`
   if (value instanceof Decimal || value instanceof Timestamp)
     return `${value.constructor.name}.from('${value}')`
+  if (value instanceof Date) return 'new Date()'
   if (Buffer.isBuffer(value)) return 'Buffer.of()'
   if (Array.isArray(value)) return `[${value.map(literal)}]`
   if (value === null || typeof value !== 'object') return JSON.stringify(value)
   return `{${Object.entries(value).map(([key, item]) => `${JSON.stringify(key)}: ${literal(item)}`)}}`
 }
 
-it('accepts what the codecs decode, and refuses other values', () => {
+/** Returns the errors of each file. */
+function compile(files: Record<string, string>): Record<string, string> {
   const { path, remove } = temporaryDirectory('sluice-types-')
   onTestFinished(remove)
-  for (const [index, { parsed, value, wrong }] of CASES.entries()) {
-    const decoded = parsed.codec().decode(parsed.codec().encode(value))
-    const header = `import { Decimal, Timestamp } from 'sluice/serde'\nimport type { MyValue } from './types-${index}.mjs'\n`
-    writeFileSync(join(path, `types-${index}.mts`), typescriptTypes(parsed, 'my-value'))
-    writeFileSync(
-      join(path, `right-${index}.mts`),
-      `${header}export const value: MyValue = ${literal(decoded)}`,
-    )
-    writeFileSync(
-      join(path, `wrong-${index}.mts`),
-      `${header}export const value: MyValue = ${literal({ ...decoded, ...wrong })}`,
-    )
-  }
+  for (const [name, source] of Object.entries(files)) writeFileSync(join(path, `${name}.mts`), source)
   const compilerOptions = {
     noUnusedLocals: false,
     typeRoots: [join(ROOT, 'node_modules/@types')],
-    paths: { 'sluice/serde': [join(ROOT, 'src/serde/values.ts')] },
+    paths: { 'sluice/*': [join(ROOT, 'src/*/index.ts')] },
   }
   writeFileSync(
     join(path, 'tsconfig.json'),
@@ -109,5 +101,47 @@ it('accepts what the codecs decode, and refuses other values', () => {
     cwd: path,
     encoding: 'utf8',
   })
-  expect(stdout.match(/^\S+?(?=\()/gm), stdout).toEqual(['wrong-0.mts', 'wrong-1.mts', 'wrong-2.mts'])
+  const errors = Object.groupBy(stdout.split(/^(?=\S)/m), (error) => error.split('.mts(')[0])
+  return Object.fromEntries(Object.entries(errors).map(([name, texts]) => [name, texts.join('')]))
+}
+
+it('accepts what the codecs decode and encode, and refuses other values', () => {
+  const files = {}
+  for (const [index, { parsed, value, wrong }] of CASES.entries()) {
+    const decoded = parsed.codec().decode(parsed.codec().encode(value))
+    const header = `import { Decimal, Timestamp } from 'sluice/serde'
+      import type { MyValue, MyValueInput } from './types-${index}.mjs'\n`
+    files[`types-${index}`] = typescriptTypes(parsed, 'my-value')
+    files[`right-${index}`] = `${header}export const value: MyValue = ${literal(decoded)}
+      export const inputs: MyValueInput[] = [value, ${literal(value)}]`
+    files[`wrong-${index}`] = `${header}export const value: MyValue = ${literal({ ...decoded, ...wrong })}`
+  }
+  const errors = compile(files)
+  expect(Object.keys(errors), Object.values(errors).join('')).toEqual(['wrong-0', 'wrong-1', 'wrong-2'])
+})
+
+it('lets a producer send the input type, gives a consumer the decoded type, and names the wrong field', () => {
+  const header = `import { type Client, defineTopic, serializers, type Topic, type Transaction } from 'sluice/client'
+    import { avroSerializer, type RegistryClient } from 'sluice/serde'
+    import type { Order, OrderInput } from './order.mjs'
+    declare const client: Client, registry: RegistryClient, transaction: Transaction
+    const orders = defineTopic('orders', { key: serializers.string, value: avroSerializer<Order, OrderInput>(registry) })
+    const value = { id: 1, amount: '12.50', placed: new Date() }\n`
+  const errors = compile({
+    order: typescriptTypes(avro(ORDER_SCHEMA), 'Order'),
+    right: `${header}const { offset } = await client.producer().send(orders, { key: 'k', value })
+      const [first] = await transaction.send(orders, [{ value }])
+      for await (const record of client.consumer({ topics: [orders] })) record.value?.amount.unscaled
+      const narrow: Topic<string, Order> = orders
+      const any: Topic<unknown, unknown> = orders
+      const resend = <K, V>(topic: Topic<K, V>, value: V) => client.producer().send<K, V>(topic, { value })`,
+    one: `${header}client.producer().send(orders, { key: 'k', value: { ...value, amount: true } })`,
+    many: `${header}transaction.send(orders, [{ key: 'k', value: { ...value, cupon: 'X' } }])`,
+    plain: `${header}client.producer().send('orders', { key: 'k', value: 5 })`,
+  })
+  expect(errors).toEqual({
+    one: expect.stringMatching(/Type '(true|boolean)' is not assignable to type '.*Decimal/),
+    many: expect.stringContaining("'cupon' does not exist in type 'OrderInput'"),
+    plain: expect.stringContaining("Type 'number' is not assignable to type 'Bytes"),
+  })
 })

@@ -44,9 +44,39 @@ it('declares Avro types', () => {
     export type Decimal3 = never
 
     export type Empty = { [key: string]: never }
+
+    /** An order. */
+    export type Type1stOrderInput = {
+      /** Ends a comment: * / and goes on */
+      id: bigint | number
+      price: null | Decimal | string | number | bigint
+      at: Timestamp | Date | string | bigint | number
+      raw: readonly (readonly Uint8Array[])[]
+      kinds: { [key: string]: Decimal2Input }
+      never: Decimal3Input
+      either: readonly (null | {
+        'shop.Order': Type1stOrderInput
+      } | {
+        Order: Type1stOrderInput
+      } | {
+        'shop.Empty': EmptyInput
+      } | {
+        Empty: EmptyInput
+      })[]
+      plain: number | string | boolean
+    }
+
+    /** A kind. */
+    export type Decimal2Input = 'A' | 'B'
+
+    export type Decimal3Input = never
+
+    export type EmptyInput = { [key: string]: never }
     "
   `)
-  expect(typescriptTypes(avro('"string"'), '')).toBe('export type Type = string\n')
+  expect(typescriptTypes(avro('"string"'), '')).toBe(
+    'export type Type = string\n\nexport type TypeInput = string\n',
+  )
 })
 
 it('declares Protobuf messages', () => {
@@ -72,10 +102,26 @@ it('declares Protobuf messages', () => {
     export type Buffer2 = { [key: string]: never }
 
     export type Kind = 'A' | number
+
+    export type EventInput = {
+      next?: EventInput | null | undefined
+      kinds?: readonly KindInput[] | null | undefined
+      raw?: { [key: string]: Uint8Array } | null | undefined
+      note?: string | null | undefined
+      at?: Timestamp | Date | string | null | undefined
+      price?: Decimal | string | number | bigint | null | undefined
+      on?: boolean | null | undefined
+      big?: bigint | number | null | undefined
+      x?: number | null | undefined
+    }
+
+    export type Buffer2Input = { [key: string]: never }
+
+    export type KindInput = 'A' | number
     "
   `)
   expect(typescriptTypes(protobuf('message M { required E e = 1; } enum E { A = 1; }'), 'M')).toBe(
-    "export type M = {\n  e: E\n}\n\nexport type E = 'A'\n",
+    "export type M = {\n  e: E\n}\n\nexport type E = 'A'\n\nexport type MInput = {\n  e: EInput\n}\n\nexport type EInput = 'A' | 1\n",
   )
 })
 
@@ -112,7 +158,7 @@ it.each([
     "string & ('a' | 'b') & string",
   ],
 ])('declares the JSON Schema %j', (schema, type) => {
-  expect(typescriptTypes(jsonSchema(schema), 'T').split('export type T = ')[1]).toBe(`${type}\n`)
+  expect(typescriptTypes(jsonSchema(schema), 'T').split(/\n?export type T(?:Input)? = /)[1]).toBe(`${type}\n`)
 })
 
 it('names the targets of references', () => {
@@ -155,6 +201,28 @@ it('names the targets of references', () => {
     }
 
     export type Money = string
+
+    /** The root. */
+    export type RootInput = {
+      /** A cycle. */
+      self?: RootInput | undefined
+      'by-title'?: TheTitleInput | undefined
+      byKey: LineItemInput
+      byFile?: MoneyInput | undefined
+      undeclared: unknown
+    }
+
+    /** Titled. */
+    export type TheTitleInput = string
+
+    export type LineItemInput = {
+      [key: string]: {
+        a?: string | undefined
+        [key: string]: unknown
+      }
+    }
+
+    export type MoneyInput = string
     "
   `)
 })

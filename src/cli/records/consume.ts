@@ -6,7 +6,7 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { ConsumerRecord } from '../../client/index.ts'
 import type { Cluster } from '../../client/internal.ts'
-import { headersJson, keyAndValueJson, type RecordCodecs } from '../../formats/record-json.ts'
+import { printRecord, type RecordCodecs } from '../../formats/record-json.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import {
   type CliContext,
@@ -19,7 +19,7 @@ import {
   withCluster,
   withConnectionFlags,
 } from '../context.ts'
-import { jsonText, type OutputFormat, warn } from '../output.ts'
+import { escapeControls, type OutputFormat, warn } from '../output.ts'
 import type { ConnectionFlags } from '../profile.ts'
 import { perSecond, withProgress } from '../progress.ts'
 import { type CodecFlags, codecsOf, withCodecFlags } from './field-codec.ts'
@@ -85,14 +85,19 @@ class RecordPrinter {
 
   async print(records: readonly ConsumerRecord[]): Promise<void> {
     let text = ''
-    for (const stored of records) {
-      const record = await asText(stored, this.#codecs)
-      if (this.#output === 'table') text += this.#format(record, stored)
-      else if (this.#output === 'json-array') text += `${this.count === 0 ? '[' : ','}\n${this.#json(record)}`
-      else text += `${this.#json(record)}\n`
-      this.count++
+    try {
+      for (const stored of records) {
+        const record = await asText(stored, this.#codecs)
+        if (this.#output === 'table') text += this.#format(record, stored)
+        else if (this.#output === 'json-array')
+          text += `${this.count === 0 ? '[' : ','}\n${this.#json(record)}`
+        else text += `${this.#json(record)}\n`
+        this.count++
+      }
+    } finally {
+      // The records before one that cannot be decoded are printed too.
+      await this.#terminal.write(Buffer.from(text, this.#output === 'table' ? 'latin1' : 'utf8'))
     }
-    await this.#terminal.write(Buffer.from(text, this.#output === 'table' ? 'latin1' : 'utf8'))
   }
 
   /** After a failure the array stays open, so that it cannot be taken for all the records. */
@@ -101,9 +106,7 @@ class RecordPrinter {
   }
 
   #json(record: ConsumerRecord): string {
-    const { topic, partition, offset, timestampMs: timestamp, headers } = record
-    const content = keyAndValueJson(record, this.#codecs)
-    return jsonText({ topic, partition, offset, timestamp, ...content, headers: headersJson(headers) })
+    return escapeControls(printRecord(record, this.#codecs))
   }
 }
 

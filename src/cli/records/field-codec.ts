@@ -4,12 +4,13 @@ import { type BinaryEncoding, decodeBinary } from '../../formats/bytes.ts'
 import type { FieldCodec, RecordCodecs } from '../../formats/record-json.ts'
 import type { RegistryClient } from '../../serde/registry/client.ts'
 import type { CliContext } from '../context.ts'
+import { warn } from '../output.ts'
 import { type RegistryFlags, registryOf, withRegistryFlags } from '../schema/registry-flags.ts'
-import { schemaCodec } from '../schema/schema-codec.ts'
+import { type SchemaEncoding, schemaCodec } from '../schema/schema-codec.ts'
 
 export interface CodecFlags extends RegistryFlags {
-  readonly keyEncoding: 'raw' | 'schema' | BinaryEncoding
-  readonly valueEncoding: 'raw' | 'schema' | BinaryEncoding
+  readonly keyEncoding: 'raw' | SchemaEncoding | BinaryEncoding
+  readonly valueEncoding: 'raw' | SchemaEncoding | BinaryEncoding
   readonly keySchema?: string
   readonly valueSchema?: string
   readonly keyMessage?: string
@@ -29,15 +30,18 @@ export async function codecsOf(flags: CodecFlags, context: CliContext): Promise<
   let registry: RegistryClient | undefined
   const codecOf = async (field: 'key' | 'value'): Promise<FieldCodec> => {
     const encoding = flags[`${field}Encoding`]
-    if (encoding !== 'schema' && (flags[`${field}Schema`] ?? flags[`${field}Message`]))
+    const schema = flags[`${field}Schema`]
+    const message = flags[`${field}Message`]
+    if (encoding === 'readable' || encoding === 'schema') {
+      registry ??= await registryOf(context, flags)
+      return schemaCodec(registry, { field, encoding, schema, message }, (text) =>
+        warn(context.terminal, text),
+      )
+    }
+
+    if (schema ?? message)
       throw new Error(`--${field}-encoding ${encoding} cannot be combined with a schema or message`)
-    if (encoding !== 'schema') return builtInCodec(encoding)
-    registry ??= await registryOf(context, flags)
-    return schemaCodec(registry, {
-      field,
-      schema: flags[`${field}Schema`],
-      message: flags[`${field}Message`],
-    })
+    return builtInCodec(encoding)
   }
   return { key: await codecOf('key'), value: await codecOf('value') }
 }
@@ -47,9 +51,9 @@ export function withCodecFlags(command: Command): Command {
     command.addOption(
       new Option(
         `--${field}-encoding <name>`,
-        `how ${field}s are written as text; schema is JSON, through the registry`,
+        `how ${field}s are written as text; through the registry, readable is plain JSON and schema the format's own`,
       )
-        .choices(['raw', 'hex', 'base64', 'schema'])
+        .choices(['raw', 'hex', 'base64', 'readable', 'schema'])
         .default('raw'),
     )
   return withRegistryFlags(command)

@@ -1,12 +1,17 @@
 /** Converts between the JSON that `produce` reads and `consume` prints, and records with a registered schema. */
 
 import { utf8Of } from '../../formats/bytes.ts'
-import { decodeRecord } from '../../serde/decode-record.ts'
+import type { FieldCodec } from '../../formats/record-json.ts'
+import { decodeReadable, decodeRecord } from '../../serde/decode-record.ts'
 import { writeFrame } from '../../serde/framing.ts'
 import type { RegistryClient, ResolvedSchema } from '../../serde/registry/client.ts'
 
-export interface SchemaSelection {
+/** `schema` is the format's own JSON encoding. */
+export type SchemaEncoding = 'readable' | 'schema'
+
+interface SchemaSelection {
   readonly field: 'key' | 'value'
+  readonly encoding: SchemaEncoding
   /** An id, `SUBJECT` or `SUBJECT:VERSION`. Default: the topic's subject. */
   readonly schema: string | undefined
   readonly message: string | undefined
@@ -23,20 +28,35 @@ async function resolve(
   return registry.resolveVersion(subject, version === 'latest' ? version : Number(version))
 }
 
-export function schemaCodec(registry: RegistryClient, { field, schema: selector, message }: SchemaSelection) {
+export function schemaCodec(
+  registry: RegistryClient,
+  { field, encoding, schema: selector, message }: SchemaSelection,
+  onWarning: (message: string) => void,
+): FieldCodec {
+  const warnings = new Set<string>()
+  const warnOnce = (warning: string): void => {
+    if (!warnings.has(warning)) onWarning(`${warning}. To write numbers, use --${field}-encoding readable.`)
+    warnings.add(warning)
+  }
+
   // One run uses one version, even if another is registered meanwhile.
   let writer: Promise<ResolvedSchema> | undefined
   return {
+    isNested: encoding === 'readable',
     async toBytes(bytes: Buffer, topic: string): Promise<Buffer> {
       writer ??= resolve(registry, selector ?? `${topic}-${field}`, `${topic}-${field}`)
       const { id, schema } = await writer
       const text = utf8Of(bytes)
       if (text === null) throw new Error('not valid UTF-8; name the encoding with --input-encoding')
       const codec = schema.codec(message)
-      return writeFrame(id, codec.encode(codec.fromJson(text)))
+      const payload =
+        encoding === 'readable' ? codec.encodeReadable(text) : codec.encode(codec.fromJson(text, warnOnce))
+      return writeFrame(id, payload)
     },
     async toText(bytes: Buffer, topic: string): Promise<Buffer> {
-      const { codec, value } = await decodeRecord(registry, bytes, { subject: `${topic}-${field}` })
+      const options = { subject: `${topic}-${field}` }
+      if (encoding === 'readable') return Buffer.from(await decodeReadable(registry, bytes, options))
+      const { codec, value } = await decodeRecord(registry, bytes, options)
       return Buffer.from(codec.toJson(value))
     },
   }

@@ -21,6 +21,7 @@ import { recordWritable } from './record-writable.ts'
 import {
   type AnyRecord,
   type AnyTopic,
+  type Bytes,
   type ProducerRecord,
   type RecordMetadata,
   type SerializedRecord,
@@ -124,15 +125,21 @@ export class Producer {
   /** If a record fails, the `DeliveryError` has the result of each. If a record is invalid, none is sent. */
   send(topic: string, records: readonly ProducerRecord[], options?: CallOptions): Promise<RecordMetadata[]>
   send<Key, Value>(
-    topic: Topic<Key, Value>,
+    topic: Topic<unknown, unknown, Key, Value>,
     record: NoInfer<ProducerRecord<Key, Value>>,
     options?: CallOptions,
   ): Promise<RecordMetadata>
   send<Key, Value>(
-    topic: Topic<Key, Value>,
+    topic: Topic<unknown, unknown, Key, Value>,
     records: NoInfer<readonly ProducerRecord<Key, Value>[]>,
     options?: CallOptions,
   ): Promise<RecordMetadata[]>
+  /** If no overload fits, tsc explains only the last. This one covers the others, so that the wrong field is named. */
+  send<Key = Bytes, Value = Bytes>(
+    topic: string | Topic<unknown, unknown, Key, Value>,
+    records: NoInfer<ProducerRecord<Key, Value> | readonly ProducerRecord<Key, Value>[]>,
+    options?: CallOptions,
+  ): Promise<RecordMetadata | RecordMetadata[]>
   send(
     topic: AnyTopic,
     records: AnyRecord | readonly AnyRecord[],

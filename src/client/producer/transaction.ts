@@ -2,7 +2,7 @@
 import { abortable, type CallOptions } from '../abort.ts'
 import type { Topic } from '../topic.ts'
 import type { OffsetToCommit } from '../types.ts'
-import type { AnyRecord, AnyTopic, ProducerRecord, RecordMetadata } from './records.ts'
+import type { AnyRecord, AnyTopic, Bytes, ProducerRecord, RecordMetadata } from './records.ts'
 import type { TransactionManager, TransactionState } from './transaction-manager.ts'
 import type { ConsumerGroup } from './transaction-requests.ts'
 
@@ -28,15 +28,21 @@ export class Transaction {
   send(topic: string, record: ProducerRecord, options?: CallOptions): Promise<RecordMetadata>
   send(topic: string, records: readonly ProducerRecord[], options?: CallOptions): Promise<RecordMetadata[]>
   send<Key, Value>(
-    topic: Topic<Key, Value>,
+    topic: Topic<unknown, unknown, Key, Value>,
     record: NoInfer<ProducerRecord<Key, Value>>,
     options?: CallOptions,
   ): Promise<RecordMetadata>
   send<Key, Value>(
-    topic: Topic<Key, Value>,
+    topic: Topic<unknown, unknown, Key, Value>,
     records: NoInfer<readonly ProducerRecord<Key, Value>[]>,
     options?: CallOptions,
   ): Promise<RecordMetadata[]>
+  /** If no overload fits, tsc explains only the last. This one covers the others, so that the wrong field is named. */
+  send<Key = Bytes, Value = Bytes>(
+    topic: string | Topic<unknown, unknown, Key, Value>,
+    records: NoInfer<ProducerRecord<Key, Value> | readonly ProducerRecord<Key, Value>[]>,
+    options?: CallOptions,
+  ): Promise<RecordMetadata | RecordMetadata[]>
   send(...call: Parameters<Send>): ReturnType<Send> {
     return this.#manager.write(this.#state, () => this.#send(...call))
   }

@@ -1,4 +1,4 @@
-/** The TypeScript types of the values that the JSON Schema codec decodes. */
+/** The TypeScript types of the values that the JSON Schema codec decodes and encodes. */
 import { arrayType, type Declarations, objectType, stringLiteral, unionType } from '../declarations.ts'
 import { type Json, JsonNumber } from '../json.ts'
 import { typeOfValue } from './conjunction.ts'
@@ -57,6 +57,12 @@ class TypePrinter {
   }
 
   #ofType(type: JsonType, node: SchemaNode): string {
+    const { isInput } = this.#declarations
+    if (isInput && node.format === 'date-time' && type === 'string')
+      return this.#declarations.converted('timestamp')
+    if (isInput && (type === 'integer' || type === 'number'))
+      return `number | bigint | ${this.#declarations.imported('Decimal')}`
+
     const isSafe = [node.minimum ?? node.exclusiveMinimum, node.maximum ?? node.exclusiveMaximum].every(
       (bound) => bound && Math.abs(Number(bound.text)) <= Number.MAX_SAFE_INTEGER,
     )
@@ -68,11 +74,12 @@ class TypePrinter {
   }
 
   #array({ prefixItems = [], items, minItems = 0 }: SchemaNode): string {
-    if (prefixItems.length === 0) return arrayType(this.print(items))
+    if (prefixItems.length === 0) return this.#declarations.arrayOf(this.print(items))
     const tuple = prefixItems.map((item, index) =>
       index < minItems ? this.print(item) : `(${this.print(item)})?`,
     )
-    return `[${[...tuple, ...(items && isFalse(items) ? [] : [`...${arrayType(this.print(items))}`])].join(', ')}]`
+    const modifier = this.#declarations.isInput ? 'readonly ' : ''
+    return `${modifier}[${[...tuple, ...(items && isFalse(items) ? [] : [`...${arrayType(this.print(items))}`])].join(', ')}]`
   }
 
   #object({
@@ -81,12 +88,10 @@ class TypePrinter {
     additionalProperties,
     patternProperties,
   }: SchemaNode): string {
-    const members = [...new Set([...properties.keys(), ...required])].map((name) => ({
-      name,
-      type: this.print(properties.get(name)),
-      optional: !required.has(name),
-      doc: properties.get(name)?.description,
-    }))
+    const members = [...new Set([...properties.keys(), ...required])].map((name) => {
+      const member = { name, type: this.print(properties.get(name)), doc: properties.get(name)?.description }
+      return required.has(name) ? member : this.#declarations.optional(member)
+    })
     const isClosed = additionalProperties !== undefined && isFalse(additionalProperties)
     if (isClosed && !patternProperties) return objectType(members)
     // An index signature must also cover the declared properties.

@@ -36,4 +36,6 @@ export const consoleLimits = {
   filterLengthMax: 2_000,
   filterBatchTimeoutMs: 2_000,
   filterHeapMiB: 128,
+  /** The whole process, with Node.js itself and what lies outside the heap. */
+  filterResidentMiB: 256,
 } as const

@@ -157,7 +157,7 @@ describe('records', () => {
 
   it.each([
     ['payments', 'Avro {"orderId":9007199254741001,"amount":19.5,"currency":"EUR"}'],
-    ['shipments', 'Protobuf {"order_id":"9007199254741001","city":"Lima"}'],
+    ['shipments', 'Protobuf {"order_id":9007199254741001,"city":"Lima"}'],
     ['thumbnails', 'Binary 89504e470d0a1a0a0000000d49484452'],
   ])('of %s are decoded', async (topic, text) => {
     await visit.goTo(`/topics/${topic}`)

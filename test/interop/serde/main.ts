@@ -2,13 +2,19 @@
  * Compares `sluice/serde` and the registry with other implementations, which it installs in the temporary directory.
  * It needs Java, Maven, Python and the package registries.
  *
- *   npm run interop:serde -- [avro] [protobuf] [clients]
+ *   npm run interop:serde -- [avro] [protobuf] [clients] [readable]
  */
 import { compareWithJava } from './avro-oracle.ts'
 import { exchangeWithConfluent } from './confluent-clients.ts'
 import { compareWithBuf } from './protobuf-oracle.ts'
+import { readWithPython } from './readable.ts'
 
-const CHECKS = { avro: compareWithJava, protobuf: compareWithBuf, clients: exchangeWithConfluent }
+const CHECKS = {
+  avro: compareWithJava,
+  protobuf: compareWithBuf,
+  clients: exchangeWithConfluent,
+  readable: readWithPython,
+}
 
 for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(CHECKS)) {
   if (!Object.hasOwn(CHECKS, name))

@@ -54,3 +54,19 @@ export function pythonPath(): string {
     'confluent-kafka[avro,json,protobuf,schemaregistry]==2.16.2',
   )
 }
+
+export function pythonFormatsPath(): string {
+  const packages = ['avro==1.12.2', 'grpcio-tools']
+  return install(
+    'serde-formats',
+    'avro',
+    'python3',
+    '-m',
+    'pip',
+    'install',
+    '-q',
+    '--target',
+    '.',
+    ...packages,
+  )
+}

@@ -6,7 +6,7 @@ export function integers(bits: number, isSigned = true): string[] {
   const min = isSigned ? -(2n ** BigInt(bits - 1)) : 0n
   const max = min + 2n ** BigInt(bits) - 1n
   const inner = [-1n, 0n, 1n, 20_000n, 86_399_999n, 86_400_000n, 1_798_299_336_429n, 2n ** 53n + 1n]
-  return [min, max, ...inner.filter((one) => one >= min && one <= max)].map(String)
+  return [min, max, ...inner.filter((one) => one > min && one < max)].map(String)
 }
 
 const NOT_FINITE = quoted(['NaN', 'Infinity', '-Infinity'])

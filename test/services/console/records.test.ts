@@ -4,6 +4,7 @@ import { Client } from '../../../src/client/client.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { startConsole } from '../../../src/services/console/console.ts'
 import { consoleLimits } from '../../../src/services/console/limits.ts'
+import { ORDER_SCHEMA, ORDER_TEXT } from '../../serde/shop-schemas.ts'
 import { serviceContext } from '../support.ts'
 import { consoleClient, textsOf } from './support.ts'
 
@@ -133,6 +134,66 @@ describe('a filter', () => {
     const [slow, large] = await Promise.all(scans)
     expect(slow.message).toMatch(/took more than 2000 ms/)
     expect(large.message).toMatch(/Simplify it/)
+  })
+
+  it('is stopped if it takes too much memory outside the heap', async () => {
+    const filter = `[b"0123456789abcdef"]${'.map(a, a + a)'.repeat(24)}[0].size() > 0`
+    const topic = await topicWith('single', 1, [{ value: 'a' }])
+    // On a busy machine, the time limit may come first.
+    expect((await api.scan({ topic, filter })).message).toMatch(/256 MiB in all|2000 ms/)
+  })
+})
+
+describe('the readable form', () => {
+  const topic = 'orders'
+  const subject = 'orders-value'
+  const later = '{"id":2,"amount":140.81,"placed":"2026-03-01T12:00:00.000001Z","coupon":null}'
+  const produce = (encoding: string, text: string, to = topic) =>
+    api.post('records/produce', { topic: to, key: null, value: { encoding, subject, text }, headers: [] })
+
+  beforeAll(async () => {
+    await topicWith(topic, 1)
+    await api.post('subject/register', {
+      subject,
+      schemaType: 'AVRO',
+      schema: JSON.stringify(ORDER_SCHEMA),
+      references: [],
+    })
+    for (const text of [ORDER_TEXT.replace('9.90', '"9.90"'), later]) await produce('readable', text)
+  })
+
+  it.each([
+    ['value.amount > 100 && value.placed > timestamp("2026-03-01T12:00:00Z")', later],
+    ['value.coupon == "WINTER" && value.amount == 9.9 && value.id == 9007199254740993', ORDER_TEXT],
+    [
+      'timestamp("2026-03-01T13:00:00+01:00") == value.placed && "2026-03-01" < timestamp && timestamp >= "2026-03-01T00:00"',
+      ORDER_TEXT,
+    ],
+  ])('is what the filter %s sees', async (filter, text) => {
+    const page = await api.scan({ topic, filter, readable: true })
+    expect(page.progress.firstFailure).toBeNull()
+    expect(textsOf(page)).toEqual([text])
+  })
+
+  it('is shown and exported only on request', async () => {
+    const textAt = async (more) =>
+      (await api.get('record', { topic, partition: 0, offset: 0, ...more })).body.value.text
+    expect(await textAt({ readable: true })).toBe(ORDER_TEXT)
+    expect(await textAt({})).toContain('"placed":1772366400000000,"coupon":{"string":"WINTER"}')
+    const csv = await fetch(
+      `${service.url}/api/records/export?topic=${topic}&from=oldest&format=csv&readable=true`,
+    )
+    expect(await csv.text()).toContain('""amount"":140.81')
+  })
+
+  it("names an unknown field, while Avro's own encoding warns of digits that it takes as bytes", async () => {
+    expect((await produce('readable', '{"cupon":1}')).body.message).toContain('has no field "cupon"')
+    const { body } = await produce(
+      'schema',
+      '{"id":1,"amount":"7.50","placed":0}',
+      await topicWith('spelt', 1),
+    )
+    expect(body.warnings).toEqual([expect.stringContaining('the decimal amount looks like a number')])
   })
 })
 

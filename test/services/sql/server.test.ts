@@ -173,6 +173,11 @@ describe('two SQL servers', () => {
     )
   })
 
+  it('print a record with a schema in the readable form', async () => {
+    const { text } = await first.call('POST /query', { ksql: 'PRINT sales FROM BEGINNING LIMIT 1;' })
+    expect(text).toMatch(/value: {"ITEM":"i\d","AMOUNT":\d+},/)
+  })
+
   it('list topics while a topic and a group are deleted', async () => {
     using _topics = vi.spyOn(Admin.prototype, 'listTopics').mockResolvedValue(['deleted', 'sales'])
     using _groups = vi.spyOn(Admin.prototype, 'listGroups').mockResolvedValue([{ groupId: 'deleted' }])

@@ -115,7 +115,11 @@ export const ENDPOINTS = {
   }),
   'topic/delete': command('Delete a topic', topic),
 
-  record: query('Get a whole record', { ...topic, ...records.recordPosition.fields }, records.recordView),
+  record: query(
+    'Get a whole record',
+    { ...topic, ...records.recordPosition.fields, readable: records.readable },
+    records.recordView,
+  ),
   'records/scan': {
     ...post('Stream a page or a live tail of records, as JSON lines', records.scanInput, records.scanEvent),
     produces: LINES,
@@ -128,7 +132,7 @@ export const ENDPOINTS = {
     ),
     produces: [...LINES, 'text/csv'],
   },
-  'records/produce': command('Produce a record', records.recordInput, records.recordPosition),
+  'records/produce': command('Produce a record', records.recordInput, records.producedRecord),
   'records/import': command(
     'Produce records from JSON lines',
     {

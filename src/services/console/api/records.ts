@@ -23,11 +23,14 @@ const payload = s.named(
 export type Payload = s.Infer<typeof payload>
 export type PayloadFormat = Payload['format']
 
-/** `schema` encodes JSON text with `schemaId`, or else with the latest version of `subject`. */
+/**
+ * `readable` and `schema` encode JSON text with `schemaId`, or else with the latest version of `subject`. `schema` takes the
+ * format's own JSON encoding.
+ */
 const payloadInput = s.named(
   'PayloadInput',
   s.object({
-    encoding: s.choice(['text', 'json', 'binary', 'schema']),
+    encoding: s.choice(['text', 'json', 'binary', 'schema', 'readable']),
     text,
     schemaId: s.optional(s.natural),
     subject: s.optional(s.string),
@@ -38,6 +41,18 @@ export type PayloadInput = s.Infer<typeof payloadInput>
 
 export const recordPosition = s.named('RecordPosition', s.object({ partition, offset: s.natural }))
 export type RecordPosition = s.Infer<typeof recordPosition>
+
+export const producedRecord = s.object({
+  ...recordPosition.fields,
+  /** Likely mistakes in the text, which was encoded nevertheless. */
+  warnings: s.optional(s.array(s.string)),
+})
+export type ProducedRecord = s.Infer<typeof producedRecord>
+
+export const readable = s.described(
+  "Contents with a schema are in the readable form, also for a filter, instead of in their format's JSON encoding.",
+  s.optional(s.flag),
+)
 
 /** A row of a list, with only the start of the key and the value. */
 const recordPreview = s.object({
@@ -73,6 +88,7 @@ export const selectionInput = {
   partition: s.optional(s.natural),
   filter: s.described('In CEL.', s.optional(nameOfAtMost(consoleLimits.filterLengthMax))),
   uncommitted: s.described('Includes the records of open and aborted transactions.', s.optional(s.flag)),
+  readable,
 }
 
 export const scanInput = {

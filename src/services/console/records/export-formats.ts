@@ -1,20 +1,13 @@
 /** The files that an export writes. */
 import type { ConsumerRecord } from '../../../client/index.ts'
 import { csvLine } from '../../../formats/csv.ts'
-import { headersJson, keyAndValueJson } from '../../../formats/record-json.ts'
+import { headersJson, printRecord } from '../../../formats/record-json.ts'
 import type { Payloads } from './payloads.ts'
 
 interface ExportFormat {
   readonly type: string
   readonly header: string
   linesOf(records: readonly ConsumerRecord[], payloads: Payloads): Promise<string>
-}
-
-/** The stored bytes, as `sluice consume -o jsonl` prints them. */
-function jsonLine(record: ConsumerRecord): string {
-  const { topic, partition, offset, timestampMs: timestamp } = record
-  const headers = headersJson(record.headers)
-  return `${JSON.stringify({ topic, partition, offset, timestamp, ...keyAndValueJson(record), headers })}\n`
 }
 
 /** The contents as the page shows them. */
@@ -38,7 +31,8 @@ export const EXPORT_FORMATS: Readonly<Record<'jsonl' | 'csv', ExportFormat>> = {
   jsonl: {
     type: 'application/x-ndjson',
     header: '',
-    linesOf: async (records) => records.map(jsonLine).join(''),
+    // The stored bytes, as `sluice consume -o jsonl` prints them.
+    linesOf: async (records) => records.map((record) => `${printRecord(record)}\n`).join(''),
   },
   csv: {
     type: 'text/csv; charset=utf-8',

@@ -2,9 +2,11 @@
 import { createContext, Script } from 'node:vm'
 import { Environment } from '@marcbachmann/cel-js'
 import { parseJsonValue } from '../../../serde/json-values.ts'
-import { Decimal } from '../../../serde/values.ts'
+import { parseIso } from '../../../serde/readable/times.ts'
+import { Decimal, Timestamp } from '../../../serde/values.ts'
 import { consoleLimits } from '../limits.ts'
 import type { FilterBatch, FilterReply, FilterRequest } from './filter-messages.ts'
+import { limitResidentMemory } from './memory-guard.ts'
 
 type Predicate = (variables: object) => unknown
 
@@ -15,6 +17,13 @@ const ARITHMETIC: Readonly<Record<string, (a: number, b: number) => number>> = {
   '/': (a, b) => a / b,
   '%': (a, b) => a % b,
 }
+const COMPARISONS: Readonly<Record<string, (a: bigint, b: bigint) => boolean>> = {
+  '<': (a, b) => a < b,
+  '<=': (a, b) => a <= b,
+  '>': (a, b) => a > b,
+  '>=': (a, b) => a >= b,
+}
+const TIMESTAMP = 'google.protobuf.Timestamp'
 const MAY_BE_JSON = /^\s*([[{"]|-?\d[\d.eE+-]*\s*$|(true|false|null)\s*$)/
 const MAY_EXCEED_DOUBLE = /\d{16}/
 
@@ -26,13 +35,34 @@ function createEnvironment(): Environment {
     .registerVariable('headers', 'map')
     .registerVariable('partition', 'int')
     .registerVariable('offset', 'int')
-    .registerVariable('timestamp', 'google.protobuf.Timestamp')
+    .registerVariable('timestamp', TIMESTAMP)
   // JSON numbers are doubles in CEL, which would refuse `value.count % 2`.
   for (const [operator, apply] of Object.entries(ARITHMETIC))
     environment
       .registerOperator(`double ${operator} int`, (a: number, b: bigint) => apply(a, Number(b)))
       .registerOperator(`int ${operator} double: double`, (a: bigint, b: number) => apply(Number(a), b))
-  return environment
+
+  // Times are strings in JSON, so CEL would refuse `value.placed > timestamp(…)`.
+  for (const [operator, apply] of Object.entries(COMPARISONS))
+    environment
+      .registerOperator(`string ${operator} ${TIMESTAMP}`, (a: string, b: Date) =>
+        apply(nanosOf(a), nanosOf(b)),
+      )
+      .registerOperator(`${TIMESTAMP} ${operator} string`, (a: Date, b: string) =>
+        apply(nanosOf(a), nanosOf(b)),
+      )
+  // The library derives the other order and `!=` from this.
+  return environment.registerOperator(
+    `string == ${TIMESTAMP}`,
+    (a: string, b: Date) => nanosOf(a) === nanosOf(b),
+  )
+}
+
+/** A date, and a time without an offset, count as UTC. */
+function nanosOf(time: string | Date): bigint {
+  if (time instanceof Date) return Timestamp.from(time).epochNanos
+  if (!time.includes(':')) return parseIso('date', time)
+  return parseIso(/(Z|[+-]\d\d:\d\d)$/.test(time) ? 'instant' : 'local', time)
 }
 
 function withoutDecimals(value: unknown): unknown {
@@ -128,4 +158,5 @@ function respond(request: FilterRequest): FilterReply {
 
 // A filter may fail on every record, and stack traces would dominate its time.
 Error.stackTraceLimit = 0
+await limitResidentMemory(consoleLimits.filterResidentMiB * 2 ** 20)
 process.on('message', (request: FilterRequest) => process.send?.(respond(request)))

@@ -43,7 +43,10 @@ export class Filter {
     )
     this.#child.on('exit', () =>
       this.#fail(
-        new HttpError(400, `The filter needs more than ${consoleLimits.filterHeapMiB} MiB. Simplify it.`),
+        new HttpError(
+          400,
+          `The filter needs more than ${consoleLimits.filterHeapMiB} MiB of heap, or ${consoleLimits.filterResidentMiB} MiB in all. Simplify it.`,
+        ),
       ),
     )
   }

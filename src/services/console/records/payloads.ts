@@ -56,19 +56,28 @@ function shortened(payload: Payload | null): Payload | null {
   }
 }
 
+export function usesSchema({ encoding }: PayloadInput): boolean {
+  return encoding === 'readable' || encoding === 'schema'
+}
+
 /** One serves a request or a scan. */
 export class Payloads {
+  /** Likely mistakes in what `encode` has accepted. */
+  readonly warnings = new Set<string>()
   readonly #clock: Clock
   readonly #registry: RegistryClient | null
+  readonly #isReadable: boolean
   readonly #schemas = new Map<number | string, ParsedSchema>()
   readonly #failures = new Map<number | string, string>()
   #failuresExpireMs = 0
   /** Failed look-ups would each take their full timeout. */
   #isRegistryDown = false
 
-  constructor(registry: RegistryClient | null, clock: Clock) {
+  /** `isReadable` selects the readable form for decoding, instead of each format's own JSON encoding. */
+  constructor(registry: RegistryClient | null, clock: Clock, isReadable = false) {
     this.#clock = clock
     this.#registry = registry
+    this.#isReadable = isReadable
   }
 
   async texts(fields: readonly (Buffer | null)[]): Promise<(string | null)[]> {
@@ -91,7 +100,7 @@ export class Payloads {
   async encode(field: string, input: PayloadInput): Promise<Buffer> {
     const { encoding, text } = input
     try {
-      if (encoding === 'schema') return await this.#encodeWithSchema(input)
+      if (usesSchema(input)) return await this.#encodeWithSchema(input)
       if (encoding === 'binary') return decodeBinary(text.replace(/\s/g, ''), 'hex')
       if (encoding === 'json') JSON.parse(text)
       return Buffer.from(text)
@@ -103,12 +112,19 @@ export class Payloads {
     }
   }
 
-  async #encodeWithSchema({ text, schemaId, subject = '', message }: PayloadInput): Promise<Buffer> {
+  async #encodeWithSchema({
+    encoding,
+    text,
+    schemaId,
+    subject = '',
+    message,
+  }: PayloadInput): Promise<Buffer> {
     if (this.#registry === null) throw new Error('the console has no schema.registry.url')
     // Not the cached latest version, because the user may just have registered a newer one.
     const id = schemaId ?? (await this.#registry.getVersion(subject, 'latest')).id
     const codec = (await this.#registry.resolveId(id)).codec(message)
-    return writeFrame(id, codec.encode(codec.fromJson(text)))
+    if (encoding === 'readable') return writeFrame(id, codec.encodeReadable(text))
+    return writeFrame(id, codec.encode(codec.fromJson(text, (warning) => this.warnings.add(warning))))
   }
 
   #describe(record: ConsumerRecord, shape: (payload: Payload | null) => Payload | null): RecordPreview {
@@ -133,7 +149,7 @@ export class Payloads {
       if (schema !== undefined) {
         const message = schema.messageOf?.(payload)
         const codec = schema.codec(message)
-        const text = codec.toJson(codec.decode(payload))
+        const text = this.#isReadable ? codec.decodeReadable(payload) : codec.toJson(codec.decode(payload))
         return {
           format: FORMATS[schema.schemaType],
           text,

@@ -10,10 +10,10 @@ import { HttpError } from '../../common/http/errors.ts'
 import { checkNesting } from '../../common/http/json-body.ts'
 import type { InputOf } from '../api/endpoints.ts'
 import { subject } from '../api/fields.ts'
-import type { PayloadInput, RecordInput, RecordPosition } from '../api/records.ts'
+import type { PayloadInput, ProducedRecord, RecordInput, RecordPosition } from '../api/records.ts'
 import { consoleLimits } from '../limits.ts'
 import { originalOf, sourceTopicOf } from '../records/dead-letters.ts'
-import { Payloads } from '../records/payloads.ts'
+import { Payloads, usesSchema } from '../records/payloads.ts'
 import { RangeReader } from '../records/range-reader.ts'
 import type { AddEndpoint, Call } from './router.ts'
 import type { ScanServices } from './scans.ts'
@@ -91,11 +91,11 @@ async function send(
 }
 
 async function encode(payloads: Payloads, input: PayloadInput | null, label: string): Promise<Buffer | null> {
-  if (input?.encoding === 'schema' && input.schemaId === undefined) subject.read(input.subject, 'subject')
+  if (input && usesSchema(input) && input.schemaId === undefined) subject.read(input.subject, 'subject')
   return input && (await payloads.encode(label, input))
 }
 
-async function produce(call: Call<RecordInput>, payloads: Payloads): Promise<RecordPosition> {
+async function produce(call: Call<RecordInput>, payloads: Payloads): Promise<ProducedRecord> {
   const { input } = call
   const partitionCount = await fetchPartitionCount(call, input.topic)
   const headers = input.headers.map(async ({ key, value }) => ({
@@ -110,7 +110,7 @@ async function produce(call: Call<RecordInput>, payloads: Payloads): Promise<Rec
   }
 
   const [{ partition, offset }] = (await send(call, input.topic, [record])) as [RecordMetadata]
-  return { partition, offset }
+  return { partition, offset, ...(payloads.warnings.size > 0 && { warnings: [...payloads.warnings] }) }
 }
 
 /** Checks every line before it sends one. */
@@ -157,10 +157,10 @@ async function sendBack(
 export function addRecordRoutes(add: AddEndpoint, services: ScanServices): void {
   const { registry, slots } = services
   add('record', async (call) => {
-    const { topic, ...position } = call.input
+    const { topic, readable, ...position } = call.input
     const slot = slots.take(call.session, false)
     const [record] = await readRecords(call, topic, [position]).finally(() => slot.close())
-    return new Payloads(registry, call.session.clock).view(record as ConsumerRecord)
+    return new Payloads(registry, call.session.clock, readable).view(record as ConsumerRecord)
   })
   add('records/produce', (call) => produce(call, new Payloads(registry, call.session.clock)))
   add('records/import', importLines)

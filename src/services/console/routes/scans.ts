@@ -53,7 +53,7 @@ async function withScan(
   const { clock } = call.session
   if (input.from === 'offset' || input.from === 'time') s.natural.read(input.at, 'at')
 
-  const payloads = new Payloads(registry, clock)
+  const payloads = new Payloads(registry, clock, input.readable)
   const resources = new Resources()
   try {
     resources.add(slots.take(call.session, input.filter !== undefined))

@@ -2,7 +2,7 @@
 import { isUtf8 } from 'node:buffer'
 import type { Client } from '../../../client/index.ts'
 import { escapeControls } from '../../../formats/escape-controls.ts'
-import { decodeRecord } from '../../../serde/decode-record.ts'
+import { decodeReadable } from '../../../serde/decode-record.ts'
 import { isFramed } from '../../../serde/framing.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import type { StatementOf } from '../syntax/ast.ts'
@@ -14,9 +14,9 @@ async function describe(bytes: Buffer | null, registry: RegistryClient | null): 
   // Small integers look like a frame too, so a failure only means that it is something else.
   const decoded =
     registry !== null && isFramed(bytes) && bytes.readInt32BE(1) > 0
-      ? await decodeRecord(registry, bytes).catch(() => null)
+      ? await decodeReadable(registry, bytes).catch(() => null)
       : null
-  if (decoded !== null) return decoded.codec.toJson(decoded.value)
+  if (decoded !== null) return decoded
   if (isUtf8(bytes) && !bytes.includes(0)) return bytes.toString()
   if (bytes.length === 4) return String(bytes.readInt32BE())
   return bytes.length === 8 && bytes[0] === 0 ? String(bytes.readBigInt64BE()) : `0x${bytes.toString('hex')}`

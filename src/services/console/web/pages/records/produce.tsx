@@ -24,13 +24,19 @@ const ENCODINGS: readonly Option[] = [
   ['binary', 'Binary, in hex'],
   ['null', 'Null'],
 ]
+const SCHEMA_ENCODINGS: readonly Option[] = [
+  ['readable', 'Registry schema, as JSON'],
+  ['schema', "Registry schema, in the format's own JSON encoding"],
+]
+
+const usesSchema = ({ encoding }: PayloadInput): boolean => encoding === 'readable' || encoding === 'schema'
 
 /** Unless the user edits it, it encodes to the same bytes. */
 function inputOf(payload: Payload | null): PayloadInput | null {
   if (payload === null) return null
   const { format, text, schemaId, message } = payload
   if (format === 'text' || format === 'json' || format === 'binary') return { encoding: format, text }
-  return { encoding: 'schema', text: indentJson(text), schemaId, message }
+  return { encoding: 'readable', text: indentJson(text), schemaId, message }
 }
 
 interface PayloadFieldProps {
@@ -68,16 +74,16 @@ function PayloadField(props: PayloadFieldProps) {
       <div className="row">
         <SelectField
           label={`${label} encoding`}
-          options={hasRegistry ? [...ENCODINGS, ['schema', 'Registry schema, as JSON']] : ENCODINGS}
+          options={hasRegistry ? [...ENCODINGS, ...SCHEMA_ENCODINGS] : ENCODINGS}
           value={value?.encoding ?? 'null'}
           onChange={({ target }) => choose(target.value as PayloadInput['encoding'])}
         />
-        {value?.encoding === 'schema' ? <SubjectField {...props} value={value} /> : <span />}
+        {value && usesSchema(value) ? <SubjectField {...props} value={value} /> : <span />}
       </div>
       {value && (
         <Editor
           label={label}
-          language={['json', 'schema'].includes(value.encoding) ? 'json' : 'text'}
+          language={value.encoding === 'json' || usesSchema(value) ? 'json' : 'text'}
           value={value.text}
           onChange={(text) => onChange({ ...value, text })}
         />
@@ -154,7 +160,8 @@ export function ProduceDialog({
     const written = await command('records/produce', { topic: topic.name, partition, key, value, headers })
     navigate(urlWith({ record: '' }), { replace: true })
     onRecordsWritten()
-    return `Produced offset ${written.offset} of ${topic.name}-${written.partition}`
+    const outcome = `Produced offset ${written.offset} of ${topic.name}-${written.partition}`
+    return [outcome, ...(written.warnings ?? [])].join('. Warning: ')
   }
   return (
     <FormDialog title={`Produce to ${topic.name}`} shape="wide" submitLabel="Produce" onSubmit={produce}>

@@ -97,7 +97,7 @@ export function RecordDrawer({
   readonly position: RecordPosition
   readonly onClose: () => void
 }) {
-  const query = useApi('record', { topic: topic.name, ...position }, { refreshMs: false })
+  const query = useApi('record', { topic: topic.name, ...position, readable: true }, { refreshMs: false })
   return (
     <Dialog
       title={`Offset ${position.offset} of ${topic.name}-${position.partition}`}

@@ -17,6 +17,7 @@ const STARTS: readonly Option[] = [
 const EXAMPLES = [
   ['text.contains("timeout")', 'The value as text'],
   ['value.total > 100 && value.status == "paid"', 'Fields of JSON, Avro and Protobuf'],
+  ['value.placed > timestamp("2026-01-01T00:00:00Z")', 'A field that holds a time'],
   ['key.startsWith("user-")', 'The key'],
   ['headers["source"] == "web"', 'A header'],
   ['value.items.exists(i, i.quantity > 2)', 'An element of a list'],
@@ -34,6 +35,7 @@ export function useScanInput(topic: string): ScanInput {
     partition: number('partition'),
     filter: parameters.get('filter') || undefined,
     uncommitted: parameters.has('uncommitted'),
+    readable: true,
   }
 }
 
