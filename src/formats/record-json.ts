@@ -11,8 +11,8 @@ import { type BinaryEncoding, decodeBinary, utf8Of } from './bytes.ts'
 export interface FieldCodec {
   /** If set, JSON output marks the field with this encoding, and JSON input reverses it without a flag. */
   readonly encoding?: BinaryEncoding
-  /** If set, the text is JSON, and JSON output holds an object or array as such instead of in a string. */
-  readonly isNested?: boolean
+  /** If set, JSON output nests an object or array instead of quoting it, and a blank line of input is no record. */
+  readonly isJson?: boolean
   toBytes(text: Buffer, topic: string): Buffer | Promise<Buffer>
   toText(bytes: Buffer, topic: string): Buffer | Promise<Buffer>
 }
@@ -79,11 +79,11 @@ export function printRecord(record: ConsumerRecord, codecs?: RecordCodecs): stri
     ...keyAndValueJson(record, codecs),
     headers: headersJson(headers),
   }
-  if (!codecs?.key.isNested && !codecs?.value.isNested) return JSON.stringify(json)
+  if (!codecs?.key.isJson && !codecs?.value.isJson) return JSON.stringify(json)
 
   // A nested string would be read back as the codec's text, and a nested null as a tombstone.
   const isNested = (name: string, content: unknown): boolean =>
-    (name === 'key' || name === 'value') && codecs[name].isNested === true && /^[[{]/.test(String(content))
+    (name === 'key' || name === 'value') && codecs[name].isJson === true && /^[[{]/.test(String(content))
   const members = Object.entries(json).map(
     ([name, content]) => `"${name}":${isNested(name, content) ? content : JSON.stringify(content)}`,
   )

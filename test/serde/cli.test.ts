@@ -78,7 +78,7 @@ describe('an order with a decimal, a time and an optional field', () => {
   it('is stored as it was typed, printed readably, and copied through JSON records', async () => {
     for (const topic of ['typed', 'copied'])
       await sluice(`schema register ${topic}-value a.avsc`, ORDER_SCHEMA)
-    await sluice('produce typed --value-encoding readable --value-schema typed-value:1', typed)
+    await sluice('produce typed --value-encoding readable --value-schema typed-value:1', `\n${typed} \r\n`)
     expect((await sluice('consume typed --value-encoding readable')).output).toBe(`${ORDER_TEXT}\n`)
 
     const { output } = await sluice('consume typed --value-encoding readable -o jsonl')

@@ -112,6 +112,7 @@ export class RecordInput {
     const { keySeparator, skipEmpty, nullOnEmpty, inputEncoding, file } = this.#flags
     const at = keySeparator === undefined ? -1 : piece.indexOf(keySeparator)
     if (skipEmpty && piece.length === 0) return null
+    if (this.#codecs.value.isJson && !nullOnEmpty && at < 0 && piece.toString().trim() === '') return null
     if (keySeparator !== undefined && at < 0) {
       if (piece.toString().trim() === '') return null
       throw new Error(

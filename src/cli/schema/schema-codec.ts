@@ -42,7 +42,7 @@ export function schemaCodec(
   // One run uses one version, even if another is registered meanwhile.
   let writer: Promise<ResolvedSchema> | undefined
   return {
-    isNested: encoding === 'readable',
+    isJson: encoding === 'readable',
     async toBytes(bytes: Buffer, topic: string): Promise<Buffer> {
       writer ??= resolve(registry, selector ?? `${topic}-${field}`, `${topic}-${field}`)
       const { id, schema } = await writer

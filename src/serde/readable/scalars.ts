@@ -3,6 +3,7 @@
  *
  * This file has the notations of scalars. Each format's `readable.ts` applies them to its own types.
  */
+import { messageOf } from '../../common/errors.ts'
 import { type Json, JsonNumber, parseJson } from '../json.ts'
 import { VALUE_DEPTH_MAX } from '../limits.ts'
 import { SerdeError } from '../schema.ts'
@@ -23,10 +24,14 @@ const FLOAT_DIGITS_MAX = 9
 
 export function parseReadable(text: string): Json {
   if (text.trim() === '') throw new SerdeError('the text is empty')
-  // A union that names its branch adds a level.
-  return parseJson(text, 2 * VALUE_DEPTH_MAX + 2, (key) => {
-    throw new SerdeError(`the key ${quote(key)} appears twice`)
-  })
+  try {
+    // A union that names its branch adds a level.
+    return parseJson(text, 2 * VALUE_DEPTH_MAX + 2, (key) => {
+      throw new SyntaxError(`the key ${quote(key)} appears twice`)
+    })
+  } catch (error) {
+    throw new SerdeError(`the text is not valid JSON: ${messageOf(error)}`)
+  }
 }
 
 /** The values of `members` are JSON text already. */

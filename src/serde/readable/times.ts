@@ -26,10 +26,12 @@ export function isoText(shape: TimeShape, nanos: bigint): string | null {
   return text.startsWith(prefix) ? text.slice(prefix.length, text.length - suffix.length) : null
 }
 
-/** Returns nanoseconds. The seconds may be left out. */
+/** Returns nanoseconds. The seconds may be left out, and an offset may be `+0100` or `+01`. */
 export function parseIso(shape: TimeShape, text: string): bigint {
   const { prefix, suffix, expected } = SHAPES[shape]
-  const complete = `${prefix}${text}${suffix}`.replace(/([T ]\d\d:\d\d)(?=[Z+-])/, '$1:00')
+  const complete = `${prefix}${text}${suffix}`
+    .replace(/([T ]\d\d:\d\d)(?=[Z+-])/, '$1:00')
+    .replace(/([+-]\d\d)(\d\d)?$/, (_, hours, minutes = '00') => `${hours}:${minutes}`)
   try {
     return Timestamp.from(complete).epochNanos
   } catch {

@@ -62,7 +62,7 @@ function createEnvironment(): Environment {
 function nanosOf(time: string | Date): bigint {
   if (time instanceof Date) return Timestamp.from(time).epochNanos
   if (!time.includes(':')) return parseIso('date', time)
-  return parseIso(/(Z|[+-]\d\d:\d\d)$/.test(time) ? 'instant' : 'local', time)
+  return parseIso(/(Z|[+-][\d:]{2,5})$/.test(time) ? 'instant' : 'local', time)
 }
 
 function withoutDecimals(value: unknown): unknown {
