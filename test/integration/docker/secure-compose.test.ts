@@ -1,9 +1,11 @@
-/** Follows docs/tls.md: a secure Compose cluster loses nothing through a kill and a certificate rotation under load. */
+/** Follows docs/security.md and docs/tls.md: a secure Compose cluster with its services, through a kill and a certificate rotation. */
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { request } from 'node:https'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
 import { connect } from 'node:tls'
 import kafkajs from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -35,13 +37,32 @@ describe.skipIf(!hasDocker)('a Compose cluster from sluice security init', () =>
     return serialNumber
   }
 
+  const adminPassword = (): string => /password="(\w+)"/.exec(read('admin.properties'))?.[1] ?? ''
+
+  /** `target` is such as `POST sql:8088/ksql`. */
+  async function call(target: string, auth?: string, body?: object) {
+    const [, method, service, inside, path] = /^(\w+) (\w+):(\d+)(.*)$/.exec(target)
+    const published = (await compose.run('port', service, inside)).split(':')[1]
+    const headers = { 'content-type': 'application/json' }
+    const sent = request(`https://localhost:${published}${path}`, {
+      method,
+      auth,
+      headers,
+      ca: read('ca.pem'),
+      family: 4,
+    })
+    const [response] = await once(sent.end(JSON.stringify(body)), 'response')
+    return { status: response.statusCode, text: await text(response) }
+  }
+
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'sluice-secure-'))
     port = await freePortWith(NODES)
     sluice(`security init --compose --port ${port}`)
-    compose = new ComposeProject(join(directory, 'sluice-security/docker-compose.yml'), {
-      SLUICE_IMAGE: IMAGE,
-    })
+    // Other tests use the services' default ports.
+    const file = join(directory, 'sluice-security/docker-compose.yml')
+    writeFileSync(file, read('docker-compose.yml').replaceAll(/:808\d:/g, '::'))
+    compose = new ComposeProject(file, { SLUICE_IMAGE: IMAGE, COMPOSE_PROFILES: 'platform' })
     await buildImage()
     await compose.up()
   }, BUILD_TIMEOUT_MS)
@@ -51,8 +72,29 @@ describe.skipIf(!hasDocker)('a Compose cluster from sluice security init', () =>
     rmSync(directory, { recursive: true, force: true })
   })
 
+  test('runs the services with TLS, and lets the ACLs decide', { timeout: 120_000 }, async () => {
+    const created = sluice(
+      'user create eve --generate-password --command-config sluice-security/admin.properties -o json',
+    )
+    const logins = [undefined, `eve:${JSON.parse(created).password}`, `admin:${adminPassword()}`]
+    const ksql =
+      "CREATE STREAM a (b INT) WITH (kafka_topic='a', partitions=1, value_format='AVRO'); SHOW CONNECTORS;"
+    const statusesOf = async (target: string, body?: object) => {
+      const statuses = []
+      for (const login of logins) statuses.push((await call(target, login, body)).status)
+      return statuses
+    }
+
+    // SQL logs in to the registry and to Connect.
+    expect(await statusesOf('POST sql:8088/ksql', { ksql })).toEqual([401, 403, 200])
+    expect(await statusesOf('GET registry:8081/subjects/a-value/versions')).toEqual([401, 403, 200])
+    expect(await statusesOf('GET connect:8083/connectors')).toEqual([401, 403, 200])
+    expect(await statusesOf('GET rest:8082/topics/a')).toEqual([401, 403, 200])
+    expect((await call('GET console:8080/api/subjects')).status).toBe(401)
+  })
+
   test('loses nothing through a kill and a certificate rotation', { timeout: 120_000 }, async () => {
-    const password = /password="(\w+)"/.exec(read('admin.properties'))?.[1] ?? ''
+    const password = adminPassword()
     const kafka = new kafkajs.Kafka({
       brokers: NODES.map((node) => `localhost:${port + node}`),
       ssl: { ca: read('ca.pem') },
