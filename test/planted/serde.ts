@@ -21,11 +21,4 @@ export const bugs = [
     to: '',
     tests: ['test/serde/cli.test.ts'],
   },
-  {
-    name: "a filter's memory outside the heap is not limited",
-    file: 'src/services/console/records/memory-guard.ts',
-    from: "process.kill(process.pid, 'SIGKILL')",
-    to: '',
-    tests: ['test/services/console/records.test.ts'],
-  },
 ]

@@ -6,7 +6,7 @@ import { parseIso } from '../../../serde/readable/times.ts'
 import { Decimal, Timestamp } from '../../../serde/values.ts'
 import { consoleLimits } from '../limits.ts'
 import type { FilterBatch, FilterReply, FilterRequest } from './filter-messages.ts'
-import { limitResidentMemory } from './memory-guard.ts'
+import { startMemoryGuard } from './memory-guard.ts'
 
 type Predicate = (variables: object) => unknown
 
@@ -158,5 +158,5 @@ function respond(request: FilterRequest): FilterReply {
 
 // A filter may fail on every record, and stack traces would dominate its time.
 Error.stackTraceLimit = 0
-await limitResidentMemory(consoleLimits.filterResidentMiB * 2 ** 20)
-process.on('message', (request: FilterRequest) => process.send?.(respond(request)))
+const guarded = await startMemoryGuard(consoleLimits.filterResidentMiB * 2 ** 20)
+process.on('message', (request: FilterRequest) => process.send?.(guarded(() => respond(request))))
