@@ -85,7 +85,7 @@ export interface ParsedSchema {
 }
 
 export interface ParseOptions {
-  /** The schema is registered already. Invalid Avro defaults and names, which some registries admit, are tolerated. */
+  /** The schema is registered already. What some registries admit is tolerated, such as invalid Avro defaults or missing imports. */
   readonly registered?: boolean
 }
 

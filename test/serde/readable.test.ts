@@ -232,7 +232,10 @@ it.each(['AVRO', 'PROTOBUF', 'JSON'])(
     const parse = await loadParser(type)
     const firstSeed = Number(process.env.PROPERTY_SEED ?? 0)
     for (let seed = firstSeed; seed < firstSeed + (IS_FULL ? 1_000 : 40); seed++) {
-      const { schema, dependencies, sample } = generateSchema(type, seed, { referenceCount: seed % 2 })
+      const { schema, dependencies, sample } = generateSchema(type, seed, {
+        referenceCount: seed % 4,
+        shuffled: true,
+      })
       const codec = parse(schema, dependencies).codec()
       for (let count = 0; count < 8; count++) {
         const payload = type === 'JSON' ? Buffer.from(sample()) : codec.encode(codec.fromJson(sample()))

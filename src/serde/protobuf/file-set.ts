@@ -1,30 +1,47 @@
 /** A Protobuf schema's files. An import resolves to a reference or a well-known file, and never to the disk. */
-import { createFileRegistry, type FileRegistry, fromBinary } from '@bufbuild/protobuf'
-import { type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
+import { create, createFileRegistry, type FileRegistry, fromBinary } from '@bufbuild/protobuf'
+import {
+  type FileDescriptorProto,
+  FileDescriptorProtoSchema,
+  FileDescriptorSetSchema,
+} from '@bufbuild/protobuf/wkt'
 import { MESSAGE_DEPTH_MAX } from '../limits.ts'
 import { quote } from '../schema-text.ts'
 import { WorkBudget } from '../work-budget.ts'
 import { invalid } from './descriptors.ts'
+import { stringLiteral } from './lexer.ts'
 import { Linker } from './linker.ts'
 import { type Extensions, interpretOptions } from './options.ts'
 import { parseProto } from './parser.ts'
 import { SymbolTable } from './symbols.ts'
-import { COMPILED_FILES, SOURCE_FILES } from './well-known.ts'
+import { COMPILED_FILES, isWellKnown, SOURCE_FILES } from './well-known.ts'
 
 /** Every .proto file with a definition has a character that base64 lacks. */
 export function isSerialized(text: string): boolean {
   return /^[A-Za-z0-9+/\n]+={0,2}$/.test(text.trim())
 }
 
+const NO_EXTENSIONS: Extensions = { resolve: () => undefined, registry: () => createFileRegistry() }
+
 export class FileSet {
   readonly symbols = new SymbolTable()
   readonly #files = new Map<string, FileDescriptorProto>()
+  /** Each after those that it imports. */
+  readonly #linked: FileDescriptorProto[] = []
+  readonly #referenceNames: string[] = []
   readonly #budget = new WorkBudget()
+  /** Other registries do not check imports and options, so a registered schema may have wrong ones. */
+  readonly #isRegistered: boolean
+
+  constructor(isRegistered = false) {
+    this.#isRegistered = isRegistered
+  }
 
   /** A well-known file wins over a reference with its name, which some clients register. */
   addDependency(text: string, name: string): void {
-    if (COMPILED_FILES.has(name) || SOURCE_FILES.has(name)) return
+    if (isWellKnown(name)) return
     this.#addImportable(text, name)
+    this.#referenceNames.push(name)
   }
 
   addRoot(text: string): FileDescriptorProto {
@@ -32,12 +49,13 @@ export class FileSet {
     let name = 'default'
     while (this.#files.has(name)) name += '_'
     const file = this.#link(text, name)
-    interpretOptions(file, this.extensionsOf(file))
+    interpretOptions(file, this.extensionsOf(file), this.#isRegistered)
     return file
   }
 
-  registryOf(file: FileDescriptorProto): FileRegistry {
-    return createFileRegistry(file, (name) => COMPILED_FILES.get(name) ?? this.#files.get(name))
+  /** The library needs each file after its imports, and does not find that order itself if two files share an import. */
+  registryOf(root: FileDescriptorProto): FileRegistry {
+    return createFileRegistry(create(FileDescriptorSetSchema, { file: [...this.#linked, root] }))
   }
 
   extensionsOf(file: FileDescriptorProto): Extensions {
@@ -52,43 +70,62 @@ export class FileSet {
   #addImportable(text: string, name: string): void {
     const file = this.#link(text, name)
     // The custom options of an imported file affect neither the encoding nor the printed schema.
-    interpretOptions(file, { ...this.extensionsOf(file), resolve: () => undefined })
-    this.#files.set(name, file)
+    interpretOptions(file, NO_EXTENSIONS, this.#isRegistered)
+    this.#add(file)
+  }
+
+  #add(file: FileDescriptorProto): void {
+    this.#files.set(file.name, file)
+    this.#linked.push(file)
   }
 
   #link(text: string, name: string): FileDescriptorProto {
     const file = isSerialized(text) ? readDescriptor(text) : parseProto(text)
     file.name = name
-    if (new Set(file.dependency).size < file.dependency.length) throw invalid('', 'a file is imported twice')
+    if (!this.#isRegistered && new Set(file.dependency).size < file.dependency.length)
+      throw invalid('', 'a file is imported twice')
+
     const imported = new Set(file.dependency.map((path) => this.#import(path)))
     for (const { dependency, publicDependency } of imported) {
       this.#budget.spend(1 + publicDependency.length)
       for (const index of publicDependency) imported.add(this.#import(dependency[index] ?? ''))
     }
+
     this.symbols.add(file)
-    new Linker(file, this.symbols, imported.add(file), this.#budget).link()
+    new Linker(file, this.symbols, imported.add(file), this.#budget, this.#isRegistered).link()
     return file
   }
 
   #import(name: string): FileDescriptorProto {
-    if (!this.#files.has(name)) this.#addWellKnown(name)
-    const file = this.#files.get(name)
-    if (file) return file
-    throw invalid(
-      '',
-      `cannot resolve the import ${quote(name)}. Files are never read: add a reference with this name`,
-    )
+    if (!this.#files.has(name)) this.#addUnreferenced(name)
+    return this.#files.get(name) as FileDescriptorProto
   }
 
-  #addWellKnown(name: string): void {
-    const source = SOURCE_FILES.get(name)
-    if (source) this.#addImportable(`syntax = "proto3"; ${source}`, name)
+  #addUnreferenced(name: string): void {
     const compiled = COMPILED_FILES.get(name)
-    if (!compiled) return
-    for (const dependency of compiled.dependencies) this.#import(dependency.proto.name)
-    this.symbols.add(compiled.proto)
-    this.#files.set(name, compiled.proto)
+    if (compiled) {
+      for (const dependency of compiled.dependencies) this.#import(dependency.proto.name)
+      this.symbols.add(compiled.proto)
+      this.#add(compiled.proto)
+    } else this.#addImportable(`syntax = "proto3"; ${SOURCE_FILES.get(name) ?? this.#substitute(name)}`, name)
   }
+
+  /** The body of a file that forwards to the references with the same base name, such as `id.proto` for `common/id.proto`. */
+  #substitute(path: string): string {
+    this.#budget.spend(1 + this.#referenceNames.length)
+    const baseName = baseNameOf(path)
+    const similar = this.#referenceNames.filter((name) => baseNameOf(name) === baseName)
+    if (similar.length === 0 && !this.#isRegistered)
+      throw invalid(
+        '',
+        `cannot resolve the import ${quote(path)}. Files are never read: add a reference with this name`,
+      )
+    return similar.map((name) => `import public ${stringLiteral(name)};`).join('')
+  }
+}
+
+function baseNameOf(path: string): string {
+  return path.slice(path.lastIndexOf('/') + 1)
 }
 
 function readDescriptor(text: string): FileDescriptorProto {

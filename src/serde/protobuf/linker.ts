@@ -33,6 +33,7 @@ export class Linker {
   readonly #symbols: SymbolTable
   readonly #visible: ReadonlySet<FileDescriptorProto>
   readonly #budget: WorkBudget
+  readonly #allowsUnimported: boolean
 
   /** `visible` holds the file, its imports and their public imports. */
   constructor(
@@ -40,11 +41,13 @@ export class Linker {
     symbols: SymbolTable,
     visible: ReadonlySet<FileDescriptorProto>,
     budget: WorkBudget,
+    allowsUnimported: boolean,
   ) {
     this.#file = file
     this.#symbols = symbols
     this.#visible = visible
     this.#budget = budget
+    this.#allowsUnimported = allowsUnimported
   }
 
   link(): void {
@@ -165,12 +168,18 @@ export class Linker {
 
   #resolve(name: string, scope: string, path: string): Definition {
     const type = this.#symbols.resolve(name, scope, isType, this.#budget)
+    if (type && this.#visible.has(type.file)) return type
+
+    // A name or a package of a file that is not imported must not hide an imported one.
+    const imported = this.#symbols.resolve(name, scope, isType, this.#budget, this.#visible)
+    if (imported) return imported
+
     if (!type)
       throw invalid(
         path,
         `unknown type ${quote(name)}. Define it, or import its file and add a reference to that`,
       )
-    if (!this.#visible.has(type.file))
+    if (!this.#allowsUnimported)
       throw invalid(path, `${type.fullName} is defined in ${quote(type.file.name)}, which is not imported`)
     return type
   }

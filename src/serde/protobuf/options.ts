@@ -34,25 +34,30 @@ function schemaOf(options: Options): DescMessage {
   return SCHEMAS.get(options.$typeName) as DescMessage
 }
 
-/** A custom option whose extension is not imported stays uninterpreted, because Confluent's registry accepts it. */
-export function interpretOptions(file: pb.FileDescriptorProto, extensions: Extensions): void {
+/**
+ * A custom option whose extension is not imported stays uninterpreted, because Confluent's registry accepts it. With
+ * `keepsInvalid`, so does an option that cannot be applied.
+ */
+export function interpretOptions(
+  file: pb.FileDescriptorProto,
+  extensions: Extensions,
+  keepsInvalid = false,
+): void {
   for (const [options, scope] of optionsOf(file)) {
-    const kept: pb.UninterpretedOption[] = []
-    const entries: string[] = []
-    for (const option of options.uninterpretedOption) {
+    const written = options.uninterpretedOption
+    const isCustom = written.some(({ name }) => name.some((part) => part.isExtension))
+    const apply = (option: pb.UninterpretedOption): boolean => {
       const entry = textFormatEntry(option, (name) => extensions.resolve(name, scope))
-      if (entry === undefined) kept.push(option)
-      else entries.push(entry)
-    }
-    const isCustom = options.uninterpretedOption.some(({ name }) => name.some((part) => part.isExtension))
-    options.uninterpretedOption = kept
-    for (const entry of entries) {
+      if (entry === undefined) return false
       try {
         mergeFromText(schemaOf(options), options, entry, isCustom ? { registry: extensions.registry() } : {})
+        return true
       } catch (error) {
+        if (keepsInvalid) return false
         throw invalid(scope, `cannot apply the option ${quote(entry)}: ${messageOf(error).slice(0, 200)}`)
       }
     }
+    options.uninterpretedOption = written.filter((option) => !apply(option))
   }
 }
 

@@ -33,12 +33,12 @@ import { readMessageIndexes } from './message-indexes.ts'
 import { ProtoPrinter } from './printer.ts'
 import { declareProtobuf } from './typescript.ts'
 
-export const parseProtobufSchema: SchemaParser = (source, dependencies) => {
+export const parseProtobufSchema: SchemaParser = (source, dependencies, { registered = false } = {}) => {
   const text = cleanText(source)
   try {
-    const schema = new ProtobufSchema(text, dependencies)
+    const schema = new ProtobufSchema(text, dependencies, registered)
     // Parsing the printed text validates a descriptor as strictly as a file, and gives both the same canonical text.
-    return isSerialized(text) ? new ProtobufSchema(schema.canonical, dependencies) : schema
+    return isSerialized(text) ? new ProtobufSchema(schema.canonical, dependencies, registered) : schema
   } catch (error) {
     if (error instanceof InvalidSchemaError) throw error
     throw new InvalidSchemaError(`Invalid Protobuf schema: ${messageOf(error).slice(0, 300)}`)
@@ -49,12 +49,13 @@ class ProtobufSchema implements ParsedSchema {
   readonly schemaType = 'PROTOBUF'
   readonly canonical: string
   readonly recordName: string | undefined
-  readonly #files = new FileSet()
+  readonly #files: FileSet
   readonly #file: FileDescriptorProto
   readonly #codecs = new Map<string | undefined, Codec>()
   #registry: FileRegistry | undefined
 
-  constructor(text: string, dependencies: readonly Dependency[]) {
+  constructor(text: string, dependencies: readonly Dependency[], isRegistered: boolean) {
+    this.#files = new FileSet(isRegistered)
     forEachDependency(dependencies, (dependency, name) => this.#files.addDependency(dependency, name))
     this.#file = this.#files.addRoot(text)
     // What is stored must be readable again, and indentation can make it larger.

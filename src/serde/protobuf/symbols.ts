@@ -19,7 +19,8 @@ export function isType(definition: Definition): boolean {
 
 export class SymbolTable {
   readonly #definitions = new Map<string, Definition>()
-  readonly #packages = new Set<string>()
+  /** The files in each package or below it. */
+  readonly #packages = new Map<string, FileDescriptorProto[]>()
 
   /** A later file hides the names of an earlier one. */
   add(file: FileDescriptorProto): void {
@@ -27,7 +28,13 @@ export class SymbolTable {
     if (parts.length > MESSAGE_DEPTH_MAX)
       throw invalid('', `the package has more than ${MESSAGE_DEPTH_MAX} parts`)
     let scope = ''
-    for (const part of parts) this.#packages.add((scope = checkedName(scope, part)))
+    for (const part of parts) {
+      scope = checkedName(scope, part)
+      const files = this.#packages.get(scope) ?? []
+      files.push(file)
+      this.#packages.set(scope, files)
+    }
+
     this.#addScope(file, scope, file.messageType, file.enumType, file.extension)
     for (const service of file.service) {
       const serviceName = this.#define(file, scope, service.name)
@@ -40,14 +47,25 @@ export class SymbolTable {
     return this.#definitions.get(name.startsWith('.') ? name.slice(1) : name)
   }
 
-  /** The innermost scope that defines the first part of `name` decides. */
+  /** The innermost scope that defines the first part of `name` decides. With `among`, only those files count. */
   resolve(
     name: string,
     scope: string,
     accepts: (definition: Definition) => boolean,
     budget: WorkBudget,
+    among?: ReadonlySet<FileDescriptorProto>,
   ): Definition | undefined {
     if (name.length > NAME_LENGTH_MAX) return undefined
+    const counts = (file: FileDescriptorProto): boolean => {
+      if (among) budget.spend()
+      return among?.has(file) ?? true
+    }
+    const isScope = (fullName: string): boolean => {
+      const definition = this.get(fullName)
+      if (definition?.message && counts(definition.file)) return true
+      return this.#packages.get(fullName)?.some(counts) ?? false
+    }
+
     const [first = ''] = name.split('.', 1)
     for (
       let outer = first === '' ? '' : scope;
@@ -56,10 +74,8 @@ export class SymbolTable {
     ) {
       budget.spend(1 + outer.length / 100)
       const found = this.get(join(outer, name))
-      if (found && accepts(found)) return found
-      const head = join(outer, first)
-      if (outer === '' || (first !== name && (this.#packages.has(head) || this.get(head)?.message)))
-        return undefined
+      if (found && accepts(found) && counts(found.file)) return found
+      if (outer === '' || (first !== name && isScope(join(outer, first)))) return undefined
     }
   }
 

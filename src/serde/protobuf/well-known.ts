@@ -83,16 +83,17 @@ const GOOGLE_TYPES = {
   timeofday: message('TimeOfDay', ...all('int32', 'hours minutes seconds nanos')),
 }
 
-const DECIMAL = `package confluent.type; ${message('Decimal', 'bytes value', 'uint32 precision', 'int32 scale')}`
-
 /** Each lacks its first line, `syntax = "proto3";`. */
 export const SOURCE_FILES: ReadonlyMap<string, string> = new Map([
   ...Object.entries(GOOGLE_TYPES).map(
     ([name, body]) => [`google/type/${name}.proto`, `package google.type; ${body}`] as const,
   ),
-  ['confluent/type/decimal.proto', DECIMAL],
+  [
+    'confluent/type/decimal.proto',
+    `package confluent.type; ${message('Decimal', 'bytes value', 'uint32 precision', 'int32 scale')}`,
+  ],
   // The path in Confluent's JavaScript and Python clients.
-  ['confluent/types/decimal.proto', DECIMAL],
+  ['confluent/types/decimal.proto', 'import public "confluent/type/decimal.proto";'],
   [
     'confluent/meta.proto',
     `package confluent;
@@ -105,3 +106,7 @@ export const SOURCE_FILES: ReadonlyMap<string, string> = new Map([
     extend google.protobuf.EnumValueOptions { Meta enum_value_meta = 1088; }`,
   ],
 ])
+
+export function isWellKnown(path: string): boolean {
+  return COMPILED_FILES.has(path) || SOURCE_FILES.has(path)
+}
