@@ -1,6 +1,8 @@
 /** The letters of Java's three libraries for date patterns. */
-import type { Dialect, Found, Part } from './date-pattern.ts'
-import { DAY_MS, epochDayOf, floorModulo, TimeError, timeZone } from './time-zone.ts'
+import { FIELDS, type Field, type Found, lenientLocalMs, setField, smartLocalMs } from './date-fields.ts'
+import type { Dialect, Part } from './date-pattern.ts'
+import { DAY_MS, printOffset, TimeError, timeZone } from './time-zone.ts'
+import { javaZone, javaZoneName } from './zone-names.ts'
 
 const MONTHS = [
   'January',
@@ -18,56 +20,73 @@ const MONTHS = [
 ]
 const WEEKDAYS = ['Sunday', 'Monday', 'Tuesday', 'Wednesday', 'Thursday', 'Friday', 'Saturday']
 const HALF_DAYS = ['AM', 'PM']
+const ERAS = ['Before Christ', 'Anno Domini']
+const QUARTERS = ['1st quarter', '2nd quarter', '3rd quarter', '4th quarter']
 
-/** By the letter of DateTimeFormatter. */
-const FIELDS = {
-  G: { max: 1, of: () => 1 },
-  y: { max: 99_999, of: (local) => local.getUTCFullYear() },
-  Q: { max: 4, of: (local) => Math.floor(local.getUTCMonth() / 3) + 1 },
-  M: { max: 12, of: (local) => local.getUTCMonth() + 1 },
-  d: { max: 31, of: (local) => local.getUTCDate() },
-  D: {
-    max: 366,
-    of: (local) => Math.floor(local.getTime() / DAY_MS) - epochDayOf(local.getUTCFullYear(), 1, 1) + 1,
-  },
-  e: { max: 7, of: (local) => local.getUTCDay() + 1 },
-  a: { max: 2, of: (local) => Math.floor(local.getUTCHours() / 12) + 1 },
-  H: { max: 23, of: (local) => local.getUTCHours() },
-  k: { max: 24, of: (local) => local.getUTCHours() || 24 },
-  K: { max: 11, of: (local) => local.getUTCHours() % 12 },
-  h: { max: 12, of: (local) => local.getUTCHours() % 12 || 12 },
-  m: { max: 59, of: (local) => local.getUTCMinutes() },
-  s: { max: 59, of: (local) => local.getUTCSeconds() },
-  n: { max: 999_999_999, of: (local) => local.getUTCMilliseconds() * 1_000_000 },
-  A: { max: DAY_MS - 1, of: (local) => floorModulo(local.getTime(), DAY_MS) },
-} satisfies Record<string, { readonly max: number; of(local: Date): number }>
-
-type Field = keyof typeof FIELDS
 type Letter = (width: number) => Part
 
 const padded = (value: number, width: number): string => String(value).padStart(width, '0')
+
+/** These may have more digits than letters. */
+const GROWING: readonly Field[] = ['D', 'n', 'A']
 
 function number(field: Field): Letter {
   const { max, of } = FIELDS[field]
   return (width) => {
     const isShortYear = field === 'y' && width === 2
+    const grows = width === 1 || GROWING.includes(field) || (field === 'y' && width === 3)
     return {
-      syntax: width === 1 ? `\\d{1,${String(max).length}}` : `\\d{${width}}`,
+      syntax: `\\d{${width},${Math.max(width, grows ? String(max).length : 0)}}`,
+      fixedDigits: grows && !(field === 'D' && width === 3) && String(max).length > 1 ? 0 : width,
       print: ({ local }) => padded(isShortYear ? of(local) % 100 : of(local), width),
-      read(text, { fields }) {
+      read(text, found) {
         if (Number(text) > max) throw new TimeError(`${text} is out of range for ${field.repeat(width)}`)
-        fields[field] = Number(text) + (isShortYear ? 2_000 : 0)
+        setField(found, field, Number(text) + (isShortYear ? 2_000 : 0))
       },
     }
   }
 }
 
+/** With four letters or more, a year that is longer has a plus. */
+function signedYear(yearOf: (local: Date) => number): Letter {
+  return (width) => ({
+    ...number('y')(width),
+    print({ local }) {
+      const year = yearOf(local)
+      const digits = padded(Math.abs(year) % (width === 2 ? 100 : Number.POSITIVE_INFINITY), width)
+      if (year < 0 && width !== 2) return `-${digits}`
+      return width > 3 && digits.length > width ? `+${digits}` : digits
+    },
+  })
+}
+
+/** For a field from which no date is worked out here. */
+function printOnly(letter: Letter): Letter {
+  return (width) => ({ syntax: '\\d+', print: letter(width).print, isPrintOnly: true })
+}
+
+function counted(of: (local: Date) => number): Letter {
+  return printOnly((width) => ({ syntax: '', print: ({ local }) => padded(of(local), width) }))
+}
+
+/** Weeks start on Sunday and belong to the year of their Saturday, as in Java's default locale. */
+const saturdayOf = (local: Date): Date => new Date(local.getTime() + (6 - local.getUTCDay()) * DAY_MS)
+const weekYear = printOnly(signedYear((local) => saturdayOf(local).getUTCFullYear()))
+const weekOfYear = (local: Date): number => Math.ceil(FIELDS.D.of(saturdayOf(local)) / 7)
+const weekOfMonth = (local: Date): number => Math.ceil((local.getUTCDate() + 6 - local.getUTCDay()) / 7)
+
 function name(field: Field, names: readonly string[]): Part {
   return {
     syntax: names.join('|'),
+    // An initial may stand for several names.
+    isPrintOnly: new Set(names).size < names.length,
     print: ({ local }) => names[FIELDS[field].of(local) - 1] as string,
-    read(text, { fields }) {
-      fields[field] = names.findIndex((candidate) => candidate.toLowerCase() === text.toLowerCase()) + 1
+    read(text, found) {
+      setField(
+        found,
+        field,
+        names.findIndex((candidate) => candidate.toLowerCase() === text.toLowerCase()) + 1,
+      )
     },
   }
 }
@@ -81,52 +100,63 @@ function fraction(width: number): Part | undefined {
   if (width > 9) return undefined
   return {
     syntax: `\\d{${width}}`,
+    fixedDigits: width,
     print: ({ local }) => padded(local.getUTCMilliseconds(), 3).padEnd(width, '0').slice(0, width),
-    read(text, { fields }) {
-      fields.n = Number(text.padEnd(9, '0'))
-    },
+    read: (text, found) => setField(found, 'n', Number(text.padEnd(9, '0'))),
   }
 }
 
-/** One letter gives +01 or +0130, two and four +0100, and three and five +01:00. `zero` replaces an offset of 0. */
+/**
+ * One letter gives +01 or +0130, two +0100, and three +01:00. Four and five are like two and three, and can have seconds.
+ * `zero` replaces an offset of 0.
+ */
 function offset(width: number, zero?: string): Part {
   return {
-    syntax: 'Z|[+-]\\d\\d(?::?\\d\\d)?',
+    syntax: `Z|[+-]\\d\\d(?::?\\d\\d){0,${width > 3 ? 2 : 1}}`,
     print({ zone, epochMs }) {
-      const total = Math.trunc(zone.offsetMsAt(epochMs) / 60_000)
-      if (total === 0 && zero !== undefined) return zero
-
-      const hours = (total < 0 ? '-' : '+') + padded(Math.floor(Math.abs(total) / 60), 2)
-      const minutes = padded(Math.abs(total) % 60, 2)
-      if (width === 1) return minutes === '00' ? hours : hours + minutes
-      return width % 2 === 1 ? `${hours}:${minutes}` : hours + minutes
+      const whole = printOffset(zone.offsetMsAt(epochMs))
+      const text = width > 3 ? whole : whole.slice(0, 6)
+      if (/^.00:00$/.test(text) && zero !== undefined) return zero
+      if (width === 1) return text.replace(/:(00)?/, '')
+      return width % 2 === 1 ? text : text.replaceAll(':', '')
     },
-    read(text, found) {
-      found.zone = timeZone(text.toUpperCase())
-    },
+    read: (text, { zones }) => void zones.push(javaZone(text.toUpperCase())),
   }
 }
 
+/** One letter gives GMT+8, and four GMT+08:00. */
+const localizedOffset: Letter = (width) => ({
+  ...offset(2),
+  syntax: 'GMT(?:[+-]\\d\\d?(?::\\d\\d){0,2})?|Z|[+-]\\d{4}',
+  print({ zone, epochMs }) {
+    const text = printOffset(zone.offsetMsAt(epochMs)).replace(/^\+00:00$/, '')
+    return `GMT${width === 4 ? text : text.replace(/^(.)0?(\d+)(:00$)?/, '$1$2')}`
+  },
+})
+
 /** As in Java, a name such as PST stands for a region, whose offset depends on the date. */
-const REGIONS: Readonly<Record<string, string>> = {
-  PST: 'America/Los_Angeles',
-  PDT: 'America/Los_Angeles',
-  MST: 'America/Denver',
-  MDT: 'America/Denver',
-  CST: 'America/Chicago',
-  CDT: 'America/Chicago',
-  EST: 'America/New_York',
-  EDT: 'America/New_York',
-  CEST: 'CET',
-}
+const REGIONS = new Map(
+  Object.entries({
+    'America/Los_Angeles': 'PST PDT',
+    'America/Denver': 'MST MDT',
+    'America/Chicago': 'CST CDT',
+    'America/New_York': 'EST EDT',
+    'America/Anchorage': 'AKST AKDT',
+    'Pacific/Honolulu': 'HST',
+    CET: 'CEST',
+    EET: 'EEST',
+    'Asia/Tokyo': 'JST',
+    'Asia/Seoul': 'KST',
+    'Australia/Sydney': 'AEST AEDT',
+    'Pacific/Auckland': 'NZST NZDT',
+  }).flatMap(([region, names]) => names.split(' ').map((one) => [one, region] as const)),
+)
 
 function zoneText(print: Part['print']): Part {
   return {
     syntax: '[A-Z][\\w/]*(?:[+-][\\d:]+)?|[+-][\\d:]+',
     print,
-    read(text, found) {
-      found.zone = timeZone(Object.hasOwn(REGIONS, text) ? (REGIONS[text] as string) : text)
-    },
+    read: (text, { zones }) => void zones.push(javaZone(REGIONS.get(text) ?? text)),
   }
 }
 
@@ -134,18 +164,32 @@ const month: Letter = (width) => (width > 2 ? name('M', sized(MONTHS, width)) : 
 const weekdayName: Letter = (width) => name('e', sized(WEEKDAYS, width))
 const weekday: Letter = (width) => (width > 2 ? weekdayName(width) : number('e')(width))
 const zoneName: Letter = (width) =>
-  zoneText(({ zone, epochMs }) => zone.nameAt(epochMs, width > 3 ? 'long' : 'short'))
+  zoneText(({ zone, epochMs }) => javaZoneName(zone, epochMs, width > 3 ? 'long' : 'short'))
+
+const quarter: Letter = (width) => {
+  if (width === 3) return name('Q', ['Q1', 'Q2', 'Q3', 'Q4'])
+  return width < 3 ? number('Q')(width) : name('Q', sized(QUARTERS, width))
+}
+
+/** The runs of letters that Java accepts. */
+const JAVA_RUNS =
+  /^(?:([GQqMLEeXxZ])\1{0,4}|([yuYgnNA])\2{0,18}|([dHkKhmsw])\3?|D{1,3}|S{1,9}|z{1,4}|c|c{3,5}|[aWF]|VV|O|OOOO)$/
 
 /** `java.time`, which ksqlDB uses. */
 export const DATE_TIME_FORMATTER: Dialect = {
   letters: {
-    G: () => name('G', ['AD']),
-    y: number('y'),
-    u: number('y'),
-    Q: number('Q'),
-    q: number('Q'),
+    G: (width) => name('G', width < 4 ? ['BC', 'AD'] : sized(ERAS, width)),
+    y: signedYear((local) =>
+      local.getUTCFullYear() < 1 ? 1 - local.getUTCFullYear() : local.getUTCFullYear(),
+    ),
+    u: signedYear(FIELDS.y.of),
+    Y: weekYear,
+    Q: quarter,
+    q: quarter,
     M: month,
     L: month,
+    w: counted(weekOfYear),
+    W: counted(weekOfMonth),
     d: number('d'),
     D: number('D'),
     E: weekdayName,
@@ -160,23 +204,26 @@ export const DATE_TIME_FORMATTER: Dialect = {
     s: number('s'),
     S: fraction,
     n: number('n'),
+    N: counted((local) => FIELDS.A.of(local) * 1_000_000),
     A: number('A'),
     X: (width) => offset(width, 'Z'),
     x: (width) => offset(width),
-    Z: (width) => (width === 5 ? offset(3, 'Z') : offset(2)),
+    O: localizedOffset,
+    Z: (width) => (width === 4 ? localizedOffset(4) : width === 5 ? offset(5, 'Z') : offset(2)),
     V: () => zoneText(({ zone }) => zone.id),
     z: zoneName,
   },
-  unsupported: (letters) =>
-    `The pattern letters ${letters} are not supported${letters.startsWith('Y') ? '. For the year, use yyyy' : ''}`,
+  unsupported: (letters) => `The pattern letters ${letters} are not supported`,
+  isInJava: (token) => (/^[a-z]/i.test(token) ? JAVA_RUNS.test(token) : !/^[#{}]/.test(token)),
   hasSections: true,
   isLenient: false,
+  localMsOf: smartLocalMs,
   unclosedQuote: null,
 }
 
 /** It reads any count of digits, unless another number follows directly. */
-function lenientDigits(width: number): Pick<Part, 'syntax' | 'abuttingSyntax'> {
-  return { syntax: '\\d{1,9}(?!\\d)', abuttingSyntax: `\\d{${width}}` }
+function lenientDigits(width: number): Pick<Part, 'syntax' | 'abuttingSyntax' | 'fixedDigits'> {
+  return { syntax: '\\d{1,9}(?!\\d)', abuttingSyntax: `\\d{${width}}`, fixedDigits: width }
 }
 
 /** A year of two digits is at most 20 years ahead. */
@@ -219,6 +266,7 @@ const milliseconds: Letter = (width) => ({
 const lenientZone = (part: Part): Part => ({
   ...part,
   syntax: '(?:GMT|UTC)?[+-]\\d\\d(?::?\\d\\d)?|Z|UTC|GMT',
+  read: (text, { zones }) => void zones.push(timeZone(text)),
 })
 
 /** SimpleDateFormat takes a name for one offset, whatever the date. IST is left out, which it takes for Israel's. */
@@ -256,31 +304,16 @@ const namedZone = (part: Part): Part => ({
   read(text, found) {
     const id = NAMED_OFFSETS.get(text.toUpperCase()) ?? text.toUpperCase()
     if (!/^([+-]|Z$|UTC|GMT)/.test(id)) throw new TimeError(`Unknown time zone name ${text}`)
-    found.zone = timeZone(id)
+    found.zones.push(timeZone(id))
   },
 })
-
-/** Weeks start on Sunday and belong to the year of their Saturday, as in Java's default locale. */
-function weekBased(letter: (width: number) => Pick<Part, 'print'>): Letter {
-  return (width) => {
-    const { print } = letter(width)
-    return {
-      ...lenientDigits(width),
-      print: ({ local, ...moment }) =>
-        print({ ...moment, local: new Date(local.getTime() + (6 - local.getUTCDay()) * DAY_MS) }),
-      read() {
-        throw new TimeError('Weeks and their years cannot be parsed')
-      },
-    }
-  }
-}
 
 /** `java.text`, which Kafka Connect's transforms use. */
 export const SIMPLE_DATE_FORMAT: Dialect = {
   letters: {
     y: lenientNumber('y'),
-    Y: weekBased(number('y')),
-    w: weekBased((width) => ({ print: ({ local }) => padded(Math.ceil(FIELDS.D.of(local) / 7), width) })),
+    Y: weekYear,
+    w: counted(weekOfYear),
     M: (width) => (width > 2 ? lenientName('M', MONTHS) : lenientNumber('M'))(width),
     d: lenientNumber('d'),
     E: lenientName('e', WEEKDAYS),
@@ -298,6 +331,7 @@ export const SIMPLE_DATE_FORMAT: Dialect = {
     `the pattern letter ${letters[0]} is not supported; use y Y M w d H h m s S E a X Z z`,
   hasSections: false,
   isLenient: true,
+  localMsOf: lenientLocalMs,
   unclosedQuote: '',
 }
 
@@ -316,5 +350,6 @@ export const JODA_TIME: Dialect = {
     `${letters} is not supported; use YYYY, MM, dd, HH, mm and ss, and put other text in single quotes`,
   hasSections: false,
   isLenient: false,
+  localMsOf: smartLocalMs,
   unclosedQuote: "'",
 }

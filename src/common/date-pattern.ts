@@ -1,6 +1,7 @@
 /** Prints and parses times with Java's patterns, in English. `date-dialects.ts` says what each letter means. */
+import type { Found } from './date-fields.ts'
 import { excerpt, messageOf } from './errors.ts'
-import { DAY_MS, epochDayOf, instantOf, TimeError, type TimeZone, UTC } from './time-zone.ts'
+import { instantOf, TimeError, type TimeZone, UTC } from './time-zone.ts'
 
 export interface Moment {
   readonly epochMs: number
@@ -9,21 +10,15 @@ export interface Moment {
   readonly local: Date
 }
 
-/** What parsing has found. */
-export interface Found {
-  /** By the letter of DateTimeFormatter. */
-  readonly fields: Partial<Record<string, number>>
-  zone: TimeZone
-  /** Decides the century of a year of two digits. */
-  readonly nowMs: number
-}
-
 /** A run of one letter, or literal text. */
 export interface Part {
   /** A regular expression without capturing groups. */
   readonly syntax: string
-  /** Set for a number. It replaces `syntax` if another number follows directly. */
+  /** Set for a number: the digits that a number directly before it must leave. It is 0 if their count varies. */
+  readonly fixedDigits?: number
+  /** It replaces `syntax` if another number follows directly. */
   readonly abuttingSyntax?: string
+  readonly isPrintOnly?: boolean
   print(moment: Moment): string
   read?(text: string, found: Found): void
 }
@@ -33,10 +28,13 @@ export interface Dialect {
   readonly letters: Readonly<Record<string, (width: number) => Part | undefined>>
   /** The message for other letters. */
   unsupported(letters: string): string
+  isInJava?(token: string): boolean
   /** Whether brackets enclose what may be absent from the input. */
   readonly hasSections: boolean
-  /** Whether parsing ignores text after the pattern, and carries a field's overflow into the next. */
+  /** Whether parsing ignores text after the pattern. */
   readonly isLenient: boolean
+  /** Decides what a field that is out of range means. NaN refuses the text. */
+  localMsOf(fields: Found['fields']): number
   /** What a quote without its partner stands for. Null refuses the pattern. */
   readonly unclosedQuote: string | null
 }
@@ -60,77 +58,108 @@ function partOf([token, letter, quoted]: RegExpMatchArray, pattern: string, dial
   return part
 }
 
-function epochDayFrom({ y = 1970, M = 1, d = 1, D }: Found['fields'], isLenient: boolean): number {
-  if (D !== undefined) return epochDayOf(y, 1, 1) + D - 1
-  if (isLenient) return new Date(0).setUTCFullYear(y, M - 1, d) / DAY_MS
+type Item = Part | '[' | ']'
 
-  // As in Java, the 31st of a shorter month is its last day.
-  const days = [d, 30, 29, 28].map((last) => epochDayOf(y, M, Math.min(d, last)))
-  return days.find((day) => !Number.isNaN(day)) ?? Number.NaN
+/** The digits that the numbers directly after a position need. */
+function digitsAfter(items: readonly Item[], index: number): number {
+  const next = items[index + 1]
+  const digits = typeof next === 'object' ? (next.fixedDigits ?? 0) : 0
+  return digits === 0 ? 0 : digits + digitsAfter(items, index + 1)
 }
 
-function timeOfDayMsFrom({ A, H, k, h, K = 0, a, m = 0, s = 0, n = 0 }: Found['fields']): number {
-  if (A !== undefined) return A
-  const hoursOfHalfDay = h === 12 ? 0 : (h ?? K)
-  const hours = H ?? (k === undefined ? hoursOfHalfDay + (a === 2 ? 12 : 0) : k % 24)
-  return ((hours * 60 + m) * 60 + s) * 1_000 + Math.floor(n / 1_000_000)
+/** Each part and each section is a group, in their order. */
+function sourceOf(items: readonly Item[], { isLenient }: Dialect): string {
+  const sections: number[] = []
+  let group = 0
+  // A lookahead and a reference to it match without backtracking, which Java does not do either, and which could be exponential.
+  const close = (): string => `)?))\\${sections.pop()}`
+  const sources = items.map((item, index) => {
+    if (item === ']') return close()
+    group++
+    if (item === '[') {
+      sections.push(group)
+      return '(?=((?:'
+    }
+
+    const reserved = item.fixedDigits === undefined ? 0 : digitsAfter(items, index)
+    if (isLenient) return `(${(reserved > 0 && item.abuttingSyntax) || item.syntax})`
+    return `(?=(${item.syntax})\\d{${reserved}})\\${group}`
+  })
+
+  while (sections.length > 0) sources.push(close())
+  return sources.join('')
 }
 
 /** Every method throws a `TimeError` for what it refuses. */
 export class DatePattern {
   readonly #text: string
-  readonly #isLenient: boolean
-  readonly #parts: Part[] = []
+  readonly #dialect: Dialect
+  readonly #parts: { readonly part: Part; readonly group: number }[]
   readonly #regex: RegExp
+  readonly #printOnly: string | undefined
   readonly hasDate: boolean
   readonly hasTime: boolean
+  /** Letters such as `ddd`, which Java refuses. Release 0.1.0 did not, so they still work. */
+  readonly invalidInJava: string | undefined
 
   constructor(text: string, dialect: Dialect) {
     const tokens = [...text.matchAll(TOKEN)]
-    const items = tokens.map((token) =>
-      dialect.hasSections && /^[[\]]$/.test(token[0]) ? token[0] : partOf(token, text, dialect),
-    )
-
-    const sources = items.map((item, index) => {
-      if (typeof item === 'string') return item === '[' ? '(?:' : ')?'
-      const next = items[index + 1]
-      const abuts = typeof next === 'object' && next.abuttingSyntax !== undefined
-      const syntax = abuts ? (item.abuttingSyntax ?? item.syntax) : item.syntax
-      const group = this.#parts.push(item)
-      // A lookahead and a reference to it match without backtracking, which fields of varying width could make exponential.
-      return dialect.isLenient ? `(${syntax})` : `(?=(${syntax}))\\${group}`
+    let depth = 0
+    const items = tokens.map((token): Item => {
+      const [bracket] = token
+      if (!dialect.hasSections || (bracket !== '[' && bracket !== ']')) return partOf(token, text, dialect)
+      depth += bracket === '[' ? 1 : -1
+      if (depth < 0) throw new TimeError(`The pattern ${excerpt(text)} has a ] without a [`)
+      return bracket
     })
 
-    const letters = tokens.map(([, letter = '']) => letter).join('')
     this.#text = text
-    this.#isLenient = dialect.isLenient
-    this.#regex = dialect.isLenient
-      ? new RegExp(`^${sources.join('')}`)
-      : new RegExp(`^${sources.join('')}$`, 'i')
-    this.hasDate = /[yuMLdDEQ]/.test(letters)
-    this.hasTime = /[HkKhmsSnAa]/.test(letters)
+    this.#dialect = dialect
+    this.#parts = items
+      .filter((item) => item !== ']')
+      .flatMap((part, index) => (typeof part === 'string' ? [] : { part, group: index + 1 }))
+    const source = sourceOf(items, dialect)
+    this.#regex = dialect.isLenient ? new RegExp(`^${source}`) : new RegExp(`^${source}$`, 'i')
+    this.#printOnly = tokens.find((_, index) => (items[index] as Part).isPrintOnly)?.[0]
+
+    const letters = tokens.map(([, letter = '']) => letter).join('')
+    this.hasDate = /[yuYMLwWdDEQ]/.test(letters)
+    this.hasTime = /[HkKhmsSnNAa]/.test(letters)
+    this.invalidInJava = tokens.find(([token]) => dialect.isInJava?.(token) === false)?.[0]
+  }
+
+  checkParsable(): void {
+    if (this.#printOnly === undefined) return
+    const advice = this.#printOnly.startsWith('Y') ? '. For the year, use yyyy' : ''
+    throw new TimeError(`The pattern letters ${this.#printOnly} can be printed, but not parsed${advice}`)
   }
 
   print(epochMs: number, zone = UTC): string {
     if (Number.isNaN(new Date(epochMs).getTime()))
       throw new TimeError(`The timestamp ${epochMs} is out of range`)
     const moment = { epochMs, zone, local: new Date(epochMs + zone.offsetMsAt(epochMs)) }
-    return this.#parts.map((part) => part.print(moment)).join('')
+    return this.#parts.map(({ part }) => part.print(moment)).join('')
   }
 
   /** Missing fields are those of the start of 1970. A zone in the text overrides `zone`. Only SimpleDateFormat needs `nowMs`. */
   parse(text: string, zone = UTC, nowMs = 0): number {
+    this.checkParsable()
     const match = this.#regex.exec(text)
-    const found: Found = { fields: {}, zone, nowMs }
-    for (const [index, part] of this.#parts.entries()) {
-      const field = match?.[index + 1]
+    const found: Found = { fields: {}, zones: [], nowMs }
+    for (const { part, group } of this.#parts) {
+      const field = match?.[group]
       if (field !== undefined) part.read?.(field, found)
     }
 
-    const localMs = epochDayFrom(found.fields, this.#isLenient) * DAY_MS + timeOfDayMsFrom(found.fields)
+    const { isLenient, localMsOf } = this.#dialect
+    const localMs = localMsOf(found.fields)
     if (match === null || Number.isNaN(localMs))
       throw new TimeError(`${excerpt(text)} does not match the pattern ${excerpt(this.#text)}`)
-    return instantOf(localMs, found.zone)
+
+    const epochMs = instantOf(localMs, found.zones.pop() ?? zone)
+    if (!isLenient && found.zones.some((other) => instantOf(localMs, other) !== epochMs))
+      throw new TimeError(`The zones in ${excerpt(text)} differ`)
+    return epochMs
   }
 }
 

@@ -12,8 +12,8 @@ export interface TimeZone {
   readonly id: string
   /** What to add to UTC at that instant. */
   offsetMsAt(epochMs: number): number
-  /** Such as `PDT`. */
-  nameAt(epochMs: number, style: 'short' | 'long'): string
+  /** Such as `Pacific Daylight Time`. An offset has only its id. */
+  nameAt(epochMs: number): string
 }
 
 const OFFSET = /^(?:UTC|GMT|UT)?(?:([+-])(\d{1,2})(?::?(\d\d))?(?::?(\d\d))?|Z)?$/
@@ -29,21 +29,34 @@ function parseOffsetMs(text: string): number | null {
 }
 
 function regionZone(id: string): TimeZone {
-  const namer = (timeZoneName: 'short' | 'long' | 'longOffset'): ((epochMs: number) => string) => {
+  const namer = (timeZoneName: 'long' | 'longOffset'): ((epochMs: number) => string) => {
     const format = new Intl.DateTimeFormat('en-US', { timeZone: id, timeZoneName })
     // The name follows the date and a comma. `formatToParts` takes three times as long.
     return (epochMs) => format.format(epochMs).replace(/^.*?, /, '')
   }
   try {
-    const names = { short: namer('short'), long: namer('long'), offset: namer('longOffset') }
+    const names = { long: namer('long'), offset: namer('longOffset') }
     return {
       id,
       offsetMsAt: (epochMs) => parseOffsetMs(names.offset(epochMs)) ?? 0,
-      nameAt: (epochMs, style) => names[style](epochMs),
+      nameAt: names.long,
     }
   } catch (cause) {
     throw new TimeError(`Unknown time zone ${excerpt(id)}`, { cause })
   }
+}
+
+/** Such as +05:30. It has seconds only if they are not zero. */
+export function printOffset(offsetMs: number): string {
+  const time = new Date(Math.abs(offsetMs)).toISOString().slice(11, 19)
+  return (offsetMs < 0 ? '-' : '+') + time.replace(/:00$/, '')
+}
+
+/** Its id is spelled as Java does. */
+function offsetZone(written: string, offsetMs: number): TimeZone {
+  const [prefix = ''] = /^(?:UTC|GMT|UT)/.exec(written) ?? []
+  const id = offsetMs === 0 ? prefix || 'Z' : prefix + printOffset(offsetMs)
+  return { id, offsetMsAt: () => offsetMs, nameAt: () => (id === 'UTC' ? 'Coordinated Universal Time' : id) }
 }
 
 /** `id` is a region, such as `Europe/Paris`, or an offset. Throws a `TimeError` for anything else. */
@@ -51,7 +64,7 @@ export function timeZone(id: string): TimeZone {
   let zone = zones.get(id)
   if (zone === undefined) {
     const offsetMs = parseOffsetMs(id)
-    zone = offsetMs === null ? regionZone(id) : { id, offsetMsAt: () => offsetMs, nameAt: () => id }
+    zone = offsetMs === null ? regionZone(id) : offsetZone(id, offsetMs)
     if (zones.size >= CACHE_SIZE_MAX) zones.clear()
     zones.set(id, zone)
   }

@@ -40,8 +40,9 @@ it.each([...Map.groupBy(recorded, ([operation]) => operation)])(
 )
 
 it('names the letters that a dialect does not have', () => {
-  expect(datePatternProblem('YYYY', DATE_TIME_FORMATTER)).toBe(
-    'The pattern letters YYYY are not supported. For the year, use yyyy',
+  expect(datePatternProblem('BBBB', DATE_TIME_FORMATTER)).toBe('The pattern letters BBBB are not supported')
+  expect(() => new DatePattern('YYYY', DATE_TIME_FORMATTER).parse('2024')).toThrow(
+    'The pattern letters YYYY can be printed, but not parsed. For the year, use yyyy',
   )
   expect(datePatternProblem('WW', SIMPLE_DATE_FORMAT)).toMatch(/^the pattern letter W is not supported/)
   expect(datePatternProblem('MMM', JODA_TIME)).toMatch(/^MMM is not supported/)

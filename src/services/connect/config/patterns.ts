@@ -1,10 +1,10 @@
-/** Regular expressions from configs. RE2 takes Java's syntax without lookaround, and matches in linear time. */
+/** Regular expressions from configs, in Java's syntax. */
 
-import { RE2JS } from 're2js'
 import { messageOf } from '../../../common/errors.ts'
+import { JavaRegex } from '../../../common/regex/java-regex.ts'
 
-export function compilePattern(pattern: string): RE2JS {
-  return RE2JS.compile(pattern)
+export function compilePattern(pattern: string): JavaRegex {
+  return new JavaRegex(pattern)
 }
 
 /** For the `check` of a config key. */
@@ -23,7 +23,7 @@ export function patternsProblem(patterns: readonly string[]): string | undefined
 
 /** For the consumer, which takes a RegExp and only tests topic names with it. */
 export class TopicPattern extends RegExp {
-  readonly #compiled: RE2JS
+  readonly #compiled: JavaRegex
 
   constructor(pattern: string) {
     super('')

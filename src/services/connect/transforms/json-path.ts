@@ -1,6 +1,7 @@
 /** The part of Jayway's JsonPath that configs use: paths of names and indices, and one filter of the root. */
-import { RE2JS } from 're2js'
+
 import { excerpt } from '../../../common/errors.ts'
+import { JavaRegex } from '../../../common/regex/java-regex.ts'
 import {
   type Data,
   Decimal,
@@ -163,7 +164,7 @@ class Parser {
   #test(operator: string): (value: Data) => boolean {
     if (operator === '=~') {
       const [, source = '', flag] = this.#expect(/\/((?:[^/\\]|\\.)*)\/(i?)/y, '/pattern/')
-      const pattern = RE2JS.compile(source, flag ? RE2JS.CASE_INSENSITIVE : 0)
+      const pattern = new JavaRegex(flag ? `(?i)${source}` : source)
       return (value) => [value].flat().some((item) => item !== null && pattern.matches(toText(null, item)))
     }
     if (operator.endsWith('in')) {

@@ -28,14 +28,9 @@ export const regexRouter = defineTransform({
     const pattern = compilePattern(regex)
     const topics = new Map<string, string>()
     const route = (topic: string): string => {
-      const matcher = pattern.matcher(topic)
-      if (!matcher.matches() || !matcher.find(0)) return topic
+      if (!pattern.matches(topic)) return topic
       try {
-        const expanded = replacement.replace(
-          /\\(.)|\$(\d)|\$\{(\w+)\}/g,
-          (_, escaped, index, name) => escaped ?? matcher.group(name ?? Number(index)) ?? '',
-        )
-        return expanded + topic.slice(matcher.end())
+        return pattern.replace(topic, replacement, 1)
       } catch (error) {
         throw new ConfigError(
           'replacement',

@@ -1,6 +1,7 @@
 /** v2: the routes of consumer instances. */
-import { RE2JS } from 're2js'
+
 import { messageOf } from '../../../common/errors.ts'
+import { JavaRegex } from '../../../common/regex/java-regex.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import { type Routes, Verbatim } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
@@ -36,13 +37,13 @@ const OFFSET_RESETS = {
 
 /** Matches whole names as Java does, in linear time. */
 class TopicPattern extends RegExp {
-  readonly #compiled: RE2JS
+  readonly #compiled: JavaRegex
 
   constructor(source: string) {
     super('')
     if (source.length > PATTERN_LENGTH_MAX)
       throw new Error(`it is longer than ${PATTERN_LENGTH_MAX} characters`)
-    this.#compiled = RE2JS.compile(source)
+    this.#compiled = new JavaRegex(source)
   }
 
   override test(topic: string): boolean {
