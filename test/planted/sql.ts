@@ -73,4 +73,32 @@ export const bugs = [
     to: 'return this.localProblems',
     tests: [`${TESTS}/problems.test.ts`],
   },
+  {
+    name: 'a decimal is rounded on its way into a column',
+    file: `${SOURCE}/types/casts.ts`,
+    from: 'toDecimal(to, exactDecimal)',
+    to: 'toDecimal(to)',
+    tests: [`${TESTS}/exactness.test.ts`],
+  },
+  {
+    name: 'the rows of a table function each get a whole budget',
+    file: `${SOURCE}/execution/rows.ts`,
+    from: 'budget: shared ?? own, startRow }',
+    to: 'budget: own, startRow: () => own.refill() }',
+    tests: [`${TESTS}/exactness.test.ts`],
+  },
+  {
+    name: 'a pull query does not wait for records that are being repartitioned',
+    file: `${SOURCE}/server/catch-up.ts`,
+    from: 'for (const _ of internal) await this.#awaitEnds(internal)',
+    to: '',
+    tests: [`${TESTS}/warnings.test.ts`],
+  },
+  {
+    name: 'an intersection of character classes is their union',
+    file: 'src/common/regex/parser.ts',
+    from: 'operands.every((has)',
+    to: 'operands.some((has)',
+    tests: ['test/common/java-patterns.test.ts'],
+  },
 ]

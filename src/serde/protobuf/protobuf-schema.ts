@@ -5,7 +5,6 @@ import {
   type DescFile,
   type DescMessage,
   type FileRegistry,
-  getOption,
   toBinary,
 } from '@bufbuild/protobuf'
 import { type FileDescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
@@ -27,6 +26,7 @@ import { cleanText, forEachDependency, quote } from '../schema-text.ts'
 import { attempt } from '../value-checks.ts'
 import { decodeMessage, protobufCodec } from './codec.ts'
 import { type LinkedFile, ProtobufChecker } from './compatibility.ts'
+import { parametersOf } from './confluent-options.ts'
 import { join } from './descriptors.ts'
 import { FileSet, isSerialized } from './file-set.ts'
 import { readMessageIndexes } from './message-indexes.ts'
@@ -107,12 +107,7 @@ class ProtobufSchema implements ParsedSchema {
   }
 
   describe(name: string | undefined): DescribedMessage {
-    const meta = this.#types().getExtension('confluent.field_meta')
-    return {
-      message: this.#message(name),
-      parametersOf: (field) =>
-        (meta && (getOption(field, meta) as { params?: Record<string, string> }).params) ?? {},
-    }
+    return { message: this.#message(name), parametersOf }
   }
 
   /** A missing message is the set-up's fault if an option named it, and the record's if its payload did. */

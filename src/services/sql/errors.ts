@@ -12,6 +12,9 @@ export class SqlError extends Error {
   }
 }
 
+export const TOPIC_ADVICE =
+  "To query a topic, first declare it with CREATE STREAM … WITH (KAFKA_TOPIC='…'), or use PRINT."
+
 /** An expression cannot be evaluated for one row. Its result is null, and the processing log gets an entry. */
 export class EvaluationError extends Error {
   override readonly name = 'EvaluationError'

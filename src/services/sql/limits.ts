@@ -10,5 +10,7 @@ export const JOINS_MAX = 20
 export const DECIMAL_PRECISION_MAX = 400
 /** What a function may build from a number: the length of a padded string, or the items of a series. */
 export const GENERATED_LENGTH_MAX = 1_000_000
+/** What a step of a query may compute and build for one row, in characters. `RowBudget` has the costs. */
+export const ROW_BUDGET = 50_000_000
 /** The items that COLLECT_LIST, COLLECT_SET, HISTOGRAM and TOPK keep for one key. */
 export const COLLECTED_ITEMS_DEFAULT = 1_000

@@ -48,6 +48,16 @@ const WITHOUT_EFFECT = [
   'ksql.query.pull.enable.standby.reads',
   'ksql.query.pull.interpreter.enabled',
 ]
+/** ksqlDB's switches for features that Sluice always has. */
+const ALWAYS_ON = [
+  'ksql.create.or.replace.enabled',
+  'ksql.headers.columns.enabled',
+  'ksql.insert.into.values.enabled',
+  'ksql.lambdas.enabled',
+  'ksql.pull.queries.enable',
+  'ksql.rowpartition.rowoffset.enabled',
+  'ksql.source.table.materialization.enabled',
+]
 const PREFIX_WITHOUT_EFFECT = 'ksql.query.push.v2.'
 
 export function propertyName(written: string): string {
@@ -57,10 +67,23 @@ export function propertyName(written: string): string {
     .replace(/^consumer\./, '')
 }
 
+export function isSettable(written: string): boolean {
+  const name = propertyName(written)
+  return PROPERTIES.has(name) || ALWAYS_ON.includes(name) || hasNoEffect(name)
+}
+
+function hasNoEffect(name: string): boolean {
+  return WITHOUT_EFFECT.includes(name) || name.startsWith(PREFIX_WITHOUT_EFFECT)
+}
+
 /** Returns null for a property that is accepted but has no effect. */
 export function checkedProperty(written: string, value: string): [string, string] | null {
   const name = propertyName(written)
-  if (WITHOUT_EFFECT.includes(name) || name.startsWith(PREFIX_WITHOUT_EFFECT)) return null
+  if (hasNoEffect(name)) return null
+  if (ALWAYS_ON.includes(name)) {
+    if (value.toLowerCase() === 'true') return null
+    throw new SqlError(`${name} can only be true`)
+  }
 
   const pattern = PROPERTIES.get(name)
   if (pattern === undefined)

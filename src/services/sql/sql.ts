@@ -127,7 +127,7 @@ async function open(
   const applications = new Applications(client, config, peers, context)
   resources.defer(() => applications.cluster?.close())
   const queries = resources.add(
-    new PersistentQueries({ applications, functions, schemas, clock: world.clock, log }),
+    new PersistentQueries({ applications, client, functions, schemas, clock: world.clock, log }),
   )
   const engine = resources.add(
     new Engine({ world, client, config, commands, functions, schemas, applications, queries }),

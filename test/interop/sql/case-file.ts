@@ -131,13 +131,21 @@ export async function encodeRecord(record, source, schemas) {
   }
 }
 
+/** ksqlDB's runner reads it with Connect's converter, which gives a struct every field of its schema. */
+async function decodeJsonSr(bytes: Buffer, format, schemas) {
+  const json = parseJson(bytes.subarray(5).toString(), 200)
+  const schemaId = bytes.readInt32BE(1)
+  const { fields } = typeOfSchema(await schemas.byId(schemaId), { ...format, schemaId })
+  return fields && json ? { ...Object.fromEntries(fields.map(({ name }) => [name, null])), ...json } : json
+}
+
 async function decodePart(bytes: Buffer | null, source, side, schemas) {
   if (bytes === null) return null
   const layout = await registeredLayout(source, side, schemas)
   const { name } = layout.format
   if (name === 'DELIMITED' || layout.fields.length === 0) return bytes.toString()
-  if (name === 'JSON' || name === 'JSON_SR')
-    return parseJson(bytes.subarray(name === 'JSON' ? 0 : 5).toString(), 200)
+  if (name === 'JSON') return parseJson(bytes.toString(), 200)
+  if (name === 'JSON_SR') return await decodeJsonSr(bytes, layout.format, schemas)
   const { type, fromRow } = wrappingOf(layout.format, layout.fields)
   return parseJson(
     jsonWriter(type, 'numbers')(fromRow(await openReader(layout, schemas).deserialize(bytes, CONTEXT))),
@@ -191,7 +199,8 @@ export function matches(expected, actual, type): boolean {
       type?.value ??
       (Array.isArray(expected) ? type?.fields?.[name] : type?.fields?.find((field) => field.name === own))
         ?.type
-    return own in actual && matches(value, actual[own], inner)
+    // As in ksqlDB's runner, a name that the record lacks is null.
+    return matches(value, actual[own] ?? null, inner)
   })
 }
 

@@ -1,9 +1,12 @@
 /** Runs one case of the HTTP API against a server on a cluster of its own. */
 import { setTimeout as sleep } from 'node:timers/promises'
+import { fromBinary, toJson } from '@bufbuild/protobuf'
+import { fromText } from '@bufbuild/protobuf/txtpb'
 import { Client } from '../../../src/client/client.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { RegistryClient } from '../../../src/serde/index.ts'
 import { parseJson, printJson } from '../../../src/serde/json.ts'
+import { parseProtobufSchema } from '../../../src/serde/protobuf/protobuf-schema.ts'
 import { registrySchemas } from '../../../src/services/sql/formats/schema-store.ts'
 import { sqlService } from '../../../src/services/sql/sql.ts'
 import { Sandbox } from '../../../src/services/sql/testing/sandbox.ts'
@@ -28,6 +31,27 @@ function compareResponse(expected, actual): string | null {
   return expected.every(take) && left.length === 0
     ? null
     : `expected ${printJson(expected)}, got ${printJson(actual)}`
+}
+
+/** A case has each row in Protobuf's text format. The entries of a map have no order. */
+async function compareProtobuf(expected, url: string, request): Promise<string | null> {
+  const headers = { ...request.headers, accept: 'application/vnd.ksql.v1+protobuf' }
+  const items = await (await fetch(`${url}/query-stream`, { ...request, headers })).json()
+  const { protobufSchema } = items[0].header
+  const { type } = parseProtobufSchema(protobufSchema, []).codec()
+  const print = (message) =>
+    JSON.stringify(toJson(type, message), (_name, value) =>
+      Array.isArray(value) && value[0]?.key ? value.toSorted((a, b) => a.key.localeCompare(b.key)) : value,
+    )
+
+  const actual = items.map(({ header, row, ...others }) => {
+    if (header) return { header: { ...header, protoSchema: protobufSchema } }
+    return row ? { row: print(fromBinary(type, Buffer.from(row.protobufBytes, 'base64'))) } : others
+  })
+  return compareResponse(
+    expected.map((item) => (item.row === undefined ? item : { row: print(fromText(type, item.row)) })),
+    actual,
+  )
 }
 
 /** Waits until no query has input left, three times in a row. */
@@ -100,7 +124,7 @@ async function exercise(run, url: string, client: Client, registry: RegistryClie
   }
   if (!run.inputConditions) await produce()
   const expected = (run.responses ?? []).filter((response) => !response.admin)
-  if (expected.some((response) => response.queryProto)) return 'Sluice sends no results in Protobuf'
+  const inProtobuf = expected.filter((response) => response.queryProto)
   for (const [index, ksql] of run.statements.filter(isQuery).entries()) {
     const request = {
       method: 'POST',
@@ -113,6 +137,10 @@ async function exercise(run, url: string, client: Client, registry: RegistryClie
     if (response.status !== 200) return refused({ status: response.status, text })
     const difference = expected[index] && compareResponse(expected[index].query, parseJson(text, 200))
     if (difference) return difference
+
+    const protobufDifference =
+      inProtobuf[index] && (await compareProtobuf(inProtobuf[index].queryProto, url, request))
+    if (protobufDifference) return protobufDifference
   }
   if (run.kind === 'error') return `accepted, but ksqlDB says: ${run.expectedError.message}`
   for (const [topic, records] of Map.groupBy(run.outputs ?? [], (output) => output.topic)) {

@@ -54,6 +54,13 @@ it('runs statements only with ALTER on the cluster, and lists them with DESCRIBE
   expect(await ada.run('SHOW STREAMS;')).toBe(403)
 })
 
+it("passes on a result's warnings", async () => {
+  const ada = await logIn('ada')
+  expect(await ada.run('SELECT 1 / n FROM s;')).toContainEqual({
+    warning: { kind: 'failed', message: expect.stringContaining('Division by zero') },
+  })
+})
+
 it('only reads in read-only mode', async () => {
   const ada = await logIn('ada', { 'read.only': true })
   expect(await ada.run('SELECT * FROM s;')).toContainEqual({ rows: [{ cells: ['0'], isTombstone: false }] })

@@ -174,7 +174,7 @@ it.each([
   ])
 })
 
-it('names the statement of a failed query, takes variables, and sends no Protobuf', async () => {
+it('names the statement of a failed query, and takes variables', async () => {
   const ksql = `SELECT \${column} FROM s LIMIT 1;`
   expect((await call('POST /query', { ksql })).body).toMatchObject({
     '@type': 'statement_error',
@@ -185,11 +185,17 @@ it('names the statement of a failed query, takes variables, and sends no Protobu
     (await call('POST /query', { ksql, sessionVariables: { column: 7 }, commandSequenceNumber: '99' }))
       .body[1],
   ).toEqual({ row: { columns: [7] } })
-  expect((await call('POST /query', { ksql }, { accept: 'application/vnd.ksql.v1+protobuf' })).body).toEqual({
-    '@type': 'generic_error',
-    error_code: 40_600,
-    message: 'Results are sent only as JSON.',
-  })
+})
+
+it('sends rows in Protobuf', async () => {
+  const { text } = await call(
+    'POST /query-stream',
+    { sql: "SELECT 7 AS n, 'a' AS t FROM s LIMIT 1;" },
+    { accept: 'application/vnd.ksql.v1+protobuf' },
+  )
+  const [{ header }, { row }] = JSON.parse(text)
+  expect(header.protobufSchema).toContain('message ConnectDefault1 {\n  int32 N = 1;\n  string T = 2;\n}')
+  expect(Buffer.from(row.protobufBytes, 'base64').toString('hex')).toBe('0807120161')
 })
 
 it('acknowledges inserted rows in order, and stops at the first invalid one', async () => {

@@ -1,8 +1,10 @@
 /** Boundaries of operators, casts and functions, and what each refuses. */
+
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+import { RowBudget } from '../../../src/services/sql/expressions/budget.ts'
 import { compile } from '../../../src/services/sql/expressions/compiler.ts'
 import { FunctionLibrary } from '../../../src/services/sql/functions/library.ts'
 import { loadFunctions } from '../../../src/services/sql/functions/user-defined.ts'
@@ -20,7 +22,11 @@ const builtIn = new FunctionLibrary([], world)
 /** The result as JSON, then its type after `::` if that is expected, or `!` and the part of the error that is expected. */
 function outcomeOf(sql, expected, functions) {
   try {
-    const { type, evaluate } = compile(parseExpression(new Cursor(sql)), { columns: [], functions })
+    const { type, evaluate } = compile(parseExpression(new Cursor(sql)), {
+      columns: [],
+      budget: new RowBudget(),
+      functions,
+    })
     return (
       jsonWriter(type, 'text')(evaluate([])) +
       (expected.includes(' :: ') ? ` :: ${printType(type).replaceAll('`', '')}` : '')
@@ -216,12 +222,12 @@ TO_BYTES('zz', 'hex') ==> ! is not hexadecimal
 TO_BYTES('a', 'latin1') ==> ! The encoding is hex
 ENCODE('a', 'utf8', 'latin1') ==> ! The encoding is hex
 INT_FROM_BYTES(TO_BYTES('0000000000', 'hex')) ==> ! needs 4 bytes
-INT_FROM_BYTES(TO_BYTES('00000000', 'hex'), 'MIDDLE') ==> ! needs 4 bytes
+INT_FROM_BYTES(TO_BYTES('00000000', 'hex'), 'MIDDLE') ==> ! The order is BIG_ENDIAN or LITTLE_ENDIAN
 ARRAY[REGEXP_SPLIT_TO_ARRAY('ab', ''), REGEXP_SPLIT_TO_ARRAY(',a', ','), REGEXP_EXTRACT_ALL('(x)?a', 'a', 1)] ==> [["a","b"],["","a"],[null]]
 TRANSFORM(ARRAY['a', 'b', 'b'], p => REGEXP_EXTRACT(p, 'ab', 0)) ==> ["a","b","b"]
 REGEXP_EXTRACT('(a)', 'a', 2) ==> ! has no group 2
 REGEXP_EXTRACT('(a)', 'a', -1) ==> ! has no group -1
-REGEXP_EXTRACT('(', 'a') ==> ! is invalid
+REGEXP_EXTRACT('(', 'a') ==> ! a group is not closed
 REGEXP_EXTRACT(LPAD('', 10000, 'a'), 'a') ==> null
 REGEXP_EXTRACT(LPAD('', 10001, 'a'), 'a') ==> ! at most 10000 characters
 ARRAY[URL_EXTRACT_HOST('file:///a'), URL_EXTRACT_PATH('x://h'), URL_EXTRACT_PARAMETER('?a&b=1=2', 'a'), URL_EXTRACT_PARAMETER('?a&b=1=2', 'b')] ==> [null,"",null,"1=2"]

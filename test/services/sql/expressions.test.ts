@@ -1,5 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { SqlError } from '../../../src/services/sql/errors.ts'
+import { RowBudget } from '../../../src/services/sql/expressions/budget.ts'
 import { compile } from '../../../src/services/sql/expressions/compiler.ts'
 import { FunctionLibrary } from '../../../src/services/sql/functions/library.ts'
 import { Cursor } from '../../../src/services/sql/syntax/cursor.ts'
@@ -9,7 +10,7 @@ import { printType } from '../../../src/services/sql/types/sql-types.ts'
 
 const functions = new FunctionLibrary()
 const compiled = (sql: string, report?) =>
-  compile(parseExpression(new Cursor(sql)), { columns: [], functions, report })
+  compile(parseExpression(new Cursor(sql)), { columns: [], budget: new RowBudget(), functions, report })
 
 function evaluate(sql: string): string {
   const { type, evaluate: run } = compiled(sql, () => {})

@@ -45,7 +45,7 @@ describe('a persistent query', () => {
     ).toEqual([6, 7, 8, 9, 10, 11, 12, 13, 14, 15])
     expect(
       api.logs
-        .filter((line) => line.startsWith(`warn: Query ${id}`))
+        .filter((line) => line.startsWith(`warn: Query ${id}: Failed`))
         .map((line) => line.slice(line.lastIndexOf('{'))),
     ).toEqual(['{"failures":1}', '{"failures":14}'])
     await api.execute('DROP TABLE w;')

@@ -255,7 +255,7 @@ it('names the columns of a result, reads only those that it uses, and finds its 
     `
 SELECT * FROM timed EMIT CHANGES ==> K WINDOWSTART WINDOWEND W
 SELECT u.*, s.k, v FROM s JOIN u ON s.k = u.k EMIT CHANGES ==> U_K U_W S_K V
-SELECT 1, 2 FROM (SELECT k AS ksql_col_4 FROM s) EMIT CHANGES ==> KSQL_COL_5 KSQL_COL_6
+SELECT 1, 2 FROM (SELECT k AS ksql_col_4 FROM s) EMIT CHANGES ==> KSQL_COL_0 KSQL_COL_1
 SELECT STRUCT(a := 1)->a, STRUCT(a := 1)->a, STRUCT(b_2 := 1)->b_2 FROM s EMIT CHANGES ==> A A_1 B_2`,
     ({ step }) => step.columns.map(({ name }) => name).join(' '),
   )
@@ -431,7 +431,7 @@ INSERT INTO timed VALUES (1, 'a') ==> ! because it is windowed
 INSERT INTO fixed (k) VALUES (1) ==> ! created with CREATE SOURCE
 ${x("a INT, h BYTES HEADER('h')")}; INSERT INTO x (h) VALUES (NULL) ==> ! is not a key or value column
 ${into('DECIMAL(3, 1)', '1.50')} ==> ok
-${into('DECIMAL(3, 1)', '1.55')} ==> ! Expected DECIMAL(3, 1)
+${into('DECIMAL(3, 1)', '1.55')} ==> ! more decimal places than DECIMAL(3, 1) holds
 ${into('ARRAY<INT>', "ARRAY['1']")} ==> ! Expected ARRAY<INTEGER>
 ${into('ARRAY<INT>', '1')} ==> ! Expected ARRAY<INTEGER>
 ${into('MAP<STRING, INT>', 'MAP(1 := 1)')} ==> ! Expected MAP

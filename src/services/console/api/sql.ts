@@ -52,6 +52,7 @@ export const sqlRunEvent = s.union(
     }),
   }),
   s.object({ rows: s.array(s.object({ cells: s.array(stringOrNull), isTombstone: s.boolean })) }),
+  s.object({ warning: s.object({ kind: s.string, message: s.string }) }),
   s.object({ error: s.string }),
   s.object({ executed: s.integer }),
 )

@@ -63,6 +63,7 @@ function allowedStatements(sql: string, isReadOnly: boolean): ScriptStatement[] 
 
 function eventOf(event: StatementEvent): SqlRunEvent {
   if (event.kind === 'entity') return { sections: sectionsOf(event.entity) }
+  if (event.kind === 'warning') return { warning: event.warning }
   return event.kind === 'header' ? { header: event.header } : { rows: event.rows.map(textRow) }
 }
 

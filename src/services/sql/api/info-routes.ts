@@ -4,7 +4,7 @@ import { RESPONDED, type Routes } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { Engine } from '../server/engine.ts'
-import { PROPERTIES, propertyName } from '../session.ts'
+import { isSettable } from '../session.ts'
 import { fetchHosts } from './descriptions.ts'
 import { commandStatus } from './entities.ts'
 
@@ -75,7 +75,7 @@ function addIdentityRoutes(routes: Routes, { client, config }: Engine): void {
     'GET /is_valid_property/:name',
     { id: 'checkProperty', summary: 'Check that a session can set a property', response: s.boolean },
     ({ params }) => {
-      if (PROPERTIES.has(propertyName(params.name))) return true
+      if (isSettable(params.name)) return true
       throw new HttpError(40_000, 'A session cannot set this property.')
     },
   )

@@ -3,12 +3,14 @@
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
+import { repeat } from '../../../runtime/waiting.ts'
 import { type Exchange, RESPONDED, type Routes } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { callerOf } from '../../common/http/caller.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { isObject } from '../../common/http/json-body.ts'
 import { SqlError } from '../errors.ts'
+import { protobufMessages } from '../formats/serializers.ts'
 import type { QueryResult, ResultRow } from '../server/results.ts'
 import { splitStatements } from '../syntax/lexer.ts'
 import { jsonWriter } from '../types/json-writers.ts'
@@ -19,16 +21,39 @@ import { JsonStream, lifetimeOf } from './streaming.ts'
 
 export const DELIMITED = 'application/vnd.ksqlapi.delimited.v1'
 const VERSION_1 = 'application/vnd.ksql.v1+json'
+/** JSON too, in which each row is a Protobuf message in base64. */
+const PROTOBUF = 'application/vnd.ksql.v1+protobuf'
+const WARNING_INTERVAL_MS = 1_000
 
 const values = s.array(s.unknown)
+const warning = s.named('QueryWarning', s.object({ kind: s.string, count: s.natural, message: s.string }))
+const queryOptions = {
+  warnings: s.described(
+    "Sends items with a warning, which ksqlDB's clients do not expect. Each replaces the last of its kind.",
+    s.flag,
+  ),
+}
 const version1Item = s.named(
   'QueryItem',
   s.object({
     header: s.optional(
-      s.object({ queryId: s.string, schema: s.string, keyColumns: s.optional(s.array(s.natural)) }),
+      s.object({
+        queryId: s.string,
+        schema: s.string,
+        protobufSchema: s.optional(s.string),
+        keyColumns: s.optional(s.array(s.natural)),
+      }),
     ),
-    row: s.optional(s.object({ columns: values, tombstone: s.optional(s.boolean) })),
+    row: s.optional(
+      s.object({
+        columns: s.optional(values),
+        protobufBytes: s.optional(s.string),
+        tombstone: s.optional(s.boolean),
+      }),
+    ),
+    warning: s.optional(warning),
     finalMessage: s.optional(s.string),
+    warnings: s.optional(s.array(warning)),
     errorMessage: s.optional(apiError),
   }),
 )
@@ -51,6 +76,25 @@ function valuesWriter({ columns }: QueryResult): (row: ResultRow) => string {
   return ({ values }) => `[${writers.map((write, index) => write(values[index] ?? null)).join()}]`
 }
 
+/** How a row is written in the items of version 1, and what the header says of that. */
+interface RowFormat {
+  readonly protobufSchema?: string
+  field(row: ResultRow): string
+}
+
+function jsonRows(result: QueryResult): RowFormat {
+  const write = valuesWriter(result)
+  return { field: (row) => `"columns":${write(row)}` }
+}
+
+function protobufRows({ columns }: QueryResult): RowFormat {
+  const { schema, serialize } = protobufMessages(columns)
+  return {
+    protobufSchema: schema,
+    field: ({ values }) => `"protobufBytes":"${serialize(values).toString('base64')}"`,
+  }
+}
+
 function version1(result: QueryResult, type: string): Encoding {
   if (result.kind === 'print')
     return {
@@ -62,16 +106,24 @@ function version1(result: QueryResult, type: string): Encoding {
       error: JSON.stringify,
     }
 
-  const write = valuesWriter(result)
+  const { protobufSchema, field } = (type === PROTOBUF ? protobufRows : jsonRows)(result)
   const schema = result.columns.map((column) => printField(column) + (column.isKey ? ' KEY' : '')).join(', ')
   return {
     type,
     isArray: true,
     // `keyColumns` is an addition, with which a client can update a table's rows in place.
-    header: [JSON.stringify({ header: { queryId: result.id, schema, keyColumns: result.keyColumns } })],
+    header: [
+      JSON.stringify({
+        header: { queryId: result.id, schema, protobufSchema, keyColumns: result.keyColumns },
+      }),
+    ],
     rows: (batch) =>
-      batch.map((row) => `{"row":{"columns":${write(row)}${row.isTombstone ? ',"tombstone":true' : ''}}}`),
-    ending: (finalMessage) => (result.kind === 'table-pull' ? [] : [JSON.stringify({ finalMessage })]),
+      batch.map((row) => `{"row":{${field(row)}${row.isTombstone ? ',"tombstone":true' : ''}}}`),
+    ending(finalMessage) {
+      // Every client ignores a field that it does not know.
+      const warnings = result.warnings?.all.length ? result.warnings.all : undefined
+      return result.kind === 'table-pull' ? [] : [JSON.stringify({ finalMessage, warnings })]
+    },
     error: (errorMessage) => JSON.stringify({ errorMessage }),
   }
 }
@@ -102,9 +154,6 @@ async function start(
   services: Services,
   stop: AbortController,
 ): Promise<QueryResult> {
-  if (request.headers.accept?.includes('protobuf'))
-    throw new HttpError(40_600, 'Results are sent only as JSON.')
-
   const { sql, session } = await openSession(body, services)
   const [first, second] = splitStatements(sql)
   if (first === undefined || second !== undefined) throw new SqlError('Send exactly one statement')
@@ -119,10 +168,20 @@ async function start(
   })
 }
 
+/** Each call returns the items for the warnings that have changed since the last. */
+function warningItems({ warnings }: QueryResult): () => string[] {
+  const sent = new Map<string, number>()
+  return () => {
+    const changed = warnings?.all.filter(({ kind, count }) => sent.get(kind) !== count) ?? []
+    for (const { kind, count } of changed) sent.set(kind, count)
+    return changed.map((warning) => JSON.stringify({ warning }))
+  }
+}
+
 async function respond(
   reply: FastifyReply,
   result: QueryResult,
-  encoding: Encoding,
+  encoding: Encoding & { readonly newWarnings: (() => string[]) | null },
   stop: AbortController,
   { clock, log }: { readonly clock: Clock; readonly log: Log },
 ): Promise<void> {
@@ -133,6 +192,13 @@ async function respond(
   const stream = new JsonStream(reply, encoding, clock, stop.signal)
   let count = 0
   let pending = encoding.header
+  const { newWarnings } = encoding
+  // A query that can read no record has no batch to send them with.
+  const timer = newWarnings && repeat(clock, WARNING_INTERVAL_MS, () => stream.writeNow(newWarnings()))
+  const end = (items: readonly string[]): void => {
+    timer?.cancel()
+    stream.end([...pending, ...(newWarnings?.() ?? []), ...items])
+  }
   try {
     if (next === null) {
       reply.raw.flushHeaders?.()
@@ -148,9 +214,9 @@ async function respond(
     // A pull query that was cut short must not look complete.
     if (stop.signal.aborted && result.kind.endsWith('pull'))
       throw new HttpError(50_303, 'The query was terminated.')
-    stream.end([...pending, ...encoding.ending(count === result.limit ? 'Limit Reached' : 'Query Completed')])
+    end(encoding.ending(count === result.limit ? 'Limit Reached' : 'Query Completed'))
   } catch (error) {
-    stream.end([...pending, encoding.error(errorBody(error, log).body)])
+    end([encoding.error(errorBody(error, log).body)])
   } finally {
     stop.abort()
     await batches.return?.()
@@ -186,10 +252,17 @@ export function addQueryRoutes(routes: Routes, services: Services, log: Log): vo
       request,
       reply,
       body,
-    }: Exchange & { readonly body: StatementRequest }): Promise<typeof RESPONDED> => {
+      query,
+    }: Exchange & {
+      readonly body: StatementRequest
+      readonly query: { readonly warnings: boolean }
+    }): Promise<typeof RESPONDED> => {
       const stop = lifetimeOf(reply)
       const result = await start(request, body, services, stop)
-      await respond(reply, result, encodingOf(result, request.headers.accept ?? ''), stop, { clock, log })
+      const accept = request.headers.accept ?? ''
+      const encoding = accept.includes(PROTOBUF) ? version1(result, PROTOBUF) : encodingOf(result, accept)
+      const newWarnings = query.warnings ? warningItems(result) : null
+      await respond(reply, result, { ...encoding, newWarnings }, stop, { clock, log })
       return RESPONDED
     }
 
@@ -198,9 +271,10 @@ export function addQueryRoutes(routes: Routes, services: Services, log: Log): vo
     {
       id: 'query',
       summary: 'Run one SELECT or PRINT, and stream its result as an array',
+      query: queryOptions,
       body: statementRequest,
       response: s.described('PRINT responds with lines of text instead.', s.array(version1Item)),
-      produces: ['application/json', VERSION_1, 'text/plain'],
+      produces: ['application/json', VERSION_1, PROTOBUF, 'text/plain'],
       error: statementError,
     },
     running((result, accept) =>
@@ -212,12 +286,13 @@ export function addQueryRoutes(routes: Routes, services: Services, log: Log): vo
     {
       id: 'queryStream',
       summary: 'Run one SELECT or PRINT, and stream a header and its rows',
+      query: queryOptions,
       body: statementRequest,
       response: s.described(
         'In the delimited form, each item is a line.',
         s.array(s.union(version2Header, values, apiError, version1Item)),
       ),
-      produces: ['application/json', DELIMITED, VERSION_1, 'text/plain'],
+      produces: ['application/json', DELIMITED, VERSION_1, PROTOBUF, 'text/plain'],
       error: statementError,
     },
     running((result, accept) =>

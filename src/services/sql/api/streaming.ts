@@ -47,6 +47,11 @@ export class JsonStream {
     await reportedElsewhere(once(this.#response, 'drain', { signal: this.#signal }))
   }
 
+  /** For small items, which need not wait for the client. */
+  writeNow(items: readonly string[]): void {
+    if (items.length > 0) this.#response.write(this.#textOf(items))
+  }
+
   end(items: readonly string[] = []): void {
     const text = items.length > 0 ? this.#textOf(items) : ''
     this.#response.end(this.#isArray ? `${text}${this.#isEmpty ? '[' : ''}]` : text)

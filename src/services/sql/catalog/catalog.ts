@@ -1,5 +1,5 @@
 /** The streams, tables, types and queries, and the commands that change them. Commands are stored, so they hold finished plans. */
-import { SqlError } from '../errors.ts'
+import { SqlError, TOPIC_ADVICE } from '../errors.ts'
 import type { Plan } from '../planner/plan.ts'
 import { quoteName, type SqlType } from '../types/sql-types.ts'
 import type { Source } from './source.ts'
@@ -79,7 +79,7 @@ export function requireSource({ sources }: Catalog, name: string): Source {
   const similar = [...sources.keys()].find((other) => other.toUpperCase() === name.toUpperCase())
   const hint =
     similar === undefined
-      ? ''
+      ? ` ${TOPIC_ADVICE}`
       : ` Did you mean ${quoteName(similar)}? Names without quotes are read in upper case.`
   throw new SqlError(`The stream or table ${quoteName(name)} does not exist.${hint}`)
 }

@@ -3,10 +3,10 @@
 import { excerpt } from '../../../common/errors.ts'
 import { isUserError, SqlError } from '../errors.ts'
 import { checkLayout } from '../formats/serializers.ts'
-import { parseTimePattern } from '../functions/time-patterns.ts'
+import { checkTimePattern, parseTimePattern } from '../functions/time-patterns.ts'
 import { Cursor } from '../syntax/cursor.ts'
 import { type Field, printField, printType, quoteName, typesIn } from '../types/sql-types.ts'
-import { columnsOf, isSystemColumn, layoutOf, type Source } from './source.ts'
+import { columnsOf, isSystemColumn, layoutOf, type Source, type SourceColumn } from './source.ts'
 import type { WithClause } from './with-clause.ts'
 
 export function checkKeyTypes(keys: readonly Field[]): void {
@@ -35,7 +35,10 @@ export function checkSource(source: Source): Source {
   if (topic.startsWith('_sluice-sql-')) throw new SqlError(`Topic ${topic} is reserved for the SQL servers`)
 
   checkDistinctNames(columns)
-  const reserved = columns.find((column) => isSystemColumn(column.name))
+  // PARTITION BY can make a key of a pseudo-column, which then hides that of the result.
+  const mayHide = (column: SourceColumn): boolean =>
+    source.isDerived && column.role === 'key' && column.name.startsWith('ROW')
+  const reserved = columns.find((column) => isSystemColumn(column.name) && !mayHide(column))
   if (reserved !== undefined)
     throw new SqlError(`${reserved.name} is a reserved column name. Use another name or alias.`)
   const untyped = columns.find(({ type }) => [...typesIn(type)].some(({ kind }) => kind === 'NULL'))
@@ -67,7 +70,7 @@ export function timestampOf(clause: WithClause, columns: readonly Field[]): Sour
     throw new SqlError('TIMESTAMP_FORMAT must be set if the TIMESTAMP column is a STRING, and only then')
 
   try {
-    if (pattern !== null) parseTimePattern(pattern)
+    if (pattern !== null) checkTimePattern(parseTimePattern(pattern), 'parse')
   } catch (error) {
     throw isUserError(error) ? new SqlError(`TIMESTAMP_FORMAT: ${error.message}`) : error
   }

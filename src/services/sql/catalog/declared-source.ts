@@ -1,4 +1,5 @@
 /** Turns CREATE STREAM and CREATE TABLE into a source, with columns from the registry where none are declared. */
+import { excerpt } from '../../../common/errors.ts'
 import { SqlError } from '../errors.ts'
 import { type Format, type Side, schemaTypeOf, wrappingsOf } from '../formats/format.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
@@ -28,6 +29,12 @@ function declaredColumn(
       `Column ${quoteName(name)}: the key of a ${sourceKind.toLowerCase()} is declared with ${expected}`,
     )
   return { name, type, role: 'key' }
+}
+
+function checkDistinctHeaders(columns: readonly SourceColumn[]): void {
+  const keys = columns.flatMap(({ headerKey }) => headerKey ?? [])
+  const repeated = keys.find((key, index) => keys.indexOf(key) !== index)
+  if (repeated !== undefined) throw new SqlError(`Two columns have the header ${excerpt(repeated)}`)
 }
 
 /** The columns that a registered schema describes. Null if the subject has no schema. */
@@ -64,6 +71,8 @@ export async function declaredSource(
   if (topic === undefined) throw new SqlError("The WITH clause needs KAFKA_TOPIC='…'")
   const declared = { columns: statement.columns.map((column) => declaredColumn(column, statement)) }
 
+  checkDistinctHeaders(declared.columns)
+
   const resolve = async (side: Side): Promise<{ format: Format; columns: SourceColumn[] }> => {
     const preset =
       config.get(`ksql.persistence.default.format.${side}`) ?? (side === 'key' ? 'KAFKA' : undefined)
@@ -99,6 +108,10 @@ export async function declaredSource(
       `Declare the columns: the format ${value.format.name} has no schema to infer them from`,
     )
 
+  const window = clause.window()
+  if (window !== null && key.columns.length === 0)
+    throw new SqlError('WINDOW_TYPE needs a key column, because a window is part of the key')
+
   const others =
     columnsOf(declared, 'value').length > 0
       ? declared.columns.filter(({ role }) => role !== 'key')
@@ -111,7 +124,7 @@ export async function declaredSource(
     columns,
     keyFormat: key.format,
     valueFormat: value.format,
-    window: clause.window(),
+    window,
     timestamp: timestampOf(clause, columns),
     isReadOnly: statement.isReadOnly,
     isDerived: false,

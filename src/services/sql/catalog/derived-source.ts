@@ -3,7 +3,7 @@ import { SqlError } from '../errors.ts'
 import { AVRO_NAMESPACE } from '../formats/avro.ts'
 import { type Format, type Side, wrappingsOf } from '../formats/format.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
-import type { Selection } from '../planner/select.ts'
+import { dropsKey, type Selection } from '../planner/select.ts'
 import type { CreateAsSelect } from '../syntax/ast.ts'
 import { type Field, printField, sameType } from '../types/sql-types.ts'
 import { checkSource, timestampOf } from './checks.ts'
@@ -45,6 +45,7 @@ export async function derivedSource(
   selection: Selection,
   config: Config,
   schemas: SchemaStore,
+  replaced: Source | undefined,
 ): Promise<Source> {
   const { name, sourceKind: kind } = statement
   const { step, keys } = selection
@@ -60,7 +61,9 @@ export async function derivedSource(
     first.keyFormat.name === 'NONE' && keys.length > 0
       ? formatNamed(config.get('ksql.persistence.default.format.key') ?? 'KAFKA')
       : first.keyFormat.name
-  const keyName = clause.formatName('key') ?? inheritedKey
+  // Release 0.1.0 inherited the format even after PARTITION BY NULL.
+  const keyName =
+    clause.formatName('key') ?? (dropsKey(selection) ? (replaced?.keyFormat.name ?? 'NONE') : inheritedKey)
   const valueName = clause.formatName('value') ?? first.valueFormat.name
 
   const key = clause.format('key', keyName, first.keyFormat)

@@ -12,6 +12,12 @@ export interface ResultHeader {
   readonly isPush: boolean
 }
 
+/** Why a result may be incomplete. It replaces an earlier one of its kind. */
+export interface QueryWarning {
+  readonly kind: string
+  readonly message: string
+}
+
 /** Values are text, so that no number is rounded. */
 export interface TextRow {
   readonly cells: readonly (string | null)[]

@@ -6,7 +6,7 @@ import type { ServerAddress, StreamingHttpClient } from '../../../runtime/http-c
 import type { Json } from '../../../serde/json.ts'
 import { tokenize } from '../syntax/lexer.ts'
 import { readJson } from '../types/json-readers.ts'
-import type { Entity, ResultColumn, ResultHeader } from './responses.ts'
+import type { Entity, QueryWarning, ResultColumn, ResultHeader } from './responses.ts'
 
 /** Of a response to a statement, and of one row. */
 const TEXT_LENGTH_MAX = 64 * 1024 * 1024
@@ -26,10 +26,12 @@ export interface JsonRow {
 export type QueryEvent =
   | { readonly kind: 'header'; readonly header: ResultHeader }
   | { readonly kind: 'rows'; readonly rows: readonly JsonRow[] }
+  | { readonly kind: 'warning'; readonly warning: QueryWarning }
 
 interface QueryItem {
   readonly header?: { readonly schema: string; readonly keyColumns?: readonly unknown[] }
   readonly row?: JsonRow
+  readonly warning?: QueryWarning
   readonly errorMessage?: { readonly message: string }
 }
 
@@ -93,7 +95,10 @@ export class SqlClient {
 
   /** It uses `/query`, because `/query-stream` sends no tombstones. Aborting `signal` ends the query on the server. */
   async *select(body: SqlRequest, isPush: boolean, signal: AbortSignal): AsyncGenerator<QueryEvent> {
-    for await (const lines of this.#lines(await this.#post('/query', body, signal), isWholeItem)) {
+    for await (const lines of this.#lines(
+      await this.#post('/query?warnings=true', body, signal),
+      isWholeItem,
+    )) {
       const items = lines.filter((line) => line.includes('{')).map(itemOf)
       const header = items[0]?.header
       if (header !== undefined) {
@@ -102,6 +107,8 @@ export class SqlClient {
       }
       const rows = items.flatMap(({ row }) => row ?? [])
       if (rows.length > 0) yield { kind: 'rows', rows }
+      for (const { kind, message } of items.flatMap(({ warning }) => warning ?? []))
+        yield { kind: 'warning', warning: { kind, message } }
       const failure = items.at(-1)?.errorMessage
       if (failure !== undefined) throw new ServerError(500, failure.message)
     }

@@ -14,15 +14,10 @@ export type States = unknown[]
 type Inputs = Row[]
 
 export function aggregateFunctions(step: StepOf<'aggregate'>, environment: Environment) {
+  const scope = scopeOf(step.input, environment)
   const compiled = step.calls.map((call) => {
     const definition = environment.functions.require(call.name) as AggregateFunction
-    const { inputs, accumulator } = compileAggregate(
-      call,
-      definition,
-      environment.config,
-      scopeOf(step.input, environment),
-      compile,
-    )
+    const { inputs, accumulator } = compileAggregate(call, definition, environment.config, scope, compile)
     return { accumulator, inputs: inputs.map(({ evaluate }) => guarded(evaluate, call, environment)) }
   })
 
@@ -33,7 +28,10 @@ export function aggregateFunctions(step: StepOf<'aggregate'>, environment: Envir
         accumulator[method]?.(states[index], ...(inputs[index] as never[])),
       )
   return {
-    inputsOf: (row: Row): Inputs => compiled.map(({ inputs }) => inputs.map((evaluate) => evaluate(row))),
+    inputsOf(row: Row): Inputs {
+      scope.startRow()
+      return compiled.map(({ inputs }) => inputs.map((evaluate) => evaluate(row)))
+    },
     initial: (): States => compiled.map(({ accumulator }) => accumulator.initial()),
     add: applying('add'),
     remove: applying('remove'),

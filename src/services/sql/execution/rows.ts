@@ -6,23 +6,27 @@ import { UTC } from '../../../common/time-zone.ts'
 import type { Config } from '../catalog/declared-source.ts'
 import { columnsOf, type Source } from '../catalog/source.ts'
 import { EvaluationError } from '../errors.ts'
+import { BudgetError, RowBudget, VALUE_COST } from '../expressions/budget.ts'
 import { compileCall } from '../expressions/calls.ts'
 import type { Column, Evaluator, Scope } from '../expressions/compiled.ts'
 import { compile } from '../expressions/compiler.ts'
 import type { ScalarFunction } from '../functions/definition.ts'
 import type { FunctionLibrary } from '../functions/library.ts'
 import { parseTimePattern } from '../functions/time-patterns.ts'
-import type { Output, Step, StepOf } from '../planner/plan.ts'
+import type { Step, StepOf } from '../planner/plan.ts'
 import type { Expression } from '../syntax/ast.ts'
 import { columnsIn, NULL_LITERAL, printExpression, sameExpression } from '../syntax/expressions.ts'
 import type { Row, SqlValue } from '../types/sql-types.ts'
 import { boundsOfKey, type Key, keyOfRow, rowOfKey } from './keys.ts'
 
+/** A record that was skipped, an expression or a write that `failed`, or something else that affects the result. */
+export type ReportKind = 'unreadable' | 'failed' | 'input'
+
 export interface Environment {
   readonly functions: FunctionLibrary
   readonly config: Config
-  /** Receives each entry of the processing log. */
-  report(message: string): void
+  /** Receives each entry of the processing log. The kind defaults to `failed`. */
+  report(message: string, kind?: ReportKind): void
 }
 
 export interface InputRecord {
@@ -38,8 +42,29 @@ export interface Position {
   readonly offset: number
 }
 
-export function scopeOf({ columns }: Pick<Output, 'columns'>, { functions, report }: Environment): Scope {
-  return { columns, functions, report }
+/** Of a row that a table function adds, without its values. */
+const ROW_COST = 4 * VALUE_COST
+
+const explosionBudgets = new WeakMap<Step, RowBudget>()
+
+/** The rows that table functions make of one row share a budget, up to the next step with state. Null if the step has no such rows. */
+export function explosionBudgetOf(step: Step): RowBudget | null {
+  if ('name' in step) return null
+  const earlier = explosionBudgetOf(step.input)
+  if (earlier !== null || step.kind !== 'flatten') return earlier
+  if (!explosionBudgets.has(step)) explosionBudgets.set(step, new RowBudget())
+  return explosionBudgets.get(step) as RowBudget
+}
+
+export interface RowScope extends Scope {
+  /** Must be called before the expressions are evaluated on a row. */
+  startRow(): void
+}
+
+export function scopeOf(input: Step, { functions, report }: Environment, own = new RowBudget()): RowScope {
+  const shared = explosionBudgetOf(input)
+  const startRow = shared === null ? () => own.refill() : () => {}
+  return { columns: input.columns, functions, report, budget: shared ?? own, startRow }
 }
 
 /** A failure gives null, and an entry in the processing log. */
@@ -56,21 +81,26 @@ export function guarded(evaluate: Evaluator, expression: Expression, { report }:
   }
 }
 
-export function evaluatorOf(
-  expression: Expression,
-  input: Pick<Output, 'columns'>,
-  environment: Environment,
-): Evaluator {
-  return guarded(compile(expression, scopeOf(input, environment)).evaluate, expression, environment)
+export function evaluatorOf(expression: Expression, input: Step, environment: Environment): Evaluator {
+  const scope = scopeOf(input, environment)
+  const evaluate = guarded(compile(expression, scope).evaluate, expression, environment)
+  return (row) => {
+    scope.startRow()
+    return evaluate(row)
+  }
 }
 
 export function projection(
   values: readonly Expression[],
-  input: Pick<Output, 'columns'>,
+  input: Step,
   environment: Environment,
 ): (row: Row) => Row {
-  const evaluators = values.map((value) => evaluatorOf(value, input, environment))
-  return (row) => evaluators.map((evaluate) => evaluate(row))
+  const scope = scopeOf(input, environment)
+  const evaluators = values.map((value) => guarded(compile(value, scope).evaluate, value, environment))
+  return (row) => {
+    scope.startRow()
+    return evaluators.map((evaluate) => evaluate(row))
+  }
 }
 
 type ColumnReader = (record: InputRecord, key: Row, position: Position | null) => SqlValue
@@ -128,25 +158,36 @@ export function timestampReader(source: Source): ((record: InputRecord) => numbe
   }
 }
 
+/** Null if the budget does not cover the rows, which is reported once. */
+function withinBudget<Rows>(budget: RowBudget, { report }: Environment, build: () => Rows): Rows | null {
+  if (budget.isExhausted) return null
+  try {
+    return build()
+  } catch (error) {
+    if (!(error instanceof BudgetError)) throw error
+    report(`Dropped the remaining rows of a table function: ${error.message}`)
+    return null
+  }
+}
+
 /** Several calls are zipped: the result has as many rows as the longest, and the others end in nulls. */
-export function flattening(
-  { calls, input }: StepOf<'flatten'>,
-  environment: Environment,
-): (row: Row) => Row[] {
-  const evaluators = calls.map((call) => {
+export function flattening(step: StepOf<'flatten'>, environment: Environment): (row: Row) => Row[] {
+  const budget = explosionBudgetOf(step) as RowBudget
+  const scope = scopeOf(step.input, environment, budget)
+  const evaluators = step.calls.map((call) => {
     const definition = environment.functions.require(call.name) as ScalarFunction
-    return guarded(
-      compileCall(call, definition, scopeOf(input, environment), compile).evaluate,
-      call,
-      environment,
-    )
+    return guarded(compileCall(call, definition, scope, compile).evaluate, call, environment)
   })
-  return (row) => {
+
+  const rowsOf = (row: Row): Row[] => {
     const lists = evaluators.map((evaluate) => (evaluate(row) ?? []) as SqlValue[])
-    return Array.from({ length: Math.max(...lists.map(({ length }) => length)) }, (_, index) => [
-      ...row,
-      ...lists.map((list) => list[index] ?? null),
-    ])
+    const length = Math.max(...lists.map((list) => list.length))
+    budget.spend(length * (ROW_COST + step.columns.length * VALUE_COST))
+    return Array.from({ length }, (_, index) => [...row, ...lists.map((list) => list[index] ?? null)])
+  }
+  return (row) => {
+    scope.startRow()
+    return withinBudget(budget, environment, () => rowsOf(row)) ?? []
   }
 }
 
@@ -170,12 +211,26 @@ export function rekeying(
   }
 }
 
-/** What a filter or a projection makes of a row: null if it is filtered out. */
+/** Each of the rows may repeat a large column, so the results are charged too. */
+function explodedProjection(
+  select: (row: Row) => Row,
+  budget: RowBudget,
+  environment: Environment,
+): (row: Row) => Row | null {
+  return (row) => withinBudget(budget, environment, () => budget.spendOn(select(row)) as Row)
+}
+
+/** What a filter or a projection makes of a row: null if it is filtered out, or is an exploded row beyond the budget. */
 export function rowFunction(
   step: StepOf<'filter' | 'project'>,
   environment: Environment,
 ): (row: Row) => Row | null {
-  if (step.kind === 'project') return projection(step.values, step.input, environment)
+  if (step.kind === 'project') {
+    const select = projection(step.values, step.input, environment)
+    const budget = explosionBudgetOf(step)
+    return budget === null ? select : explodedProjection(select, budget, environment)
+  }
+
   const test = evaluatorOf(step.predicate, step.input, environment)
   return (row) => (test(row) === true ? row : null)
 }

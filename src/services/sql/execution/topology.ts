@@ -20,6 +20,7 @@ import {
   baseOf,
   type Environment,
   evaluatorOf,
+  explosionBudgetOf,
   flattening,
   type InputRecord,
   rekeying,
@@ -35,6 +36,8 @@ type RowTable = KTable<Key, Row>
 
 export interface TopologyEnvironment extends Environment {
   readonly schemas: SchemaStore
+  /** Receives the timestamp of each record that the query writes. */
+  onWrite?(timestampMs: number): void
 }
 
 class Compiler {
@@ -59,9 +62,12 @@ class Compiler {
       case 'project': {
         const input = this.stream(step.input)
         const apply = rowFunction(step, environment)
-        return step.kind === 'filter'
-          ? input.filter((_key, row) => row !== null && apply(row) !== null)
-          : input.mapValues((row) => row && apply(row))
+        if (step.kind === 'filter') return input.filter((_key, row) => row !== null && apply(row) !== null)
+        const projected = input.mapValues((row) => row && apply(row))
+        // A table function returns no tombstones, so a null is a row that was dropped.
+        return explosionBudgetOf(step) === null
+          ? projected
+          : projected.filter((_key, row): boolean => row !== null)
       }
       case 'flatten': {
         const flatten = flattening(step, environment)
@@ -219,11 +225,9 @@ async function writeTo(
   const stamped = rows.processValues<Row | null>((context) => ({
     process(record) {
       try {
-        context.forward({
-          key: record.key,
-          value: recordValue(sink, record.value),
-          timestampMs: timestampOf?.(record as InputRecord) ?? record.timestampMs,
-        })
+        const timestampMs = timestampOf?.(record as InputRecord) ?? record.timestampMs
+        environment.onWrite?.(timestampMs)
+        context.forward({ key: record.key, value: recordValue(sink, record.value), timestampMs })
       } catch (error) {
         if (!(error instanceof TimestampError) || throwsOnInvalidTimestamps(environment)) throw error
         environment.report(error.message)
@@ -257,7 +261,7 @@ function maySkip({ stage, cause }: RecordError, environment: Environment): boole
 export function failurePolicy(environment: Environment): (error: RecordError) => FailureAction {
   return (error) => {
     if (!maySkip(error, environment)) return 'halt'
-    environment.report(error.message)
+    environment.report(error.message, error.stage === 'decode' ? 'unreadable' : 'failed')
     return 'skip'
   }
 }

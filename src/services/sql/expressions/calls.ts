@@ -19,11 +19,15 @@ import {
   resolvePattern,
 } from '../functions/signature.ts'
 import type { Call, Lambda } from '../syntax/ast.ts'
-import { columnsIn, printExpression } from '../syntax/expressions.ts'
+import { columnsIn, partsOf, printExpression } from '../syntax/expressions.ts'
 import { printType, type Row, type SqlType, type SqlValue, typesIn } from '../types/sql-types.ts'
+import { BudgetError } from './budget.ts'
 import { type Compile, type Compiled, cast, type Scope } from './compiled.ts'
 
 type Overload = Pick<ScalarOverload, 'signature' | 'resultOf'>
+
+/** Of an error and its entry in the processing log, which a lambda can cause for each item. */
+const FAILURE_COST = 1_000
 
 interface Resolved<Chosen> extends CallSite {
   readonly overload: Chosen
@@ -119,7 +123,33 @@ function resolve<Chosen extends Overload>(
   const result = overload.resultOf?.(types) ?? resolvePattern(signature.result, bindings)
   if ([...typesIn(result)].some(({ kind }) => kind === 'NULL'))
     throw new SqlError(`The type of ${printExpression(call)} is unknown. Cast the NULL to a type.`)
-  return { overload, parameters, operands, types, result, world: scope.functions.world }
+  return { overload, parameters, operands, types, result, world: scope.functions.world, budget: scope.budget }
+}
+
+/** Undefined if it fails. Then it is null in every row, and the function that encloses it may expect that. */
+function tryConstant({ evaluate }: Compiled): SqlValue | undefined {
+  try {
+    return evaluate([])
+  } catch {
+    return undefined
+  }
+}
+
+function checkConstants(call: Call, { overload, parameters, operands }: Resolved<ScalarOverload>): void {
+  if (overload.checkConstants === undefined) return
+  const constants = call.operands.map((operand, index) => {
+    const varies = [...partsOf(operand)].some(({ kind }) => kind === 'column' || kind === 'variable')
+    return [
+      parameters[index]?.name,
+      varies ? undefined : (tryConstant(operands[index] as Compiled) ?? undefined),
+    ]
+  })
+
+  try {
+    overload.checkConstants(Object.fromEntries(constants) as never)
+  } catch (error) {
+    throw new SqlError(`${call.name}: ${messageOf(error)}`)
+  }
 }
 
 /** A table function evaluates to the array of its rows, or to null for none. */
@@ -131,15 +161,22 @@ export function compileCall(
 ): Compiled {
   const resolved = resolve(call, overloads, scope, compile)
   const { overload, operands } = resolved
+  const { budget } = scope
+  if (scope.report === undefined) checkConstants(call, resolved)
+
   const run = overload.create(resolved)
   return {
     type: resolved.result,
     evaluate(row) {
       const values = operands.map(({ evaluate }) => evaluate(row))
       try {
-        return !overload.takesNulls && values.includes(null) ? null : run(...(values as never[]))
+        return !overload.takesNulls && values.includes(null)
+          ? null
+          : budget.spendOn(run(...(values as never[])))
       } catch (error) {
+        if (error instanceof BudgetError) throw error
         if (scope.report === undefined) throw new EvaluationError(`${call.name}: ${messageOf(error)}`)
+        budget.spend(FAILURE_COST)
         scope.report(`Failed to evaluate ${printExpression(call)}: ${messageOf(error)}`)
         return null
       }

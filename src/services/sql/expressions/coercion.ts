@@ -5,7 +5,7 @@ import type { Expression, Literal } from '../syntax/ast.ts'
 import { Cursor } from '../syntax/cursor.ts'
 import { parseLiteral } from '../syntax/expression-parser.ts'
 import { printExpression } from '../syntax/expressions.ts'
-import { castOf } from '../types/casts.ts'
+import { assignmentOf } from '../types/casts.ts'
 import {
   arrayType,
   isNumeric,
@@ -110,32 +110,22 @@ export function coerceList(
 /** Evaluates an expression without columns, for a column of `type`. Fails if the value would change. */
 export function constantFor(expression: Expression, type: SqlType, scope: Scope, compile: Compile): Compiled {
   const given = compile(expression, scope)
-  const refuse = (): never => {
+  if (!isAssignable(given.type, type))
     throw new SqlError(
       `Expected ${printType(type)}, but ${printExpression(expression)} is ${printType(given.type)}`,
     )
-  }
-  if (!isAssignable(given.type, type)) refuse()
-
-  const value = given.evaluate([])
-  if (
-    value instanceof Decimal &&
-    type.kind === 'DECIMAL' &&
-    value.scale > type.scale &&
-    value.unscaled % 10n ** BigInt(value.scale - type.scale) !== 0n
-  )
-    refuse()
-  return constant(type, castOf(given.type, type)?.(value) ?? null)
+  return constant(type, assignmentOf(given.type, type)?.(given.evaluate([])) ?? null)
 }
 
 function isAssignable(from: SqlType, to: SqlType): boolean {
-  if (from.kind === 'NULL' || (from.kind === 'STRING' && isTemporal(to))) return true
+  if (from.kind === 'NULL' || (from.kind === 'STRING' && (isTemporal(to) || to.kind === 'BYTES'))) return true
   if (from.kind === 'ARRAY' && to.kind === 'ARRAY') return isAssignable(from.item, to.item)
   if (from.kind === 'MAP' && to.kind === 'MAP')
     return isAssignable(from.key, to.key) && isAssignable(from.value, to.value)
   if (from.kind === 'STRUCT' && to.kind === 'STRUCT')
+    // As in ksqlDB, a field that the column does not declare is dropped.
     return from.fields.every((field) =>
-      to.fields.some(({ name, type }) => name === field.name && isAssignable(field.type, type)),
+      to.fields.every(({ name, type }) => name !== field.name || isAssignable(field.type, type)),
     )
   return isNumeric(from) && isNumeric(to) ? widerNumber(from, to).kind === to.kind : from.kind === to.kind
 }

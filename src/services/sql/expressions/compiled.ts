@@ -4,6 +4,7 @@ import type { FunctionLibrary } from '../functions/library.ts'
 import type { Expression } from '../syntax/ast.ts'
 import { castOf, unchanged } from '../types/casts.ts'
 import { printType, type Row, type SqlType, type SqlValue } from '../types/sql-types.ts'
+import type { RowBudget } from './budget.ts'
 
 export type Evaluator = (row: Row) => SqlValue
 
@@ -24,7 +25,11 @@ export interface Column {
 export interface Scope {
   readonly columns: readonly Column[]
   readonly functions: FunctionLibrary
-  /** With it, a function that fails gives null, so that COALESCE can fall back. Without it, the failure is thrown. */
+  readonly budget: RowBudget
+  /**
+   * Set for a query that runs: a function that fails gives null, so that COALESCE can fall back. Without it, a statement is being
+   * planned: the failure is thrown, and constant arguments are checked.
+   */
   readonly report?: (message: string) => void
   /** The parameters of the enclosing lambdas. */
   readonly variables?: ReadonlyMap<string, Compiled>
@@ -35,6 +40,11 @@ export type Compile = (expression: Expression, scope: Scope) => Compiled
 
 export function constant(type: SqlType, value: SqlValue): Compiled {
   return { type, evaluate: () => value }
+}
+
+/** Its values are charged to the row. */
+export function metered({ type, evaluate }: Compiled, { budget }: Scope): Compiled {
+  return { type, evaluate: (row) => budget.spendOn(evaluate(row)) }
 }
 
 export function cast({ type: from, evaluate }: Compiled, type: SqlType): Compiled {

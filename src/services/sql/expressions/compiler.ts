@@ -21,7 +21,7 @@ import { lookUp } from '../types/values.ts'
 import { compileArithmetic, compileNegation } from './arithmetic.ts'
 import { compileCall } from './calls.ts'
 import { coerceList, commonType } from './coercion.ts'
-import { type Compiled, cast, constant, type Scope } from './compiled.ts'
+import { type Compiled, cast, constant, metered, type Scope } from './compiled.ts'
 import {
   compileBetween,
   compileComparison,
@@ -116,7 +116,7 @@ function compileOperator({ operator, operands }: Of<'operator'>, scope: Scope): 
     case 'LIKE':
       return compileLike(operands, scope, compile)
     case '[]':
-      return compileSubscript(compile(first, scope), compile(second, scope))
+      return compileSubscript(compileBare(first, scope), compile(second, scope))
     default:
       return compileComparison(operator, [first, second], scope, compile)
   }
@@ -192,7 +192,7 @@ function compileStruct({ names, operands }: Of<'struct'>, scope: Scope): Compile
 }
 
 function compileField({ name, operands: [operand] }: Of<'field'>, scope: Scope): Compiled {
-  const { type, evaluate } = compile(operand as Expression, scope)
+  const { type, evaluate } = compileBare(operand as Expression, scope)
   const field = type.kind === 'STRUCT' ? type.fields.find((candidate) => candidate.name === name) : undefined
   if (field === undefined)
     throw new SqlError(
@@ -215,7 +215,14 @@ export function compileCondition(expression: Expression, scope: Scope): Compiled
   return requireType(expression, 'BOOLEAN', scope, compile)
 }
 
+/** The body of a lambda runs once per item, so each of its values is charged. Elsewhere only those of calls are. */
 export function compile(expression: Expression, scope: Scope): Compiled {
+  const compiled = compileBare(expression, scope)
+  return scope.variables === undefined || expression.kind === 'call' ? compiled : metered(compiled, scope)
+}
+
+/** Also for the collection from which a subscript or a field takes one part, whatever its size. */
+function compileBare(expression: Expression, scope: Scope): Compiled {
   switch (expression.kind) {
     case 'literal':
       return compileLiteral(expression)

@@ -150,7 +150,7 @@ export function compileLike(operands: readonly Expression[], scope: Scope, compi
   const [, , escaping] = operands
   if (escaping !== undefined && (escaping.kind !== 'literal' || [...escaping.text].length !== 1))
     throw new SqlError('ESCAPE needs one character in quotes')
-  const matcherOf = rememberLast((written) => likeMatcher(written, escaping?.text ?? null))
+  const matcherOf = rememberLast((written) => likeMatcher(written, escaping?.text ?? null, scope.budget))
   return {
     type: BOOLEAN,
     evaluate(row) {

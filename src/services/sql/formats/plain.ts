@@ -126,6 +126,17 @@ export function jsonSerializer(format: Format, fields: readonly Field[]): RowSer
   const writeRow = objectWriter(fields, 'numbers')
   return {
     serialize: (row) => Buffer.from(writeValue ? writeValue(row?.[0] ?? null) : writeRow(row as Row)),
-    deserialize: (bytes) => parseRow((isFramed(bytes) ? readFrame(bytes).payload : bytes).toString()),
+    deserialize(bytes) {
+      if (!isFramed(bytes)) return parseRow(bytes.toString())
+      try {
+        return parseRow(readFrame(bytes).payload.toString())
+      } catch (cause) {
+        if (!(cause instanceof SyntaxError)) throw cause
+        throw new EvaluationError(
+          'It starts with a schema id, and is not JSON. Its format may be AVRO or PROTOBUF.',
+          { cause },
+        )
+      }
+    },
   }
 }

@@ -1,7 +1,8 @@
 /** Maps between Protobuf and SQL as Kafka Connect's converter does, which ksqlDB uses. */
-import { type DescField, type DescMessage, getOption, type Registry, ScalarType } from '@bufbuild/protobuf'
+import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
 import { DAY_MS, epochDayOf } from '../../../common/time-zone.ts'
 import type { ProtobufCodec } from '../../../serde/protobuf/codec.ts'
+import { parametersOf } from '../../../serde/protobuf/confluent-options.ts'
 import { is64Bit } from '../../../serde/protobuf/from-message.ts'
 import type { Codec } from '../../../serde/schema.ts'
 import type { Timestamp } from '../../../serde/values.ts'
@@ -70,21 +71,18 @@ const TIME_SHAPES: Readonly<Record<string, Shape>> = {
   },
 }
 
-function decimalShape(field: DescField, registry: Registry): Shape {
-  const meta = registry.getExtension('confluent.field_meta')
-  const { params = {} } = (meta ? getOption(field as never, meta as never) : {}) as {
-    params?: Record<string, string>
-  }
-  return leaf(decimalType(Number(params.precision ?? 64), Number(params.scale ?? 0)))
+function decimalShape(field: DescField): Shape {
+  const { precision = 64, scale = 0 } = parametersOf(field)
+  return leaf(decimalType(Number(precision), Number(scale)))
 }
 
-function itemShape(field: DescField, registry: Registry): Shape {
+function itemShape(field: DescField): Shape {
   const { message } = field
   if (message === undefined)
     return field.enum ? { ...leaf(STRING), decode: String } : scalarShape(field.scalar as ScalarType)
-  if (message.typeName === 'confluent.type.Decimal') return decimalShape(field, registry)
+  if (message.typeName === 'confluent.type.Decimal') return decimalShape(field)
   if (message.file.name !== 'google/protobuf/wrappers')
-    return TIME_SHAPES[message.typeName] ?? messageShape(message, registry)
+    return TIME_SHAPES[message.typeName] ?? messageShape(message)
   const inner = scalarShape(message.fields[0]?.scalar as ScalarType)
   return {
     ...inner,
@@ -93,9 +91,9 @@ function itemShape(field: DescField, registry: Registry): Shape {
   }
 }
 
-function fieldShape(field: DescField, registry: Registry): ShapeField {
+function fieldShape(field: DescField): ShapeField {
   const { name, message } = field
-  const item = itemShape(field, registry)
+  const item = itemShape(field)
   if (field.fieldKind === 'map') return { name, shape: mapShape(scalarShape(field.mapKey), item) }
   const isMap =
     message?.name.endsWith('Entry') === true && message.fields.map((part) => part.name).join() === 'key,value'
@@ -103,16 +101,16 @@ function fieldShape(field: DescField, registry: Registry): ShapeField {
 }
 
 /** A oneof is a struct, named by its name and its position. */
-function messageShape(message: DescMessage, registry: Registry): Shape {
+function messageShape(message: DescMessage): Shape {
   const oneofs = message.oneofs.map(({ name, fields }, index) => ({ name: `${name}_${index}`, fields }))
   const fields = (): ShapeField[] => [
     ...oneofs.map(
       (oneof): ShapeField => ({
         name: oneof.name,
-        shape: { kind: 'struct', fields: () => oneof.fields.map((field) => fieldShape(field, registry)) },
+        shape: { kind: 'struct', fields: () => oneof.fields.map((field) => fieldShape(field)) },
       }),
     ),
-    ...message.fields.filter(({ oneof }) => oneof === undefined).map((field) => fieldShape(field, registry)),
+    ...message.fields.filter(({ oneof }) => oneof === undefined).map((field) => fieldShape(field)),
   ]
   if (oneofs.length === 0) return { kind: 'struct', fields }
   return {
@@ -134,8 +132,7 @@ function messageShape(message: DescMessage, registry: Registry): Shape {
 }
 
 export function protobufShape(codec: Codec): Shape {
-  const { type, registry } = codec as ProtobufCodec
-  return messageShape(type, registry)
+  return messageShape((codec as ProtobufCodec).type)
 }
 
 /** A scalar and its wrapper. */

@@ -78,6 +78,19 @@ function protobufWithoutRegistry(layout: Omit<Layout, 'subject'>): RowSerializer
   }
 }
 
+/** For results in Protobuf: each row is a message with the columns as fields 1, 2, … */
+export function protobufMessages(fields: readonly Field[]): {
+  readonly schema: string
+  serialize(row: Row): Buffer
+} {
+  const layout = { format: { name: 'PROTOBUF_NOSR', isUnwrapped: false }, fields } as const
+  const { serialize } = protobufWithoutRegistry(layout)
+  return {
+    schema: parseOwnSchema(layout).canonical,
+    serialize: (row) => serialize(row, { topic: '', field: 'value' }) as Buffer,
+  }
+}
+
 /** Null for a format that needs the registry even to read. */
 function localSerializer({ format, fields }: Omit<Layout, 'subject'>): RowSerializer | null {
   if (fields.length === 0) return noColumns

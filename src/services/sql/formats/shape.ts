@@ -2,7 +2,7 @@
 import { withBlame } from '../../../common/failures.ts'
 import { EvaluationError, SqlError } from '../errors.ts'
 import { NESTING_MAX, TYPE_SIZE_MAX } from '../limits.ts'
-import { castOf } from '../types/casts.ts'
+import { assignmentOf } from '../types/casts.ts'
 import type { Spelling } from '../types/json-writers.ts'
 import {
   arrayType,
@@ -109,10 +109,7 @@ function leafConversion(from: SqlType, to: SqlType): ((value: never) => SqlValue
   const losesData =
     /^(BIGINT|DOUBLE|DECIMAL) INTEGER$|^(DOUBLE|DECIMAL) BIGINT$/.test(pair) ||
     (from.kind === 'STRING' && to.kind !== 'STRING')
-  // The scale of a value may differ from its schema's.
-  return losesData
-    ? null
-    : castOf(from.kind === 'DECIMAL' && to.kind === 'DECIMAL' ? { kind: 'STRING' } : from, to)
+  return losesData ? null : assignmentOf(from, to)
 }
 
 function bareReader(shape: Shape, type: SqlType): (value: never) => SqlValue {

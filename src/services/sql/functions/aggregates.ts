@@ -72,19 +72,20 @@ function vectorSum(
   return summing(Array<number>(size).fill(0), [combining(1), combining(-1)], termOf, result)
 }
 
-type Moments = readonly [count: number, mean: number, squaredDeviations: number]
+/** The states that release 0.1.0 stored have no sum. */
+type Moments = readonly [count: number, mean: number, squaredDeviations: number, sum?: number]
 
-/** Chan's formula, which does not lose the digits that a sum of squares would. A negative count removes. */
-function combineMoments([countA, meanA, squaresA]: Moments, [countB, meanB, squaresB]: Moments): Moments {
+/** The formula of Youngs and Cramer, as in ksqlDB. It does not lose the digits that a sum of squares would. A negative count removes. */
+function combineMoments(a: Moments, b: Moments): Moments {
+  const [countA, meanA, squaresA, sumA = countA * meanA] = a
+  const [countB, meanB, squaresB, sumB = countB * meanB] = b
   const count = countA + countB
-  const delta = meanB - meanA
-  return count === 0
-    ? [0, 0, 0]
-    : [
-        count,
-        meanA + (delta * countB) / count,
-        squaresA + squaresB + (delta * delta * countA * countB) / count,
-      ]
+  if (count === 0) return [0, 0, 0]
+
+  const sum = sumA + sumB
+  const delta = sumB * count - sum * countB
+  const added = countA * countB === 0 ? 0 : (delta * delta) / (count * countA * countB)
+  return [count, sum / count, squaresA + squaresB + added, sum]
 }
 
 function variance(finish: (variance: number) => number): Accumulator<Moments> {

@@ -15,13 +15,22 @@ type Lambda = (...values: List) => SqlValue
 /** It returns 2^n rows. */
 const CUBE_COLUMNS_MAX = 16
 
-function series(start: bigint, end: bigint, step: bigint = end >= start ? 1n : -1n): bigint[] {
+function seriesLength(start: bigint, end: bigint, step: bigint): number {
   if (step === 0n || (end - start) * step < 0n)
     throw new EvaluationError('The step must lead from the start to the end')
   const length = Number((end - start) / step) + 1
   if (length > GENERATED_LENGTH_MAX)
     throw new EvaluationError(`A series has at most ${GENERATED_LENGTH_MAX} items`)
-  return Array.from({ length }, (_, index) => start + BigInt(index) * step)
+  return length
+}
+
+function bigintSeries(start: bigint, end: bigint, step: bigint = end >= start ? 1n : -1n): bigint[] {
+  return Array.from({ length: seriesLength(start, end, step) }, (_, index) => start + BigInt(index) * step)
+}
+
+function integerSeries(start: number, end: number, step = end >= start ? 1 : -1): number[] {
+  const length = seriesLength(BigInt(start), BigInt(end), BigInt(step))
+  return Array.from({ length }, (_, index) => start + index * step)
 }
 
 function select(items: List, others: List, areInOthers: boolean): List {
@@ -42,7 +51,8 @@ function cube(columns: List): List {
   if (columns.length > CUBE_COLUMNS_MAX)
     throw new EvaluationError(`A cube has at most ${CUBE_COLUMNS_MAX} columns`)
   return columns.reduce<List[]>(
-    (rows, value) => rows.flatMap((row) => distinct([null, value]).map((choice) => [...row, choice])),
+    (rows, value) =>
+      rows.flatMap((row) => (value === null ? [null] : [null, value]).map((choice) => [...row, choice])),
     [[]],
   )
 }
@@ -86,9 +96,12 @@ const ARRAY_FUNCTIONS: readonly ScalarFunction[] = [
     signature: '(items ARRAY<C>, delimiter STRING?) STRING',
     takesNulls: true,
     create:
-      ({ types: [type] }) =>
-      (items: List | null, delimiter: string | null = ',') =>
-        items?.map((item) => printValue(item, (type as TypeOf<'ARRAY'>).item)).join(delimiter ?? '') ?? null,
+      ({ types: [type], budget }) =>
+      (items: List | null, delimiter: string | null = ',') => {
+        if (items === null) return null
+        budget.spend(items.length * (delimiter?.length ?? 0))
+        return items.map((item) => printValue(item, (type as TypeOf<'ARRAY'>).item)).join(delimiter ?? '')
+      },
   }),
   simple('ARRAY_LENGTH', '(items ARRAY<T>) INT', 'The number of items.', (items: List) => items.length),
   simple('ARRAY_MAX', '(items ARRAY<C>) C', 'The greatest item.', (items: List) => extreme(items, 1)),
@@ -106,6 +119,7 @@ const ARRAY_FUNCTIONS: readonly ScalarFunction[] = [
     '(items ARRAY<C>, direction STRING?) ARRAY<C>',
     'Sorts by ASC, the default, or DESC. Nulls are last.',
     sort,
+    ({ direction }: { direction?: string }) => sort([], direction),
   ),
   simple(
     'ARRAY_UNION',
@@ -116,10 +130,8 @@ const ARRAY_FUNCTIONS: readonly ScalarFunction[] = [
   scalar(
     'GENERATE_SERIES',
     'The numbers from start to end, inclusive.',
-    overload('(start INT, end INT, step INT?) ARRAY<INT>', (...bounds: number[]) =>
-      series(...(bounds.map(BigInt) as [bigint, bigint])).map(Number),
-    ),
-    overload('(start BIGINT, end BIGINT, step BIGINT?) ARRAY<BIGINT>', series),
+    overload('(start INT, end INT, step INT?) ARRAY<INT>', integerSeries),
+    overload('(start BIGINT, end BIGINT, step BIGINT?) ARRAY<BIGINT>', bigintSeries),
   ),
   scalar(
     'SLICE',

@@ -1,11 +1,14 @@
 /** What a function consists of, and the shorthands that the built-in ones are written with. */
 import type { ServiceWorld } from '../../common/world.ts'
+import type { RowBudget } from '../expressions/budget.ts'
 import type { SqlType, SqlValue } from '../types/sql-types.ts'
 
 export type FunctionWorld = Pick<ServiceWorld, 'clock' | 'random'>
 
 export interface CallSite {
   readonly world: FunctionWorld
+  /** The result is charged after the call. A function spends for itself what can far exceed its arguments. */
+  readonly budget: RowBudget
   /** The types of one call, after implicit conversion. */
   readonly types: readonly SqlType[]
   readonly result: SqlType
@@ -20,6 +23,8 @@ export interface ScalarOverload {
   readonly resultOf?: (types: readonly SqlType[]) => SqlType
   /** Otherwise a null argument gives null, without a call. */
   readonly takesNulls?: boolean
+  /** Throws for arguments with which every row would fail. It receives those that are constant and not null, by name. */
+  readonly checkConstants?: ((constants: never) => void) | undefined
   create(site: CallSite): Implementation
 }
 
@@ -66,7 +71,7 @@ export type SqlFunction = ScalarFunction | AggregateFunction
 export function overload(
   signature: string,
   run: Implementation,
-  options: Pick<ScalarOverload, 'resultOf' | 'takesNulls'> = {},
+  options: Pick<ScalarOverload, 'resultOf' | 'takesNulls' | 'checkConstants'> = {},
 ): ScalarOverload {
   return { signature, create: () => run, ...options }
 }
@@ -84,8 +89,9 @@ export function simple(
   signature: string,
   description: string,
   run: Implementation,
+  checkConstants?: ScalarOverload['checkConstants'],
 ): ScalarFunction {
-  return scalar(name, description, overload(signature, run))
+  return scalar(name, description, overload(signature, run, { checkConstants }))
 }
 
 export function aggregate(

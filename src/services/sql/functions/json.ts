@@ -9,10 +9,32 @@ import { NULL, type SqlValue } from '../types/sql-types.ts'
 import { type ScalarFunction, scalar, simple, withNulls } from './definition.ts'
 import { rememberLast } from './patterns.ts'
 
+/** Strings, brackets, and what is between them. */
+const PIECES = /"[^"\\]*(?:\\.[^"\\]*)*"?|[[\]{}]|[^\s"[\]{}]+/gs
+
+function firstValueOf(text: string): string {
+  let depth = 0
+  for (const { 0: piece, index } of text.matchAll(PIECES)) {
+    depth += Number(piece === '[' || piece === '{') - Number(piece === ']' || piece === '}')
+    if (depth <= 0) return text.slice(0, index + piece.length)
+  }
+  return text
+}
+
+/** As in ksqlDB, whatever follows the first value is ignored. */
+function readFirstValue(text: string): Json {
+  try {
+    return readJson(text)
+  } catch {
+    // If that value is invalid, this fails too.
+    return readJson(firstValueOf(text))
+  }
+}
+
 /** Undefined for text that is not JSON. */
 function tryJson(text: string | null): Json | undefined {
   try {
-    return text === null ? undefined : readJson(text)
+    return text === null ? undefined : readFirstValue(text)
   } catch {
     return undefined
   }
@@ -27,7 +49,7 @@ function parsePath(path: string): string[] {
 }
 
 function extract(text: string, steps: readonly string[]): string | null {
-  let json = readJson(text)
+  let json = readFirstValue(text)
   for (const step of steps) {
     const hasStep =
       (isJsonObject(json) || (Array.isArray(json) && step !== 'length')) && Object.hasOwn(json, step)
@@ -38,7 +60,7 @@ function extract(text: string, steps: readonly string[]): string | null {
 }
 
 function concat(...texts: string[]): string {
-  const parts = texts.map(readJson)
+  const parts = texts.map(readFirstValue)
   return printJson(
     parts.every(isJsonObject) ? Object.fromEntries(parts.flatMap(Object.entries)) : parts.flat(),
   )
@@ -57,14 +79,14 @@ function contains(text: string | null, sought: SqlValue): boolean {
 
 function ofArray(convert: (items: Json[]) => SqlValue): (text: string) => SqlValue {
   return (text) => {
-    const json = text === '' ? null : readJson(text)
+    const json = text === '' ? null : readFirstValue(text)
     return Array.isArray(json) ? convert(json) : null
   }
 }
 
 function ofObject(convert: (entries: [string, Json][]) => SqlValue): (text: string) => SqlValue {
   return (text) => {
-    const json = text === '' ? null : readJson(text)
+    const json = text === '' ? null : readFirstValue(text)
     return isJsonObject(json) ? convert(Object.entries(json)) : null
   }
 }
@@ -72,6 +94,7 @@ function ofObject(convert: (entries: [string, Json][]) => SqlValue): (text: stri
 export const JSON_FUNCTIONS: readonly ScalarFunction[] = [
   scalar('EXTRACTJSONFIELD', 'The value at a path such as $.items[0].id.', {
     signature: '(json STRING, path STRING) STRING',
+    checkConstants: ({ path = '$' }: { path?: string }) => parsePath(path),
     create() {
       const stepsOf = rememberLast(parsePath)
       return (text: string, path: string) => extract(text, stepsOf(path))
@@ -114,8 +137,11 @@ export const JSON_FUNCTIONS: readonly ScalarFunction[] = [
   simple(
     'JSON_RECORDS',
     '(json STRING) MAP<STRING, STRING>',
-    'The entries of a JSON object, each value as JSON.',
-    ofObject((entries) => new Map(entries.map(([key, value]) => [key, printJson(value)]))),
+    'The entries of a JSON object, each value as JSON unless it is a string.',
+    ofObject(
+      (entries) =>
+        new Map(entries.map(([key, value]) => [key, typeof value === 'string' ? value : printJson(value)])),
+    ),
   ),
   scalar('TO_JSON_STRING', 'The value as JSON.', {
     signature: '(value T) STRING',

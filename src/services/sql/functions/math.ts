@@ -110,27 +110,30 @@ export function extreme(values: readonly SqlValue[], sign: 1 | -1): SqlValue {
   )
 }
 
+function earthRadiusIn(unit?: string | null): number {
+  if (!unit || /^(km|kilomet(er|re)s?)$/i.test(unit)) return EARTH_RADIUS.km
+  if (/^mi(les?)?$/i.test(unit)) return EARTH_RADIUS.miles
+  throw new EvaluationError(`The unit is KM or MILES, not ${excerpt(unit)}`)
+}
+
 function geoDistance(
   latitude1: number,
   longitude1: number,
   latitude2: number,
   longitude2: number,
-  unit = 'km',
+  unit?: string | null,
 ): number {
   if (
     Math.max(Math.abs(latitude1), Math.abs(latitude2)) > 90 ||
     Math.max(Math.abs(longitude1), Math.abs(longitude2)) > 180
   )
     throw new EvaluationError('A latitude is from -90 to 90, and a longitude from -180 to 180')
-  const isMiles = /^mi(les?)?$/i.test(unit)
-  if (!isMiles && !/^(km|kilomet(er|re)s?)$/i.test(unit))
-    throw new EvaluationError(`The unit is KM or MILES, not ${excerpt(unit)}`)
 
   const haversine = (degrees: number): number => Math.sin((degrees * RADIANS_PER_DEGREE) / 2) ** 2
   const cosines = Math.cos(latitude1 * RADIANS_PER_DEGREE) * Math.cos(latitude2 * RADIANS_PER_DEGREE)
   const angle =
     2 * Math.asin(Math.sqrt(haversine(latitude2 - latitude1) + haversine(longitude2 - longitude1) * cosines))
-  return angle * EARTH_RADIUS[isMiles ? 'miles' : 'km']
+  return angle * earthRadiusIn(unit)
 }
 
 export const MATH_FUNCTIONS: readonly ScalarFunction[] = [
@@ -155,11 +158,15 @@ export const MATH_FUNCTIONS: readonly ScalarFunction[] = [
     Math.round,
   ),
   toWhole('TRUNC', 'Rounds towards zero, to a whole number or to decimal places.', 'down', Math.trunc),
-  simple(
+  scalar(
     'GEO_DISTANCE',
-    '(latitude1 DOUBLE, longitude1 DOUBLE, latitude2 DOUBLE, longitude2 DOUBLE, unit STRING?) DOUBLE',
-    'The great-circle distance, in KM or MILES.',
-    geoDistance,
+    'The great-circle distance, in KM or MILES. A null unit is KM.',
+    overload(
+      '(latitude1 DOUBLE, longitude1 DOUBLE, latitude2 DOUBLE, longitude2 DOUBLE, unit STRING?) DOUBLE',
+      (...values: Parameters<typeof geoDistance>) =>
+        values.slice(0, 4).includes(null) ? null : geoDistance(...values),
+      { takesNulls: true, checkConstants: ({ unit }: { unit?: string }) => earthRadiusIn(unit) },
+    ),
   ),
   scalar(
     'GREATEST',

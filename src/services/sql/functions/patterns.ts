@@ -1,10 +1,14 @@
-/** Regular expressions and LIKE. They run on RE2, in time linear in the text, so that no row can stall the server. */
+/** Regular expressions and LIKE. They take time linear in the text, and spend the row's budget. */
 import { RE2JS } from 're2js'
 import { excerpt, messageOf } from '../../../common/errors.ts'
+import { type Bounds, groupOf, JavaRegex, type Meter } from '../../../common/regex/java-regex.ts'
 import { EvaluationError } from '../errors.ts'
+import { type RowBudget, VALUE_COST } from '../expressions/budget.ts'
 import { type Implementation, type ScalarFunction, scalar } from './definition.ts'
 
 const PATTERN_LENGTH_MAX = 10_000
+/** For each character of a pattern that is compiled. */
+export const COMPILING_COST = 200
 
 /** Most calls pass a literal, so remembering the last result avoids nearly all compiling. */
 export function rememberLast<Result>(compile: (text: string) => Result): (text: string) => Result {
@@ -15,17 +19,27 @@ export function rememberLast<Result>(compile: (text: string) => Result): (text: 
   }
 }
 
-function compileRegex(pattern: string): RE2JS {
+function checkLength(pattern: string): void {
   if (pattern.length > PATTERN_LENGTH_MAX)
     throw new EvaluationError(`A pattern has at most ${PATTERN_LENGTH_MAX} characters`)
+}
+
+function compileRegex(pattern: string): JavaRegex {
+  checkLength(pattern)
   try {
-    return RE2JS.compile(pattern)
+    return new JavaRegex(pattern)
   } catch (error) {
-    throw new EvaluationError(`The regular expression ${excerpt(pattern)} is invalid: ${messageOf(error)}`)
+    throw new EvaluationError(`Cannot use the regular expression ${excerpt(pattern)}: ${messageOf(error)}`)
   }
 }
 
-export function likeMatcher(pattern: string, escapeCharacter: string | null): (text: string) => boolean {
+export function likeMatcher(
+  pattern: string,
+  escapeCharacter: string | null,
+  budget: RowBudget,
+): (text: string) => boolean {
+  checkLength(pattern)
+  budget.spend(COMPILING_COST * pattern.length)
   const characters = [...pattern]
   const parts: string[] = []
   for (let index = 0; index < characters.length; index++) {
@@ -35,36 +49,70 @@ export function likeMatcher(pattern: string, escapeCharacter: string | null): (t
       isEscaped || !'%_'.includes(character) ? RE2JS.quote(character) : character === '%' ? '.*' : '.',
     )
   }
-  const regex = compileRegex(`(?s)${parts.join('')}`)
-  return (text) => regex.matches(text)
+
+  const regex = RE2JS.compile(`(?s)${parts.join('')}`)
+  return (text) => {
+    budget.spend(text.length * parts.length)
+    return regex.matches(text)
+  }
 }
 
-function* matchesOf(regex: RE2JS, text: string, group = 0): Generator<string | null> {
-  if (group < 0 || group > regex.groupCount())
+function checkGroup(regex: JavaRegex, group = 0): void {
+  if (group < 0 || group > regex.groupCount)
     throw new EvaluationError(`The regular expression has no group ${group}`)
-  for (const matcher = regex.matcher(text); matcher.find(); ) yield matcher.group(group)
 }
 
-function split(regex: RE2JS, text: string): string[] {
+function checkConstants(constants: { pattern?: string; group?: number; replacement?: string }): void {
+  if (constants.pattern === undefined) return
+  const regex = compileRegex(constants.pattern)
+  if (regex.posixClass !== null)
+    throw new EvaluationError(
+      `In Java, ${regex.posixClass} is a list of characters. For a class, write \\p{Alpha}, \\p{Digit} and so on.`,
+    )
+  checkGroup(regex, constants.group)
+  regex.parseReplacement(constants.replacement ?? '')
+}
+
+function* matchesOf(regex: JavaRegex, text: string, meter: Meter): Generator<Bounds> {
+  const search = regex.search(text, meter)
+  for (let match = search.next(); match !== null; match = search.next()) yield match
+}
+
+/** As in ksqlDB, a pattern that matches the empty text splits like Java's `split`, which drops the empty parts at the end. */
+function split(regex: JavaRegex, text: string, meter: Meter): string[] {
+  const dropsEmptyEnd = regex.matches('')
   const parts: string[] = []
   let start = 0
-  for (const matcher = regex.matcher(text); matcher.find(); ) {
-    const isEmptyAtEdge =
-      matcher.start() === matcher.end() && (matcher.end() === 0 || matcher.end() === text.length)
-    if (isEmptyAtEdge) continue
-    parts.push(text.slice(start, matcher.start()))
-    start = matcher.end()
+  for (const [from = 0, to = 0] of matchesOf(regex, text, meter)) {
+    if (from === to && (to === 0 || to === text.length)) continue
+    parts.push(text.slice(start, from))
+    start = to
   }
-  return [...parts, text.slice(start)]
+
+  parts.push(text.slice(start))
+  while (dropsEmptyEnd && text !== '' && parts.at(-1) === '') parts.pop()
+  return parts
 }
 
 function withRegex(
   name: string,
   signature: string,
   description: string,
-  create: (regexOf: (pattern: string) => RE2JS) => Implementation,
+  create: (regexOf: (pattern: string) => JavaRegex, meter: Meter) => Implementation,
 ): ScalarFunction {
-  return scalar(name, description, { signature, create: () => create(rememberLast(compileRegex)) })
+  return scalar(name, description, {
+    signature,
+    checkConstants,
+    create({ budget }) {
+      const regexOf = rememberLast((pattern) => {
+        budget.spend(COMPILING_COST * Math.min(pattern.length, PATTERN_LENGTH_MAX))
+        const regex = compileRegex(pattern)
+        budget.spend(COMPILING_COST * regex.size)
+        return regex
+      })
+      return create(regexOf, (steps) => budget.spend(steps * VALUE_COST))
+    },
+  })
 }
 
 export const PATTERN_FUNCTIONS: readonly ScalarFunction[] = [
@@ -72,28 +120,34 @@ export const PATTERN_FUNCTIONS: readonly ScalarFunction[] = [
     'REGEXP_EXTRACT',
     '(pattern STRING, text STRING, group INT?) STRING',
     'The first match, or a group of it.',
-    (regexOf) => (pattern: string, text: string, group?: number) =>
-      matchesOf(regexOf(pattern), text, group).next().value ?? null,
+    (regexOf, meter) =>
+      (pattern: string, text: string, group = 0) => {
+        checkGroup(regexOf(pattern), group)
+        const match = regexOf(pattern).search(text, meter).next()
+        return match && groupOf(text, match, group)
+      },
   ),
   withRegex(
     'REGEXP_EXTRACT_ALL',
     '(pattern STRING, text STRING, group INT?) ARRAY<STRING>',
     'All matches, or a group of each.',
-    (regexOf) => (pattern: string, text: string, group?: number) => [
-      ...matchesOf(regexOf(pattern), text, group),
-    ],
+    (regexOf, meter) =>
+      (pattern: string, text: string, group = 0) => {
+        checkGroup(regexOf(pattern), group)
+        return Array.from(matchesOf(regexOf(pattern), text, meter), (match) => groupOf(text, match, group))
+      },
   ),
   withRegex(
     'REGEXP_REPLACE',
     '(text STRING, pattern STRING, replacement STRING) STRING',
     'Replaces every match. $1 stands for the first group.',
-    (regexOf) => (text: string, pattern: string, replacement: string) =>
-      regexOf(pattern).matcher(text).replaceAll(replacement, true),
+    (regexOf, meter) => (text: string, pattern: string, replacement: string) =>
+      regexOf(pattern).replace(text, replacement, Number.POSITIVE_INFINITY, meter),
   ),
   withRegex(
     'REGEXP_SPLIT_TO_ARRAY',
     '(text STRING, pattern STRING) ARRAY<STRING>',
     'Splits at each match.',
-    (regexOf) => (text: string, pattern: string) => split(regexOf(pattern), text),
+    (regexOf, meter) => (text: string, pattern: string) => split(regexOf(pattern), text, meter),
   ),
 ]

@@ -4,6 +4,7 @@ import { createHash } from 'node:crypto'
 import { excerpt } from '../../../common/errors.ts'
 import { randomUuidBytes } from '../../../runtime/random.ts'
 import { EvaluationError } from '../errors.ts'
+import { type RowBudget, VALUE_COST } from '../expressions/budget.ts'
 import { GENERATED_LENGTH_MAX } from '../limits.ts'
 import type { SqlValue } from '../types/sql-types.ts'
 import { parseBase64 } from '../types/text.ts'
@@ -11,6 +12,7 @@ import {
   type Implementation,
   overload,
   type ScalarFunction,
+  type ScalarOverload,
   scalar,
   simple,
   withNulls,
@@ -57,7 +59,7 @@ function substring(text: string, position: number, length = text.length): string
   return text.slice(start, start + Math.max(0, length))
 }
 
-function instr(text: Text, sought: Text, position = 1, occurrence = 1): number {
+function instr(budget: RowBudget, text: Text, sought: Text, position = 1, occurrence = 1): number {
   if (
     text === null ||
     sought === null ||
@@ -66,16 +68,23 @@ function instr(text: Text, sought: Text, position = 1, occurrence = 1): number {
     Math.abs(position) > text.length
   )
     return 0
+
   const step = Math.sign(position)
   let remaining = occurrence
-  for (
-    let at = position > 0 ? position - 1 : text.length + position + 1 - sought.length;
-    at >= 0 && at <= text.length;
-    at += step
-  )
+  let at = position > 0 ? position - 1 : text.length + position + 1 - sought.length
+  for (; at >= 0 && at <= text.length; at += step) {
+    if (sought !== '' && text[at] !== sought[0]) continue
+    budget.spend(sought.length)
     if (text.startsWith(sought, at) && --remaining === 0) return at + 1
+  }
   return 0
 }
+
+function checkEncodings(...encodings: (string | undefined)[]): void {
+  for (const encoding of encodings) if (encoding !== undefined) fromBytes(Buffer.alloc(0), encoding)
+}
+
+const checkEncoding = ({ encoding }: { encoding?: string }): void => checkEncodings(encoding)
 
 function toBytes(text: string, encoding: string): Buffer {
   switch (encoding.toLowerCase()) {
@@ -107,6 +116,11 @@ function fromBytes(bytes: Buffer, encoding: string): string {
   throw new EvaluationError(`The encoding is hex, utf8, ascii or base64, not ${excerpt(encoding)}`)
 }
 
+function isBigEndian(order = 'BIG_ENDIAN'): boolean {
+  if (/^(BIG|LITTLE)_ENDIAN$/i.test(order)) return /^B/i.test(order)
+  throw new EvaluationError(`The order is BIG_ENDIAN or LITTLE_ENDIAN, not ${excerpt(order)}`)
+}
+
 function numberFromBytes(
   name: string,
   type: string,
@@ -117,11 +131,11 @@ function numberFromBytes(
     name,
     `(bytes BYTES, order STRING?) ${type}`,
     `Reads ${size} bytes as BIG_ENDIAN, the default, or LITTLE_ENDIAN.`,
-    (bytes: Buffer, order = 'BIG_ENDIAN') => {
-      if (bytes.length !== size || !/^(BIG|LITTLE)_ENDIAN$/i.test(order))
-        throw new EvaluationError(`${name} needs ${size} bytes, and BIG_ENDIAN or LITTLE_ENDIAN`)
-      return read(/^B/i.test(order) ? bytes : Buffer.from(bytes).reverse())
+    (bytes: Buffer, order?: string) => {
+      if (bytes.length !== size) throw new EvaluationError(`${name} needs ${size} bytes`)
+      return read(isBigEndian(order) ? bytes : Buffer.from(bytes).reverse())
     },
+    ({ order }: { order?: string }) => isBigEndian(order),
   )
 }
 
@@ -141,6 +155,20 @@ function mask(
 
 const MASKS = 'upper STRING?, lower STRING?, digit STRING?, other STRING?'
 
+/** Masking takes about as long for a character as other functions take for a value. */
+function masking(signature: string, run: (text: Text, ...others: never[]) => Text): ScalarOverload {
+  return {
+    signature,
+    takesNulls: true,
+    create:
+      ({ budget }) =>
+      (text: Text, ...others: never[]) => {
+        budget.spend(VALUE_COST * (text?.length ?? 0))
+        return run(text, ...others)
+      },
+  }
+}
+
 function partialMask(
   name: string,
   description: string,
@@ -155,7 +183,7 @@ function partialMask(
     const right = text.slice(split)
     return masks === 'left' ? mask(left, ...characters) + right : left + mask(right, ...characters)
   }
-  return scalar(name, description, withNulls(`(text STRING, count INT, ${MASKS}) STRING`, run))
+  return scalar(name, description, masking(`(text STRING, count INT, ${MASKS}) STRING`, run))
 }
 
 function splitToMap(text: string, entryDelimiter: string, keyDelimiter: string): SqlValue {
@@ -216,6 +244,7 @@ export const STRING_FUNCTIONS: readonly ScalarFunction[] = [
     '(text STRING, from STRING, to STRING) STRING',
     'Converts between hex, utf8, ascii and base64.',
     (text: string, from: string, to: string) => fromBytes(toBytes(text, from), to),
+    ({ from, to }: { from?: string; to?: string }) => checkEncodings(from, to),
   ),
   simple(
     'FROM_BYTES',
@@ -223,8 +252,15 @@ export const STRING_FUNCTIONS: readonly ScalarFunction[] = [
     'The bytes as hex, utf8, ascii or base64.',
     (bytes: Buffer, encoding: string) =>
       /^hex$/i.test(encoding) ? fromBytes(bytes, encoding).toUpperCase() : fromBytes(bytes, encoding),
+    checkEncoding,
   ),
-  simple('TO_BYTES', '(text STRING, encoding STRING) BYTES', 'Reads hex, utf8, ascii or base64.', toBytes),
+  simple(
+    'TO_BYTES',
+    '(text STRING, encoding STRING) BYTES',
+    'Reads hex, utf8, ascii or base64.',
+    toBytes,
+    checkEncoding,
+  ),
   numberFromBytes('INT_FROM_BYTES', 'INT', 4, (bytes) => bytes.readInt32BE()),
   numberFromBytes('BIGINT_FROM_BYTES', 'BIGINT', 8, (bytes) => bytes.readBigInt64BE()),
   numberFromBytes('DOUBLE_FROM_BYTES', 'DOUBLE', 8, (bytes) => bytes.readDoubleBE()),
@@ -237,7 +273,11 @@ export const STRING_FUNCTIONS: readonly ScalarFunction[] = [
   scalar(
     'INSTR',
     'The position of an occurrence, or 0. A negative position searches backwards from the end.',
-    withNulls('(text STRING, sought STRING, position INT?, occurrence INT?) INT', instr),
+    {
+      signature: '(text STRING, sought STRING, position INT?, occurrence INT?) INT',
+      takesNulls: true,
+      create: ({ budget }) => instr.bind(null, budget),
+    },
   ),
   simple('LCASE', '(text STRING) STRING', 'The text in lower case.', (text: string) => text.toLowerCase()),
   simple('UCASE', '(text STRING) STRING', 'The text in upper case.', (text: string) => text.toUpperCase()),
@@ -257,10 +297,7 @@ export const STRING_FUNCTIONS: readonly ScalarFunction[] = [
   scalar(
     'MASK',
     'Replaces letters, digits and other characters by X, x, n and -, or by the given masks. A null mask keeps them.',
-    withNulls(
-      `(text STRING, ${MASKS}) STRING`,
-      (text: Text, ...masks: Text[]) => text && mask(text, ...masks),
-    ),
+    masking(`(text STRING, ${MASKS}) STRING`, (text: Text, ...masks: Text[]) => text && mask(text, ...masks)),
   ),
   partialMask('MASK_KEEP_LEFT', 'Masks all but the first characters.', 'left', 'right'),
   partialMask('MASK_KEEP_RIGHT', 'Masks all but the last characters.', 'right', 'left'),
@@ -269,12 +306,13 @@ export const STRING_FUNCTIONS: readonly ScalarFunction[] = [
   simple('MD5', '(text STRING) STRING', 'The MD5 hash, in hexadecimal.', (text: string) =>
     createHash('md5').update(text).digest('hex'),
   ),
-  simple(
-    'REPLACE',
-    '(text STRING, old STRING, new STRING) STRING',
-    'Replaces every occurrence.',
-    (text: string, old: string, replacement: string) => text.replaceAll(old, () => replacement),
-  ),
+  scalar('REPLACE', 'Replaces every occurrence.', {
+    signature: '(text STRING, old STRING, new STRING) STRING',
+    create:
+      ({ budget }) =>
+      (text: string, old: string, replacement: string) =>
+        text.replaceAll(old, () => budget.spendOn(replacement) as string),
+  }),
   textOrBytes(
     'SPLIT',
     '(text STRING, delimiter STRING) ARRAY<STRING>',

@@ -1,36 +1,71 @@
 /** Functions on dates and times. Without a zone they use UTC, so that all servers agree. */
 import type { DatePattern } from '../../../common/date-pattern.ts'
 import { DAY_MS, floorModulo, instantOf, timeZone, UTC } from '../../../common/time-zone.ts'
+import { javaZone } from '../../../common/zone-names.ts'
 import { EvaluationError } from '../errors.ts'
 import type { SqlValue } from '../types/sql-types.ts'
 import { type ScalarFunction, scalar, simple } from './definition.ts'
-import { rememberLast } from './patterns.ts'
-import { parseTimePattern } from './time-patterns.ts'
+import { COMPILING_COST, rememberLast } from './patterns.ts'
+import { checkTimePattern, parseDatePattern, parseTimePattern } from './time-patterns.ts'
 
-type PatternUser = (value: never, pattern: DatePattern, zone?: string) => SqlValue
+/** The runtime takes microseconds to look up an offset. */
+const ZONE_COST = 500
+const RECENT_MS = Date.UTC(2026, 0, 15)
 
-function withPattern(name: string, signature: string, description: string, run: PatternUser): ScalarFunction {
+/** A function with a pattern, and possibly a zone. */
+interface PatternUse {
+  readonly use: 'print' | 'parse'
+  readonly compile?: (text: string) => DatePattern
+  readonly forbidden?: 'hasDate' | 'hasTime'
+  run(value: never, pattern: DatePattern, zone: string | undefined, nowMs: number): SqlValue
+}
+
+function withPattern(name: string, signature: string, description: string, user: PatternUse): ScalarFunction {
+  const { compile = parseTimePattern, forbidden } = user
+  const compileAllowed = (text: string): DatePattern => {
+    const pattern = compile(text)
+    if (forbidden === undefined || !pattern[forbidden]) return pattern
+    throw new EvaluationError(
+      `The pattern must not have fields of a ${forbidden === 'hasDate' ? 'date' : 'time'}`,
+    )
+  }
+
   return scalar(name, description, {
     signature,
-    create() {
-      const patternOf = rememberLast(parseTimePattern)
-      return (value: never, pattern: string, zone?: string) => run(value, patternOf(pattern), zone)
+    checkConstants({ pattern, zone }: { pattern?: string; zone?: string }) {
+      if (zone !== undefined) javaZone(zone)
+      if (pattern === undefined) return
+      checkTimePattern(compileAllowed(pattern), user.use)
+      // It fails if Java's name for the zone is unknown.
+      if (user.use === 'print') compile(pattern).print(RECENT_MS, timeZone(zone ?? 'UTC'))
+    },
+    create({ budget, world }) {
+      const createdMs = world.clock.wallMs()
+      const patternOf = rememberLast((text) => {
+        budget.spend(COMPILING_COST * text.length)
+        return compileAllowed(text)
+      })
+      return (value: never, pattern: string, zone?: string) => {
+        budget.spend(zone === undefined ? 0 : ZONE_COST)
+        return user.run(value, patternOf(pattern), zone, createdMs)
+      }
     },
   })
 }
 
-function without(pattern: DatePattern, part: 'hasDate' | 'hasTime'): DatePattern {
-  if (pattern[part])
-    throw new EvaluationError(`The pattern must not have fields of a ${part === 'hasDate' ? 'date' : 'time'}`)
-  return pattern
+const FORMAT_DATE: PatternUse = {
+  use: 'print',
+  forbidden: 'hasTime',
+  run: (days: number, pattern) => pattern.print(days * DAY_MS),
 }
 
-const formatDate = (days: number, pattern: DatePattern): string =>
-  without(pattern, 'hasTime').print(days * DAY_MS, UTC)
-const parseDate = (text: string, pattern: DatePattern): number =>
-  Math.floor(pattern.parse(text, UTC) / DAY_MS)
-const formatTimestamp = (ms: number | bigint, pattern: DatePattern, zone = 'UTC'): string =>
-  pattern.print(Number(ms), timeZone(zone))
+const formatTimestamp = (defaultZone: string): PatternUse => ({
+  use: 'print',
+  run: (ms: number | bigint, pattern, zone = defaultZone) => pattern.print(Number(ms), timeZone(zone)),
+})
+
+const parseDate = (text: string, pattern: DatePattern, _zone: unknown, nowMs: number): number =>
+  Math.floor(pattern.parse(text, UTC, nowMs) / DAY_MS)
 const parseTimestamp = (text: string, pattern: DatePattern, zone = 'UTC'): number =>
   pattern.parse(text, timeZone(zone))
 
@@ -59,12 +94,17 @@ function convertZone(localMs: number, from: string, to: string): number {
 }
 
 export const TIME_FUNCTIONS: readonly ScalarFunction[] = [
-  simple(
-    'CONVERT_TZ',
-    '(value TIMESTAMP, from STRING, to STRING) TIMESTAMP',
-    'Converts a local time from one zone to another.',
-    convertZone,
-  ),
+  scalar('CONVERT_TZ', 'Converts a local time from one zone to another.', {
+    signature: '(value TIMESTAMP, from STRING, to STRING) TIMESTAMP',
+    checkConstants: ({ from = 'UTC', to = 'UTC' }: { from?: string; to?: string }) =>
+      [from, to].map(javaZone),
+    create:
+      ({ budget }) =>
+      (localMs: number, from: string, to: string) => {
+        budget.spend(2 * ZONE_COST)
+        return convertZone(localMs, from, to)
+      },
+  }),
   ...intervalFunctions('DATE', (days, ms) => days + Math.floor(ms / DAY_MS)),
   ...intervalFunctions('TIME', (time, ms) => floorModulo(time + ms, DAY_MS)),
   ...intervalFunctions('TIMESTAMP', (timestamp, ms) => timestamp + ms),
@@ -72,55 +112,58 @@ export const TIME_FUNCTIONS: readonly ScalarFunction[] = [
     'FORMAT_DATE',
     '(value DATE, pattern STRING) STRING',
     'The date in a pattern such as yyyy-MM-dd.',
-    formatDate,
+    FORMAT_DATE,
   ),
   withPattern(
     'FORMAT_TIME',
     '(value TIME, pattern STRING) STRING',
     'The time in a pattern such as HH:mm:ss.',
-    (ms: number, pattern) => without(pattern, 'hasDate').print(ms, UTC),
+    { use: 'print', forbidden: 'hasDate', run: (ms: number, pattern) => pattern.print(ms) },
   ),
   withPattern(
     'FORMAT_TIMESTAMP',
     '(value TIMESTAMP, pattern STRING, zone STRING?) STRING',
     'The timestamp in a pattern such as yyyy-MM-dd HH:mm:ss.SSS.',
-    formatTimestamp,
+    formatTimestamp('GMT'),
   ),
-  withPattern('PARSE_DATE', '(text STRING, pattern STRING) DATE', 'Reads a date.', (text: string, pattern) =>
-    parseDate(text, without(pattern, 'hasTime')),
-  ),
-  withPattern('PARSE_TIME', '(text STRING, pattern STRING) TIME', 'Reads a time.', (text: string, pattern) =>
-    floorModulo(without(pattern, 'hasDate').parse(text, UTC), DAY_MS),
-  ),
+  withPattern('PARSE_DATE', '(text STRING, pattern STRING) DATE', 'Reads a date.', {
+    use: 'parse',
+    compile: parseDatePattern,
+    forbidden: 'hasTime',
+    run: parseDate,
+  }),
+  withPattern('PARSE_TIME', '(text STRING, pattern STRING) TIME', 'Reads a time.', {
+    use: 'parse',
+    forbidden: 'hasDate',
+    run: (text: string, pattern) => floorModulo(pattern.parse(text), DAY_MS),
+  }),
   withPattern(
     'PARSE_TIMESTAMP',
     '(text STRING, pattern STRING, zone STRING?) TIMESTAMP',
     'Reads a timestamp.',
-    parseTimestamp,
+    { use: 'parse', run: parseTimestamp },
   ),
   withPattern(
     'DATETOSTRING',
     '(days INT, pattern STRING) STRING',
     'Like FORMAT_DATE, for days since 1970.',
-    formatDate,
+    FORMAT_DATE,
   ),
-  withPattern(
-    'STRINGTODATE',
-    '(text STRING, pattern STRING) INT',
-    'Like PARSE_DATE, as days since 1970.',
-    parseDate,
-  ),
+  withPattern('STRINGTODATE', '(text STRING, pattern STRING) INT', 'Like PARSE_DATE, as days since 1970.', {
+    use: 'parse',
+    run: parseDate,
+  }),
   withPattern(
     'TIMESTAMPTOSTRING',
     '(ms BIGINT, pattern STRING, zone STRING?) STRING',
     'Like FORMAT_TIMESTAMP, for milliseconds since 1970.',
-    formatTimestamp,
+    formatTimestamp('UTC'),
   ),
   withPattern(
     'STRINGTOTIMESTAMP',
     '(text STRING, pattern STRING, zone STRING?) BIGINT',
     'Like PARSE_TIMESTAMP, as milliseconds since 1970.',
-    (text: string, pattern, zone) => BigInt(parseTimestamp(text, pattern, zone)),
+    { use: 'parse', run: (text: string, pattern, zone) => BigInt(parseTimestamp(text, pattern, zone)) },
   ),
   simple('FROM_DAYS', '(days INT) DATE', 'The date of the days since 1970.', (days: number) => days),
   simple('FROM_UNIXTIME', '(ms BIGINT) TIMESTAMP', 'The timestamp of the milliseconds since 1970.', Number),

@@ -25,27 +25,37 @@ export class Names {
   readonly #relations: readonly Named[]
   /** Columns without a source, such as the key of an outer join. */
   readonly #synthetic = new Set<string>()
-  readonly #nextSuffixes = new Map<string, number>()
+  /** By stem, the numbers that a column has. A name without one has 0. */
+  readonly #suffixes = new Map<string, Set<number>>()
+  readonly #fillsGaps: boolean
 
-  constructor(relations: readonly Named[]) {
+  constructor(relations: readonly Named[], fillsGaps = true) {
     const repeated = relations.find(
       ({ alias }, index) => relations.findIndex((other) => other.alias === alias) !== index,
     )
     if (repeated !== undefined)
       throw new SqlError(`The name or alias ${repeated.alias} is used twice in the query`)
     this.#relations = relations
+    this.#fillsGaps = fillsGaps
     for (const { name } of relations.flatMap(({ columns }) => columns)) {
       const [, stem = name, suffix = 0] = NUMBERED.exec(name) ?? []
-      this.#nextSuffixes.set(stem, Math.max(this.#nextSuffixes.get(stem) ?? 0, Number(suffix) + 1))
+      this.#suffixesOf(stem).add(Number(suffix))
     }
   }
 
   /** A name like `base` that no column of a source has, and that was not returned before. */
   generate(base = 'KSQL_COL_0'): string {
     const [, stem = base, own] = NUMBERED.exec(base) ?? []
-    const suffix = Math.max(this.#nextSuffixes.get(stem) ?? 0, Number(own ?? 0))
-    this.#nextSuffixes.set(stem, suffix + 1)
+    const taken = this.#suffixesOf(stem)
+    let suffix = Math.max(Number(own ?? 0), ...(this.#fillsGaps ? [] : taken))
+    while (taken.has(suffix)) suffix++
+    taken.add(suffix)
     return suffix === 0 && own === undefined ? base : `${stem}_${suffix}`
+  }
+
+  /** Whether `*` has the column. */
+  isListed({ source, name }: ColumnReference): boolean {
+    return this.#relations.some(({ alias, listed }) => alias === source && listed.includes(name))
   }
 
   addSynthetic(name: string): ColumnReference {
@@ -94,6 +104,11 @@ export class Names {
       return this.generate(expression.kind === 'field' ? expression.name : undefined)
     const { source, name } = expression
     return source !== null && this.#having(name).length > 1 ? `${source}_${name}` : name
+  }
+
+  #suffixesOf(stem: string): Set<number> {
+    if (!this.#suffixes.has(stem)) this.#suffixes.set(stem, new Set())
+    return this.#suffixes.get(stem) as Set<number>
   }
 
   #all({ alias, listed }: Named): Selected[] {

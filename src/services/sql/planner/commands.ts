@@ -17,10 +17,10 @@ import type { SchemaStore } from '../formats/schema-store.ts'
 import type { FunctionLibrary } from '../functions/library.ts'
 import type { CreateAsSelect, CreateSource, Query, Statement, StatementOf } from '../syntax/ast.ts'
 import { type Field, printField, printType, quoteName } from '../types/sql-types.ts'
-import { checkWritable } from './insert-values.ts'
+import { checkWritable, withDecimalLiterals } from './insert-values.ts'
 import type { Plan } from './plan.ts'
 import { namedSource, type PlannerInput, Planning, readSource } from './relation.ts'
-import { planSelect, sourceNamesOf } from './select.ts'
+import { planSelect, type Selection, sourceNamesOf } from './select.ts'
 import { type NewTopic, planTopic, type TopicLookup } from './topics.ts'
 import { checkReplacement, checkUpgrade } from './upgrade.ts'
 
@@ -157,14 +157,22 @@ async function createSource(statement: CreateSource, input: CommandInput): Promi
   return { ...planned, query, changes: [putSource(source), putQuery(query)] }
 }
 
+/** A statement that release 0.1.0 has run can be run again with OR REPLACE, and keeps its columns. */
+function planReplacing(query: Query, old: Source | undefined, input: PlannerInput): Selection {
+  const selection = planSelect(query, false, input)
+  const columns = [...selection.keys, ...selection.step.columns]
+  const fits = old?.columns.every(({ name }, index) => columns[index]?.name === name) ?? true
+  return fits ? selection : planSelect(query, false, { ...input, keepsOldColumns: true })
+}
+
 async function createAsSelect(statement: CreateAsSelect, input: CommandInput): Promise<PlannedCommand> {
   const { catalog, config } = input
-  const selection = planSelect(statement.query, false, await plannerInput(statement.query, input))
-  const sink = await derivedSource(statement, input.text, selection, config, input.schemas)
+  const old = catalog.sources.get(statement.name)
+  const selection = planReplacing(statement.query, old, await plannerInput(statement.query, input))
+  const sink = await derivedSource(statement, input.text, selection, config, input.schemas, old)
   if (selection.sources.some(({ topic }) => topic === sink.topic))
     throw new SqlError(`The query would write to topic ${sink.topic}, which it reads`)
 
-  const old = catalog.sources.get(sink.name)
   const replaced = queriesWriting(catalog, sink.name).find(({ id }) => /^C[ST]AS_/.test(id))
   if (old !== undefined) checkReplacement(old, sink)
   if (replaced !== undefined) checkUpgrade(replaced.plan.root, selection.step)
@@ -202,11 +210,9 @@ async function insertInto(
     throw new SqlError(`INSERT INTO with a query needs a stream, but ${sink.name} is a table`)
   if (sink.isReadOnly) checkWritable(sink)
 
-  const { step, keys, sources } = planSelect(
-    statement.query,
-    false,
-    await plannerInput(statement.query, input),
-  )
+  const selection = planSelect(statement.query, false, await plannerInput(statement.query, input))
+  const { keys, sources } = selection
+  const step = withDecimalLiterals(selection.step, columnsOf(sink, 'value'))
   if (step.isTable)
     throw new SqlError('The result of this query is a table, which cannot be inserted into a stream')
   if (sources.some(({ topic }) => topic === sink.topic))

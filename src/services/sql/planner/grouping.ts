@@ -36,7 +36,10 @@ export function callsOf(
 function replacing(
   computed: readonly Expression[],
   columns: readonly Column[],
+  { labels }: Planning,
 ): (part: Expression) => Expression | undefined {
+  for (const [index, expression] of computed.entries())
+    labels.set((columns[index] as Column).name, printExpression(expression))
   const byText = new Map(
     computed.map((expression, index) => [
       printExpression(expression),
@@ -73,7 +76,7 @@ export function planTableFunctions({ relation, selected }: Rewritten, planning: 
     },
     selected: selected.map(({ name, expression }) => ({
       name,
-      expression: rewrite(expression, replacing(calls, added)),
+      expression: rewrite(expression, replacing(calls, added, planning)),
     })),
   }
 }
@@ -128,7 +131,7 @@ export function planAggregate(
     name: `${name}-${index}`,
     type,
   }))
-  const replace = replacing([...groupBy, ...calls], computed)
+  const replace = replacing([...groupBy, ...calls], computed, planning)
   const grouped = (expression: Expression): Expression =>
     rewrite(expression, (part) => {
       const replaced = replace(part)

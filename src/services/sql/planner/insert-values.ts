@@ -1,11 +1,23 @@
 /** Turns the columns and values of an insert into a record. */
+import { Decimal } from '../../../serde/values.ts'
 import { columnsOf, describeKind, type Source } from '../catalog/source.ts'
 import { isUserError, SqlError } from '../errors.ts'
+import { RowBudget } from '../expressions/budget.ts'
 import { constantFor } from '../expressions/coercion.ts'
 import { compile } from '../expressions/compiler.ts'
 import type { FunctionLibrary } from '../functions/library.ts'
-import type { InsertValues } from '../syntax/ast.ts'
-import { BIGINT, type Field, quoteName, type Row, type SqlValue } from '../types/sql-types.ts'
+import type { Expression, InsertValues } from '../syntax/ast.ts'
+import { rescale } from '../types/decimals.ts'
+import {
+  BIGINT,
+  type Field,
+  isNumeric,
+  quoteName,
+  type Row,
+  type SqlType,
+  type SqlValue,
+} from '../types/sql-types.ts'
+import type { StepOf } from './plan.ts'
 
 export interface InsertedRow {
   readonly key: Row
@@ -63,10 +75,45 @@ export function evaluateValues(
     values.map((expression, index) => {
       const { name, type } = columnOf(source, names[index] as string)
       try {
-        return [name, constantFor(expression, type, { columns: [], functions }, compile).evaluate([])]
+        return [
+          name,
+          constantFor(
+            expression,
+            type,
+            { columns: [], functions, budget: new RowBudget() },
+            compile,
+          ).evaluate([]),
+        ]
       } catch (error) {
         throw isUserError(error) ? new SqlError(`Column ${quoteName(name)}: ${error.message}`) : error
       }
     }),
   )
+}
+
+function isLiteralFor(expression: Expression, type: SqlType): boolean {
+  if (
+    type.kind !== 'DECIMAL' ||
+    expression.kind !== 'literal' ||
+    !isNumeric({ kind: expression.type } as SqlType)
+  )
+    return false
+  const value = Decimal.from(expression.text)
+  const scaled = rescale(value, type.scale)
+  return scaled.compare(value) === 0 && scaled.precision <= type.precision
+}
+
+/** For INSERT INTO with a query: a number takes the type of the DECIMAL column that it goes to, if it fits. */
+export function withDecimalLiterals(step: StepOf<'project'>, targets: readonly Field[]): StepOf<'project'> {
+  const types = step.values.map((value, index) => {
+    const type = targets[index]?.type
+    return type !== undefined && isLiteralFor(value, type) ? type : null
+  })
+  return {
+    ...step,
+    columns: step.columns.map((column, index) => ({ ...column, type: types[index] ?? column.type })),
+    values: step.values.map((value, index) =>
+      types[index] ? { kind: 'cast', type: types[index], operands: [value] } : value,
+    ),
+  }
 }

@@ -8,9 +8,11 @@ import type { Expression, Ordering, Query } from '../syntax/ast.ts'
 import { column, columnsIn, printExpression, sameExpression } from '../syntax/expressions.ts'
 import { isNested, type Row, type SqlType } from '../types/sql-types.ts'
 import { type Named, Names, type Selected } from './analysis.ts'
+import { callsOf } from './grouping.ts'
 import { type Bounds, Implications, keysToLookUp, UNBOUNDED } from './implications.ts'
 import type { Step } from './plan.ts'
 import { filter, namedSource, type PlannerInput, Planning, project, readSource } from './relation.ts'
+import { selectedExpressions } from './select.ts'
 
 export interface PullPlan {
   readonly source: Source
@@ -53,6 +55,14 @@ function checkClauses(query: Query, { config }: PlannerInput): void {
     throw new SqlError('LIMIT is disabled in pull queries by ksql.query.pull.limit.clause.enabled')
 }
 
+function checkNoAggregate(query: Query, planning: Planning): void {
+  const [call] = callsOf('AGGREGATE', selectedExpressions(query), planning)
+  if (call !== undefined)
+    throw new SqlError(
+      `A pull query cannot have ${printExpression(call)}. Add EMIT CHANGES for a running total, after SET 'auto.offset.reset'='earliest' to include the records so far.`,
+    )
+}
+
 function planFrom(
   { from, alias }: Query['from'],
   planning: Planning,
@@ -74,6 +84,7 @@ function planFrom(
 
 function planRows(query: Query, alias: string | null, planning: Planning): PlannedRows {
   checkClauses(query, planning.input)
+  checkNoAggregate(query, planning)
   const { named, input, innermost } = planFrom(query.from, planning)
   const names = new Names([named])
   const where = query.where && names.resolve(query.where, 'WHERE')
@@ -96,7 +107,7 @@ function planRows(query: Query, alias: string | null, planning: Planning): Plann
   const all = [...selected, ...query.orderBy.map(sortKeyOf)]
   const position = [...all.map(({ expression }) => expression), ...(where ? [where] : [])]
     .flatMap(columnsIn)
-    .find(({ name }) => /^ROW(PARTITION|OFFSET)$/.test(name))
+    .find((part) => /^ROW(PARTITION|OFFSET)$/.test(part.name) && !names.isListed(part))
   if (position !== undefined) throw new SqlError(`A pull query cannot use ${position.name}`)
 
   const { step } = filter({ step: input, keys: [], partitioning: null }, where, planning)

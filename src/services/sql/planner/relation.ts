@@ -4,6 +4,7 @@ import { checkKeyTypes } from '../catalog/checks.ts'
 import type { Config } from '../catalog/declared-source.ts'
 import { columnsOf, PSEUDO_COLUMNS, type Source, WINDOW_COLUMNS } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
+import { RowBudget } from '../expressions/budget.ts'
 import type { Column, Scope } from '../expressions/compiled.ts'
 import { compile, compileCondition } from '../expressions/compiler.ts'
 import type { Format } from '../formats/format.ts'
@@ -12,7 +13,7 @@ import type { Expression } from '../syntax/ast.ts'
 import { column, printExpression, sameExpression } from '../syntax/expressions.ts'
 import type { SqlType } from '../types/sql-types.ts'
 import type { Named, Selected } from './analysis.ts'
-import { outputOf, type Step } from './plan.ts'
+import { outputOf, type Step, type StepOf } from './plan.ts'
 
 export interface Relation {
   readonly step: Step
@@ -28,11 +29,15 @@ export interface PlannerInput {
   readonly config: Config
   /** By topic, for those of the query's sources. */
   readonly partitionCounts: ReadonlyMap<string, number>
+  /** Names and lists the columns as release 0.1.0 did, to replace a query that it has created. */
+  readonly keepsOldColumns?: boolean
 }
 
 export class Planning {
   readonly input: PlannerInput
   readonly sources: Source[] = []
+  /** By the name of a column that the planner has added, the SQL that it stands for. */
+  readonly labels = new Map<string, string>()
   readonly #counts = new Map<string, number>()
 
   constructor(input: PlannerInput) {
@@ -47,7 +52,7 @@ export class Planning {
   }
 
   scopeOf({ columns }: Step): Scope {
-    return { columns, functions: this.input.functions }
+    return { columns, functions: this.input.functions, budget: new RowBudget() }
   }
 
   typeOf(expression: Expression, step: Step): SqlType {
@@ -61,7 +66,8 @@ export function namedSource(source: Source, alias: string, listsWindow: boolean)
   const others = source.columns.filter(({ role }) => role !== 'key')
   const bounds = source.window === null ? [] : WINDOW_COLUMNS
   // ALTER appends columns, so those are last, and stored rows keep their positions.
-  const columns = [...PSEUDO_COLUMNS, ...bounds, ...keys, ...others].map(({ name, type }) => ({
+  const pseudo = PSEUDO_COLUMNS.filter(({ name }) => !keys.some((key) => key.name === name))
+  const columns = [...pseudo, ...bounds, ...keys, ...others].map(({ name, type }) => ({
     source: alias,
     name,
     type,
@@ -115,7 +121,7 @@ export function project(
   selected: readonly Selected[],
   alias: string | null,
   planning: Planning,
-): Step {
+): StepOf<'project'> {
   const columns = selected.map(({ name, expression }) => ({
     source: alias,
     name,

@@ -1,7 +1,7 @@
 /** Plans a SELECT that runs continuously. */
 import { requireSource } from '../catalog/catalog.ts'
 import { checkDistinctNames } from '../catalog/checks.ts'
-import { isSystemColumn, type Source, WINDOW_COLUMNS } from '../catalog/source.ts'
+import { isSystemColumn, PSEUDO_COLUMNS, type Source, WINDOW_COLUMNS } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
 import { JOINS_MAX } from '../limits.ts'
 import type { Expression, Query, Relation as RelationClause } from '../syntax/ast.ts'
@@ -10,7 +10,7 @@ import { type Field, quoteName, type SqlType } from '../types/sql-types.ts'
 import { type Named, Names, type Selected } from './analysis.ts'
 import { callsOf, planAggregate, planTableFunctions, type Rewritten } from './grouping.ts'
 import { planJoin } from './joins.ts'
-import type { Step } from './plan.ts'
+import { type Step, type StepOf, stepsOf } from './plan.ts'
 import {
   filter,
   namedSource,
@@ -24,7 +24,7 @@ import {
 
 export interface Selection {
   /** Its columns are the values of the result. */
-  readonly step: Step
+  readonly step: StepOf<'project'>
   /** The key columns, if the result goes to a topic. */
   readonly keys: readonly Field[]
   /** For a push query, the part of the key that each column copies, or -1. The window's bounds follow the key's columns. */
@@ -36,6 +36,10 @@ export function sourceNamesOf({ from, joins }: Query): string[] {
   return [from, ...joins.map(({ right }) => right)].flatMap((relation) =>
     typeof relation.from === 'string' ? [relation.from] : sourceNamesOf(relation.from),
   )
+}
+
+export function selectedExpressions({ select }: Query): Expression[] {
+  return select.flatMap((item) => ('expression' in item ? [item.expression] : []))
 }
 
 function checkClauses(query: Query): void {
@@ -53,7 +57,7 @@ function checkClauses(query: Query): void {
 /** Whether the query may use the column. A stream reads only those, which keeps the state of its joins small. */
 function usageOf(query: Query, { listed }: Named): (name: string) => boolean {
   const expressions = [
-    ...query.select.flatMap((item) => ('expression' in item ? [item.expression] : [])),
+    ...selectedExpressions(query),
     ...query.joins.map(({ on }) => on),
     query.where,
     query.having,
@@ -97,17 +101,21 @@ function planRelation(
   if (!isTransient && source.kind === 'TABLE' && source.window !== null)
     throw new SqlError(`${source.name} is a windowed table, which only push and pull queries can read`)
 
-  const named = namedSource(source, alias, isTransient || query.joins.length > 0)
-  const isUsed = usageOf(query, named)
+  const isJoined = query.joins.length > 0
+  const all = namedSource(source, alias, isTransient || isJoined)
   const isKey = (name: string): boolean =>
     source.columns.some((other) => other.name === name && other.role === 'key')
+
+  // With a new key, `*` has the old one last. After a join, ksqlDB also lists the pseudo-columns.
+  const pseudo = isJoined && !planning.input.keepsOldColumns ? PSEUDO_COLUMNS.map(({ name }) => name) : []
+  const relisted = [...new Set([...all.listed, ...pseudo])].sort(
+    (a, b) => Number(isKey(a)) - Number(isKey(b)),
+  )
+  const named = query.partitionBy.length > 0 ? { ...all, listed: relisted } : all
+
+  const isUsed = usageOf(query, named)
   const columns = named.columns.filter(({ name }) => source.kind === 'TABLE' || isUsed(name) || isKey(name))
-  // With a new key, `*` has the old one last.
-  const listed =
-    query.partitionBy.length > 0
-      ? named.listed.toSorted((a, b) => Number(isKey(a)) - Number(isKey(b)))
-      : named.listed
-  return [{ ...named, listed }, readSource(source, alias, columns, planning)]
+  return [named, readSource(source, alias, columns, planning)]
 }
 
 /** Joins the sources. If no column equals the key then, the key gets a name of its own. */
@@ -119,7 +127,10 @@ function planFrom(
   const planned = [query.from, ...query.joins.map(({ right }) => right)].map((clause) =>
     planRelation(clause, query, isTransient, planning),
   )
-  const names = new Names(planned.map(([named]) => named))
+  const names = new Names(
+    planned.map(([named]) => named),
+    !planning.input.keepsOldColumns,
+  )
   const [first, ...others] = planned.map(([, relation]) => relation)
   const joined = query.joins.reduce(
     (left, join, index) => planJoin([left, others[index] as Relation], join, names, planning),
@@ -146,6 +157,16 @@ function planFrom(
   }
 }
 
+/** The keys of PARTITION BY that `*` adds to the columns of the sources. */
+function unlistedKeys(keys: readonly Expression[], names: Names, { input }: Planning): Selected[] {
+  return keys.flatMap((expression) => {
+    if (expression.kind !== 'column') return { name: names.nameOf(expression), expression }
+    if (!isSystemColumn(expression.name) || (names.isListed(expression) && !input.keepsOldColumns)) return []
+    const keepsName = expression.name.startsWith('ROW') && !input.keepsOldColumns
+    return { name: keepsName ? expression.name : names.generate(), expression }
+  })
+}
+
 /** Everything but the final projection. */
 function planClauses(query: Query, isTransient: boolean, planning: Planning): Rewritten {
   checkClauses(query)
@@ -158,23 +179,15 @@ function planClauses(query: Query, isTransient: boolean, planning: Planning): Re
   const partitionBy = query.partitionBy.map((key) => names.resolve(key, 'PARTITION BY'))
 
   let relation = filter(from.relation, resolve(query.where, 'WHERE'), planning)
-  const dropsKey =
+  const isKeyless =
     partitionBy.length === 1 && partitionBy[0]?.kind === 'literal' && partitionBy[0].type === 'NULL'
   if (partitionBy.length > 0) {
     if (relation.step.isTable) throw new SqlError('PARTITION BY applies only to streams')
-    relation = rekey(relation, dropsKey ? [] : partitionBy, 'PARTITION BY', planning)
+    relation = rekey(relation, isKeyless ? [] : partitionBy, 'PARTITION BY', planning)
   }
 
   const hasStar = query.select.some(({ kind }) => kind === 'all')
-  const newKeys =
-    hasStar && !dropsKey
-      ? partitionBy
-          .filter((key) => key.kind !== 'column' || isSystemColumn(key.name))
-          .map((expression) => ({
-            name: expression.kind === 'column' ? names.generate() : names.nameOf(expression),
-            expression,
-          }))
-      : []
+  const newKeys = hasStar && !isKeyless ? unlistedKeys(partitionBy, names, planning) : []
   // Only SELECT sees the bounds of the query's own window.
   if (query.window !== null) for (const { name } of WINDOW_COLUMNS) names.addSynthetic(name)
   const selected = names.select(
@@ -238,9 +251,32 @@ function keyPositionOf(expression: Expression, { keys }: Relation): number {
     : keys.findIndex((equal) => equal.some((key) => sameExpression(key, expression)))
 }
 
+/** A push query may aggregate without GROUP BY, and then has one group. */
+function withOneGroup(query: Query, planning: Planning): Query {
+  const aggregates =
+    query.groupBy.length === 0 && callsOf('AGGREGATE', selectedExpressions(query), planning).length > 0
+  return aggregates ? { ...query, groupBy: [{ kind: 'literal', type: 'INTEGER', text: '1' }] } : query
+}
+
 export function planSelect(query: Query, isTransient: boolean, input: PlannerInput): Selection {
   if (!isTransient && query.limit !== null) throw new SqlError('A persistent query cannot have a LIMIT')
   const planning = new Planning(input)
+  try {
+    return planSelection(isTransient ? withOneGroup(query, planning) : query, isTransient, planning)
+  } catch (error) {
+    if (!(error instanceof SqlError)) throw error
+    throw new SqlError(
+      error.message.replace(/`([^`]+)`/g, (quoted, name) => planning.labels.get(name) ?? quoted),
+    )
+  }
+}
+
+/** Whether the query has PARTITION BY NULL. */
+export function dropsKey({ step, keys }: Selection): boolean {
+  return keys.length === 0 && stepsOf(step).some(({ kind }) => kind === 'rekey')
+}
+
+function planSelection(query: Query, isTransient: boolean, planning: Planning): Selection {
   const { relation, selected } = planClauses(query, isTransient, planning)
   const sources = planning.sources as [Source, ...Source[]]
   checkDistinctNames(selected)

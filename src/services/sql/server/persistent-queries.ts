@@ -1,5 +1,6 @@
 /** Runs this server's share of every persistent query, and restarts one that fails. */
 
+import type { Client } from '../../../client/index.ts'
 import { type Backoff, backoffMs } from '../../../common/backoff.ts'
 import { bestEffort, messageOf } from '../../../common/errors.ts'
 import type { Clock } from '../../../runtime/clock.ts'
@@ -9,13 +10,18 @@ import type { StreamsEvent } from '../../../streams/runtime/events.ts'
 import type { Streams } from '../../../streams/streams.ts'
 import type { Catalog, PersistentQuery } from '../catalog/catalog.ts'
 import type { TopologyEnvironment } from '../execution/topology.ts'
+import { stepsOf } from '../planner/plan.ts'
 import type { Applications } from './applications.ts'
+import { CatchUp } from './catch-up.ts'
+import { ExpiryWatch } from './expiry-watch.ts'
 import type { Peers } from './peers.ts'
 import { ProcessingLog } from './processing-log.ts'
 import { QueryHealth, type QueryProblem } from './query-health.ts'
+import { countOf, type ResultWarning } from './result-warnings.ts'
 
 export interface QueryServices extends Pick<TopologyEnvironment, 'functions' | 'schemas'> {
   readonly applications: Applications
+  readonly client: Client
   readonly clock: Clock
   readonly log: Log
 }
@@ -42,18 +48,35 @@ export class QueryRun {
   #lagAtFailure = 0
   readonly #stop = new AbortController()
   readonly #done: Promise<void>
+  readonly #catchUp: CatchUp
+  readonly #expiry: ExpiryWatch | null
 
   /** It starts after `previous`, which may hold the state directory. */
   constructor(query: PersistentQuery, services: QueryServices, previous: Promise<void> | undefined) {
-    const { functions, schemas, clock, log } = services
+    const { applications, client, functions, schemas, clock, log } = services
+    const { root, sink } = query.plan
     this.query = query
     this.processingLog = new ProcessingLog(query.id, clock, log)
     this.health = new QueryHealth(query.id, clock, log)
+    this.#expiry =
+      sink &&
+      new ExpiryWatch(client, clock, sink.topic, (message) =>
+        this.health.warn({ kind: 'output-expired', message }),
+      )
+    this.#catchUp = new CatchUp({
+      client,
+      clock,
+      applicationId: applications.idOf(query),
+      sourceTopics: stepsOf(root).flatMap((step) => (step.kind === 'source' ? step.source.topic : [])),
+      signal: this.#stop.signal,
+    })
+
     this.environment = {
       functions,
       schemas,
       config: new Map(Object.entries(query.properties)),
       report: this.processingLog.report,
+      onWrite: (timestampMs) => this.#expiry?.onWrite(timestampMs),
     }
     this.#done = Promise.resolve(previous).then(() =>
       query.isPaused ? undefined : this.#supervise(services),
@@ -84,7 +107,35 @@ export class QueryRun {
     return this.#problem === null ? (this.streams?.metrics().lag ?? 0) : this.#lagAtFailure
   }
 
+  /** What a pull query should know of the table. The reasons are left to EXPLAIN, because they quote the query's input. */
+  async fetchTableWarnings(): Promise<ResultWarning[]> {
+    const { id } = this.query
+    const warnings: ResultWarning[] = []
+    if (this.state !== 'RUNNING')
+      warnings.push({
+        kind: 'behind',
+        count: 1,
+        message: `The rows may be out of date: query ${id} does not advance. EXPLAIN ${id} says why.`,
+      })
+    else if (!(await this.#catchUp.wait()))
+      warnings.push({
+        kind: 'behind',
+        count: 1,
+        message: `The rows may be incomplete: query ${id} has not caught up with its input yet.`,
+      })
+
+    const count = this.processingLog.unreadableCount
+    if (count > 0)
+      warnings.push({
+        kind: 'incomplete',
+        count,
+        message: `Query ${id} could not read ${countOf(count, 'record')} on this server. EXPLAIN ${id} says why.`,
+      })
+    return warnings
+  }
+
   stop(): Promise<void> {
+    this.#expiry?.close()
     this.#stop.abort()
     return this.#done
   }

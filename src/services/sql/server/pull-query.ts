@@ -11,7 +11,7 @@ import type { PersistentQuery } from '../catalog/catalog.ts'
 import { SqlError } from '../errors.ts'
 import { aggregateFunctions, type States } from '../execution/aggregation.ts'
 import { type Key, keyOfRow } from '../execution/keys.ts'
-import { baseOf, type Environment, rowReader, rowsAfterBase } from '../execution/rows.ts'
+import { baseOf, rowReader, rowsAfterBase } from '../execution/rows.ts'
 import type { TopologyEnvironment } from '../execution/topology.ts'
 import { schemaTypeOf } from '../formats/format.ts'
 import { type StepOf, stepsOf } from '../planner/plan.ts'
@@ -20,7 +20,7 @@ import type { Row } from '../types/sql-types.ts'
 import { compareValues, equalValues } from '../types/values.ts'
 import type { Engine } from './engine.ts'
 import type { QueryRun } from './persistent-queries.ts'
-import type { Batches } from './results.ts'
+import { type Batches, inSlices } from './results.ts'
 import { scanTopic, sourceRows } from './topic-scan.ts'
 
 const PAGE_ROWS = 1_000
@@ -144,7 +144,7 @@ async function* streamRows(
     from: 'earliest',
     ends: true,
     signal,
-    report: environment.report,
+    report: (message) => environment.report(message, 'input'),
   })
   for await (const rows of sourceRows(records, baseOf(plan.step) as StepOf<'source'>, environment))
     yield rows.map(([, row]) => row).filter((row) => row !== null)
@@ -169,15 +169,6 @@ async function sorted(pages: AsyncIterable<Row[]>, { columns, descending, limit 
   return best.sort(compare).map((row) => row.slice(0, columns.length))
 }
 
-async function* selected(
-  pages: AsyncIterable<Row[]>,
-  plan: PullPlan,
-  environment: Environment,
-): AsyncIterable<Row[]> {
-  const resultsOf = rowsAfterBase(plan.step, environment)
-  for await (const rows of pages) yield rows.flatMap(resultsOf)
-}
-
 export async function* pull(
   { client, world }: Pick<Engine, 'client' | 'world'>,
   plan: PullPlan,
@@ -185,10 +176,11 @@ export async function* pull(
   environment: TopologyEnvironment,
   signal: AbortSignal,
 ): Batches {
-  const pages = selected(
+  const pages = inSlices(
     run === null ? streamRows(client, plan, environment, signal) : tableRows(plan, run, world.clock, signal),
-    plan,
-    environment,
+    rowsAfterBase(plan.step, environment),
+    world.clock,
+    signal,
   )
   for await (const rows of plan.descending.length === 0 ? pages : [await sorted(pages, plan)])
     yield rows.map((values) => ({ values }))

@@ -1,6 +1,5 @@
 /** Runs a push query: straight from its topic if it needs no state, and otherwise as an application of its own. */
 
-import type { Client } from '../../../client/index.ts'
 import type { StreamsEvent } from '../../../streams/runtime/events.ts'
 import { boundsOfKey, type Key, rowOfKey } from '../execution/keys.ts'
 import { baseOf, rowsAfterBase } from '../execution/rows.ts'
@@ -9,7 +8,8 @@ import { type StepOf, stepsOf } from '../planner/plan.ts'
 import type { Selection } from '../planner/select.ts'
 import type { Row } from '../types/sql-types.ts'
 import { type Applications, startOf } from './applications.ts'
-import type { Batches, ResultRow } from './results.ts'
+import type { Engine } from './engine.ts'
+import { type Batches, inSlices, type ResultRow } from './results.ts'
 import { scanTopic, sourceRows } from './topic-scan.ts'
 
 /** Beyond this, the query waits for its client. */
@@ -35,7 +35,7 @@ export function isStateless({ step }: Selection): boolean {
 }
 
 export async function pushFromTopic(
-  client: Client,
+  { client, world }: Pick<Engine, 'client' | 'world'>,
   selection: Selection,
   environment: TopologyEnvironment,
   signal: AbortSignal,
@@ -45,16 +45,14 @@ export async function pushFromTopic(
     from: startOf(base, environment.config),
     ends: false,
     signal,
-    report: environment.report,
+    report: (message) => environment.report(message, 'input'),
   })
   const resultsOf = rowsAfterBase(selection.step, environment)
-  return (async function* () {
-    for await (const rows of sourceRows(records, base, environment))
-      yield rows.flatMap(([key, row]) => {
-        if (base.isTable && key === null) return []
-        return row === null ? tombstoneOf(key, selection) : resultsOf(row).map((values) => ({ values }))
-      })
-  })()
+  const changesOf = ([key, row]: readonly [Key, Row | null]): ResultRow[] => {
+    if (base.isTable && key === null) return []
+    return row === null ? tombstoneOf(key, selection) : resultsOf(row).map((values) => ({ values }))
+  }
+  return inSlices(sourceRows(records, base, environment), changesOf, world.clock, signal)
 }
 
 export async function pushFromApplication(
@@ -81,7 +79,7 @@ export async function pushFromApplication(
   const failure = Promise.withResolvers<Error>()
   const onEvent = (event: StreamsEvent): void => {
     if (event.type === 'problem' && event.error !== undefined) failure.resolve(event.error)
-    if (event.type === 'warning') environment.report(event.message)
+    if (event.type === 'warning') environment.report(event.message, 'input')
   }
 
   const streams = await applications.create(

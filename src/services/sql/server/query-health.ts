@@ -6,6 +6,8 @@ import type { Problem, StreamsEvent, Warning, WarningKind } from '../../../strea
 /** As JSON. */
 export type QueryProblem = Omit<Problem, 'error'>
 
+type QueryWarningKind = WarningKind | 'output-expired'
+
 const ENTRIES_KEPT = 10
 
 function keep<Entry>(entries: Entry[], entry: Entry): void {
@@ -15,9 +17,12 @@ function keep<Entry>(entries: Entry[], entry: Entry): void {
 export class QueryHealth {
   readonly errors: { readonly timestamp: number; readonly errorMessage: string; readonly type: 'UNKNOWN' }[] =
     []
-  readonly warnings: { readonly timestamp: number; readonly kind: WarningKind; readonly message: string }[] =
-    []
-  readonly warningCounts = new Map<WarningKind, number>()
+  readonly warnings: {
+    readonly timestamp: number
+    readonly kind: QueryWarningKind
+    readonly message: string
+  }[] = []
+  readonly warningCounts = new Map<QueryWarningKind, number>()
   /** The input offsets that were deleted before they were read. */
   lostCount = 0
   /** By the URL of each other server that has tasks of the query. */
@@ -38,7 +43,7 @@ export class QueryHealth {
 
   onEvent(event: StreamsEvent): void {
     const subject = `Query ${this.#queryId}`
-    if (event.type === 'warning') this.#onWarning(event)
+    if (event.type === 'warning') this.warn(event)
     else if (event.type === 'problem') {
       this.addError(event.message)
       this.#log.error(`${subject}: ${event.message}`)
@@ -50,7 +55,12 @@ export class QueryHealth {
       )
   }
 
-  #onWarning({ kind, message, offset = 0, nextOffset = 0 }: Warning): void {
+  warn({
+    kind,
+    message,
+    offset = 0,
+    nextOffset = 0,
+  }: Pick<Warning, 'message' | 'offset' | 'nextOffset'> & { readonly kind: QueryWarningKind }): void {
     // A query that restarts meets the same conditions again.
     if (kind !== 'topic-changed' && this.warnings.some((known) => known.message === message)) return
     keep(this.warnings, { timestamp: this.#clock.wallMs(), kind, message })

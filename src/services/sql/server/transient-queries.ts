@@ -26,6 +26,7 @@ import { print } from './print.ts'
 import { ProcessingLog } from './processing-log.ts'
 import { pull } from './pull-query.ts'
 import { isStateless, keyColumnsOf, pushFromApplication, pushFromTopic } from './push-query.ts'
+import { ResultWarnings } from './result-warnings.ts'
 import { limited, type QueryResult } from './results.ts'
 
 export type TransientStatement = StatementOf<'query' | 'print'>
@@ -168,12 +169,16 @@ export class TransientQueries {
     register: (prefix: string) => string,
     signal: AbortSignal,
   ): Promise<QueryResult> {
-    const { client, functions, schemas, topics, applications, queries } = this.#engine
+    const { functions, schemas, topics, applications, queries } = this.#engine
+    const warnings = new ResultWarnings()
     const environment: TopologyEnvironment = {
       functions,
       schemas,
       config,
-      report: this.#processingLog.report,
+      report: (message, kind) => {
+        this.#processingLog.report(message)
+        warnings.report(message, kind)
+      },
     }
     const { limit } = query
     if (query.emit === null) {
@@ -182,6 +187,7 @@ export class TransientQueries {
       if (run === undefined)
         throw new StoreUnavailableError(`The query that holds table ${plan.source.name} has not started`)
       await run?.created
+      for (const warning of (await run?.fetchTableWarnings()) ?? []) warnings.add(warning)
       const id = plan.keys === null ? register('QUERY') : this.#newId('QUERY')
       return {
         id,
@@ -189,6 +195,7 @@ export class TransientQueries {
         limit,
         columns: plan.columns,
         batches: pull(this.#engine, plan, run, environment, signal),
+        warnings,
       }
     }
 
@@ -205,7 +212,7 @@ export class TransientQueries {
     )
 
     const batches = await (isStateless(selection)
-      ? pushFromTopic(client, selection, environment, signal)
+      ? pushFromTopic(this.#engine, selection, environment, signal)
       : pushFromApplication(applications, selection, environment, signal, (cleanup) => this.#track(cleanup)))
     return {
       id,
@@ -214,6 +221,7 @@ export class TransientQueries {
       columns: selection.step.columns,
       keyColumns: keyColumnsOf(selection),
       batches,
+      warnings,
     }
   }
 

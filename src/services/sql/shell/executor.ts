@@ -15,6 +15,7 @@ import {
   type RowPrinter,
   type Screen,
   tablePrinter,
+  WarningPrinter,
 } from './row-printers.ts'
 import { sectionLines } from './text-table.ts'
 
@@ -48,13 +49,18 @@ export class Executor {
   async #execute(text: string, signal: AbortSignal): Promise<void> {
     signal.throwIfAborted()
     let printer: RowPrinter | undefined
+    const warnings = new WarningPrinter((line) => this.#terminal.writeError(line))
     try {
       for await (const event of this.#session.execute(text, signal))
         if (event.kind === 'entity') await this.#print(this.#entityLines(event.entity))
-        else if (event.kind === 'header') printer = this.#printerFor(event.header)
-        else await printer?.add(event.rows)
+        else if (event.kind === 'header') {
+          printer = this.#printerFor(event.header)
+          warnings.isLive = event.header.isPush
+        } else if (event.kind === 'rows') await printer?.add(event.rows)
+        else warnings.add(event.warning, printer?.interrupt)
     } finally {
       await printer?.end()
+      warnings.end()
     }
   }
 

@@ -6,7 +6,7 @@ import { repeat } from '../../../runtime/waiting.ts'
 import { printJson } from '../../../serde/json.ts'
 import { textRow } from '../client/client-session.ts'
 import { cellText, LiveRows } from '../client/live-rows.ts'
-import type { ResultHeader, TextRow } from '../client/responses.ts'
+import type { QueryWarning, ResultHeader, TextRow } from '../client/responses.ts'
 import type { JsonRow } from '../client/sql-client.ts'
 import { TextTable } from './text-table.ts'
 
@@ -15,6 +15,8 @@ export type Print = (lines: readonly string[]) => Promise<void>
 export interface RowPrinter {
   add(rows: readonly JsonRow[]): Promise<void>
   end(): Promise<void>
+  /** Called before another line is written to the screen. */
+  readonly interrupt?: () => void
 }
 
 export interface Screen {
@@ -97,10 +99,42 @@ export function livePrinter(header: ResultHeader, print: Print, screen: Screen):
       for (const row of rows) live.add(textRow(row))
       return Promise.resolve()
     },
+    interrupt() {
+      screen.write(erase())
+      drawnLines = 0
+      drawnChanges = -1
+    },
     end() {
       timer.cancel()
       screen.write(erase())
       return print(linesOf(LIVE_ROWS_MAX))
     },
+  }
+}
+
+/** Warnings follow the result. A push query has no end, so it also shows the first of each kind at once. */
+export class WarningPrinter {
+  isLive = false
+  readonly #write: (line: string) => void
+  readonly #unprinted = new Map<string, string | null>()
+
+  constructor(write: (line: string) => void) {
+    this.#write = write
+  }
+
+  add({ kind, message }: QueryWarning, interrupt?: () => void): void {
+    const printsNow = this.isLive && !this.#unprinted.has(kind)
+    this.#unprinted.set(kind, printsNow ? null : message)
+    if (!printsNow) return
+    interrupt?.()
+    this.#print(message)
+  }
+
+  end(): void {
+    for (const message of this.#unprinted.values()) if (message !== null) this.#print(message)
+  }
+
+  #print(message: string): void {
+    this.#write(`Warning: ${escapeControls(message)}\n`)
   }
 }

@@ -1,4 +1,5 @@
 /** Parses SELECT. */
+import { SqlError, TOPIC_ADVICE } from '../errors.ts'
 import { JOINS_MAX } from '../limits.ts'
 import type {
   Expression,
@@ -48,6 +49,8 @@ function parseSelectItem(cursor: Cursor): SelectItem {
 function parseRelation(cursor: Cursor): Relation {
   if (!cursor.accept('(')) {
     const name = cursor.name()
+    if (cursor.sees('.') || cursor.sees('-'))
+      throw new SqlError(`FROM takes a stream or a table, and not a topic. ${TOPIC_ADVICE}`)
     return { from: name, alias: parseAlias(cursor) ?? name }
   }
   const from = cursor.nested(() => parseQuery(cursor))

@@ -2,7 +2,7 @@
 
 import { DAY_MS, floorModulo } from '../../../common/time-zone.ts'
 import { Decimal } from '../../../serde/values.ts'
-import { fitDecimal, rescale } from './decimals.ts'
+import { exactDecimal, fitDecimal, rescale } from './decimals.ts'
 import {
   type DecimalType,
   isNumeric,
@@ -13,6 +13,7 @@ import {
   sameType,
 } from './sql-types.ts'
 import {
+  parseBase64,
   parseBoolean,
   parseDate,
   parseDouble,
@@ -96,9 +97,9 @@ export function nestedConversion(
   })
 }
 
-function toDecimal(type: DecimalType): Conversion {
+function toDecimal(type: DecimalType, convert = fitDecimal): Conversion {
   return unlessNull((value: Decimal | string | number | bigint) =>
-    fitDecimal(Decimal.from(typeof value === 'string' ? value.trim() : value), type),
+    convert(Decimal.from(typeof value === 'string' ? value.trim() : value), type),
   )
 }
 
@@ -110,4 +111,12 @@ export function castOf(from: SqlType, to: SqlType): Conversion | null {
   if (to.kind === 'DECIMAL') return isNumeric(from) || from.kind === 'STRING' ? toDecimal(to) : null
   const primitive = PRIMITIVE_CASTS[`${from.kind} ${to.kind}`]
   return primitive ? unlessNull(primitive) : nestedConversion(from, to, castOf)
+}
+
+/** Like `castOf`, for a value on its way into a column. It never rounds a decimal, and reads text as base64 for BYTES. */
+export function assignmentOf(from: SqlType, to: SqlType): Conversion | null {
+  if (from.kind === 'STRING' && to.kind === 'BYTES') return unlessNull(parseBase64)
+  // Even between equal types, because the scale of a value may differ from its schema's.
+  if (to.kind === 'DECIMAL' && castOf(from, to) !== null) return toDecimal(to, exactDecimal)
+  return nestedConversion(from, to, assignmentOf) ?? castOf(from, to)
 }

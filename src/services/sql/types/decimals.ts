@@ -37,6 +37,16 @@ export function fitDecimal(value: Decimal, type: DecimalType): Decimal {
   return scaled
 }
 
+/** For a value on its way into a column. Only a CAST rounds. */
+export function exactDecimal(value: Decimal, type: DecimalType): Decimal {
+  const fitted = fitDecimal(value, type)
+  if (fitted !== value && fitted.compare(value) !== 0)
+    throw new EvaluationError(
+      `A number has more decimal places than ${printType(type)} holds, and would be rounded`,
+    )
+  return fitted
+}
+
 export function typeOfDecimal(value: Decimal): DecimalType {
   const { precision, scale } = value.scale < 0 ? value.withScale(0) : value
   return decimalType(Math.max(precision, scale + 1), scale)

@@ -6,8 +6,8 @@ import { isJsonObject, type Json, JsonNumber, parseJson, printJson } from '../..
 import { VALUE_DEPTH_MAX } from '../../../serde/limits.ts'
 import { Decimal } from '../../../serde/values.ts'
 import { EvaluationError } from '../errors.ts'
-import { castOf } from './casts.ts'
-import { fitDecimal } from './decimals.ts'
+import { assignmentOf } from './casts.ts'
+import { exactDecimal } from './decimals.ts'
 import { type Field, printType, type SqlType, type SqlValue, STRING, typesIn } from './sql-types.ts'
 import { parseBase64, parseInteger } from './text.ts'
 
@@ -25,8 +25,7 @@ function mismatch(json: Json, type: SqlType): never {
 
 function numberReader(type: SqlType): (text: string) => SqlValue {
   if (type.kind === 'DOUBLE') return Number
-  // `withScale` fails where rounding would lose data silently.
-  if (type.kind === 'DECIMAL') return (text) => fitDecimal(Decimal.from(text).withScale(type.scale), type)
+  if (type.kind === 'DECIMAL') return (text) => exactDecimal(Decimal.from(text), type)
   const whole = (text: string): string =>
     /^-?\d+$/.test(text) ? text : String(Decimal.from(text)).replace(/\..*/, '')
   if (type.kind === 'BIGINT') return (text) => parseInteger(whole(text), 64)
@@ -45,7 +44,7 @@ const exactLeaf: LeafReader = (type) => {
   if (type.kind === 'BYTES')
     return (json) => (typeof json === 'string' ? parseBase64(json) : mismatch(json, type))
   const fromNumber = numberReader(type)
-  const fromText = castOf(STRING, type)
+  const fromText = assignmentOf(STRING, type)
   return (json) => {
     if (json instanceof JsonNumber) return fromNumber(json.text)
     if (typeof json !== 'string' || fromText === null) return mismatch(json, type)
@@ -79,8 +78,12 @@ function objectReader(fields: readonly Field[], leaf: LeafReader): (json: Json) 
       const index = indexes.get(property) ?? indexes.get(property.toUpperCase())
       if (index === undefined) continue
       const { name } = fields[index] as Field
-      if (name === property || !Object.hasOwn(json, name))
+      if (name !== property && Object.hasOwn(json, name)) continue
+      try {
         values[index] = (readers[index] as JsonReader)(json[property])
+      } catch (error) {
+        throw error instanceof EvaluationError ? new EvaluationError(`${name}: ${error.message}`) : error
+      }
     }
     return values
   }

@@ -4,6 +4,7 @@ import type { ResultColumn, Section } from '../../../../sql/browser-entry.ts'
 import { cellText } from '../../../../sql/browser-entry.ts'
 import { countOf, visible } from '../../lib/format.ts'
 import { Card } from '../../ui/layout.tsx'
+import { Notice } from '../../ui/states.tsx'
 import type { QueryRows } from './use-run.ts'
 
 const CELL_LENGTH_MAX = 2_000
@@ -48,7 +49,7 @@ function Grid({ label, columns, rows }: GridProps) {
   )
 }
 
-export function Rows({ header, live }: QueryRows) {
+export function Rows({ header, live, warnings }: QueryRows) {
   const rows = live.entries.map(
     ([id, row]) => [id, row.cells.map((_, index) => cellText(row, index))] as const,
   )
@@ -62,6 +63,11 @@ export function Rows({ header, live }: QueryRows) {
         : ''
   return (
     <Card title="Rows" tools={<span className="muted end">{summary + detail}</span>}>
+      {[...warnings].map(([kind, message]) => (
+        <Notice key={kind} tone="warning">
+          {visible(message)}
+        </Notice>
+      ))}
       <Grid label="Rows" columns={header.columns} rows={isFeed ? rows.toReversed() : rows} />
     </Card>
   )

@@ -13,6 +13,8 @@ const REDRAW_MS = 200
 export interface QueryRows {
   readonly header: ResultHeader
   readonly live: LiveRows
+  /** By kind. */
+  readonly warnings: Map<string, string>
 }
 
 export interface Run {
@@ -29,8 +31,12 @@ function apply(run: Run, event: Exclude<SqlRunEvent, { confirm: unknown }>): voi
   if ('executed' in event)
     run.outcome = `Executed ${event.executed} statement${event.executed === 1 ? '' : 's'}`
   else if ('sections' in event) run.results.push({ id, ...event })
-  else if ('header' in event) run.results.push({ id, ...event, live: new LiveRows(event.header, ROWS_MAX) })
-  else if (last && 'live' in last) for (const row of event.rows) last.live.add(row)
+  else if ('header' in event)
+    run.results.push({ id, ...event, live: new LiveRows(event.header, ROWS_MAX), warnings: new Map() })
+  else if (last && 'live' in last) {
+    if ('warning' in event) last.warnings.set(event.warning.kind, event.warning.message)
+    else for (const row of event.rows) last.live.add(row)
+  }
   if (run.results.length > RESULTS_MAX) run.results.shift()
 }
 
