@@ -14,6 +14,17 @@ export function cleanText(text: string): string {
   return clean
 }
 
+/** A token that is not closed matches to the end of the text, so that the search takes linear time. */
+const STRING_OR_COMMENT = /"[^"\\]*(?:\\.[^"\\]*)*"?|\/\/[^\n]*|\/\*.*?(?:\*\/|$)/gs
+
+/** Replaces Java's two kinds of comment with spaces, so that an error keeps its line and column. */
+export function blankComments(text: string): string {
+  return text.replace(STRING_OR_COMMENT, (token) => {
+    const isComment = token.startsWith('//') || (token.startsWith('/*') && token.endsWith('*/'))
+    return isComment ? token.replace(/[^\n]/g, ' ') : token
+  })
+}
+
 /** Calls `parse` once per name, with the clean text. An error names the reference that caused it. */
 export function forEachDependency(
   dependencies: readonly Dependency[],

@@ -176,7 +176,8 @@ class RegistrySerializer<T, Input> implements SchemaSerializer<T, Input> {
   #parse(source: NewSchema): Promise<ParsedSchema> {
     let parsed = this.#parsed.get(source)
     if (!parsed) {
-      parsed = this.#registry.parse(source).catch(rethrowClaimed)
+      // The registry validates what is new, and may hold this schema although it is not valid.
+      parsed = this.#registry.parse(source, undefined, { registered: true }).catch(rethrowClaimed)
       this.#parsed.set(source, parsed)
       // The registry may only have been unavailable.
       parsed.catch(() => this.#parsed.delete(source))

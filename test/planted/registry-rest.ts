@@ -6,8 +6,8 @@ export const bugs = [
   {
     name: 'a transitive level checks only two versions',
     file: `${SOURCE}/registry/compatibility.ts`,
-    from: 'isTransitive ? live :',
-    to: 'isTransitive ? live.slice(-2) :',
+    from: '? live : live.slice(-1)',
+    to: '? live.slice(-2) : live.slice(-1)',
     tests: [`${TESTS}/registry/rules.test.ts`],
   },
   {

@@ -1,4 +1,4 @@
-/** One-line bugs in the readable form and its users. The named tests must fail with each. */
+/** One-line bugs in schemas, the readable form and their users. The named tests must fail with each. */
 export const bugs = [
   {
     name: 'a decimal is read through a double',
@@ -20,5 +20,26 @@ export const bugs = [
     from: 'offset === undefined && ',
     to: '',
     tests: ['test/serde/cli.test.ts'],
+  },
+  {
+    name: 'a file that is not imported hides an imported type',
+    file: 'src/serde/protobuf/linker.ts',
+    from: 'if (imported) return imported',
+    to: '',
+    tests: ['test/serde/protobuf-imports.test.ts'],
+  },
+  {
+    name: 'a difference deep in a JSON Schema does not reach its root',
+    file: 'src/serde/json-schema/sameness.ts',
+    from: 'for (const parent of pair.parents) pending.push(parent)',
+    to: '',
+    tests: ['test/serde/json-schema-unchanged.test.ts'],
+  },
+  {
+    name: 'a lookup validates the schema as if it were new',
+    file: 'src/services/registry/candidate.ts',
+    from: 'const isNew = !isStored && ',
+    to: 'const isNew = ',
+    tests: ['test/services/registry/stored-schemas.test.ts'],
   },
 ]

@@ -411,3 +411,13 @@ describe('the codec', () => {
     expect(decode).toThrow(message)
   })
 })
+
+it('skips comments, but not their marks in a string', () => {
+  const doc = 'a "quote", // and /* these */'
+  const plain = JSON.stringify({ type: 'enum', name: 'Size', doc, symbols: ['S'] })
+  const commented = `// "Sizes\n${plain.replace('"symbols"', '/* more\n "later */ "symbols"')} // end`
+  expect(avro(commented).canonical).toBe(plain)
+  expect(avro('"Size"', { Size: commented }).recordName).toBe('Size')
+  expect(() => avro('/* a\n b */ ?')).toThrow('at line 2, column 7')
+  expect(() => avro('"int" /* open')).toThrow('not valid JSON')
+})

@@ -17,8 +17,8 @@ beforeAll(async () => {
 })
 afterAll(() => cluster.close())
 
-/** `content` is both standard input and every file. */
-async function sluice(words: string, content: string | Buffer | object = '') {
+/** `content` is both standard input and every file, unless `files` has them by path. */
+async function sluice(words: string, content: string | Buffer | object = '', files?: Record<string, string>) {
   const result = { output: '', errors: '', exitCode: 0 }
   const read = () =>
     streamOf(typeof content === 'string' || Buffer.isBuffer(content) ? content : JSON.stringify(content))
@@ -29,7 +29,10 @@ async function sluice(words: string, content: string | Buffer | object = '') {
     writeError: (text) => void (result.errors += text),
     setExitCode: (code) => void (result.exitCode = code),
     readInput: read,
-    readFile: read,
+    readFile(path) {
+      if (files && !(path in files)) throw Object.assign(new Error(path), { code: 'ENOENT' })
+      return files ? streamOf(files[path]) : read()
+    },
     onSignal() {},
     stayAlive() {},
   }
@@ -232,4 +235,59 @@ it('exports and imports ids, versions, references, soft deletes and configs', as
     archive.replace('\\"boolean\\"', '\\"float\\"'),
   )
   expect(conflicting).toMatchObject({ exitCode: 1, errors: expect.stringContaining('nothing was imported') })
+})
+
+it('recognizes an Avro schema that starts with a comment', async () => {
+  expect((await sluice('schema register commented -', '// A count.\n"int"')).output).toContain('Registered')
+})
+
+describe('--proto-path', () => {
+  const proto = (body: string) => `syntax = "proto3"; ${body}`
+  const FILES = {
+    'visit.proto': proto(
+      'import "t/id.proto"; import "t/user.proto"; message Visit { Id id = 1; User user = 2; }',
+    ),
+    'own/t/user.proto': proto(
+      'import "t/id.proto"; import "google/protobuf/empty.proto"; message User { Id id = 1; }',
+    ),
+    'vendor/t/id.proto': proto('message Id { int32 n = 1; }'),
+  }
+  const run = (words: string, changes = {}) =>
+    sluice(`schema ${words} visit.proto -I own -I vendor`, '', { ...FILES, ...changes })
+
+  it('registers the imports under their paths, and a new version of whatever imports a changed file', async () => {
+    expect((await run('types --file')).output).toContain('export type User')
+    expect((await run('check visits-value')).errors).toContain(
+      'the import t/id.proto: it is new or has changed',
+    )
+    for (const _ of [1, 2])
+      expect((await run('register visits-value')).output).toContain('version 1 of visits-value')
+    expect((await run('check visits-value')).output).toContain('is compatible')
+
+    const withId = (fields) => ({ 'vendor/t/id.proto': proto(`message Id { ${fields} }`) })
+    expect((await run('register visits-value', withId('string n = 1;'))).errors).toMatch(
+      /the import t.id.proto: .*incompatible/,
+    )
+    await run('register visits-value', withId('int32 n = 1; int32 m = 2;'))
+    expect((await jsonOf('schema get visits-value')).references).toEqual(
+      ['t/id.proto', 't/user.proto'].map((name) => ({ name, subject: name, version: 2 })),
+    )
+  })
+
+  it.each([
+    [proto('import "lost.proto";'), 't/user.proto imports lost.proto, which is not in own or vendor'],
+    [proto('import "t/user.proto";'), 'cycle: t/user.proto -> t/user.proto'],
+    [proto('message {'), 't/user.proto: Invalid Protobuf schema'],
+  ])('registers nothing if an import is %s', async (text, reason) => {
+    const before = await jsonOf('schema list')
+    const changes = {
+      'own/t/user.proto': text,
+      'own/t/id.proto': proto('message Id { int32 n = 1; } message More {}'),
+    }
+    expect(await run('register broken-value', changes)).toMatchObject({
+      exitCode: 1,
+      errors: expect.stringContaining(reason),
+    })
+    expect(await jsonOf('schema list')).toEqual(before)
+  })
 })

@@ -410,11 +410,26 @@ it('decides on exponential schemas, or gives up', () => {
   }
   expect(brokenRules(jsonSchema(product), jsonSchema(product))).toEqual([])
   expect(brokenRules(jsonSchema(product), jsonSchema(string))).toEqual(['SCHEMA_TOO_COMPLEX'])
-  const chain = jsonSchema({
-    $ref: '#/$defs/0',
-    $defs: { ...times(5000, (index) => ({ items: next(index) })), 5000: true },
-  })
-  expect(brokenRules(chain, chain)).toEqual(['SCHEMA_TOO_COMPLEX'])
+  const chain = (leaf) =>
+    jsonSchema({
+      $ref: '#/$defs/0',
+      $defs: { ...times(5000, (index) => ({ items: next(index) })), 5000: leaf },
+    })
+  expect(brokenRules(chain(string), chain(true))).toEqual(['SCHEMA_TOO_COMPLEX'])
+  expect(brokenRules(chain(true), chain(true))).toEqual([])
+})
+
+it('applies unevaluatedItems to an item that a tuple loses, unless a subschema declares it', () => {
+  const booleansAfter = (prefixItems, more = {}) =>
+    jsonSchema({ prefixItems, unevaluatedItems: boolean, ...more })
+  const before = booleansAfter([boolean, integer])
+  expect(brokenRules(before, booleansAfter([boolean]))).toEqual([
+    'ITEM_REMOVED_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL',
+  ])
+  expect(
+    brokenRules(before, booleansAfter([boolean], { allOf: [{ prefixItems: [true, integer] }] })),
+  ).toEqual([])
+  expect(brokenRules(booleansAfter([boolean, boolean]), booleansAfter([boolean]))).toEqual([])
 })
 
 // Defaults and `oneOf` are left out: there the rules follow Confluent's, which are more lenient than validation.

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { SchemaRegistry } from '@kafkajs/confluent-schema-registry'
+import kafkajs from 'kafkajs'
 import { Client, defineTopic } from 'sluice/client'
 import {
   avroSerializer,
@@ -79,6 +80,29 @@ describe.each([
     const bytes = await ours.serialize(ORDER, at(`kafkajs-${type}`))
     expect(readFrame(bytes).id).toBe(id)
     expect(await new SchemaRegistry({ host: cluster.registryUrl }).decode(bytes)).toEqual(ORDER)
+  })
+
+  it("lets kafkajs's registry client produce to a topic that validates ids, and refuses plain JSON", async () => {
+    const topic = `validated-${type}`
+    const theirs = new SchemaRegistry({ host: cluster.registryUrl })
+    const { id } = await theirs.register(
+      { type, ...(await orderOptions(registry, type)) },
+      { subject: `${topic}-value` },
+    )
+    await using client = new Client({ bootstrap: cluster.bootstrap })
+    await client.admin.createTopics([
+      { name: topic, configs: { 'confluent.value.schema.validation': 'true' } },
+    ])
+
+    const producer = new kafkajs.Kafka({
+      brokers: cluster.bootstrap,
+      logLevel: kafkajs.logLevel.NOTHING,
+    }).producer()
+    onTestFinished(() => producer.disconnect())
+    await producer.connect()
+    const send = (value) => producer.send({ topic, messages: [{ value }] })
+    await expect(send(JSON.stringify(ORDER))).rejects.toMatchObject({ type: 'INVALID_RECORD' })
+    expect(await send(await theirs.encode(id, ORDER))).toMatchObject([{ errorCode: 0, baseOffset: '0' }])
   })
 
   it('names subjects by each strategy', async () => {

@@ -5,6 +5,7 @@ import type { Terminal } from '../../runtime/terminal.ts'
 import { SCHEMA_BYTES_MAX } from '../../serde/limits.ts'
 import type { NewSchema } from '../../serde/registry/types.ts'
 import type { SchemaReference, SchemaType } from '../../serde/schema.ts'
+import { blankComments } from '../../serde/schema-text.ts'
 import { readSource } from '../context.ts'
 import { decodedInput, parseInputEncoding } from '../records/text-input.ts'
 
@@ -13,6 +14,7 @@ const TYPES = { avro: 'AVRO', json: 'JSON', protobuf: 'PROTOBUF' } as const
 export interface SchemaFileFlags {
   readonly type?: keyof typeof TYPES
   readonly reference?: readonly SchemaReference[]
+  readonly protoPath?: readonly string[]
   readonly inputEncoding: string
 }
 
@@ -33,6 +35,11 @@ export function withSchemaFileFlags(command: Command): Command {
       '-r, --reference <name=subject:version>',
       'a schema that the file refers to, repeatable',
       collectReference,
+    )
+    .addOption(
+      new Option('-I, --proto-path <directory>', "where to find a Protobuf file's imports, repeatable")
+        .argParser((directory, before: readonly string[] = []) => [...before, directory])
+        .conflicts('reference'),
     )
     .addOption(inputEncodingOption())
 }
@@ -73,7 +80,7 @@ export async function readSchema(
   if (schema.trim() === '') throw new Error(`${path} is empty`)
   return {
     schema,
-    schemaType: flags.type ? TYPES[flags.type] : detectType(path, schema),
+    schemaType: flags.type ? TYPES[flags.type] : detectType(path, blankComments(schema)),
     references: flags.reference,
   }
 }

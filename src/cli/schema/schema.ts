@@ -1,8 +1,11 @@
 /** `sluice schema`: the commands for a schema registry, whether Sluice's or Confluent's. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { loadParser } from '../../serde/formats.ts'
 import type { RegistryClient } from '../../serde/registry/client.ts'
 import { REGISTRY_ERROR_CODES as CODES, RegistryError } from '../../serde/registry/errors.ts'
 import type { NewSchema, StoredSchema, VersionSelector } from '../../serde/registry/types.ts'
+import type { ParsedSchema } from '../../serde/schema.ts'
 import { typescriptTypes } from '../../serde/typescript-types.ts'
 import { type CliContext, outputOption, parseWholeNumber, stopOnSignal } from '../context.ts'
 import {
@@ -16,6 +19,7 @@ import {
   warn,
 } from '../output.ts'
 import { ALL_CONTEXTS, exportArchive, importArchive, parseArchive } from './archive.ts'
+import { readProtoTree, referencesOf } from './proto-imports.ts'
 import { type RegistryFlags, registryOf, withRegistryFlags } from './registry-flags.ts'
 import {
   inputEncodingOption,
@@ -97,12 +101,37 @@ async function warnOfChanges(
     warn(terminal, warning)
 }
 
-async function register(call: Call, subject: string, path: string): Promise<void> {
-  const { terminal, registry, flags } = call
+/** With `--proto-path`, `versionOf` finds or registers each import. */
+async function readWithReferences(
+  { terminal, flags }: Call,
+  path: string,
+  versionOf: (subject: string, schema: NewSchema) => Promise<number>,
+): Promise<NewSchema> {
   const schema = await readSchema(terminal, path, flags)
+  if (flags.protoPath === undefined) return schema
+  const tree = await readProtoTree(terminal, path, schema, flags)
+  return { ...schema, references: await referencesOf(tree, versionOf) }
+}
+
+async function store(
+  { registry, flags }: Call,
+  subject: string,
+  schema: NewSchema,
+): Promise<{ id: number; version: number }> {
+  const { normalize } = flags
+  const { id, version } = await registry.register(subject, schema, { normalize })
+  return { id, version: version ?? (await registry.lookUp(subject, schema, { normalize })).version }
+}
+
+async function register(call: Call, subject: string, path: string): Promise<void> {
+  const { terminal, flags } = call
+  const schema = await readWithReferences(
+    call,
+    path,
+    async (name, file) => (await store(call, name, file)).version,
+  )
   await warnOfChanges(call, subject, schema)
-  const { id, version: reported } = await registry.register(subject, schema, { normalize: flags.normalize })
-  const version = reported ?? (await registry.lookUp(subject, schema, { normalize: flags.normalize })).version
+  const { id, version } = await store(call, subject, schema)
   await printResult(terminal, flags.output, `Registered version ${version} of ${subject} with id ${id}`, {
     subject,
     version,
@@ -112,7 +141,14 @@ async function register(call: Call, subject: string, path: string): Promise<void
 
 async function check(call: Call, subject: string, path: string): Promise<void> {
   const { terminal, registry, flags } = call
-  const schema = await readSchema(terminal, path, flags)
+  const schema = await readWithReferences(call, path, async (name, file) => {
+    const stored = await registry
+      .lookUp(name, file, { normalize: flags.normalize })
+      .catch(ignoring(CODES.subjectNotFound, CODES.schemaNotFound))
+    if (stored === undefined)
+      throw new Error('it is new or has changed; register it first, with its path as the subject')
+    return stored.version
+  })
   await warnOfChanges(call, subject, schema)
   const { isCompatible, messages } = await registry.checkCompatibility(subject, schema, {
     version: flags.version,
@@ -158,11 +194,23 @@ async function importAll(call: Call, path: string): Promise<void> {
   await printResult(terminal, flags.output, text, { imported, present, configs })
 }
 
+async function parseFile(
+  { terminal, registry, flags }: Call,
+  path: string,
+  subject?: string,
+): Promise<ParsedSchema> {
+  const source = await readSchema(terminal, path, flags)
+  if (flags.protoPath === undefined) return await registry.parse(source, subject)
+  const { files } = await readProtoTree(terminal, path, source, flags)
+  return (await loadParser('PROTOBUF'))(source.schema, files)
+}
+
 async function types(call: Call, subject?: string): Promise<void> {
   const { terminal, registry, flags } = call
-  const source =
-    flags.file === undefined ? await selected(call, subject) : await readSchema(terminal, flags.file, flags)
-  const parsed = await registry.parse(source, subject, { registered: flags.file === undefined })
+  const parsed =
+    flags.file === undefined
+      ? await registry.parse(await selected(call, subject), subject, { registered: true })
+      : await parseFile(call, flags.file, subject)
   const name = flags.name ?? parsed.recordName?.split('.').at(-1) ?? subject ?? 'Schema'
   await terminal.write(
     `// Generated by sluice schema types.\n${typescriptTypes(parsed, name).replace(/[^\n]+/g, escapeControls)}`,

@@ -14,7 +14,7 @@ import {
   type SchemaParser,
   SerdeError,
 } from '../schema.ts'
-import { cleanText, forEachDependency } from '../schema-text.ts'
+import { blankComments, cleanText, forEachDependency } from '../schema-text.ts'
 import { attempt } from '../value-checks.ts'
 import { WorkBudget, WorkLimitError } from '../work-budget.ts'
 import { type BinaryEncoding, binaryEncoding } from './binary.ts'
@@ -30,15 +30,20 @@ import { declareAvro } from './typescript.ts'
 
 export const parseAvroSchema: SchemaParser = (text, dependencies, { registered = false } = {}) => {
   const parser = new AvroParser()
-  forEachDependency(dependencies, (dependency) => parser.parse(parseSchemaJson(dependency), false))
+  forEachDependency(dependencies, (dependency) => parser.parse(parseDocument(dependency), false))
   const referenced = new Set(parser.names.values())
-  const root = parser.parse(parseSchemaJson(cleanText(text)), !registered)
+  const root = parser.parse(parseDocument(cleanText(text)), !registered)
   const all = [...parser.names.values()]
   if (!registered) checkDefaults(all.filter((type) => !referenced.has(type)))
   return new AvroSchema(
     root,
     all.filter((type) => referenced.has(type)),
   )
+}
+
+/** Java's parser skips comments, although JSON has none. */
+function parseDocument(text: string): Json {
+  return parseSchemaJson(blankComments(text))
 }
 
 function checkDefaults(types: readonly NamedType[]): void {

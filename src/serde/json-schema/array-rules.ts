@@ -1,5 +1,6 @@
 /** The compatibility rules for arrays and tuples. */
 import { type Comparison, equivalent, relax } from './comparison.ts'
+import { inPlaceSchemas } from './conjunction.ts'
 import { isFalse, type SchemaNode } from './node.ts'
 
 export function compareArrays(comparison: Comparison): void {
@@ -33,10 +34,17 @@ function restOf(node: SchemaNode): SchemaNode | undefined {
   return node.items ?? node.unevaluatedItems
 }
 
+/** The reader's `unevaluatedItems`, unless a subschema that applies to the same array declares the item. */
+function unevaluatedAt({ reader, budget }: Comparison, index: number): SchemaNode | undefined {
+  if (!reader.unevaluatedItems) return undefined
+  const isDeclared = inPlaceSchemas(reader, budget).some((node) => node.prefixItems?.[index] ?? node.items)
+  return isDeclared ? undefined : reader.unevaluatedItems
+}
+
 function comparePosition(comparison: Comparison, index: number, isWrittenTuple: boolean): void {
   const { reader, writer, roles, check, report, include } = comparison
   const own = reader.prefixItems?.[index]
-  const schema = own ?? reader.items
+  const schema = own ?? reader.items ?? unevaluatedAt(comparison, index)
   const written = writer.nodes.map(
     (node) => node.prefixItems?.[index] ?? (isWrittenTuple ? node.items : restOf(node)),
   )

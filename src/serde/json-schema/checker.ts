@@ -18,6 +18,7 @@ import {
 import type { JsonType, SchemaNode } from './node.ts'
 import { compareObjects } from './object-rules.ts'
 import { Patterns } from './patterns.ts'
+import { Sameness } from './sameness.ts'
 import {
   compareConditions,
   compareEnums,
@@ -27,6 +28,7 @@ import {
   compareSizes,
   compareTypes,
   compareUnevaluated,
+  compareUnresolved,
 } from './value-rules.ts'
 
 type Findings = readonly Incompatibility[]
@@ -37,6 +39,7 @@ export class JsonSchemaChecker {
   readonly #budget: WorkBudget
   readonly #conjunctions: Conjunctions
   readonly #patterns = new Patterns()
+  readonly #sameness = new Sameness()
   /** A pair that is still being compared is `pending`, and becomes `assumed` when a recursion relies on it. */
   readonly #results = new Map<string, Findings | 'pending' | 'assumed'>()
   readonly #finished: string[] = []
@@ -78,6 +81,7 @@ export class JsonSchemaChecker {
   }
 
   #compare(reader: SchemaNode | Choice, writer: Conjunction): Findings {
+    if (this.#isUnchanged(reader, writer)) return []
     const facts = factsOf(writer.nodes, this.#budget)
     if (facts.types.length === 0) return []
     const [choice, ...others] = writer.choices
@@ -95,7 +99,30 @@ export class JsonSchemaChecker {
         other.path === reader.location ? { ...other, rule: 'SUM_TYPE_NARROWED' } : other,
       )
     if (found.length > 0 || reader.keyword === 'anyOf' || choice.keyword === 'oneOf') return found
-    return this.#mayOverlap(reader) ? [this.#combinatorChanged(reader)] : []
+    return this.#mayOverlap(reader) && !this.#nestsChoice(reader, writer)
+      ? [this.#combinatorChanged(reader)]
+      : []
+  }
+
+  /** Whether the reader's condition is also one of the writer's. */
+  #isUnchanged(reader: SchemaNode | Choice, { nodes, choices }: Conjunction): boolean {
+    if (!('branches' in reader)) return nodes.some((node) => this.#sameness.isSame(reader, node))
+    return choices.some(
+      ({ keyword, branches }) =>
+        keyword === reader.keyword &&
+        branches.length === reader.branches.length &&
+        branches.every((branch, index) =>
+          this.#sameness.isSame(reader.branches[index] as SchemaNode, branch),
+        ),
+    )
+  }
+
+  /** Whether the writer's `anyOf` is still one, inside a branch of the reader's `oneOf`. */
+  #nestsChoice({ branches }: Choice, writer: Conjunction): boolean {
+    return branches.some(
+      (branch) =>
+        this.#conjunctions.of([branch]).choices.length > 0 && this.#all(branch, writer).length === 0,
+    )
   }
 
   /** Combining the branches of several choices is exponential, and one choice usually suffices. */
@@ -195,6 +222,7 @@ export class JsonSchemaChecker {
       compareObjects(comparison)
       compareUnevaluated(comparison, 'unevaluatedProperties')
     }
+    compareUnresolved(comparison)
     compareNegations(comparison)
     compareConditions(comparison)
     return found

@@ -17,6 +17,8 @@ interface Scope {
   readonly location: string
   /** Up to draft 7, the keywords beside a `$ref` are ignored. */
   readonly refHidesSiblings: boolean
+  /** Confluent's registry fetches URLs, so a registered document may refer to one. */
+  readonly isRegistered: boolean
 }
 
 interface Resource {
@@ -32,10 +34,15 @@ export class JsonSchemaCompiler {
   readonly #unresolved: { readonly node: SchemaNode; readonly ref: string; readonly scope: Scope }[] = []
 
   /** `name` is that of the reference, or empty for the schema itself. */
-  add(json: Json, name: string): SchemaNode {
+  add(json: Json, name: string, isRegistered: boolean): SchemaNode {
     const draft = isJsonObject(json) && typeof json.$schema === 'string' ? json.$schema : ''
     const base = resolveUri(name, ROOT_URI) ?? ROOT_URI
-    const scope = { base, location: `${name}#`, refHidesSiblings: !/\/draft\/20\d\d-/.test(draft) }
+    const scope = {
+      base,
+      location: `${name}#`,
+      refHidesSiblings: !/\/draft\/20\d\d-/.test(draft),
+      isRegistered,
+    }
     this.#resources.set(base, { json, scope })
     this.#byReferenceName.set(name, { json, scope })
     return this.#compile(json, scope)
@@ -47,7 +54,9 @@ export class JsonSchemaCompiler {
     for (const { node, ref, scope } of this.#unresolved) {
       const target = this.#find(ref, scope)
       if (target) node.ref = this.#compile(target.json, target.scope)
-      else if (!META_SCHEMA.test(ref))
+      else if (META_SCHEMA.test(ref)) continue
+      else if (scope.isRegistered) node.unresolvedRef = ref
+      else
         throw invalid(
           node.location,
           `cannot resolve the $ref ${quote(ref)}. URLs and files are never read: define the target in this schema, or add a reference with its name`,

@@ -91,6 +91,26 @@ export class Conjunctions {
   }
 }
 
+/** The schema and the subschemas that may apply to the same value. What they declare is exempt from `unevaluated…`. */
+export function inPlaceSchemas(root: SchemaNode, budget: WorkBudget): SchemaNode[] {
+  const reached = new Set([root])
+  for (const node of reached) {
+    const next = [
+      node.ref,
+      node.if,
+      node.then,
+      node.else,
+      node.allOf,
+      node.anyOf,
+      node.oneOf,
+      [...(node.dependentSchemas?.values() ?? [])],
+    ].flat()
+    budget.spend(next.length)
+    for (const child of next) if (child) reached.add(child)
+  }
+  return [...reached]
+}
+
 export function typeOfValue(value: Json): JsonType {
   if (value === null) return 'null'
   if (value instanceof JsonNumber) return /\.|e-/.test(valueKey(value)) ? 'number' : 'integer'

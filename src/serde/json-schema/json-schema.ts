@@ -18,11 +18,11 @@ import { compileValidator, STEPS_PER_CHARACTER } from './validator.ts'
 
 const utf8 = new TextDecoder('utf-8', { fatal: true })
 
-export const parseJsonSchema: SchemaParser = (source, dependencies) => {
+export const parseJsonSchema: SchemaParser = (source, dependencies, { registered = false } = {}) => {
   const compiler = new JsonSchemaCompiler()
-  forEachDependency(dependencies, (dependency, name) => compiler.add(parseSchemaJson(dependency), name))
+  forEachDependency(dependencies, (dependency, name) => compiler.add(parseSchemaJson(dependency), name, true))
   const text = cleanText(source)
-  const root = compiler.add(parseSchemaJson(text), '')
+  const root = compiler.add(parseSchemaJson(text), '', registered)
   compiler.resolveReferences()
   return new JsonSchema(compactJson(text), root)
 }

@@ -52,6 +52,8 @@ export interface SchemaNode
   values?: ReadonlyMap<string, Json>
   /** The target of `$ref`. */
   ref?: SchemaNode
+  /** A `$ref` without a target, which only a registered schema may have. Values are not validated against it. */
+  unresolvedRef?: string
   pattern?: string
   format?: string
   uniqueItems?: boolean

@@ -2,6 +2,7 @@
 import { isJsonObject } from '../json.ts'
 import { quote } from '../schema-text.ts'
 import { type Comparison, relax } from './comparison.ts'
+import { inPlaceSchemas } from './conjunction.ts'
 import { isFalse, type SchemaNode } from './node.ts'
 
 export function compareObjects(comparison: Comparison): void {
@@ -125,23 +126,7 @@ function compareRemovedProperty(comparison: Comparison, name: string): void {
 /** Whether a subschema that applies to the same object declares the property, which exempts it from `unevaluatedProperties`. */
 function declaresElsewhere(root: SchemaNode, name: string, { budget }: Comparison): boolean {
   if (!root.unevaluatedProperties) return false
-  const reached = new Set([root])
-  for (const node of reached) {
-    if (node.properties?.has(name)) return true
-    const next = [
-      node.ref,
-      node.if,
-      node.then,
-      node.else,
-      node.allOf,
-      node.anyOf,
-      node.oneOf,
-      [...(node.dependentSchemas?.values() ?? [])],
-    ].flat()
-    budget.spend(next.length)
-    for (const child of next) if (child) reached.add(child)
-  }
-  return false
+  return inPlaceSchemas(root, budget).some((node) => node.properties?.has(name))
 }
 
 function comparePatternProperties(comparison: Comparison): void {

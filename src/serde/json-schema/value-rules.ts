@@ -166,6 +166,18 @@ export function isMultiple(number: Decimal, step: Decimal): boolean {
   return number.withScale(scale).unscaled % step.withScale(scale).unscaled === 0n
 }
 
+export function compareUnresolved(comparison: Comparison): void {
+  const { reader, writer, roles, report } = comparison
+  const { unresolvedRef } = reader
+  if (unresolvedRef === undefined || writer.nodes.some((node) => node.unresolvedRef === unresolvedRef)) return
+  report(
+    'UNRESOLVED_REFERENCE_CHANGED',
+    '$ref',
+    `The target of ${quote(unresolvedRef)} in ${roles.reader} is unknown, and ${roles.writer} does not refer to it`,
+    'Keep the "$ref", or set the compatibility level of the subject to NONE',
+  )
+}
+
 export function compareNegations(comparison: Comparison): void {
   const {
     reader: { not },

@@ -28,28 +28,24 @@ export class FileSet {
   readonly #files = new Map<string, FileDescriptorProto>()
   /** Each after those that it imports. */
   readonly #linked: FileDescriptorProto[] = []
-  readonly #referenceNames: string[] = []
+  readonly #referencesByBaseName = new Map<string, string[]>()
   readonly #budget = new WorkBudget()
-  /** Other registries do not check imports and options, so a registered schema may have wrong ones. */
-  readonly #isRegistered: boolean
-
-  constructor(isRegistered = false) {
-    this.#isRegistered = isRegistered
-  }
 
   /** A well-known file wins over a reference with its name, which some clients register. */
   addDependency(text: string, name: string): void {
     if (isWellKnown(name)) return
     this.#addImportable(text, name)
-    this.#referenceNames.push(name)
+    const baseName = baseNameOf(name)
+    this.#referencesByBaseName.set(baseName, [...(this.#referencesByBaseName.get(baseName) ?? []), name])
   }
 
-  addRoot(text: string): FileDescriptorProto {
+  /** Other registries check neither imports nor options, so a registered file may have wrong ones. Every reference is registered. */
+  addRoot(text: string, isRegistered = false): FileDescriptorProto {
     // Confluent's registry gives the file this name.
     let name = 'default'
     while (this.#files.has(name)) name += '_'
-    const file = this.#link(text, name)
-    interpretOptions(file, this.extensionsOf(file), this.#isRegistered)
+    const file = this.#link(text, name, isRegistered)
+    interpretOptions(file, this.extensionsOf(file), isRegistered)
     return file
   }
 
@@ -68,9 +64,9 @@ export class FileSet {
   }
 
   #addImportable(text: string, name: string): void {
-    const file = this.#link(text, name)
+    const file = this.#link(text, name, true)
     // The custom options of an imported file affect neither the encoding nor the printed schema.
-    interpretOptions(file, NO_EXTENSIONS, this.#isRegistered)
+    interpretOptions(file, NO_EXTENSIONS, true)
     this.#add(file)
   }
 
@@ -79,11 +75,10 @@ export class FileSet {
     this.#linked.push(file)
   }
 
-  #link(text: string, name: string): FileDescriptorProto {
+  #link(text: string, name: string, isRegistered: boolean): FileDescriptorProto {
     const file = isSerialized(text) ? readDescriptor(text) : parseProto(text)
     file.name = name
-    if (!this.#isRegistered && new Set(file.dependency).size < file.dependency.length)
-      throw invalid('', 'a file is imported twice')
+    if (!isRegistered) this.#checkImports(file.dependency)
 
     const imported = new Set(file.dependency.map((path) => this.#import(path)))
     for (const { dependency, publicDependency } of imported) {
@@ -92,8 +87,21 @@ export class FileSet {
     }
 
     this.symbols.add(file)
-    new Linker(file, this.symbols, imported.add(file), this.#budget, this.#isRegistered).link()
+    new Linker(file, this.symbols, imported.add(file), this.#budget, isRegistered).link()
     return file
+  }
+
+  #checkImports(paths: readonly string[]): void {
+    if (new Set(paths).size < paths.length) throw invalid('', 'a file is imported twice')
+
+    const missing = paths.find(
+      (path) => !isWellKnown(path) && !this.#referencesByBaseName.has(baseNameOf(path)),
+    )
+    if (missing === undefined) return
+    throw invalid(
+      '',
+      `cannot resolve the import ${quote(missing)}. Files are never read: add a reference with this name`,
+    )
   }
 
   #import(name: string): FileDescriptorProto {
@@ -112,14 +120,8 @@ export class FileSet {
 
   /** The body of a file that forwards to the references with the same base name, such as `id.proto` for `common/id.proto`. */
   #substitute(path: string): string {
-    this.#budget.spend(1 + this.#referenceNames.length)
-    const baseName = baseNameOf(path)
-    const similar = this.#referenceNames.filter((name) => baseNameOf(name) === baseName)
-    if (similar.length === 0 && !this.#isRegistered)
-      throw invalid(
-        '',
-        `cannot resolve the import ${quote(path)}. Files are never read: add a reference with this name`,
-      )
+    const similar = this.#referencesByBaseName.get(baseNameOf(path)) ?? []
+    this.#budget.spend(1 + similar.length)
     return similar.map((name) => `import public ${stringLiteral(name)};`).join('')
   }
 }

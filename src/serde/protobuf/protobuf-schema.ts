@@ -49,15 +49,14 @@ class ProtobufSchema implements ParsedSchema {
   readonly schemaType = 'PROTOBUF'
   readonly canonical: string
   readonly recordName: string | undefined
-  readonly #files: FileSet
+  readonly #files = new FileSet()
   readonly #file: FileDescriptorProto
   readonly #codecs = new Map<string | undefined, Codec>()
   #registry: FileRegistry | undefined
 
   constructor(text: string, dependencies: readonly Dependency[], isRegistered: boolean) {
-    this.#files = new FileSet(isRegistered)
     forEachDependency(dependencies, (dependency, name) => this.#files.addDependency(dependency, name))
-    this.#file = this.#files.addRoot(text)
+    this.#file = this.#files.addRoot(text, isRegistered)
     // What is stored must be readable again, and indentation can make it larger.
     this.canonical = cleanText(this.#print(false))
     const [first] = this.#file.messageType

@@ -35,6 +35,8 @@ export interface RegistryConfig {
   readonly compatibilityLevel?: CompatibilityLevel
   readonly compatibilityPolicy?: 'STRICT' | 'LENIENT'
   readonly normalize?: boolean
+  /** If false, a new schema may have the faults that a registered one may have. */
+  readonly validateNewSchemas?: boolean
   readonly alias?: string
 }
 

@@ -1,9 +1,10 @@
 /** Applies a subject's compatibility level to a new schema. The rules of each format are in `serde`. */
 import type { Incompatibility } from '../../serde/schema.ts'
-import type { Candidate } from './candidate.ts'
+import { type Candidate, findVersion, parseCandidate, type RequestedSchema } from './candidate.ts'
 import { registryLimits } from './limits.ts'
 import type { RegistryView } from './registry-view.ts'
 import type { SchemaVersion } from './store/records.ts'
+import type { Subject } from './subject.ts'
 
 async function problemsWith(
   view: RegistryView,
@@ -29,18 +30,40 @@ async function problemsWith(
   )
 }
 
-/** Returns why the schema cannot follow `versions`. By default those are the ones that the subject's level selects. */
+/** The versions that the subject's level compares a new schema with. */
+export function versionsToCheck(
+  { state, settings }: RegistryView,
+  subject: Subject,
+): readonly SchemaVersion[] {
+  const live = state.versionsOf(subject.qualified)
+  return settings.config(subject).compatibilityLevel.endsWith('_TRANSITIVE') ? live : live.slice(-1)
+}
+
+/** Returns why the schema cannot follow `versions`. */
 export async function compatibilityProblems(
   view: RegistryView,
   candidate: Candidate,
-  versions?: readonly SchemaVersion[],
+  versions: readonly SchemaVersion[],
 ): Promise<string[]> {
-  const live = view.state.versionsOf(candidate.subject.qualified)
-  const isTransitive = view.settings.config(candidate.subject).compatibilityLevel.endsWith('_TRANSITIVE')
-  for (const stored of (versions ?? (isTransitive ? live : live.slice(-1))).toReversed()) {
+  for (const stored of versions.toReversed()) {
     const problems = await problemsWith(view, candidate, stored)
     if (problems.length > 0) return problems.slice(0, registryLimits.incompatibilitiesListedMax)
     await view.yieldToRequests()
   }
   return []
+}
+
+/** For a schema that may be stored already. It is then compatible with its own version, even if it cannot be parsed. */
+export async function testCompatibility(
+  view: RegistryView,
+  subject: Subject,
+  requested: RequestedSchema,
+  versions: readonly SchemaVersion[],
+): Promise<string[]> {
+  const own = await findVersion(view, subject, requested, false)
+  const others = versions.filter(({ version }) => version !== own?.version)
+  if (own !== undefined && others.length === 0) return []
+
+  const candidate = await parseCandidate(view, subject, requested, { isStored: own !== undefined })
+  return await compatibilityProblems(view, candidate, others)
 }

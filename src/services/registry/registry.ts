@@ -45,6 +45,7 @@ function optionsOf(config: ServiceConfig) {
     sessionTimeoutMs: config.integer('kafkagroup.session.timeout.ms', 6_000),
     isEligible: config.boolean('leader.eligibility', config.boolean('master.eligibility', true)),
     defaultLevel: config.choice(levelNames, COMPATIBILITY_LEVELS, 'BACKWARD'),
+    validatesNewSchemas: config.boolean('schema.validate.new.schemas', true),
     isModeMutable: config.boolean('mode.mutability', true),
   }
 }
@@ -134,7 +135,7 @@ export function startRegistry(context: ServiceContext): Promise<RunningService> 
     })
     const view = {
       state,
-      settings: new Settings(state, options.defaultLevel),
+      settings: new Settings(state, options),
       parser: new RegistryParser(state),
       yieldToRequests: () => pause(clock, 0),
     }

@@ -24,20 +24,25 @@ export class RegistryParser {
     this.#state = state
   }
 
-  /** Replaces version -1 with the latest, and checks that each reference is a live version of the same type. */
-  pinReferences({ schemaType, references }: SchemaSource, context: string): SchemaReference[] {
+  /** Replaces version -1 with the latest. */
+  pinReferences({ references }: SchemaSource, context: string): SchemaReference[] {
     return references.map((reference) => {
-      const versions = this.#state.versionsOf(parseSubject(reference.subject, context).qualified)
-      const found = versions.findLast(
-        ({ version }) => reference.version === -1 || version === reference.version,
-      )
-      if (found === undefined) throw missingReference(reference)
-      if (found.schemaType !== schemaType)
-        throw new InvalidSchemaError(
-          `reference "${reference.name}" is of type ${found.schemaType}, not ${schemaType}`,
-        )
-      return { ...reference, version: found.version }
+      if (reference.version !== -1) return reference
+      const latest = this.#state.versionsOf(parseSubject(reference.subject, context).qualified).at(-1)
+      if (latest === undefined) throw missingReference(reference)
+      return { ...reference, version: latest.version }
     })
+  }
+
+  /** The references of a new schema have distinct names, and are live versions. */
+  checkReferences({ references }: SchemaSource, context: string): void {
+    if (new Set(references.map(({ name }) => name)).size < references.length)
+      throw new InvalidSchemaError('references must have distinct names.')
+
+    for (const reference of references) {
+      const found = this.#state.version(parseSubject(reference.subject, context).qualified, reference.version)
+      if (found === undefined || found.deleted) throw missingReference(reference)
+    }
   }
 
   async parse(source: SchemaSource, context: string, options?: ParseOptions): Promise<ParsedSchema> {
@@ -79,6 +84,10 @@ export class RegistryParser {
         const subject = parseSubject(reference.subject, context)
         const stored = this.#state.version(subject.qualified, reference.version)
         if (stored === undefined) throw missingReference(reference)
+        if (stored.schemaType !== root.schemaType)
+          throw new InvalidSchemaError(
+            `reference "${reference.name}" is of type ${stored.schemaType}, not ${root.schemaType}`,
+          )
         length += stored.schema.length
         if (
           depth > limits.referenceDepthMax ||

@@ -28,18 +28,28 @@ function keysOf(scope: Scope): (string | null)[] {
   return scope === null ? [null] : [null, scopeKey(subjectIn(scope.context, '')), scopeKey(scope)]
 }
 
+/** From the registry's own configs. They apply until `PUT /config` sets a value. */
+interface Defaults {
+  readonly defaultLevel: string
+  readonly validatesNewSchemas: boolean
+}
+
 export class Settings {
   readonly #state: RegistryState
-  readonly #defaultLevel: string
+  readonly #defaults: Defaults
 
-  constructor(state: RegistryState, defaultLevel: string) {
+  constructor(state: RegistryState, defaults: Defaults) {
     this.#state = state
-    this.#defaultLevel = defaultLevel
+    this.#defaults = defaults
   }
 
   config(scope: Scope): ConfigValue & { readonly compatibilityLevel: string } {
     const layers = keysOf(scope).map((key) => this.#state.configs.get(key))
-    return Object.assign({ compatibilityLevel: this.#defaultLevel }, ...layers)
+    return Object.assign({ compatibilityLevel: this.#defaults.defaultLevel }, ...layers)
+  }
+
+  validatesNewSchemas(scope: Scope): boolean {
+    return this.config(scope).validateNewSchemas ?? this.#defaults.validatesNewSchemas
   }
 
   mode(scope: Scope): string {

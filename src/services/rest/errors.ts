@@ -1,6 +1,6 @@
 /** The REST Proxy's errors, with Confluent's codes. */
 import { ClientError } from '../../client/index.ts'
-import { RegistryError } from '../../serde/registry/errors.ts'
+import { REGISTRY_ERROR_CODES, RegistryError } from '../../serde/registry/errors.ts'
 import { InvalidSchemaError, SerdeError } from '../../serde/schema.ts'
 import { HttpError } from '../common/http/errors.ts'
 
@@ -51,6 +51,7 @@ export function mapRestError(error: unknown): HttpError | null {
     return restError('invalidSchema', `Invalid schema: ${error.message}`)
   if (error instanceof SerdeError) return restError('invalidRecord', error.message)
   if (!(error instanceof RegistryError)) return null
+  if (error.errorCode === REGISTRY_ERROR_CODES.invalidSchema) return restError('invalidSchema', error.message)
   return restError(
     error.retriable ? 'registryUnavailable' : 'schemaRefused',
     `Schema Registry: ${error.message}`,

@@ -2,11 +2,12 @@
  * Compares `sluice/serde` and the registry with other implementations, which it installs in the temporary directory.
  * It needs Java, Maven, Python and the package registries.
  *
- *   npm run interop:serde -- [avro] [protobuf] [clients] [readable]
+ *   npm run interop:serde -- [avro] [protobuf] [clients] [readable] [public]
  */
 import { compareWithJava } from './avro-oracle.ts'
 import { exchangeWithConfluent } from './confluent-clients.ts'
 import { compareWithBuf } from './protobuf-oracle.ts'
+import { usePublicProtos } from './public-protos.ts'
 import { readWithPython } from './readable.ts'
 
 const CHECKS = {
@@ -14,6 +15,7 @@ const CHECKS = {
   protobuf: compareWithBuf,
   clients: exchangeWithConfluent,
   readable: readWithPython,
+  public: usePublicProtos,
 }
 
 for (const name of process.argv.length > 2 ? process.argv.slice(2) : Object.keys(CHECKS)) {

@@ -1,4 +1,4 @@
-/** Installs buf and Confluent's clients outside the checkout. */
+/** Installs buf, other clients and public schemas outside the checkout. */
 import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync } from 'node:fs'
 import { createRequire } from 'node:module'
@@ -69,4 +69,23 @@ export function pythonFormatsPath(): string {
     '.',
     ...packages,
   )
+}
+
+export function openTelemetryProtos(): string {
+  const artifact = '-Dartifact=io.opentelemetry.proto:opentelemetry-proto:1.9.0-alpha'
+  const words = [
+    '-q',
+    '-B',
+    'dependency:unpack',
+    artifact,
+    '-DoutputDirectory=.',
+    '-Dmdep.unpack.includes=**/*.proto',
+  ]
+  return install('serde-opentelemetry', 'opentelemetry', 'mvn', ...words)
+}
+
+export function googleProtos(): string {
+  const marker = 'node_modules/google-proto-files'
+  const words = ['install', '--prefix', '.', '--ignore-scripts', '--no-audit', 'google-proto-files@6.0.1']
+  return join(install('serde-google', marker, 'npm', ...words), marker)
 }

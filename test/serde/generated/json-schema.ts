@@ -13,6 +13,11 @@ const SCALARS = [
   [{ enum: ['GRÜN', 1, null] }, ['"GRÜN"', '1', 'null']],
   [true, ['{"anything":[{"at":"all"}]}', '1.0']],
 ]
+const DISTINCT = Object.entries({ null: 'null', boolean: 'true', integer: '1', string: '"a"' }).map(
+  ([type, text]) =>
+    () => ({ json: { type }, sample: () => text }),
+)
+const NEVER_SAMPLED = { oneOf: [{ const: 'never' }, { anyOf: [{ const: -77 }, { const: -78 }] }] }
 const PROPERTY_NAMES = ['id', '200', 'größe', 'constructor', 'type']
 
 /** A type is `{ json, sample }`. */
@@ -33,10 +38,26 @@ export function jsonSchemaFile(random, index: number, imported) {
     }
   }
 
+  /** Nests `oneOf` and `anyOf` at random. `makers` return types that share no value. */
+  function combined(keyword: string, makers) {
+    if (makers.length === 1) return makers[0]()
+    const split = random.pick([1, makers.length - 1])
+    const branches = [makers.slice(0, split), makers.slice(split)].map((some) =>
+      combined(random.pick(['oneOf', 'anyOf']), some),
+    )
+    return {
+      json: { [keyword]: branches.map(({ json }) => json) },
+      sample: () => random.pick(branches).sample(),
+    }
+  }
+
   function anyType(depth: number) {
     const kind =
-      depth < 3 && random.chance(0.5) ? random.pick(['object', 'array', 'map', 'anyOf', 'allOf']) : 'scalar'
+      depth < 3 && random.chance(0.5)
+        ? random.pick(['object', 'array', 'map', 'anyOf', 'allOf', 'oneOf', 'not'])
+        : 'scalar'
     if (kind === 'object') return object(depth + 1)
+    if (kind === 'oneOf') return combined('oneOf', random.shuffled([...DISTINCT, () => object(depth + 1)]))
     if (kind === 'scalar') {
       const [json, samples] = random.pick(SCALARS)
       return { json, sample: () => random.pick(samples) }
@@ -45,6 +66,7 @@ export function jsonSchemaFile(random, index: number, imported) {
     const item = anyType(depth + 1)
     const keys = () => random.some(KEYS, 0.25)
     if (kind === 'allOf') return { json: { allOf: [item.json] }, sample: item.sample }
+    if (kind === 'not') return { json: { allOf: [item.json], not: NEVER_SAMPLED }, sample: item.sample }
     if (kind === 'array')
       return {
         json: { type: 'array', items: item.json },

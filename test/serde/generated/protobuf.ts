@@ -45,8 +45,14 @@ const FIELD_NAMES = ['id', 'unit_price', 'value', 'seconds', 'note', 'tags']
 
 /** A type is `{ name, sample }`. */
 export function protobufFile(random, index: number, imported) {
-  const imports = new Set(imported.map(({ name }) => name))
-  const declarations = ['enum Kind { NONE = 0; NaN = 1; LOW = -2147483648; }']
+  const imports = new Set(['google/protobuf/descriptor.proto', ...imported.map(({ name }) => name)])
+  const publicFiles = random.some(imported, 0.3)
+  const withReexported = (files) => [...new Set(files.flatMap((file) => [file, ...file.reexported]))]
+  const visible = withReexported(imported)
+  const declarations = [
+    'enum Kind { NONE = 0; NaN = 1; LOW = -2147483648; }',
+    `extend google.protobuf.FieldOptions { string label = ${50_000 + index}; }`,
+  ]
   let messageCount = 0
 
   function anyType(depth: number) {
@@ -78,12 +84,18 @@ export function protobufFile(random, index: number, imported) {
     return { name, type: `${label} ${type.name}`, sample }
   }
 
+  function options(): string {
+    const custom = random.some(visible, 0.3).map((file) => `(${file.optionName}) = "a"`)
+    const all = [...custom, ...random.some(['deprecated = true'], 0.1)]
+    return all.length > 0 ? ` [${all.join(', ')}]` : ''
+  }
+
   function message(name: string, depth: number, more) {
     const fields = [...random.some(FIELD_NAMES, 0.6).map((one) => field(one, anyType(depth))), ...more]
     const choices = fields.filter(({ isChoice }) => isChoice)
     const others = fields.filter(({ isChoice }) => !isChoice)
     const lines = (some) =>
-      some.map((one) => `${one.type} ${one.name} = ${fields.indexOf(one) + 1};`).join(' ')
+      some.map((one) => `${one.type} ${one.name} = ${fields.indexOf(one) + 1}${options()};`).join(' ')
     const oneof = choices.length > 0 ? `oneof choice { ${lines(choices)} }` : ''
     // The file's main message is complete last, and must come first.
     declarations.unshift(`message ${name} { ${lines(others)} ${oneof} }`)
@@ -97,7 +109,7 @@ export function protobufFile(random, index: number, imported) {
     return { name, sample }
   }
 
-  const references = imported.map((file, at) => ({
+  const references = visible.map((file, at) => ({
     name: `ref${at}`,
     type: file.typeName,
     sample: file.sample,
@@ -106,10 +118,15 @@ export function protobufFile(random, index: number, imported) {
     ...references,
     { name: 'next', type: 'File', odds: 0.2, sample: () => root.sample() },
   ])
-  const header = random.shuffled([...imports]).map((file) => `import "${file}";`)
+  const isPublic = (path: string) => publicFiles.some(({ name }) => name === path)
+  const header = random
+    .shuffled([...imports])
+    .map((path) => `import ${isPublic(path) ? 'public ' : ''}"${path}";`)
   return {
     name: `p${index}/file.proto`,
     typeName: `p${index}.File`,
+    optionName: `p${index}.label`,
+    reexported: withReexported(publicFiles),
     schema: ['syntax = "proto3";', `package p${index};`, ...header, ...declarations].join('\n'),
     sample: root.sample,
   }

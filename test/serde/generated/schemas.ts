@@ -35,3 +35,18 @@ export function generateSchema(
   const dependencies = files.map(({ name, schema, imports }) => ({ name, schema, imports }))
   return { schemaType, schema, imports, dependencies, sample }
 }
+
+/** The text with documentation added throughout. */
+export function documented({ schemaType, schema }): string {
+  if (schemaType === 'PROTOBUF')
+    return `${schema.replaceAll('{ ', '{ /* A comment. */ ')} option (confluent.file_meta).doc = "More.";`
+
+  const isDocumented = (json) =>
+    schemaType === 'AVRO'
+      ? typeof json.name === 'string'
+      : typeof json.type === 'string' || ['allOf', 'anyOf', 'oneOf', 'not', '$ref'].some((key) => key in json)
+  const keyword = schemaType === 'AVRO' ? 'doc' : 'description'
+  return JSON.stringify(JSON.parse(schema), (_, json) =>
+    json !== null && typeof json === 'object' && isDocumented(json) ? { [keyword]: 'More.', ...json } : json,
+  )
+}

@@ -45,6 +45,12 @@ function using(name, ...others) {
   return { schema: JSON.stringify({ type: 'record', name, fields }), references }
 }
 
+it('refuses a version with the words that clients look for', async () => {
+  expect((await call('GET /subjects/s/versions/0')).body.message).toContain(
+    "The specified version '0' is not a valid version id.",
+  )
+})
+
 describe('compatibility', () => {
   const typed = (type) => ({
     schema: JSON.stringify({
@@ -84,7 +90,7 @@ describe('compatibility', () => {
     expect((await test(1, avro('a'))).body.is_compatible).toBe(true)
     expect((await test('latest', avro('a'))).body.is_compatible).toBe(false)
     expect((await test(3, avro('a'))).body.error_code).toBe(40402)
-    expect(await codeOf('POST /compatibility/subjects/none/versions/1', avro())).toBe(40401)
+    expect(await codeOf('POST /compatibility/subjects/none/versions/1', avro())).toBe(40402)
     const many = Array.from({ length: 25 }, (_, index) => `f${index}`)
     expect((await test(2, avro(...many))).body.messages).toHaveLength(20)
   })

@@ -1,27 +1,27 @@
 /** Decides on a new version of a subject, and on its id. */
 import type { Decision } from '../../common/fenced-writer.ts'
-import { type Candidate, findVersion, parseCandidate } from '../candidate.ts'
-import { compatibilityProblems } from '../compatibility.ts'
+import { findVersion, parseCandidate, type RequestedSchema } from '../candidate.ts'
+import { compatibilityProblems, versionsToCheck } from '../compatibility.ts'
 import { registryError } from '../errors.ts'
 import { registryLimits as limits } from '../limits.ts'
 import type { RegistryView } from '../registry-view.ts'
-import { contentKey, guidOf, records, type SchemaContent, type SchemaVersion } from '../store/records.ts'
+import { contentKey, guidOf, records, type SchemaVersion } from '../store/records.ts'
 import { parseSubject, type Subject } from '../subject.ts'
 
-export interface Registration extends SchemaContent {
+export interface Registration extends RequestedSchema {
   /** Only in IMPORT mode. */
   readonly id: number | undefined
   readonly version: number | undefined
-  readonly normalize: boolean
 }
 
 /** The live version that makes the registration a repeat. Any instance can find it, in any mode. */
 export async function findRepeat(
   view: RegistryView,
-  candidate: Candidate,
-  { id, version }: Registration,
+  subject: Subject,
+  request: Registration,
 ): Promise<SchemaVersion | undefined> {
-  const found = await findVersion(view, candidate, false)
+  const { id, version } = request
+  const found = await findVersion(view, subject, request, false)
   return found && (id ?? found.id) === found.id && (version ?? found.version) === found.version
     ? found
     : undefined
@@ -67,12 +67,15 @@ export async function decideRegistration(
   request: Registration,
 ): Promise<Decision<SchemaVersion>> {
   const { state } = view
-  const candidate = await parseCandidate(view, subject, request, request.normalize)
-  const repeated = await findRepeat(view, candidate, request)
+  const repeated = await findRepeat(view, subject, request)
   if (repeated !== undefined) return { records: [], result: repeated }
+
+  const candidate = await parseCandidate(view, subject, request, { isStored: false })
   checkMode(view, subject, request)
   const isImport = request.id !== undefined
-  const problems = isImport ? [] : await compatibilityProblems(view, candidate)
+  const problems = isImport
+    ? []
+    : await compatibilityProblems(view, candidate, versionsToCheck(view, subject))
   if (problems.length > 0)
     throw registryError(
       'incompatible',

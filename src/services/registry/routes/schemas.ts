@@ -3,6 +3,7 @@ import type { FastifyRequest } from 'fastify'
 import { SCHEMA_TYPES } from '../../../serde/schema.ts'
 import { Verbatim } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
+import { HttpError } from '../../common/http/errors.ts'
 import { forbidden } from '../../common/security/rights.ts'
 import { registryError } from '../errors.ts'
 import type { RegistryView } from '../registry-view.ts'
@@ -16,15 +17,22 @@ type Found = [SchemaVersion, ...SchemaVersion[]]
 const subjectOf = (stored: SchemaVersion): string => stored.subject
 
 const subject = s.described('Selects the context.', s.withDefault(s.string, ''))
-/** Any other text is an id that does not exist. */
-const params = { id: { ...s.string, json: s.integer.json } }
+/** Confluent's registry has no route for an id that is not an integer, so that gets the general 404. */
+const params = {
+  id: s.refusedWith(
+    () => new HttpError(404, 'Not found: a schema id is an integer.'),
+    s.custom(s.integer.json, 'an integer', (text) =>
+      /^-?\d+$/.test(String(text)) ? String(text) : undefined,
+    ),
+  ),
+}
 
 /**
  * The versions with the id in one context. `subject` selects it. If that has no prefix, the context is the one in which a subject
  * of that name has the id, so that consumers find schemas that were imported into a context.
  */
 function versionsWithId({ state }: RegistryView, id: string, subject: string): readonly SchemaVersion[] {
-  const all = /^\d+$/.test(id) ? state.withId(Number(id)) : []
+  const all = state.withId(Number(id))
   const hint = parseSubject(subject)
   const subjects = all.map((stored) => parseSubject(stored.subject))
   const named = hint.context === DEFAULT_CONTEXT ? subjects.filter(({ name }) => name === hint.name) : []

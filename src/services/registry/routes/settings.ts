@@ -39,7 +39,7 @@ function checkedChanges(body: s.Infer<typeof configChanges>, sent: JsonObject): 
   if (unsupported !== undefined) throw invalid(`${unsupported} is not supported.`)
   if ((body.alias ?? '').length > registryLimits.subjectLengthMax) throw invalid('alias must be a subject.')
   if (Object.keys(body).length === 0)
-    throw invalid('Set compatibility, compatibilityPolicy, normalize or alias.')
+    throw invalid('Set compatibility, compatibilityPolicy, normalize, validateNewSchemas or alias.')
 
   const { compatibilityLevel, compatibility = compatibilityLevel, ...others } = body
   return { ...(compatibility && { compatibilityLevel: compatibility }), ...others }

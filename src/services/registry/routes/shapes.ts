@@ -27,16 +27,18 @@ function subjectSchema(needsName: boolean): s.Schema<Subject> {
 }
 
 const id = s.between(1, limits.idMax)
+const versionSelector = s.union(s.choice(['latest']), id)
 
 export const subject = subjectSchema(true)
 /** It may also name a context, or be empty for the whole registry. */
 export const scope = subjectSchema(false)
 
-export const version = s.refusedWith(
-  () =>
-    registryError('invalidVersion', `The version must be "latest" or an integer from 1 to ${limits.idMax}.`),
-  s.rewritten((text) => String(text).trim().replace(/^-1$/, 'latest'), s.union(s.choice(['latest']), id)),
-)
+/** Clients look for the first sentence of the refusal. */
+export const version = s.custom(versionSelector.json, 'a version', (value) => {
+  const text = String(value).trim().replace(/^-1$/, 'latest')
+  const message = `The specified version '${text.slice(0, 100)}' is not a valid version id. Use "latest" or an integer from 1 to ${limits.idMax}.`
+  return s.refusedWith(() => registryError('invalidVersion', message), versionSelector).read(text, 'version')
+})
 
 /** It never refuses a position that is too large for a double. */
 const position = absentIf(
@@ -124,6 +126,7 @@ export const configChanges = refusedAs(
       compatibilityLevel: s.described('Another name of compatibility.', level),
       compatibilityPolicy: s.optional(s.choice(['STRICT', 'LENIENT'])),
       normalize: s.optional(s.boolean),
+      validateNewSchemas: s.optional(s.boolean),
       alias: s.optional(s.string),
     }),
   ),
@@ -135,6 +138,7 @@ export const config = s.named(
     compatibilityLevel: s.optional(s.string),
     compatibilityPolicy: s.optional(s.string),
     normalize: s.optional(s.boolean),
+    validateNewSchemas: s.optional(s.boolean),
     alias: s.optional(s.string),
   }),
 )

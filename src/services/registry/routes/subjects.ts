@@ -5,8 +5,8 @@ import * as s from '../../common/http/api/schema.ts'
 import { callerOf } from '../../common/http/caller.ts'
 import { isObject } from '../../common/http/json-body.ts'
 import { topicOfSubject } from '../../common/security/rights.ts'
-import { findVersion, parseCandidate } from '../candidate.ts'
-import { compatibilityProblems } from '../compatibility.ts'
+import { findVersion } from '../candidate.ts'
+import { testCompatibility, versionsToCheck } from '../compatibility.ts'
 import { decideSubjectDeletion, decideVersionDeletion } from '../decide/delete.ts'
 import { decideRegistration, findRepeat, type Registration } from '../decide/register.ts'
 import { registryError } from '../errors.ts'
@@ -36,8 +36,6 @@ async function registrationOf(
   normalize: boolean,
 ): Promise<Registration> {
   const { references, id, version } = body
-  if (new Set(references.map(({ name }) => name)).size < references.length)
-    throw registryError('invalidSchema', 'references must have distinct names.')
   await callerOf(request).rights.requireOnSubjects(
     'read',
     references.map(({ subject }) => subject),
@@ -166,8 +164,7 @@ function addLookups({ view, current }: RouteContext): void {
     async ({ params, query, body, request }) => {
       const wanted = await registrationOf(request, body, query.normalize)
       requireVersions(view, params.subject, query.deleted)
-      const candidate = await parseCandidate(view, params.subject, wanted, wanted.normalize)
-      return await respondWith(await findVersion(view, candidate, query.deleted), query.format)
+      return await respondWith(await findVersion(view, params.subject, wanted, query.deleted), query.format)
     },
   )
 }
@@ -194,8 +191,7 @@ function addChanges({ view, store, current }: RouteContext): void {
       const wanted = await registrationOf(request, body, query.normalize)
 
       // Producers register their schema whenever they start, which must work without a leader.
-      const candidate = await parseCandidate(view, params.subject, wanted, wanted.normalize)
-      const repeated = await findRepeat(view, candidate, wanted)
+      const repeated = await findRepeat(view, params.subject, wanted)
       if (repeated !== undefined) return versionBody(repeated)
 
       await mayChange()
@@ -249,22 +245,18 @@ function addCompatibility({ view, current }: RouteContext): void {
     target: Subject,
     query: s.InferFields<typeof check.query>,
     body: s.Infer<typeof newSchema>,
-    versions?: readonly SchemaVersion[],
+    versions: readonly SchemaVersion[],
   ) => {
-    const candidate = await parseCandidate(
-      view,
-      target,
-      await registrationOf(request, body, query.normalize),
-      query.normalize,
-    )
-    const messages = await compatibilityProblems(view, candidate, versions)
+    const requested = await registrationOf(request, body, query.normalize)
+    const messages = await testCompatibility(view, target, requested, versions)
     return { is_compatible: messages.length === 0, ...(query.verbose && { messages }) }
   }
 
   reading.add(
     'POST /compatibility/subjects/:subject/versions',
     { id: 'testCompatibility', summary: 'Test a schema as its registration would', ...ofSubject, ...check },
-    ({ params, query, body, request }) => test(request, params.subject, query, body),
+    ({ params, query, body, request }) =>
+      test(request, params.subject, query, body, versionsToCheck(view, params.subject)),
   )
   reading.add(
     'POST /compatibility/subjects/:subject/versions/:version',
@@ -275,15 +267,13 @@ function addCompatibility({ view, current }: RouteContext): void {
       ...check,
     },
     ({ params, query, body, request }) => {
-      const isFirst =
-        params.version === 'latest' && view.state.versionsOf(params.subject.qualified).length === 0
-      return test(
-        request,
-        params.subject,
-        query,
-        body,
-        isFirst ? [] : [requireVersion(view, params.subject, params.version, false)],
-      )
+      const live = view.state.versionsOf(params.subject.qualified)
+      // A subject without versions accepts any schema as its next.
+      if (params.version === 'latest') return test(request, params.subject, query, body, live.slice(-1))
+
+      const named = live.filter(({ version }) => version === params.version)
+      if (named.length === 0) throw registryError('versionNotFound', `Version ${params.version} not found.`)
+      return test(request, params.subject, query, body, named)
     },
   )
 }

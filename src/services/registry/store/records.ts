@@ -28,6 +28,7 @@ export interface ConfigValue extends JsonObject {
   readonly compatibilityLevel?: string
   readonly compatibilityPolicy?: string | undefined
   readonly normalize?: boolean | undefined
+  readonly validateNewSchemas?: boolean | undefined
   readonly alias?: string | undefined
 }
 

@@ -88,7 +88,8 @@ export class SchemaEncoders {
 
   async #parse(schemaType: SchemaType, text: string): Promise<{ source: NewSchema; schema: ParsedSchema }> {
     const source = { schemaType, schema: text }
-    const entry = { source, schema: await this.#registry.parse(source) }
+    // The registry validates what is new, and may hold this schema although it is not valid.
+    const entry = { source, schema: await this.#registry.parse(source, undefined, { registered: true }) }
     this.#cachedLength += text.length
     if (this.#cachedLength > CACHE_LENGTH_MAX) {
       this.#parsed.clear()
