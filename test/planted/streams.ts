@@ -94,4 +94,11 @@ export const bugs = [
     to: '',
     tests: ['test/client/processing/blame.test.ts'],
   },
+  {
+    name: 'an application counts its input again after its offsets have expired',
+    file: 'src/streams/runtime/active-task.ts',
+    from: 'this.#services.topics.onCommitted(topic)',
+    to: 'void topic',
+    tests: ['test/streams/identity.test.ts'],
+  },
 ]

@@ -338,7 +338,7 @@ describe('an instance', () => {
     await world.advance('2s')
     expect([received, streams.metrics().tasks]).toEqual([
       [],
-      [{ id: '0_0', role: 'running', lag: null, streamTimeMs: null }],
+      [{ id: '0_0', role: 'running', lag: 5, streamTimeMs: null }],
     ])
     fault.end()
     await world.advance('3s')

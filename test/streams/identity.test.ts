@@ -145,6 +145,40 @@ describe('an input', () => {
     expect(streams.metrics()).toMatchObject({ lost: 2, warnings: { 'input-lost': 1 } })
   })
 
+  it('whose offsets are gone is not counted again, and continues where the operator says', async () => {
+    const { world, first, start, admin, send, until, received } = await counted()
+    await world.advance('1s')
+    await first.close()
+    await admin('deleteGroups', ['app'])
+    await send(clicks, click)
+    for (let attempt = 0; attempt < 2; attempt++)
+      expect((await start().ended()).message).toMatch(
+        /offsets of clicks have expired.*sluice group reset app/,
+      )
+
+    await admin('alterGroupOffsets', 'app', [{ topic: 'clicks', partition: 0, offset: 2 }])
+    start()
+    await until(() => received.length === 3)
+    expect(received).toEqual(['a=1', 'a=2', 'a=3'])
+  })
+
+  it('whose offsets are gone is repeated with a warning if there is no store', async () => {
+    const { world, start, admin, send, received } = await simulated(ONE_PARTITION)
+    const copying = () => topologyOf((builder) => builder.stream(clicks).to(out))
+    const first = start(copying())
+    await send(clicks, click)
+    await world.advance('10s')
+    await first.close()
+    await admin('deleteGroups', ['app'])
+    const second = start(copying())
+    await world.advance('10s')
+    expect([received.length, first.warnings(), second.warnings()]).toEqual([
+      2,
+      [],
+      [containing('may be repeated')],
+    ])
+  })
+
   it('that ends before the committed offset is not counted again', async () => {
     const { world, first, start, admin, received } = await counted()
     await first.close()

@@ -52,8 +52,8 @@ describe('internal topics', () => {
       [1, 'compact', false, true],
       [1, 'delete', false, false],
     ])
-    // The first start writes it before and after creating the topics, and the second not at all.
-    expect(await offsets('app-topology')).toEqual([2])
+    // The first start writes it before and after creating the topics and after its first commit, and the second not at all.
+    expect(await offsets('app-topology')).toEqual([3])
 
     const reset = () =>
       world.settled(planReset(client, 'app').then((plan) => executeReset(client, 'app', plan)))

@@ -339,6 +339,7 @@ export class ActiveTask {
     this.hasCommitted ||= this.hasUncommitted
     this.hasSent = false
     this.committedOffsets = this.offsetsToCommit(changelogEnds)
+    for (const { topic } of this.committedOffsets) this.#services.topics.onCommitted(topic)
     for (const queue of this.queues) queue.committedOffset = queue.nextOffset ?? queue.committedOffset
     for (const store of this.stores) {
       const offset = changelogEnds.get(store)

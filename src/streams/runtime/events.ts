@@ -14,7 +14,7 @@ export interface Problem extends Partial<RecordSource> {
   readonly error?: Error
 }
 
-export type WarningKind = 'input-lost' | 'topic-changed' | 'future-timestamp' | 'durability'
+export type WarningKind = 'input-lost' | 'offsets-lost' | 'topic-changed' | 'future-timestamp' | 'durability'
 
 /** The application goes on, but its results or its state may be incomplete. */
 export interface Warning extends Partial<RecordSource> {

@@ -33,6 +33,7 @@ const REASON_INTERVAL_MS = 30_000
 export class Status {
   readonly warnings: Record<WarningKind, number> = {
     'input-lost': 0,
+    'offsets-lost': 0,
     'topic-changed': 0,
     'future-timestamp': 0,
     durability: 0,

@@ -14,6 +14,8 @@ export interface TopicFacts {
   readonly partitionCount: number
   /** For an input: the partitions that it had when the application first started. Later ones are read from their start. */
   readonly firstPartitionCount?: number | undefined
+  /** For an input: the manifest knows that the group has committed it. */
+  readonly hasOffsets?: boolean | undefined
 }
 
 /** By real name: every topic that the application reads or writes, unless a function chooses it. */

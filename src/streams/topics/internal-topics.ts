@@ -8,6 +8,7 @@ import type { StreamsConfig } from '../runtime/options.ts'
 import { isInternal, type TopicName, topicOf } from '../topology/graph.ts'
 import type { Topology } from '../topology/topology.ts'
 import { describeExisting, type TopicCatalog } from './catalog.ts'
+import { checkOffsets, fetchCommittedTopics, withCommits } from './lost-offsets.ts'
 import { findLostTopics } from './lost-topics.ts'
 import {
   identified,
@@ -129,10 +130,15 @@ export async function prepareTopics(
     new Map(kept.map((name) => [name, known.get(realName(name))?.partitionCount ?? 0])),
   )
 
+  const noted = noteInputs(previous, inputs, warn)
+  const committed = await fetchCommittedTopics(client.admin, applicationId)
+  const keptEntries = previous?.entries.filter(({ topic }) => !orphans.includes(realName(`~${topic}`))) ?? []
+  checkOffsets(applicationId, { entries: keptEntries, inputs: noted }, committed, warn)
+
   const doomed = orphans.filter((name) => known.has(name))
   if (doomed.length > 0) await client.admin.deleteTopics(doomed)
   // First, so that a reset finds every topic even if this instance dies now.
-  const firstInputs = noteInputs(previous, inputs, warn)
+  const firstInputs = withCommits(noted, committed)
   const remaining = new Map([...known].filter(([name]) => !orphans.includes(name)))
   const planned = identified(manifest, applicationId, remaining, firstInputs)
   await updateManifest(client, applicationId, previous, planned)
@@ -154,8 +160,12 @@ export async function prepareTopics(
     identified(manifest, applicationId, created, firstInputs),
   )
 
-  const withHistory = [...inputs].map(
-    ([name, facts]) => [name, { ...facts, firstPartitionCount: firstInputs[name]?.partitionCount }] as const,
-  )
+  const withHistory = [...inputs].map(([name, facts]) => {
+    const first = firstInputs[name]
+    return [
+      name,
+      { ...facts, firstPartitionCount: first?.partitionCount, hasOffsets: first?.hasOffsets },
+    ] as const
+  })
   return new Map([...outputs, ...withHistory, ...created])
 }

@@ -29,8 +29,8 @@ export interface Manifest {
   readonly inputs?: FirstInputs
 }
 
-/** Each input's present id, and how many of its partitions existed when the application first started. */
-type FirstInputs = Readonly<Record<string, Pick<TopicFacts, 'id' | 'partitionCount'>>>
+/** Each input's present id, how many of its partitions existed when the application first started, and whether it has had offsets. */
+export type FirstInputs = Readonly<Record<string, Pick<TopicFacts, 'id' | 'partitionCount' | 'hasOffsets'>>>
 
 const KEY = 'manifest'
 const READ_TIMEOUT_MS = 30_000

@@ -1,13 +1,15 @@
 /** Checks a running application's topics: that they are still those that it started with, where they end, and what they accept. */
+
 import { AdminError, type TopicDetails, type TopicPartition } from '../../client/index.ts'
 import { Admin, type Cluster, Condition, existingOnly, partitionName } from '../../client/internal.ts'
-import { messageOf } from '../../common/errors.ts'
+import { bestEffort, messageOf } from '../../common/errors.ts'
 import type { StreamsConfig } from '../runtime/options.ts'
 import type { Status } from '../runtime/status.ts'
 import { isInternal, topicOf } from '../topology/graph.ts'
 import type { Topology } from '../topology/topology.ts'
 import { fetchOffsets, isGone, type TopicCatalog } from './catalog.ts'
 import { changelogOf } from './internal-topics.ts'
+import { recordCommits } from './lost-offsets.ts'
 import { manifestTopicOf } from './manifest.ts'
 import { WriteLimits } from './write-limits.ts'
 
@@ -45,6 +47,8 @@ export class TopicWatch {
   /** These have no limits until the broker has refused a record. */
   readonly #unreadableConfigs = new Set<string>()
   readonly #endOffsets = new Map<string, number>()
+  /** The inputs that the manifest does not know to have offsets, and whether they have by now. */
+  readonly #newInputs = new Map<string, boolean>()
   #topics: ReadonlyMap<string, TopicDetails> = new Map()
   #hasChanged = false
 
@@ -58,6 +62,9 @@ export class TopicWatch {
     this.#lifetime = new Condition(cluster.world.clock)
     this.#stores = new Map(stores.map(({ name }) => [changelogOf(applicationId, name), name]))
     this.#internal = [...this.#stores.keys(), ...repartitions.map((name) => topicOf(applicationId, name))]
+
+    for (const name of topology.graph.sources.keys())
+      if (!isInternal(name) && !catalog.get(name)?.hasOffsets) this.#newInputs.set(name, false)
 
     this.limits = new WriteLimits(config, cluster.world.clock)
     const sinks = topology.graph.nodes.flatMap((node) => node.sinks.map(({ topic }) => topic))
@@ -87,7 +94,16 @@ export class TopicWatch {
     for (let count = 1; !this.#lifetime.isClosed; count++) {
       await this.#lifetime.wait(CHECK_INTERVAL_MS)
       if (!this.#lifetime.isClosed) await this.#check(count % CHECKS_PER_FULL_CHECK === 0)
+      // After a failure, the next check or the next start records them.
+      if (!this.#lifetime.isClosed)
+        await bestEffort(this.#lifetime.race(this.#recordCommits(), CHECK_TIMEOUT_MS))
     }
+  }
+
+  onCommitted(topic: string): void {
+    if (this.#newInputs.get(topic) !== false) return
+    this.#newInputs.set(topic, true)
+    this.checkSoon()
   }
 
   checkSoon(): void {
@@ -137,6 +153,14 @@ export class TopicWatch {
     for (const [topic, change] of changes)
       status.warn({ kind: 'topic-changed', topic, message: `Topic ${topic} ${change}` })
     onChanged()
+  }
+
+  async #recordCommits(): Promise<void> {
+    const { cluster, config } = this.#parts
+    const topics = [...this.#newInputs].flatMap(([topic, isCommitted]) => (isCommitted ? topic : []))
+    if (topics.length === 0 || this.#hasChanged) return
+    await recordCommits(cluster, config.applicationId, topics)
+    for (const topic of topics) this.#newInputs.delete(topic)
   }
 
   async #fetchLimits(): Promise<void> {
