@@ -28,6 +28,24 @@ const RECORD_REFUSALS: ReadonlySet<ClientErrorCode> = new Set([
   'RECORD_LIST_TOO_LARGE',
 ])
 
+/** The errors of a call that names or asks for something impossible. Other calls of the same client succeed. */
+const ARGUMENT_ERRORS: ReadonlySet<ClientErrorCode> = new Set([
+  'GROUP_ID_NOT_FOUND',
+  'INVALID_CONFIG',
+  'INVALID_GROUP_ID',
+  'INVALID_OPTION',
+  'INVALID_PARTITIONS',
+  'INVALID_REPLICATION_FACTOR',
+  'INVALID_REQUEST',
+  'INVALID_TOPIC_EXCEPTION',
+  'NON_EMPTY_GROUP',
+  'OFFSET_OUT_OF_RANGE',
+  'POLICY_VIOLATION',
+  'RESOURCE_NOT_FOUND',
+  'TOPIC_ALREADY_EXISTS',
+  'UNKNOWN_TOPIC_OR_PARTITION',
+])
+
 export class ClientError extends Error {
   readonly code: ClientErrorCode
   /** The same call may succeed later. The client has already retried it for as long as its options allow. */
@@ -49,6 +67,11 @@ export class ClientError extends Error {
     if (this.retriable) return 'transient'
     if (RECORD_REFUSALS.has(this.code)) return this.cause === undefined ? 'record' : undefined
     return this.cause instanceof ClientError ? undefined : 'setup'
+  }
+
+  /** @internal See `blameOfHandler`. */
+  get blamesArguments(): boolean {
+    return ARGUMENT_ERRORS.has(this.code)
   }
 }
 

@@ -40,6 +40,8 @@ interface Claims extends Error {
   readonly blame?: unknown
   readonly retriable?: unknown
   readonly code?: unknown
+  /** The arguments of the call are wrong, such as a topic's name. */
+  readonly blamesArguments?: unknown
 }
 
 /** An error from another realm, such as a test runner's `vm` context, fails `instanceof`. */
@@ -49,6 +51,11 @@ function isError(value: unknown): value is Claims {
 
 function explicitClaimOf({ blame }: Claims): Blame | undefined {
   return blame === 'record' || blame === 'transient' || blame === 'setup' ? blame : undefined
+}
+
+/** A handler derives the arguments of its calls from its record. */
+function handlerClaimOf(error: Claims): Blame | undefined {
+  return error.blamesArguments === true ? 'record' : explicitClaimOf(error)
 }
 
 /** What one error claims, without its causes. */
@@ -84,7 +91,7 @@ export function blameOf(error: unknown, unclaimed: 'record' | 'setup' = 'setup')
  * `blame` property overrides them, and not a system's error code.
  */
 export function blameOfHandler(error: unknown): Blame {
-  return judge(error, 'record', explicitClaimOf)
+  return judge(error, 'record', handlerClaimOf)
 }
 
 /** For a caller that knows the cause better than the error does. The error keeps its class. */

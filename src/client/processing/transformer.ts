@@ -8,7 +8,7 @@
  * A refused write shows only later, when its input is no longer known. The records are then repeated, and this time each one's
  * writes are awaited, so that tracing costs nothing until it is needed.
  */
-import { blameOf, withBlame } from '../../common/failures.ts'
+import { blameOf, blameOfHandler, withBlame } from '../../common/failures.ts'
 import { abortable } from '../abort.ts'
 import { AbortableTransactionError, ClientError, type ClientErrorCode } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
@@ -63,7 +63,7 @@ function isRecoverable(error: unknown): boolean {
 
 /** Whether the broker or a serializer has refused one of the transaction's records. */
 function isRefusal(error: unknown): error is AbortableTransactionError {
-  return error instanceof AbortableTransactionError && blameOf(error, 'record') === 'record'
+  return error instanceof AbortableTransactionError && blameOfHandler(error) === 'record'
 }
 
 function nextRecordOf({ batch, committedCount }: Cursor): ConsumerRecord {

@@ -73,6 +73,18 @@ describe.each([
     expect(await deadOffsets(test)).toEqual(['0'])
   })
 
+  it('follows the policy if the handler derives an invalid topic from its record', async () => {
+    const test = await startWith({ records: 3 })
+    const producer = test.client.producer()
+    void test.client[call]({ ...base, deadLetter: 'dead' }, ({ value }, context) =>
+      (call === 'transform' ? context : producer).send(`${value}` === '1' ? 'no name' : 'output', {
+        value: 'x',
+      }),
+    )
+    await untilCommitted(test, 3)
+    expect([await deadOffsets(test), (await test.read('output')).length]).toEqual([['1'], 2])
+  })
+
   it('names the record whose dead letter is refused', async () => {
     const test = await startWith({ records: 2 })
     const configs = { 'max.message.bytes': 100 }
