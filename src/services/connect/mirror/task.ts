@@ -30,7 +30,7 @@ import {
   type PartitionFacts,
   type Progress,
 } from './partitions.ts'
-import { makeRoomFor } from './topic-configs.ts'
+import { type RelaxedConfigs, relaxCopy, relaxedConfigs } from './topic-configs.ts'
 
 const POLL_RECORDS = 5_000
 const POLL_TIMEOUT_MS = 500
@@ -62,7 +62,7 @@ interface CopiedRecord extends SourceRecord {
 interface Retry {
   readonly atMs: number
   /** The record that the target has refused for its size. */
-  readonly tooLarge: CopiedRecord | null
+  readonly relaxed: RelaxedConfigs | null
 }
 
 function copyOf({
@@ -210,9 +210,8 @@ export class MirrorTask implements SourceTask {
       if ((positions.get(copy)?.offset ?? -1) > offset) positions.set(copy, position)
     copy.polled = offset
 
-    const isTooLarge = error.cause instanceof ClientError && error.cause.code === 'MESSAGE_TOO_LARGE'
     this.#stop(copy)
-    this.#scheduleRetry(copy, isTooLarge ? record : null)
+    this.#scheduleRetry(copy, error.cause instanceof ClientError ? relaxedConfigs(record, error.cause) : null)
   }
 
   async #fetch(): Promise<CopiedRecord[]> {
@@ -286,15 +285,16 @@ export class MirrorTask implements SourceTask {
     )
   }
 
-  #scheduleRetry(copy: Copy, tooLarge: CopiedRecord | null): void {
+  #scheduleRetry(copy: Copy, relaxed: RelaxedConfigs | null): void {
     const atMs = this.#context.clock.monotonicMs() + backoffMs(RETRY_BACKOFF, copy.failures++)
-    this.#retries.set(copy, { atMs, tooLarge })
+    this.#retries.set(copy, { atMs, relaxed })
   }
 
   async #retryHalted(): Promise<void> {
     for (const [copy, retry] of this.#retries) {
       if (retry.atMs > this.#context.clock.monotonicMs()) continue
-      if (retry.tooLarge !== null) await makeRoomFor(this.#link, retry.tooLarge, this.#context.log)
+      if (retry.relaxed !== null)
+        await relaxCopy(this.#link, copy.target.topic, retry.relaxed, this.#context.log)
       // It may have halted again meanwhile, at an earlier record.
       if (this.#retries.get(copy) !== retry) continue
 

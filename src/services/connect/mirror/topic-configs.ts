@@ -1,5 +1,5 @@
 /** Compares the configs of topics with those of their copies. */
-import type { ResourceConfigs } from '../../../client/index.ts'
+import type { ClientError, ResourceConfigs } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
 import type { Log, SourceRecord } from '../api/index.ts'
 import { type FlowConfig, matcherOf } from './flow-config.ts'
@@ -90,36 +90,43 @@ export async function syncConfigs(
   }
 }
 
-/**
- * Raises `max.message.bytes` of a copy until the next refresh restores it. A source can hold a record above its own limit: the
- * limit may have been lowered since, or the producer compressed harder. A limit that is not copied is the target's to decide.
- */
-export async function makeRoomFor(
-  { flow: { config }, target }: Link,
-  record: SourceRecord,
-  log: Log,
-): Promise<void> {
-  const name = 'max.message.bytes'
-  const isCopied = matcherOf(['.*'], config['config.properties.exclude'])(name)
-  if (!isCopied || !config['sync.topic.configs.enabled'] || config['use.defaults.from'] !== null) return
+export type RelaxedConfigs = Record<string, string | number>
 
-  const fields = [
-    record.key,
-    record.value,
-    ...(record.headers ?? []).flatMap(({ key, value }) => [key, value]),
-  ]
-  const rawBytes = fields.reduce(
+/** The configs with which a copy accepts a record that it has refused with this error. Null if there are none. */
+export function relaxedConfigs(record: SourceRecord, { code }: ClientError): RelaxedConfigs | null {
+  // Without compaction, retention must not delete anything meanwhile.
+  if (code === 'INVALID_RECORD' && record.key === null)
+    return { 'cleanup.policy': 'delete', 'retention.ms': -1, 'retention.bytes': -1 }
+  if (code !== 'MESSAGE_TOO_LARGE') return null
+
+  const headers = (record.headers ?? []).flatMap(({ key, value }) => [key, value])
+  const rawBytes = [record.key, record.value, ...headers].reduce(
     (sum: number, field) => sum + Buffer.byteLength((field ?? '') as Buffer | string),
     0,
   )
-  const limit = Math.ceil(rawBytes * ROOM_FACTOR) + ROOM_BYTES
+  return { 'max.message.bytes': Math.ceil(rawBytes * ROOM_FACTOR) + ROOM_BYTES }
+}
+
+/**
+ * Sets configs of a copy until the next refresh restores them. A source can hold a record that its own configs refuse: they may have
+ * changed since, or the producer compressed harder. A config that is not copied is the target's to decide.
+ */
+export async function relaxCopy(
+  { flow: { config }, target }: Link,
+  topic: string,
+  set: RelaxedConfigs,
+  log: Log,
+): Promise<void> {
+  const names = Object.keys(set)
+  const isCopied = matcherOf(['.*'], config['config.properties.exclude'])
+  const isRestored = config['sync.topic.configs.enabled'] && config['use.defaults.from'] === null
+  if (!isRestored || !names.every(isCopied)) return
+
   try {
-    await target.admin.alterConfigs([{ type: 'topic', name: record.topic, set: { [name]: limit } }])
-    log.info(
-      `Raised ${name} of topic ${record.topic} to ${limit} until the next refresh, for one large record`,
-    )
+    await target.admin.alterConfigs([{ type: 'topic', name: topic, set }])
+    log.info(`Relaxed ${names.join(', ')} of topic ${topic} until the next refresh, for one record`)
   } catch (error) {
     // The partition halts again, and its status says why.
-    log.warn(`Cannot raise ${name} of topic ${record.topic}: ${messageOf(error)}`)
+    log.warn(`Cannot change ${names.join(', ')} of topic ${topic}: ${messageOf(error)}`)
   }
 }

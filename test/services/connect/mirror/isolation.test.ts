@@ -41,6 +41,18 @@ it('copies a record from before the limit was lowered, and one from the future, 
   expect((await b.configsOf('t'))['max.message.bytes']).toBe('1000')
 })
 
+it('copies a record without a key from before its topic was compacted, and restores the configs', async () => {
+  await using clusters = await startClusters({ topics: ['t'] })
+  const { virtual, a, b } = clusters
+  await a.send('t', [{ value: 'a' }, { key: 'k', value: 'b' }])
+  await a.admin.alterConfigs([{ type: 'topic', name: 't', set: { 'cleanup.policy': 'compact' } }])
+  const running = await clusters.mirror()
+  await running.until({ safe: true })
+  await virtual.pass(11_000)
+  expect(valuesOf(await b.read('t'))).toEqual(['a', 'b'])
+  expect(await b.configsOf('t')).toMatchObject({ 'cleanup.policy': 'compact', 'retention.ms': '604800000' })
+})
+
 it('halts only the partition of a refused record, says so everywhere, and continues when the target takes it', async () => {
   const small = { name: 't', configs: { 'max.message.bytes': 1_000 } }
   await using clusters = await startClusters({ topics: ['t', 'u'] }, { topics: [small] })
