@@ -223,6 +223,18 @@ export function mysqlCases(server, authority: string) {
     ])
   })
 
+  it.each([
+    ['plain', ''],
+    ['keyed', 'PRIMARY KEY'],
+  ])('writes each good row once to a %s table that cannot roll back', async (name, key) => {
+    await sql(`CREATE TABLE ${name}_myisam (id INT ${key}, v VARCHAR(3)) ENGINE=MyISAM`)
+    await using writer = await sink({}, TOLERANT)
+    const values = ['a', 'b', 'c', 'd', 'too long', 'f'].map((v, id) => ({ id, v }))
+    await writer.put(recordsOf(`${name}_myisam`, { id: schemas.int32(), v: schemas.string() }, ...values))
+    expect(writer.errors.map(({ record }) => record.offset)).toEqual([4])
+    expect(await rows(`SELECT id FROM ${name}_myisam ORDER BY id`)).toEqual(['0', '1', '2', '3', '5'])
+  })
+
   it('takes a row above max_allowed_packet as a bad record, not as an outage', async () => {
     const limit = Number(await rows('SELECT @@max_allowed_packet'))
     const sizes = [1, limit, limit - 100]

@@ -520,3 +520,16 @@ describe("Kafka's converters, where Java's have no counterpart", () => {
     ])
   })
 })
+
+it.each(['1970-01-02T01:30:00Z', '1970-01-02T00:00:00Z', '1969-12-31T23:00:00Z'])(
+  'refuses the duration until %s as a Protobuf time of day',
+  async (text) => {
+    const converter = await open('ProtobufConverter')
+    const write = async () =>
+      converter.serialize('durations', struct({ t: schemas.time() }), { t: Timestamp.from(text) })
+    await expect(write()).rejects.toMatchObject({
+      name: 'DataError',
+      message: expect.stringContaining('before 24:00'),
+    })
+  },
+)

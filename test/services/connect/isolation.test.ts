@@ -128,6 +128,30 @@ describe.each([
     expect([isExact ? values : [...new Set(values)].sort(), await test.problems()]).toEqual([tables.a, []])
   })
 
+  it('halts at a compacted topic if it has no keys, although errors are tolerated', async () => {
+    const tables = { a: [], b: [] }
+    await using test = await startSource(tables, TOLERANT)
+    await test.virtual.run(
+      test.client.admin.alterConfigs([{ type: 'topic', name: 'a', set: { 'cleanup.policy': 'compact' } }]),
+    )
+    tables.a.push('1')
+    const { tasks } = await test.worker.tasksAre('c', 'FAILED')
+    expect([tasks[0].trace, await test.offsets()]).toEqual([expect.stringContaining('ValueToKey'), {}])
+  })
+
+  it('warns of skipped records that have no dead letter', async () => {
+    await using test = await startSource({ a: ['1', LARGE, '2'] }, { 'errors.tolerance': 'all' })
+    expect((await test.worker.status('c')).tasks[0].problems).toMatchObject([
+      { kind: 'warning', subject: 'skipped records' },
+    ])
+  })
+
+  it('keeps a struct that a transform fails on in its dead letter', async () => {
+    const cast = { transforms: 'c', 'transforms.c.type': 'Cast$Value', 'transforms.c.spec': 'n:int32' }
+    await using test = await startSource({ a: [{ n: 'oops', id: 2n ** 60n }] }, { ...TOLERANT, ...cast })
+    expect(await test.values('dead')).toEqual(['{"n":"oops","id":1152921504606846976}'])
+  })
+
   it('holds back the records since the last offset, which a restart reads again', async () => {
     await using test = await startSource(
       { a: ['1', '2', '3', '4', new DataError('bad'), '6'], b: ROWS },

@@ -24,6 +24,11 @@ export function logicalTypeOf(schema: Schema | null | undefined): LogicalType | 
   return { kind: 'decimal', scale, precision: precision === undefined ? null : Number(precision) }
 }
 
+/** MySQL's TIME also holds durations, which some formats cannot. */
+export function isTimeOfDay({ epochNanos }: Timestamp): boolean {
+  return epochNanos >= 0n && epochNanos < NANOS_PER.days
+}
+
 /** Like `withScale`, whose error quotes the value. */
 export function rescale(value: Decimal, scale: number): Decimal {
   if (value.scale === scale) return value

@@ -8,6 +8,7 @@ import type { Clock } from '../../../runtime/clock.ts'
 import { pause } from '../../../runtime/waiting.ts'
 import { type Awaitable, DataError, isRetriable } from '../api/index.ts'
 import type { CommonConfig } from '../config/common-configs.ts'
+import type { ConnectorConfig } from '../config/connector-config.ts'
 import type { TaskMetrics } from './metrics.ts'
 import type { Step } from './pipeline.ts'
 import type { Run } from './supervisor.ts'
@@ -17,14 +18,16 @@ const LOG_INTERVAL_MS = 10_000
 
 export class ErrorPolicy {
   readonly #config: CommonConfig
+  readonly #hasDeadLetters: boolean
   readonly #run: Run
   readonly #metrics: TaskMetrics
   readonly #clock: Clock
   #nextLogMs = 0
   #skippedCount = 0
 
-  constructor(config: CommonConfig, run: Run, metrics: TaskMetrics, clock: Clock) {
-    this.#config = config
+  constructor(config: ConnectorConfig, run: Run, metrics: TaskMetrics, clock: Clock) {
+    this.#config = config.common
+    this.#hasDeadLetters = config.sink['errors.deadletterqueue.topic.name'] !== ''
     this.#run = run
     this.#metrics = metrics
     this.#clock = clock
@@ -100,6 +103,13 @@ export class ErrorPolicy {
       this.#nextLogMs = this.#clock.monotonicMs() + LOG_INTERVAL_MS
       this.#run.log.warn(`${message}. Skipped so far: ${this.#skippedCount}`)
     }
+    // The same cause may well fail every record, and without dead letters nothing else would show the loss.
+    if (this.#skippedCount === 1 && !this.#hasDeadLetters)
+      this.#run.health.note(
+        'warning',
+        'skipped records',
+        `Records are skipped, and have no dead letter topic. The first: ${message}`,
+      )
     return null
   }
 }

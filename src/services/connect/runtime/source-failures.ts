@@ -1,7 +1,9 @@
 /** Decides what a source's failed record leads to: a skip, the halt of its source partition, or the end of the task. */
 
+import { ClientError } from '../../../client/index.ts'
 import type { SourcePartition, SourceRecord, SourceTask } from '../api/index.ts'
 import { describeFields, sourcePartitionKey } from '../api/records.ts'
+import { printExactJson } from '../converters/exact-json.ts'
 import { contextHeaders, deadLetterTopicOf } from './dead-letters.ts'
 import type { EncodedRecord, Step } from './pipeline.ts'
 import { SourceBatch } from './source-batch.ts'
@@ -9,6 +11,19 @@ import type { TaskEnvironment } from './task-environment.ts'
 
 /** The record may have failed for its size, and its dead letter must not. */
 const DEAD_LETTER_VALUE_BYTES_MAX = 256 * 1024
+
+/** A compacted topic refuses every record of a source that has no keys. */
+function reconsider(record: SourceRecord, encoded: EncodedRecord | null | undefined, error: Error): Error {
+  const hasNoKeys = record.keySchema == null && record.key === undefined && encoded?.key == null
+  if (!hasNoKeys || !(error instanceof ClientError) || !/compacted topic/i.test(error.message)) return error
+  return new Error(`${error.message}. The source's records have none; add the ValueToKey transform`)
+}
+
+function deadLetterValueOf(value: unknown): string | Uint8Array | null {
+  if (value === null || value === undefined) return null
+  const kept = typeof value === 'string' || value instanceof Uint8Array ? value : printExactJson(value)
+  return Buffer.byteLength(kept) <= DEAD_LETTER_VALUE_BYTES_MAX ? kept : null
+}
 
 export class SourceFailures {
   readonly #env: TaskEnvironment
@@ -45,7 +60,7 @@ export class SourceFailures {
     const { topic, sourcePartition: partition, sourceOffset: offset } = record
     const place =
       task.describe?.(record) ?? `A record for topic ${topic}${offset ? ` at ${describeFields(offset)}` : ''}`
-    const failure = this.#env.errors.judge(place, step, error)
+    const failure = this.#env.errors.judge(place, step, reconsider(record, batch.encoded[index], error))
     if (failure === null) {
       batch.skip(index, this.#deadLetterOf(record, batch.encoded[index] ?? record, step, error))
       return
@@ -74,10 +89,7 @@ export class SourceFailures {
 
     const key = sourcePartitionKey(sourcePartition ?? {})
     const origin = { topic, 'source.partition': key, 'source.offset': sourcePartitionKey(sourceOffset ?? {}) }
-    const isKept =
-      (typeof value === 'string' || value instanceof Uint8Array) &&
-      Buffer.byteLength(value) <= DEAD_LETTER_VALUE_BYTES_MAX
     const headers = contextHeaders(this.#env, origin, step, error)
-    return { topic: deadLetterTopic, key, value: isKept ? value : null, headers }
+    return { topic: deadLetterTopic, key, value: deadLetterValueOf(value), headers }
   }
 }

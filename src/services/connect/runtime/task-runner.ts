@@ -61,7 +61,7 @@ export async function runTask(
       },
       run,
       pipeline,
-      errors: new ErrorPolicy(config.common, run, metrics, worker.world.clock),
+      errors: new ErrorPolicy(config, run, metrics, worker.world.clock),
       metrics,
       trackTopic: topicTracker(worker, spec),
       isCurrent: () => worker.configs.connectors.get(connector)?.tasks === configs,

@@ -445,3 +445,16 @@ describe('ids without keys', () => {
     expect([sink.ids(), [...sink.warnings.keys()]]).toEqual([['t+0+0', 't+0+0+new'], ['topic ids']])
   })
 })
+
+it("gives an index that was deleted its mapping and its topic's id again", async () => {
+  const sink = await start({ 'key.ignore': 'true' })
+  const record = doc('a', 1, { topicId: 'first', valueSchema: struct({ n: schemas.int32() }) })
+  await sink.put(record)
+  const { mappings } = sink.server.indices.get('t')
+  expect(mappings).toMatchObject({ properties: { n: {} }, _meta: { sluice_topic_ids: { t: 'first' } } })
+
+  sink.server.indices.delete('t')
+  await sink.clock.pass(10_000)
+  await sink.put(record)
+  expect(sink.server.indices.get('t').mappings).toEqual(mappings)
+})

@@ -95,3 +95,25 @@ it('takes new required columns with defaults as a compatible change in Avro, als
   const { fields } = JSON.parse((await registry.call('GET /subjects/a-value/versions/2')).body.schema)
   expect(fields.map((field) => field.default)).toEqual([undefined, undefined, 0, '\xff\x6a'])
 })
+
+it('names a table that stays locked, also while it reads the others', async () => {
+  const database = new FakePostgres(SCRIPT)
+  await using virtual = await startVirtual()
+  const { worker, untilIds } = await start(virtual)
+  database.intercept = (sql) => (/FROM "main"."a"/.test(sql) ? new Promise(() => {}) : undefined)
+  await worker.create('db', {
+    ...SOURCE,
+    'errors.tolerance': 'all',
+    'errors.deadletterqueue.topic.name': 'bad',
+  })
+  await virtual.pass(65_000)
+  await untilIds('b', [1])
+  const subjects = async () =>
+    ((await worker.status('db')).tasks[0].problems ?? []).map(({ subject }) => subject)
+  expect(await subjects()).toContain('the last read of table main.a')
+
+  database.intercept = () => {}
+  await virtual.pass(150_000)
+  await untilIds('a', [1, 3])
+  expect(await subjects()).toEqual([])
+})

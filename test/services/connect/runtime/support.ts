@@ -118,7 +118,7 @@ export class TaskBench {
         context: { connectorName: 'c', taskId: 3, client, clock, signal: attempt.signal },
         run: attempt,
         pipeline: await Pipeline.open(config, worker.world, run.log),
-        errors: new ErrorPolicy(config.common, attempt, metrics, clock),
+        errors: new ErrorPolicy(config, attempt, metrics, clock),
         metrics,
         trackTopic() {},
         isCurrent: () => this.isCurrent,

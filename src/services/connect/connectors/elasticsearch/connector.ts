@@ -24,6 +24,8 @@ import { TopicOwners } from './topic-owners.ts'
 /** A router can derive any number of index names. */
 const MAPPED_INDICES_MAX = 10_000
 const DEFERRAL_MS = 10_000
+/** The server creates a deleted index again without a word, so its mapping and its owners are checked again at this age. */
+const INDEX_CACHE_MS = 10_000
 
 class ElasticsearchTask implements SinkTask {
   readonly #client: SearchClient
@@ -35,6 +37,7 @@ class ElasticsearchTask implements SinkTask {
   readonly #mappedIndices = new Set<string>()
   /** The partitions that wait for an index, by name. `resumeMs` is null once they are consumed again. */
   readonly #deferred = new Map<string, PartitionOffset & { resumeMs: number | null }>()
+  #indicesExpireAtMs = 0
 
   constructor(client: SearchClient, config: ElasticsearchConfig, context: SinkTaskContext) {
     this.#client = client
@@ -84,6 +87,7 @@ class ElasticsearchTask implements SinkTask {
   /** Also prepares their indices. It waits only for the first record of each. */
   async #actionsOf(records: readonly SinkRecord[], failures: BatchFailures): Promise<Action[]> {
     const config = this.#config
+    this.#expireIndices()
     if (config['key.ignore'] || config['topic.key.ignore'].length > 0) await this.#routing.prepare(records)
 
     const actions: Action[] = []
@@ -101,6 +105,14 @@ class ElasticsearchTask implements SinkTask {
       }
     }
     return actions
+  }
+
+  #expireIndices(): void {
+    const nowMs = this.#context.clock.monotonicMs()
+    if (nowMs < this.#indicesExpireAtMs) return
+    this.#indicesExpireAtMs = nowMs + INDEX_CACHE_MS
+    this.#mappedIndices.clear()
+    this.#owners.expire()
   }
 
   #positionIdOf(record: SinkRecord, index: string): string | Promise<string> {

@@ -15,6 +15,7 @@ export class TopicOwners {
   readonly #context: SinkTaskContext
   /** By index and topic name. */
   readonly #owners = new Map<string, Map<string, string>>()
+  #expired = new Set<string>()
   /** An index may exist only after its first document. */
   #unsaved: { readonly index: string; readonly topic: string; readonly topicId: string }[] = []
 
@@ -24,7 +25,16 @@ export class TopicOwners {
   }
 
   knownOwner(index: string, topic: string): string | undefined {
-    return this.#owners.get(index)?.get(topic)
+    const topicId = this.#owners.get(index)?.get(topic)
+    if (topicId !== undefined && this.#expired.delete(index))
+      for (const [name, id] of this.#owners.get(index) ?? [])
+        this.#unsaved.push({ index, topic: name, topicId: id })
+    return topicId
+  }
+
+  /** After its next document, each index gets its owners again if it has lost them. */
+  expire(): void {
+    this.#expired = new Set(this.#owners.keys())
   }
 
   /** `topicId` becomes the owner if there is none. */
@@ -48,9 +58,9 @@ export class TopicOwners {
   async #store(index: string, topic: string, topicId: string): Promise<void> {
     // The older indices of an alias are often read-only.
     const [newest, meta] = [...(await this.#client.fetchMetas(index))].at(-1) ?? []
-    if (newest === undefined) return
-    const ids = { [topic]: topicId, ...(meta?.[META_KEY] as object | undefined) }
-    await this.#client.replaceMeta(newest, { ...meta, [META_KEY]: ids })
+    const ids = (meta?.[META_KEY] ?? {}) as object
+    if (newest === undefined || Object.hasOwn(ids, topic)) return
+    await this.#client.replaceMeta(newest, { ...meta, [META_KEY]: { ...ids, [topic]: topicId } })
   }
 
   /** Writing documents needs no right to the mapping, so a refusal stops nothing. */

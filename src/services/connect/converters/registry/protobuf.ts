@@ -17,7 +17,7 @@ import {
   Timestamp,
   type TimeUnit,
 } from '../../api/index.ts'
-import { rescale } from '../../api/logical-types.ts'
+import { isTimeOfDay, rescale } from '../../api/logical-types.ts'
 import { cached } from '../values.ts'
 import { registryConverter } from './converter.ts'
 import { hasStringKeys, toValue } from './to-value.ts'
@@ -114,6 +114,11 @@ function fileText(schema: Schema): string {
 function toLeaf(schema: Schema, data: Data): unknown {
   const kind = logicalTypeOf(schema)?.kind
   if (!(data instanceof Timestamp) || kind === 'timestamp') return data
+  if (kind === 'time' && !isTimeOfDay(data))
+    throw new DataError(
+      'A Protobuf time must be at least 00:00 and before 24:00; convert it with the Cast transform',
+    )
+
   const date = data.toDate()
   return kind === 'date'
     ? { year: date.getUTCFullYear(), month: date.getUTCMonth() + 1, day: date.getUTCDate() }

@@ -100,6 +100,8 @@ export interface Dialect {
   listTables(session: Session, schemaPattern: string | null): Promise<Result>
   /** Empty if the table does not exist. */
   describeTable(session: Session, table: TableId): Promise<TableColumn[]>
+  /** False if a rollback would leave the table's rows in place. */
+  isTransactional(session: Session, table: TableId): Promise<boolean>
   /** Selects the database's time in UTC, as text. */
   readonly nowQuery: string
   /** Null if the database has no type for it. */

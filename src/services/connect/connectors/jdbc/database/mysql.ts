@@ -111,6 +111,16 @@ export const mysqlDialect: Dialect = {
     return TYPES[schema.type] ?? null
   },
 
+  /** MyISAM, Aria and MEMORY are not. A view has no engine. */
+  async isTransactional(session, { schema, name }) {
+    const { rows } = await session.query(
+      `SELECT 1 FROM information_schema.tables JOIN information_schema.engines USING (engine)
+       WHERE table_schema = COALESCE(?, DATABASE()) AND table_name = ? AND transactions = 'NO'`,
+      [schema, name],
+    )
+    return rows.length === 0
+  },
+
   /** The default collation takes "a" and "A" as one key, and utf8mb4_bin, which is all that MySQL 5.7 has, "a" and "a ". */
   async keyCollationClause(session) {
     const { rows } = await session.query(

@@ -112,6 +112,8 @@ export const postgresDialect: Dialect = {
     return items && `${items}[]`
   },
 
+  isTransactional: async () => true,
+
   keyCollationClause: async () => '',
 
   tableOptions: '',

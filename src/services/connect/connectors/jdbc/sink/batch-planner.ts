@@ -16,6 +16,8 @@ const STATEMENT_BYTES_MAX = 1024 * 1024
 /** The rows of one statement. */
 export interface Chunk {
   readonly layout: Layout
+  /** Otherwise it has one row, because a statement that fails keeps the rows before the bad one. */
+  readonly canRollBack: boolean
   readonly entries: { readonly record: SinkRecord; readonly row: Row }[]
 }
 
@@ -110,7 +112,8 @@ export class BatchPlanner {
   }
 
   #chunksOf(run: Run, { layout, rowOf }: Binding, failures: BatchFailures): Chunk[] {
-    const rowsMax = rowsPerStatement(layout, this.#config['batch.size'])
+    const canRollBack = this.#catalog.isTransactional(layout.table)
+    const rowsMax = canRollBack ? rowsPerStatement(layout, this.#config['batch.size']) : 1
     const chunks: Chunk[] = []
     let bytes = 0
     for (const record of run) {
@@ -121,7 +124,7 @@ export class BatchPlanner {
         if (chunk && chunk.entries.length < rowsMax && bytes <= STATEMENT_BYTES_MAX)
           chunk.entries.push({ record, row })
         else {
-          chunks.push({ layout, entries: [{ record, row }] })
+          chunks.push({ layout, canRollBack, entries: [{ record, row }] })
           bytes = sizeOf(row)
         }
       } catch (error) {

@@ -9,6 +9,8 @@ import type { SinkConfig } from './config.ts'
 import type { Layout } from './layout.ts'
 import { statementFor } from './statements.ts'
 
+type Statement = Pick<Chunk, 'layout' | 'entries'>
+
 /** Resolves to the error, unless a retry of the whole batch may help. */
 function failureOf(work: Promise<void>): Promise<Error | null> {
   return work.then(
@@ -49,7 +51,7 @@ export class BatchWriter {
   async #writeAll(session: Session, records: readonly SinkRecord[]): Promise<BatchFailures | null> {
     const failures = new BatchFailures(this.#context)
     const chunks = await this.#planner.plan(session, records, failures)
-    if (failures.hasStops) return null
+    if (failures.hasStops || !chunks.every(({ canRollBack }) => canRollBack)) return null
 
     const commit = async (): Promise<void> => {
       for (const chunk of chunks) await this.#execute(session, chunk)
@@ -75,7 +77,11 @@ export class BatchWriter {
     return failures
   }
 
-  async #bisect(session: Session, { layout, entries: all }: Chunk, failures: BatchFailures): Promise<void> {
+  async #bisect(
+    session: Session,
+    { layout, entries: all }: Statement,
+    failures: BatchFailures,
+  ): Promise<void> {
     const entries = all.filter(({ record }) => failures.allows(record))
     const [first, second] = entries
     if (first === undefined) return
@@ -92,7 +98,7 @@ export class BatchWriter {
     await this.#bisect(session, { layout, entries: entries.slice(half) }, failures)
   }
 
-  async #execute(session: Session, { layout, entries }: Chunk): Promise<void> {
+  async #execute(session: Session, { layout, entries }: Statement): Promise<void> {
     const rows = entries.map(({ row }) => row)
     const { sql, values } = statementFor(this.#database.dialect, layout, rows)
     await session.query(sql, values)

@@ -9,6 +9,12 @@ import { toSqlValue } from './sql-values.ts'
 /** By `Database.columnKey`. Empty if the table does not exist. */
 export type TableColumns = ReadonlyMap<string, TableColumn>
 
+interface Table {
+  readonly columns: TableColumns
+  readonly isTransactional: boolean
+  expiresAtMs: number
+}
+
 /** No statement fails when a column is altered to fewer digits, so the columns are also read again at this age. */
 const CACHE_MS = 10_000
 
@@ -19,7 +25,7 @@ export class TableCatalog {
   readonly #database: Database
   readonly #config: SinkConfig
   readonly #context: TaskContext
-  readonly #tables = new Map<string, { readonly columns: TableColumns; expiresAtMs: number }>()
+  readonly #tables = new Map<string, Table>()
 
   constructor(database: Database, config: SinkConfig, context: TaskContext) {
     this.#database = database
@@ -54,6 +60,11 @@ export class TableCatalog {
     while (this.#missing(layout, columns).length > 0) columns = await this.#extend(session, layout, columns)
     this.#checkCollations(layout, columns)
     return columns
+  }
+
+  /** For a table that `ensure` has returned. */
+  isTransactional(table: TableId): boolean {
+    return this.#tables.get(tableLabel(table))?.isTransactional ?? true
   }
 
   /** After a failure, the tables may have changed. */
@@ -94,7 +105,12 @@ export class TableCatalog {
       )
 
     const columns = new Map(described.map((column) => [this.#database.columnKey(column.name), column]))
-    this.#tables.set(label, { columns, expiresAtMs: this.#context.clock.monotonicMs() + CACHE_MS })
+    const isTransactional = await this.#database.dialect.isTransactional(session, table)
+    this.#tables.set(label, {
+      columns,
+      isTransactional,
+      expiresAtMs: this.#context.clock.monotonicMs() + CACHE_MS,
+    })
     return columns
   }
 

@@ -54,13 +54,21 @@ export class JdbcSourceTask implements SourceTask {
   async #read(reader: TableReader): Promise<SourceRecord[]> {
     // A refused login concerns every table, and so fails the task.
     await this.#database.open()
+    // The worker forgets a retry once any table has been read.
+    const subject = `the last read of ${reader.label}`
     try {
-      return await this.#database.run((session) => reader.read(session))
+      const records = await this.#database.run((session) => reader.read(session))
+      this.#context.setWarning(subject, null)
+      return records
     } catch (error) {
       // The cursor went with the connection. The next read starts from the last offset, after the tables that are due.
       reader.isReading = false
       reader.dueAtMs = this.#context.clock.monotonicMs()
-      if (isRetriable(error) || this.#context.signal.aborted) throw error
+      if (this.#context.signal.aborted) throw error
+      if (isRetriable(error)) {
+        this.#context.setWarning(subject, `Cannot read ${reader.label} yet: ${toError(error).message}`)
+        throw error
+      }
 
       const exists = await this.#database.run((session) => reader.describe(session))
       if (exists) this.#halt(reader, toError(error))

@@ -14,7 +14,7 @@ import {
   Timestamp,
   toPrimitive,
 } from '../../../api/index.ts'
-import { NANOS_PER, portableDecimal, rescale } from '../../../api/logical-types.ts'
+import { isTimeOfDay, portableDecimal, rescale } from '../../../api/logical-types.ts'
 import {
   checkInt64,
   checkSmallInteger,
@@ -107,8 +107,6 @@ export function toRow(schema: StructSchema, value: Data): unknown[] {
     }
   })
 }
-
-const isTimeOfDay = ({ epochNanos }: Timestamp): boolean => epochNanos >= 0n && epochNanos < NANOS_PER.days
 
 function toParquet(schema: Schema, given: Data): unknown {
   const present = given ?? resolveNull(schema, false)
