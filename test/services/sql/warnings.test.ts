@@ -119,17 +119,22 @@ describe('a query on a table', async () => {
     await virtual.until(async () => expect(await warningsOf('SELECT * FROM slow;')).toEqual([]))
   })
 
-  it.each([
-    ["n IN ('1', NULL)", [[1]]],
-    ["n IN (2.0, 1.5, '2', 5000000000)", [[2]]],
-    ['n IN (NULL)', []],
-  ])('finds the keys of %s', async (condition, rows) => {
-    expect(await api.rows(`SELECT n FROM counts WHERE ${condition};`)).toEqual(rows)
+  it('finds the keys of IN among numbers of other types', async () => {
+    expect(
+      await api.rows('SELECT n FROM counts WHERE n IN (2.0, 1.5, 5000000000, CAST(NULL AS INT));'),
+    ).toEqual([[2]])
+
+    await create(`CREATE TABLE prices WITH (KEY_FORMAT='JSON') AS
+      SELECT CAST(n AS DECIMAL(3, 1)) AS p, COUNT(*) AS c FROM orders GROUP BY CAST(n AS DECIMAL(3, 1));`)
+    expect(await api.rows('SELECT p FROM prices WHERE p IN (2, 1.00);')).toEqual([[2], [1]])
+    expect(await api.rows('SELECT p FROM prices WHERE p IN (1, 1.96, 5000);')).toEqual([[1]])
   })
 
-  it('looks converted literals up without a scan', async () => {
-    const noScans = { 'ksql.query.pull.table.scan.enabled': false }
-    expect(await api.rows("SELECT n FROM counts WHERE n IN ('2', NULL, 1.0);", noScans)).toEqual([[2], [1]])
+  it('refuses NULL, and text for a number, among the keys, as ksqlDB does', async () => {
+    await expect(api.rows('SELECT * FROM counts WHERE n IN (1, NULL);')).rejects.toThrow('NULL is never true')
+    await expect(api.rows("SELECT * FROM counts WHERE n IN ('1');")).rejects.toThrow(
+      "(INTEGER) and '1' (STRING)",
+    )
   })
 
   it('aggregates all rows only with EMIT CHANGES', async () => {

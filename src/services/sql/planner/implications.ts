@@ -1,5 +1,4 @@
 /** Finds what a condition implies about a column. The result may admit more than the condition, which each row is still tested with. */
-import { coerceList } from '../expressions/coercion.ts'
 import type { Compiled, Scope } from '../expressions/compiled.ts'
 import { compile } from '../expressions/compiler.ts'
 import { comparedSides } from '../expressions/predicates.ts'
@@ -31,11 +30,13 @@ export class Implications {
   /** The only values that the column can have, or null if there may be others. */
   values(condition: Expression): SqlValue[] | null {
     if (condition.kind !== 'operator') return null
+    const [subject, ...others] = condition.operands as [Expression, ...Expression[]]
     if (condition.operator === 'AND')
       return condition.operands.map((part) => this.values(part)).find((values) => values !== null) ?? null
-    if (condition.operator === 'IN') return this.#listed(condition.operands)
-    if (condition.operator === 'OR') {
-      const parts = condition.operands.map((part) => this.values(part))
+    if (condition.operator === 'OR' || condition.operator === 'IN') {
+      const parts = (
+        condition.operator === 'OR' ? condition.operands : others.map((item) => operation('=', subject, item))
+      ).map((part) => this.values(part))
       return parts.includes(null) ? null : distinct(parts.flat())
     }
     const compared = this.#compared(condition)
@@ -60,30 +61,6 @@ export class Implications {
     return { from: /^[>=]/.test(operator) ? value : null, to: /^[<=]/.test(operator) ? value : null }
   }
 
-  /** For IN, whose list converts its literals further than a comparison does, and may have NULL. */
-  #listed(operands: readonly Expression[]): SqlValue[] | null {
-    const [subject, ...others] = operands as [Expression, ...Expression[]]
-    if (!sameExpression(subject, this.#target) || others.flatMap(columnsIn).length > 0) return null
-    const [, ...items] = coerceList(operands, this.#scope, compile).items
-    const values = items.map((item) => this.#narrowed(item))
-    return values.includes(undefined)
-      ? null
-      : distinct(values as SqlValue[]).filter((value) => value !== null)
-  }
-
-  /** The constant in the type of the column. Undefined if that would change it. */
-  #narrowed(given: Compiled): SqlValue | undefined {
-    const { type } = compile(this.#target, this.#scope)
-    const widened = given.evaluate([])
-    try {
-      const value = castOf(given.type, type)?.(widened) ?? null
-      return equalValues(castOf(type, given.type)?.(value) ?? null, widened) ? value : undefined
-    } catch {
-      // It overflows the column's DECIMAL.
-      return undefined
-    }
-  }
-
   /** For a comparison of the column with a constant that its type can hold. */
   #compared({
     operator,
@@ -97,6 +74,19 @@ export class Implications {
     return value === undefined
       ? null
       : { operator: position === 0 ? operator : (MIRRORED[operator] as string), value }
+  }
+
+  /** The constant in the type of the column. Undefined if that would change it. */
+  #narrowed(given: Compiled): SqlValue | undefined {
+    const { type } = compile(this.#target, this.#scope)
+    const widened = given.evaluate([])
+    try {
+      const value = castOf(given.type, type)?.(widened) ?? null
+      return equalValues(castOf(type, given.type)?.(value) ?? null, widened) ? value : undefined
+    } catch {
+      // It overflows the column's DECIMAL.
+      return undefined
+    }
   }
 }
 
