@@ -82,7 +82,8 @@ export async function compareWithBuf(): Promise<boolean> {
   const parse = await loadParser('PROTOBUF')
   const sources = new Map([
     ...readdirSync(FIXTURES)
-      .filter((name) => name.endsWith('.proto'))
+      // printing.proto has options without a definition, which buf refuses.
+      .filter((name) => name.endsWith('.proto') && name !== 'printing.proto')
       .map((name) => [name, readFileSync(join(FIXTURES, name), 'utf8')] as const),
     ...Array.from(
       { length: GENERATED_FILES },
