@@ -96,7 +96,10 @@ describe('a query on a table', async () => {
   )
 
   it('waits until a new table has caught up, through its repartitioning', async () => {
-    await create('CREATE TABLE counts AS SELECT n, COUNT(*) AS c FROM orders GROUP BY n;')
+    await api.execute('CREATE TABLE counts AS SELECT n, COUNT(*) AS c FROM orders GROUP BY n;', {
+      ...EARLIEST,
+      'commit.interval.ms': 1_200,
+    })
     expect((await query('SELECT * FROM counts;')).slice(1)).toEqual([
       { row: { columns: [1, 1] } },
       { row: { columns: [2, 1] } },
