@@ -12,7 +12,7 @@ import { limits } from '../runtime/limits.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import type { EndpointAccess } from '../security/sasl/oauth-endpoint.ts'
 import { escapeControls, type OutputFormat } from './output.ts'
-import { BOOTSTRAP_DEFAULT, type ConnectionFlags, connectionOptions } from './profile.ts'
+import { BOOTSTRAP_DEFAULT, type ConnectionFlags, connectionOptions, reportFallback } from './profile.ts'
 
 /** A simulated world has neither HTTP nor files. */
 export type CliWorld = ClientWorld & Partial<EndpointAccess>
@@ -163,7 +163,12 @@ export async function withCluster(
   let cluster: Cluster | null = null
   try {
     const { world, terminal } = context
-    const options = await connectionOptions(flags, terminal.environment, { readFile: () => null, ...world })
+    const options = await connectionOptions(
+      flags,
+      terminal.environment,
+      { readFile: () => null, ...world },
+      (fallback) => reportFallback(terminal, fallback),
+    )
     cluster = new Cluster(world, {
       ...options,
       clientId: 'sluice-cli',

@@ -2,11 +2,13 @@
 
 import type { ClusterOptions } from '../client/internal.ts'
 import { messageOf } from '../common/errors.ts'
+import { closestName } from '../common/options.ts'
 import { decodeProperties, parseProperties } from '../common/properties.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { type ClientSettings, clientSettings } from '../security/client-properties.ts'
 import { jaasFileIn } from '../security/sasl/login-modules.ts'
 import type { LoginWorld } from '../security/sasl/oauth-login.ts'
+import { warn } from './output.ts'
 
 export interface ConnectionFlags {
   readonly bootstrap?: string
@@ -22,7 +24,18 @@ interface PropertiesFile {
   readonly baseDirectory: string | null
 }
 
+/** A file of client properties names no cluster, so its address comes from elsewhere. */
+interface Fallback {
+  readonly message: string
+  /** The file has another address, under a key that is not read. */
+  readonly isOtherCluster: boolean
+}
+
+type Properties = ReadonlyMap<string, string>
+
 export const BOOTSTRAP_DEFAULT = 'localhost:9092'
+/** The spellings of an address in Kafka, librdkafka, kafkajs and the flags. Only the first is read. */
+const ADDRESS_KEYS = ['bootstrap.servers', 'metadata.broker.list', 'broker.list', 'brokers', 'bootstrap']
 
 export function profilesDirectory({ XDG_CONFIG_HOME, HOME, USERPROFILE }: Environment): string {
   const home = HOME || USERPROFILE
@@ -43,6 +56,7 @@ export async function connectionOptions(
   flags: ConnectionFlags,
   environment: Environment,
   world: LoginWorld,
+  onFallback?: (fallback: Fallback) => void,
 ): Promise<Pick<ClusterOptions, 'bootstrap' | 'ssl' | 'sasl'>> {
   const isFlagged = (flags.commandConfig ?? flags.profile) !== undefined
   const file = propertiesFileOf(flags, environment)
@@ -53,9 +67,35 @@ export async function connectionOptions(
     environment.SLUICE_BOOTSTRAP ??
     settings?.bootstrap ??
     BOOTSTRAP_DEFAULT
+
+  const hasPrecedence = flags.bootstrap === undefined && (isFlagged || !environment.SLUICE_BOOTSTRAP)
+  if (settings && settings.bootstrap === undefined && hasPrecedence)
+    onFallback?.(fallbackOf(file.path, settings.properties, bootstrap))
+
   // Kafka's clients accept and ignore a listener name in front of an address.
   const addresses = bootstrap.split(',').map((address) => address.replace(/^\s*\w+:\/\//, ''))
   return { bootstrap: addresses, ssl: settings?.ssl, sasl: settings?.sasl }
+}
+
+function fallbackOf(path: string, properties: Properties, bootstrap: string): Fallback {
+  for (const [key, value] of properties) {
+    if (value === '' || closestName(key.toLowerCase(), ADDRESS_KEYS) === null) continue
+    const message = `${path}: ${JSON.stringify(key)} is unknown; write bootstrap.servers`
+    return { message, isOtherCluster: value.trim() !== bootstrap }
+  }
+  const problem = properties.size === 0 ? 'is empty' : 'has no bootstrap.servers'
+  const message = `${path} ${problem}, so the address is ${bootstrap}; set bootstrap.servers in the file`
+  return { message, isOtherCluster: false }
+}
+
+/** A file may hold only the login for the default address, so a missing address alone is no error. */
+export function reportFallback(terminal: Terminal, { message, isOtherCluster }: Fallback): void {
+  if (isOtherCluster) throw new Error(message)
+  warn(terminal, message)
+}
+
+export function propertiesOf(bytes: Buffer): Properties {
+  return new Map(parseProperties(decodeProperties(bytes)).map(({ key, value }) => [key, value]))
 }
 
 export function propertiesFileOf(
@@ -87,7 +127,7 @@ async function readSettings(
   { path, baseDirectory }: PropertiesFile,
   environment: Environment,
   world: LoginWorld,
-): Promise<ClientSettings> {
+): Promise<ClientSettings & { readonly properties: Properties }> {
   const readFile = (name: string): Buffer | null =>
     world.readFile(
       baseDirectory === null || /^([A-Za-z]:)?[\\/]/.test(name) ? name : `${baseDirectory}/${name}`,
@@ -95,10 +135,11 @@ async function readSettings(
   try {
     const bytes = world.readFile(path)
     if (bytes === null) throw new Error('no such file')
-    const properties = new Map(parseProperties(decodeProperties(bytes)).map(({ key, value }) => [key, value]))
+    const properties = propertiesOf(bytes)
     // An empty profile would select the default address. Scripts for Kafka's tools do pass empty files.
     if (properties.size === 0 && baseDirectory !== null) throw new Error('the profile is empty')
-    return await clientSettings(properties, { ...world, readFile }, jaasFileIn(environment.KAFKA_OPTS))
+    const jaasFile = jaasFileIn(environment.KAFKA_OPTS)
+    return { ...(await clientSettings(properties, { ...world, readFile }, jaasFile)), properties }
   } catch (error) {
     throw new Error(`${path}: ${messageOf(error)}`)
   }

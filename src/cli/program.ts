@@ -9,6 +9,7 @@ import { Command, CommanderError } from 'commander'
 import { SOFTWARE_VERSION } from '../protocol/software-version.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { registerAclCommands } from './access/acl.ts'
+import { addProfileCommands } from './access/profile-list.ts'
 import { addQuotaCommands } from './access/quota.ts'
 import { addTokenCommands } from './access/token.ts'
 import { addUserCommands } from './access/user.ts'
@@ -117,6 +118,7 @@ export async function runProgram(host: ProgramHost): Promise<void> {
   addLogCommands(program, context)
   addWireCommands(program, context)
   addPerfCommands(program, context)
+  addProfileCommands(program, context)
   addCompletionCommand(program, context)
   program
     .command('version')

@@ -33,3 +33,37 @@ it.each([
 ])('parses the time "%s"', (text, ms) => {
   expect(parseTime(text, 10_000_000)).toBe(ms)
 })
+
+it('never silently takes another address for client properties that name none', async () => {
+  await using world = await startSimulation({ topics: ['orders'] })
+  const run = (words: string, text: string, overrides = {}) =>
+    sluiceIn(world, words, undefined, overrides, () => Buffer.from(text))
+
+  for (const key of ['bootstrap.server', 'boostrap.servers', 'metadata.broker.list', 'Brokers'])
+    expect(await run('topic delete orders --command-config p', `${key}=prod:9092`)).toMatchObject({
+      errors: `sluice: p: "${key}" is unknown; write bootstrap.servers\n`,
+      exitCode: 1,
+    })
+
+  const listed = { output: expect.stringContaining('orders'), exitCode: 0 }
+  for (const [text, warning] of [
+    ['', 'p is empty, so the address is node-1:9092'],
+    ['client.id=me', 'p has no bootstrap.servers, so the address is node-1:9092'],
+    ['bootstrap.servers=', 'p has no bootstrap.servers'],
+    ['bootstrap.server=node-1:9092', 'p: "bootstrap.server" is unknown'],
+  ])
+    expect(await run('topic list --command-config p', text)).toMatchObject({
+      ...listed,
+      errors: expect.stringContaining(`Warning: ${warning}`),
+    })
+
+  const environment = { SLUICE_BOOTSTRAP: 'node-1:9092', SLUICE_COMMAND_CONFIG: 'p' }
+  for (const text of ['', 'bootstrap.server=prod:9092']) {
+    const quiet = { ...listed, errors: '' }
+    expect(await run('topic list --command-config p --bootstrap node-1:9092', text)).toMatchObject(quiet)
+    expect(await run('topic list', text, { environment })).toMatchObject(quiet)
+  }
+
+  const byDefault = await run('topic list', '', { environment: { SLUICE_COMMAND_CONFIG: 'p' } })
+  expect(byDefault.errors).toContain('p is empty, so the address is localhost:9092')
+})

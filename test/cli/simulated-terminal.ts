@@ -27,6 +27,7 @@ export async function sluiceIn(
   words: string | readonly string[],
   input: AsyncIterable<Buffer> = emptyInput(),
   overrides: Partial<Terminal> = {},
+  readFile: (path: string) => Buffer | null = () => null,
 ): Promise<CommandResult> {
   const written: Buffer[] = []
   const result = { errors: '', exitCode: 0 }
@@ -67,7 +68,7 @@ export async function sluiceIn(
   await world.settled(
     runProgram({
       terminal,
-      world: { ...client, clock },
+      world: { ...client, clock, readFile },
       startBroker: async () => {},
       recover: () => Promise.reject(new Error('no disk')),
       security: { files: nodePrivateFiles, shellCommand, quote },

@@ -172,6 +172,15 @@ test("prefers a flagged profile's address to SLUICE_BOOTSTRAP", async () => {
   expect(inherited.errors).toContain('"not:an:address" is not host:port')
 })
 
+test('lists the profiles without their secrets', async () => {
+  files.set(`${PROFILES}/login.properties`, 'sasl.password=hunter2')
+  const listDirectory = () => ['login.properties', 'ca.pem', 'admin.properties']
+  expect(JSON.parse((await sluice('profile list -o json', { listDirectory })).output)).toEqual([
+    { profile: 'admin', bootstrap: `SASL_SSL://${cluster.bootstrap}`, protocol: 'SASL_SSL', active: true },
+    { profile: 'login', bootstrap: null, protocol: 'PLAINTEXT', active: false },
+  ])
+})
+
 test.each([
   ['sasl.mechanism=PLAIN\nsasl.password=hunter2', 'security.protocol is not set'],
   ['Security_Protocol=SSL', 'write security.protocol'],

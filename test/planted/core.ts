@@ -1,6 +1,13 @@
 /** One-line bugs in the client and the coordinators. The named tests must fail with each. */
 export const bugs = [
   {
+    name: 'a misspelt address in a profile selects another cluster',
+    file: 'src/cli/profile.ts',
+    from: 'if (isOtherCluster) throw new Error(message)',
+    to: '',
+    tests: ['test/cli/context.test.ts'],
+  },
+  {
     name: 'a delayed InitProducerId aborts the open transaction',
     file: 'src/coordination/transactions/decide/init-producer-id.ts',
     from: " || (sender === 'retry' && isOngoing)",

@@ -3,7 +3,7 @@ import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { ClusterOptions } from '../../client/internal.ts'
 import { type CliContext, collectPair, collectText, durationMs, outputOption } from '../context.ts'
 import { escapeControls, jsonText, type OutputFormat, type Row, table } from '../output.ts'
-import { connectionOptions } from '../profile.ts'
+import { connectionOptions, reportFallback } from '../profile.ts'
 
 type Connection = Pick<ClusterOptions, 'bootstrap' | 'ssl' | 'sasl'>
 
@@ -81,7 +81,9 @@ function connectionOf({ terminal, world }: CliContext, flags: Flags, side: Side)
     ...(commandConfig && { commandConfig }),
     ...(profile && { profile }),
   }
-  return connectionOptions(own, environment, { readFile: () => null, ...world })
+  return connectionOptions(own, environment, { readFile: () => null, ...world }, (fallback) =>
+    reportFallback(terminal, fallback),
+  )
 }
 
 async function loadOptions(

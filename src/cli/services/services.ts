@@ -1,7 +1,9 @@
 /** `sluice SERVICE start`: the flags that all services share. The entry point supplies the function that starts one. */
+
 import { type Command, InvalidArgumentError } from 'commander'
 import type { ClusterOptions } from '../../client/internal.ts'
 import { type CliContext, collectPair } from '../context.ts'
+import { warn } from '../output.ts'
 import { type ConnectionFlags, connectionOptions, propertiesFileOf } from '../profile.ts'
 
 /** In the order in which `--with` starts them. */
@@ -72,7 +74,12 @@ async function loadOptions(
   if (flags.connect !== undefined) serviceUrls.push([connectConfigOf(name), flags.connect])
   if (flags.sql !== undefined) serviceUrls.push(['sql.url', flags.sql])
 
-  const connection = await connectionOptions(flags, terminal.environment, { readFile: () => null, ...world })
+  const connection = await connectionOptions(
+    flags,
+    terminal.environment,
+    { readFile: () => null, ...world },
+    ({ message }) => warn(terminal, `${message}. An address in the service's own configs takes precedence.`),
+  )
   return {
     configFile: flags.config ?? null,
     overrides: [...overrides, ...serviceUrls],
