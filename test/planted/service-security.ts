@@ -38,4 +38,11 @@ export const bugs = [
     to: 'if (false)',
     tests: ['test/common/config-providers.test.ts'],
   },
+  {
+    name: "an alias leads to another topic's subject",
+    file: `${SOURCE}/common/security/subject-guard.ts`,
+    from: 'if (target) await rights.requireOnSubjects(access, [target])',
+    to: '',
+    tests: [`${TESTS}/callers.test.ts`],
+  },
 ]

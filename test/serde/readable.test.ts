@@ -248,3 +248,13 @@ it.each(['AVRO', 'PROTOBUF', 'JSON'])(
   },
   120_000,
 )
+
+it("keeps to the precision and the scale that a Protobuf decimal's field declares", async () => {
+  const meta = '{params: [{key: "precision", value: "6"}, {key: "scale", value: "2"}]}'
+  const text = `syntax = "proto3"; import "confluent/type/decimal.proto";
+    message Fee { confluent.type.Decimal amount = 1 [(confluent.field_meta) = ${meta}]; }`
+  const codec = (await loadParser('PROTOBUF'))(text, []).codec()
+  expect(codec.decodeReadable(codec.encodeReadable('{"amount":9999.90}'))).toBe('{"amount":9999.90}')
+  expect(() => codec.encodeReadable('{"amount":9.999}')).toThrow(/at amount: .*places/)
+  expect(() => codec.encodeReadable('{"amount":10000}')).toThrow('more than 6 digits')
+})

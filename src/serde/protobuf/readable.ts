@@ -1,4 +1,5 @@
 /** Converts between the values of Protobuf messages and the readable form. */
+
 import {
   type DescField,
   type DescMessage,
@@ -16,6 +17,7 @@ import { SerdeError } from '../schema.ts'
 import { quote } from '../schema-text.ts'
 import { checkValueDepth, located, mismatch, setProperty, unknownField } from '../value-checks.ts'
 import { Decimal, Timestamp, type Value } from '../values.ts'
+import { parametersOf } from './confluent-options.ts'
 import { DECIMAL, fromMessage, is64Bit, TIMESTAMP } from './from-message.ts'
 import { toMessage } from './to-message.ts'
 
@@ -154,8 +156,12 @@ export class ReadableMessages {
   }
 
   #readField(field: DescField, json: Json, depth: number): unknown {
-    const readItem = (item: Json): unknown =>
-      field.message ? this.read(field.message, item, depth + 1) : readScalar(field.scalar, item)
+    const readItem = (item: Json): unknown => {
+      if (!field.message) return readScalar(field.scalar, item)
+      const value = this.read(field.message, item, depth + 1)
+      if (value instanceof Decimal) checkDecimal(field, value)
+      return value
+    }
     const readAt = (item: Json, step: string | number): unknown => {
       try {
         return readItem(item)
@@ -174,6 +180,16 @@ export class ReadableMessages {
       Object.entries(json).map(([key, item]) => [notations.STRING.read(key), readAt(item, key)]),
     )
   }
+}
+
+const decimalParameters = new WeakMap<DescField, ReturnType<typeof parametersOf>>()
+
+/** Each value has its own scale, but SQL and Connect read it by the one that the field declares. */
+function checkDecimal(field: DescField, value: Decimal): void {
+  if (!decimalParameters.has(field)) decimalParameters.set(field, parametersOf(field))
+  const { precision, scale = '' } = decimalParameters.get(field) ?? {}
+  if (/^-?\d{1,3}$/.test(scale) && value.withScale(Number(scale)).precision > Number(precision))
+    throw new SerdeError(`the decimal has more than ${precision} digits`)
 }
 
 /** `type` is undefined for an enum. */

@@ -189,8 +189,11 @@ export class RegistryClient {
     )
   }
 
-  async versionsOfId(id: number, { deleted }: Deleted = {}): Promise<{ subject: string; version: number }[]> {
-    return this.#transport.request('GET', `/schemas/ids/${segment(id)}/versions`, { deleted })
+  async versionsOfId(
+    id: number,
+    { deleted, subject }: Deleted & { readonly subject?: string | undefined } = {},
+  ): Promise<{ subject: string; version: number }[]> {
+    return this.#transport.request('GET', `/schemas/ids/${segment(id)}/versions`, { deleted, subject })
   }
 
   /** The ids of the schemas that reference a version. */

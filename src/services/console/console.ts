@@ -8,6 +8,7 @@ import { readConfigFile, type ServiceConfig } from '../common/config.ts'
 import { acceptJson } from '../common/http/json-body.ts'
 import { createHttpServer, type HttpServer } from '../common/http/server.ts'
 import { registryClientOf } from '../common/registry-client.ts'
+import { SubjectGuard } from '../common/security/subject-guard.ts'
 import {
   type RunningService,
   runService,
@@ -89,12 +90,13 @@ export function startConsole(context: ServiceContext): Promise<RunningService> {
       ...(sql ? (['sql'] as const) : []),
     ])
     addTopicRoutes(asUser)
-    addRecordRoutes(asUser, scans)
+    const guard = registry && new SubjectGuard(registry, world.clock)
+    addRecordRoutes(asUser, scans, guard)
     addScanRoutes(asUser, scans)
     addGroupRoutes(asUser)
     addAdministrationRoutes(asUser)
     addUsageRoutes(asUser, prices)
-    if (registry !== null) addSchemaRoutes(router, registry)
+    if (registry && guard) addSchemaRoutes(router, registry, guard)
     if (connect !== null) addConnectRoutes(router, connect)
     if (sql !== null) addSqlRoutes(router, new SqlClient(sql, world), scans)
 

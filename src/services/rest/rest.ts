@@ -53,7 +53,7 @@ export function startRestProxy(context: ServiceContext): Promise<RunningService>
     const { config, log, world } = context
     const access = await loadKafkaAccess(context)
     const registry = await registryClientOf(config, world)
-    const encoders = registry && new SchemaEncoders(registry)
+    const encoders = registry && new SchemaEncoders(registry, world.clock)
     const callers = resources.add(openCallers(access, world))
     const instances = resources.add(
       new ConsumerInstances(world, {

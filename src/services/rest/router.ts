@@ -4,7 +4,7 @@ import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
 import type { Admin, PartitionDetails, TopicDetails } from '../../client/index.ts'
 import { type Exchange, Routes } from '../common/http/api/routes.ts'
 import * as s from '../common/http/api/schema.ts'
-import { setCaller, whenClosed } from '../common/http/caller.ts'
+import { holdLease, setCaller } from '../common/http/caller.ts'
 import type { Caller, Callers } from './callers.ts'
 import { restError } from './errors.ts'
 
@@ -55,13 +55,12 @@ export function callerRoutes(
     refuse: ({ message }) => restError('unprocessable', message),
     fastify: { exposeHeadRoute: false },
     async admit({ request, reply }) {
-      const { login, release } = await callers
-        .acquire(request.headers.authorization)
-        .catch((error: unknown) => {
-          reply.type(mediaTypeFor(request)).header('www-authenticate', 'Basic realm="sluice"')
-          throw error
-        })
-      whenClosed(reply, release)
+      const lease = await callers.acquire(request.headers.authorization).catch((error: unknown) => {
+        reply.type(mediaTypeFor(request)).header('www-authenticate', 'Basic realm="sluice"')
+        throw error
+      })
+      holdLease(reply, lease)
+      const { login } = lease
       admitted.set(request, login)
       if (login.identity !== '') setCaller(request, login)
     },

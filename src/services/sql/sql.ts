@@ -10,6 +10,7 @@ import { ensureCompactedTopic, whenReachable } from '../common/compacted-topic.t
 import { acceptJson } from '../common/http/json-body.ts'
 import { createHttpServer } from '../common/http/server.ts'
 import { registryClientOf } from '../common/registry-client.ts'
+import { SubjectGuard } from '../common/security/subject-guard.ts'
 import {
   kafkaConnection,
   type RunningService,
@@ -129,8 +130,9 @@ async function open(
   const queries = resources.add(
     new PersistentQueries({ applications, client, functions, schemas, clock: world.clock, log }),
   )
+  const subjectGuard = registry && new SubjectGuard(registry, world.clock)
   const engine = resources.add(
-    new Engine({ world, client, config, commands, functions, schemas, applications, queries }),
+    new Engine({ world, client, config, commands, functions, schemas, subjectGuard, applications, queries }),
   )
   const services = { engine, connect, transient: new TransientQueries(engine, registry, log) }
 

@@ -11,6 +11,7 @@ import { Shares } from '../../../src/services/common/security/shares.ts'
 import { startConsole } from '../../../src/services/console/console.ts'
 import { startRegistry } from '../../../src/services/registry/registry.ts'
 import { startRestProxy } from '../../../src/services/rest/rest.ts'
+import { sqlService } from '../../../src/services/sql/sql.ts'
 import { consoleClient } from '../console/support.ts'
 import { lowerLimits } from '../limits.ts'
 import { basic, httpClient, serviceContext } from '../support.ts'
@@ -18,6 +19,7 @@ import { usePlatform } from './platform.ts'
 
 const platform = usePlatform()
 const STRING = { schema: '"string"' }
+const AVRO = { 'content-type': 'application/vnd.kafka.avro.v2+json' }
 
 describe('subjects', () => {
   it('are not registered by a REST caller who may not write the topic', async () => {
@@ -58,9 +60,62 @@ describe('subjects', () => {
       (await call.registry('POST /subjects/mine-value/versions', { schema: '["E"]', references })).status,
     ).toBe(403)
 
-    await call.registry('PUT /config/mine-value', { alias: 'hidden-value' })
+    expect((await call.registry('PUT /config/mine-value', { alias: 'hidden-value' })).status).toBe(403)
+    await platform.admin.registry('PUT /config/mine-value', { alias: 'hidden-value' })
     expect((await call.registry('GET /subjects/mine-value/versions/1')).status).toBe(403)
     expect((await call.registry('POST /subjects/mine-value/versions', STRING)).status).toBe(403)
+  })
+
+  it('are not reached by an alias or an id through the other services', async () => {
+    const schema = '{"type":"record","name":"Pay","fields":[{"name":"salary","type":"int"}]}'
+    const { id } = (await platform.admin.registry('POST /subjects/pay-value/versions', { schema })).body
+    await platform.admin.registry('PUT /config/aliased-value', { alias: 'pay-value' })
+    await platform.client.admin.createTopics(['aliased', 'pay-me'].map((name) => ({ name, partitions: 1 })))
+    const { call, name } = await platform.user('WRITE topic aliased', 'WRITE topic pay-me')
+    const api = await consoleClient(platform.urls.console)
+    await api.logIn(name, name)
+
+    const produce = (topic, choice) =>
+      call.rest(`POST /topics/${topic}`, { ...choice, records: [{ value: {} }] }, AVRO)
+    const declare = (configs) =>
+      call.sql('POST /ksql', { ksql: `CREATE STREAM s WITH (${configs}, VALUE_FORMAT='AVRO');` })
+    const write = (choice) =>
+      api.post('records/produce', {
+        topic: 'pay-me',
+        key: null,
+        headers: [],
+        value: { encoding: 'readable', text: '{}', ...choice },
+      })
+    const responses = await Promise.all([
+      produce('aliased', { value_schema: schema }),
+      produce('pay-me', { value_schema_id: id }),
+      declare("KAFKA_TOPIC='aliased'"),
+      declare(`KAFKA_TOPIC='pay-me', VALUE_SCHEMA_ID=${id}`),
+      api.get('subject/version', { subject: 'aliased-value', version: 1 }),
+      api.post('subject/delete', { subject: 'aliased-value' }),
+      write({ subject: 'pay-value' }),
+      write({ schemaId: id }),
+    ])
+    expect(responses.map(({ status }) => status)).toEqual(Array(8).fill(403))
+
+    await call.registry('POST /subjects/pay-me-value/versions', { schema })
+    expect((await produce('pay-me', { value_schema_id: id })).text).toContain('salary is missing')
+  })
+
+  it('that follow no topic give a producer at the proxy the id of a schema that they have', async () => {
+    await platform.admin.registry('POST /subjects/acme.Note/versions', STRING)
+    await platform.client.admin.createTopics([{ name: 'notes', partitions: 1 }])
+    const { call } = await platform.user('WRITE topic notes')
+    const cluster = (await call.rest('GET /v3/clusters')).body.data[0].cluster_id
+    const codeFor = async (schema, data) =>
+      (
+        await call.rest(`POST /v3/clusters/${cluster}/topics/notes/records`, {
+          value: { type: 'AVRO', subject: 'acme.Note', schema, data },
+        })
+      ).body.error_code
+    expect([await codeFor(STRING.schema, 'a'), await codeFor('["string"]', { string: 'a' })]).toEqual([
+      200, 40301,
+    ])
   })
 })
 
@@ -86,6 +141,23 @@ describe('logins', () => {
 
     await user.delete()
     await expect.poll(statuses).toEqual([401, 401])
+  })
+
+  it.each([
+    [startRestProxy, 'GET', '/topics/tailed/events', undefined],
+    [sqlService.start, 'POST', '/query', JSON.stringify({ ksql: "PRINT 'tailed';" })],
+  ])('ends a stream of a deleted user', async (start, method, path, body) => {
+    lowerLimits(loginLimits, { recheckMs: 200 })
+    await platform.client.admin.createTopics([{ name: 'tailed', partitions: 1 }], { ifNotExists: true })
+    await using service = await start({ ...serviceContext(platform.cluster), usesKafkaLogins: true })
+    const user = await platform.user('READ topic tailed')
+    const headers = { ...user.headers, 'content-type': 'application/json' }
+    const response = await fetch(service.url + path, { method, headers, body })
+    expect(response.status).toBe(200)
+
+    const ended = expect(response.text()).rejects.toThrow('terminated')
+    await user.delete()
+    await ended
   })
 
   it.each([

@@ -115,3 +115,20 @@ it('keeps a push query from other users, and ends it when its right is revoked',
   await owner.revoke('READ topic archive')
   expect((await pushed).body.at(-1).errorMessage).toMatchObject({ error_code: 40301 })
 })
+
+it("quotes a stream's columns and statement to no caller who may not see it", async () => {
+  const create = (name, columns) =>
+    `CREATE STREAM ${name} (${columns}) WITH (KAFKA_TOPIC='${name}', PARTITIONS=1, VALUE_FORMAT='JSON');`
+  await platform.admin.sql('POST /ksql', {
+    ksql: create('wages', 'iban STRING') + create('numbers', 'n INT'),
+  })
+  const { call } = await platform.user('READ topic numbers')
+  const statements = ['INSERT INTO wages SELECT n FROM numbers;', 'ALTER STREAM wages ADD COLUMN iban INT;']
+  const responses = await Promise.all([
+    ...statements.map((ksql) => call.sql('POST /ksql', { ksql })),
+    call.sql('GET /status/stream/WAGES/create'),
+  ])
+  expect(responses.map(({ status }) => status)).toEqual([403, 403, 200])
+  expect(responses.filter(({ body }) => /iban/i.test(body.message))).toEqual([])
+  expect((await platform.admin.sql('GET /status/stream/WAGES/create')).body.message).toContain('iban')
+})

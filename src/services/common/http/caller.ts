@@ -1,6 +1,8 @@
 /** Who has sent a request. It is known before the body is read. */
+
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { Client } from '../../../client/index.ts'
+import type { Lease } from '../security/logins.ts'
 import { Rights } from '../security/rights.ts'
 
 export interface HttpCaller {
@@ -28,4 +30,10 @@ export function whenClosed({ raw }: FastifyReply, release: () => void): void {
   const { destroyed } = (raw as { stream?: { destroyed: boolean } }).stream ?? raw
   if (destroyed) release()
   else raw.once('close', release)
+}
+
+/** Keeps the lease until the response has ended, and ends the response if the login is revoked. */
+export function holdLease(reply: FastifyReply, lease: Lease<unknown>): void {
+  lease.onRevoked = () => reply.raw.destroy()
+  whenClosed(reply, lease.release)
 }

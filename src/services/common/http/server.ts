@@ -17,7 +17,7 @@ import {
 } from './authentication.ts'
 import { guardBodies } from './bodies.ts'
 import { BrowserGuard } from './browser-guard.ts'
-import { setCaller, whenClosed } from './caller.ts'
+import { holdLease, setCaller } from './caller.ts'
 import { HttpError, toHttpError } from './errors.ts'
 import { serveHttp2 } from './http2.ts'
 import { addressOf, type HttpListener, isLoopback, listenerOf } from './listener.ts'
@@ -136,9 +136,9 @@ function guardRequests(
     else if (authenticator === null || openPaths.includes(request.url)) done()
     else
       authenticator.authenticate(credentialsOf(request.headers.authorization)).then(
-        ({ login, release }) => {
-          setCaller(request, login)
-          whenClosed(reply, release)
+        (lease) => {
+          setCaller(request, lease.login)
+          holdLease(reply, lease)
           done()
         },
         (error: Error) => {

@@ -1,5 +1,5 @@
 /** Logs callers in to Kafka with their Basic or bearer credentials, and keeps one connection for each set of credentials. */
-import { createHash } from 'node:crypto'
+import { hash } from 'node:crypto'
 import { decodeJwt } from 'jose'
 import { Client, ClientError } from '../../../client/index.ts'
 import type { Cluster } from '../../../client/internal.ts'
@@ -82,12 +82,14 @@ export interface Lease<Own> {
   readonly login: Own
   /** Call it when the request has ended. */
   release(): void
+  /** The holder sets it. It is called if the cluster no longer accepts the credentials. */
+  onRevoked?: () => void
 }
 
 interface Entry<Own> {
   readonly login: Own
-  /** Requests in progress. */
-  leaseCount: number
+  /** Of the requests in progress. */
+  readonly leases: Set<Lease<Own>>
   /** When the last request ended. */
   usedMs: number
   check: { readonly startMs: number; readonly verified: Promise<void> } | null
@@ -111,11 +113,11 @@ function identityOf(credentials: Credentials, digest: string): string {
   }
 }
 
-function responseTo(error: unknown): unknown {
-  const isRefused =
+function isRefusal(error: unknown): error is ClientError {
+  return (
     error instanceof ClientError &&
     ['SASL_AUTHENTICATION_FAILED', 'UNSUPPORTED_SASL_MECHANISM'].includes(error.code)
-  return isRefused ? new HttpError(40101, error.message) : error
+  )
 }
 
 export class KafkaLogins<Own extends Login = Login> {
@@ -126,10 +128,13 @@ export class KafkaLogins<Own extends Login = Login> {
   readonly #timer: Timer
 
   constructor(world: ServiceWorld, options: LoginsOptions<Own>) {
-    const { connectionIdleMs } = loginLimits
+    const { connectionIdleMs, recheckMs } = loginLimits
     this.#world = world
     this.#options = options
-    this.#timer = repeat(world.clock, connectionIdleMs / 10, () => this.#closeIdle(connectionIdleMs))
+    this.#timer = repeat(world.clock, Math.min(connectionIdleMs, recheckMs) / 10, () => {
+      this.#closeIdle(connectionIdleMs)
+      for (const entry of this.#entries.values()) if (entry.leases.size > 0) void this.#revokeIfRefused(entry)
+    })
   }
 
   async acquire(credentials: Credentials | null): Promise<Lease<Own>> {
@@ -140,35 +145,53 @@ export class KafkaLogins<Own extends Login = Login> {
       throw new HttpError(40101, 'Send your Kafka credentials, with Basic or bearer authentication.')
 
     const { clock } = this.#world
-    const digest = createHash('sha256').update(JSON.stringify(credentials)).digest('base64')
+    const digest = hash('sha256', JSON.stringify(credentials), 'base64')
     const entry = this.#entries.get(digest) ?? this.#add(digest, credentials)
-    const release = (): void => {
-      entry.leaseCount--
-      entry.usedMs = clock.monotonicMs()
+    const lease: Lease<Own> = {
+      login: entry.login,
+      release() {
+        entry.leases.delete(lease)
+        entry.usedMs = clock.monotonicMs()
+      },
     }
-    entry.leaseCount++
+    entry.leases.add(lease)
 
-    const startMs = clock.monotonicMs()
-    if (entry.check === null || startMs - entry.check.startMs > loginLimits.recheckMs)
-      entry.check = {
-        startMs,
-        verified: verifyLogin(this.#world, entry.login.connection, this.#options.clientId),
-      }
     try {
-      await entry.check.verified
-      return { login: entry.login, release }
+      await this.#verify(entry)
+      return lease
     } catch (error) {
       entry.check = null
-      release()
+      lease.release()
       // Wrong passwords must not fill the pool.
-      if (entry.leaseCount === 0) this.#close(digest)
-      throw responseTo(error)
+      if (entry.leases.size === 0) this.#close(digest)
+      throw isRefusal(error) ? new HttpError(40101, error.message) : error
     }
   }
 
   async close(): Promise<void> {
     this.#timer.cancel()
     await Promise.all([...this.#entries.values()].map(({ login }) => login.close()))
+  }
+
+  #verify(entry: Entry<Own>): Promise<void> {
+    const startMs = this.#world.clock.monotonicMs()
+    if (entry.check === null || startMs - entry.check.startMs > loginLimits.recheckMs)
+      entry.check = {
+        startMs,
+        verified: verifyLogin(this.#world, entry.login.connection, this.#options.clientId),
+      }
+    return entry.check.verified
+  }
+
+  /** A tail or a push query may last for days, and the broker never ends the connection of a deleted user. */
+  async #revokeIfRefused(entry: Entry<Own>): Promise<void> {
+    try {
+      await this.#verify(entry)
+    } catch (error) {
+      entry.check = null
+      // If the cluster cannot say, the requests cannot use it either.
+      if (isRefusal(error)) for (const lease of entry.leases) lease.onRevoked?.()
+    }
   }
 
   #add(digest: string, credentials: Credentials): Entry<Own> {
@@ -182,14 +205,14 @@ export class KafkaLogins<Own extends Login = Login> {
       { ...connection, sasl: saslOf(credentials, mechanism) },
       identityOf(credentials, digest),
     )
-    const entry = { login, leaseCount: 0, usedMs: 0, check: null }
+    const entry = { login, leases: new Set<Lease<Own>>(), usedMs: 0, check: null }
     this.#entries.set(digest, entry)
     return entry
   }
 
   #closeIdle(idleMs: number): void {
-    for (const [digest, { leaseCount, usedMs }] of this.#entries)
-      if (leaseCount === 0 && this.#world.clock.monotonicMs() - usedMs >= idleMs) this.#close(digest)
+    for (const [digest, { leases, usedMs }] of this.#entries)
+      if (leases.size === 0 && this.#world.clock.monotonicMs() - usedMs >= idleMs) this.#close(digest)
   }
 
   #close(digest: string): void {

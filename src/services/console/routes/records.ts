@@ -8,6 +8,8 @@ import { timeoutSignal } from '../../../runtime/waiting.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { checkNesting } from '../../common/http/json-body.ts'
+import type { Rights } from '../../common/security/rights.ts'
+import type { SubjectGuard } from '../../common/security/subject-guard.ts'
 import type { InputOf } from '../api/endpoints.ts'
 import { subject } from '../api/fields.ts'
 import type { PayloadInput, ProducedRecord, RecordInput, RecordPosition } from '../api/records.ts'
@@ -90,22 +92,37 @@ async function send(
   }
 }
 
-async function encode(payloads: Payloads, input: PayloadInput | null, label: string): Promise<Buffer | null> {
-  if (input && usesSchema(input) && input.schemaId === undefined) subject.read(input.subject, 'subject')
-  return input && (await payloads.encode(label, input))
+/** The errors of encoding name the schema's fields. */
+async function authorizeSchema(
+  input: PayloadInput,
+  rights: Rights,
+  guard: SubjectGuard | null,
+): Promise<void> {
+  if (input.schemaId !== undefined) return await guard?.requireOnId(rights, input.schemaId)
+  subject.read(input.subject, 'subject')
+  await guard?.requireOnSubject(rights, 'read', input.subject as string)
 }
 
-async function produce(call: Call<RecordInput>, payloads: Payloads): Promise<ProducedRecord> {
-  const { input } = call
+async function produce(
+  call: Call<RecordInput>,
+  payloads: Payloads,
+  guard: SubjectGuard | null,
+): Promise<ProducedRecord> {
+  const { input, session } = call
+  const encode = async (payload: PayloadInput | null, label: string): Promise<Buffer | null> => {
+    if (payload && usesSchema(payload)) await authorizeSchema(payload, session.rights, guard)
+    return payload && (await payloads.encode(label, payload))
+  }
+
   const partitionCount = await fetchPartitionCount(call, input.topic)
   const headers = input.headers.map(async ({ key, value }) => ({
     key,
-    value: await encode(payloads, value, 'a header'),
+    value: await encode(value, 'a header'),
   }))
   const record = {
     headers: await Promise.all(headers),
-    key: await encode(payloads, input.key, 'the key'),
-    value: await encode(payloads, input.value, 'the value'),
+    key: await encode(input.key, 'the key'),
+    value: await encode(input.value, 'the value'),
     partition: s.optional(s.between(0, partitionCount - 1)).read(input.partition, 'partition'),
   }
 
@@ -154,7 +171,7 @@ async function sendBack(
   return { count: originals.length === 0 ? 0 : (await send(call, sourceTopic, originals)).length }
 }
 
-export function addRecordRoutes(add: AddEndpoint, services: ScanServices): void {
+export function addRecordRoutes(add: AddEndpoint, services: ScanServices, guard: SubjectGuard | null): void {
   const { registry, slots } = services
   add('record', async (call) => {
     const { topic, readable, ...position } = call.input
@@ -162,7 +179,7 @@ export function addRecordRoutes(add: AddEndpoint, services: ScanServices): void 
     const [record] = await readRecords(call, topic, [position]).finally(() => slot.close())
     return new Payloads(registry, call.session.clock, readable).view(record as ConsumerRecord)
   })
-  add('records/produce', (call) => produce(call, new Payloads(registry, call.session.clock)))
+  add('records/produce', (call) => produce(call, new Payloads(registry, call.session.clock), guard))
   add('records/import', importLines)
   add('records/send-back', (call) => sendBack(call, services))
 }

@@ -1,8 +1,9 @@
 /** Subjects and their schemas. The registry sees only the console, so the user's rights in Kafka are checked here. */
+
 import type { RegistryClient } from '../../../serde/registry/client.ts'
-import { Rights, type SubjectAccess } from '../../common/security/rights.ts'
+import type { SubjectAccess } from '../../common/security/rights.ts'
+import type { SubjectGuard } from '../../common/security/subject-guard.ts'
 import type { COMPATIBILITY_LEVELS } from '../api/constants.ts'
-import type { Session } from '../sessions/session.ts'
 import type { Call, Router } from './router.ts'
 
 interface SubjectInput {
@@ -10,24 +11,22 @@ interface SubjectInput {
   readonly references?: readonly { readonly subject: string }[]
 }
 
-function rightsOf({ user, rights }: Session): Rights {
-  return user === null ? Rights.UNRESTRICTED : rights
-}
-
-/** Returns the input's subject. */
-async function authorize(access: SubjectAccess, { session, input }: Call<SubjectInput>): Promise<string> {
-  const referenced = input.references?.map(({ subject }) => subject) ?? []
-  await rightsOf(session).requireOnSubjects(access, [input.subject])
-  await rightsOf(session).requireOnSubjects('read', referenced)
-  return input.subject
-}
-
-export function addSchemaRoutes(router: Router, registry: RegistryClient): void {
+export function addSchemaRoutes(router: Router, registry: RegistryClient, guard: SubjectGuard): void {
   const add = router.requiring('request')
+
+  /** Returns the input's subject. */
+  const authorize = async (
+    access: SubjectAccess,
+    { session, input }: Call<SubjectInput>,
+  ): Promise<string> => {
+    await guard.requireOnSubject(session.rights, access, input.subject)
+    await session.rights.requireOnSubjects('read', input.references?.map(({ subject }) => subject) ?? [])
+    return input.subject
+  }
 
   add('subjects', async ({ session }) => {
     const subjects = await registry.listSubjects()
-    const readable = await rightsOf(session).subjectsWith('read', subjects)
+    const readable = await session.rights.subjectsWith('read', subjects)
     return subjects.filter((subject) => readable.has(subject))
   })
   add('subject', async (call) => {

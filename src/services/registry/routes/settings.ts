@@ -1,5 +1,7 @@
 /** `/config`, `/mode` and `/contexts`. */
+
 import * as s from '../../common/http/api/schema.ts'
+import { callerOf } from '../../common/http/caller.ts'
 import { decideConfig, decideConfigDeletion, decideMode, decideModeDeletion } from '../decide/settings.ts'
 import { registryError } from '../errors.ts'
 import { registryLimits } from '../limits.ts'
@@ -75,10 +77,12 @@ function addConfigRoutes(
       body: configChanges,
       response: configChanges,
     },
-    ({ params, body, request }) => {
+    async ({ params, body, request }) => {
       const changes = checkedChanges(body, request.body as JsonObject)
+      // It would lead the writers of a topic to another topic's subject.
+      if (body.alias) await callerOf(request).rights.requireOnCluster('ALTER', 'set an alias')
       const { compatibilityLevel, compatibility = compatibilityLevel, ...others } = body
-      return store.write(request, () => ({
+      return await store.write(request, () => ({
         ...decideConfig(view, scopeOf(params), changes),
         result: { compatibility, ...others },
       }))

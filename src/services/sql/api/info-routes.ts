@@ -1,7 +1,9 @@
 /** The routes that describe the server. */
+
 import { timeoutSignal } from '../../../runtime/waiting.ts'
 import { RESPONDED, type Routes } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
+import { callerOf } from '../../common/http/caller.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { Engine } from '../server/engine.ts'
 import { isSettable } from '../session.ts'
@@ -116,13 +118,15 @@ function addStatusRoutes(routes: Routes, engine: Engine, url: () => string): voi
   routes.add(
     'GET /status/:type/:entity/:action',
     { id: 'getCommand', summary: 'Get the status of a command', response: commandStatus },
-    async ({ params: { type, entity, action } }) => {
+    async ({ params: { type, entity, action }, request }) => {
       await commands.catchUp()
       const message =
         commands.statuses.get(`${type}/${entity}/${action}`) ??
         commands.statuses.get(`${type}/\`${entity}\`/${action}`)
       if (message === undefined) throw new HttpError(40_400, 'Command not found')
-      return { status: 'SUCCESS', message }
+      // The statement names columns, and may quote data.
+      const maySee = await callerOf(request).rights.hasOnCluster('ALTER')
+      return { status: 'SUCCESS', message: maySee ? message : 'The statement took effect.' }
     },
   )
   routes.add(

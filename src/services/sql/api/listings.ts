@@ -7,11 +7,12 @@ import { buildTopology } from '../execution/topology.ts'
 import type { SqlFunction } from '../functions/definition.ts'
 import { BUILT_IN_FUNCTIONS } from '../functions/library.ts'
 import { parseSignature } from '../functions/signature.ts'
-import { planCommand, plannerInput } from '../planner/commands.ts'
+import { isCommand, planCommand, plannerInput } from '../planner/commands.ts'
 import { planPull } from '../planner/pull.ts'
 import { planSelect, sourceNamesOf } from '../planner/select.ts'
 import {
   authorizeExplaining,
+  authorizePlanning,
   authorizeReading,
   authorizeSeeing,
   guarded,
@@ -243,8 +244,8 @@ async function explained(
 ): Promise<PersistentQuery | undefined> {
   if (typeof target === 'string') return engine.catalog.queries.get(target)
   const { catalog, functions } = engine
-  if ('query' in target) await authorizeReading(target.query, catalog, rights)
-  if (target.kind === 'insert-into') await authorizeSeeing(requireSource(catalog, target.name), rights)
+  if (isCommand(target)) await authorizePlanning(target, catalog, rights)
+  else if ('query' in target) await authorizeReading(target.query, catalog, rights)
 
   const input = { text, catalog, functions, ...guarded(engine, rights), config: session.config }
   if (target.kind === 'create-as-select' || target.kind === 'insert-into')

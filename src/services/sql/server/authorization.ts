@@ -3,11 +3,13 @@
  *
  * The catalog has no owners, so a stream, a table or a query belongs to those who have the rights on its topics.
  */
+
 import { forbidden, type Rights } from '../../common/security/rights.ts'
+import type { SubjectGuard } from '../../common/security/subject-guard.ts'
 import { type Catalog, type Change, type PersistentQuery, requireSource } from '../catalog/catalog.ts'
 import { describeKind, type Source } from '../catalog/source.ts'
 import type { SchemaStore } from '../formats/schema-store.ts'
-import type { PlannedCommand } from '../planner/commands.ts'
+import type { CommandStatement, PlannedCommand } from '../planner/commands.ts'
 import { stepsOf } from '../planner/plan.ts'
 import { sourceNamesOf } from '../planner/select.ts'
 import type { TopicLookup } from '../planner/topics.ts'
@@ -19,7 +21,10 @@ export interface Lookups {
 }
 
 /** What the planner finds out, and the schemas that a statement registers, are limited to the caller's rights. */
-export function guarded({ topics, schemas }: Lookups, rights: Rights): Lookups {
+export function guarded(
+  { topics, schemas, subjectGuard }: Lookups & { readonly subjectGuard: SubjectGuard | null },
+  rights: Rights,
+): Lookups {
   return {
     topics: {
       async describe(topic) {
@@ -29,19 +34,20 @@ export function guarded({ topics, schemas }: Lookups, rights: Rights): Lookups {
     },
     schemas: {
       async latest(subject) {
-        await rights.requireOnSubjects('read', [subject])
+        await subjectGuard?.requireOnSubject(rights, 'read', subject)
         return await schemas.latest(subject)
       },
       async byId(id, subject) {
-        await rights.requireOnSubjects('read', subject === undefined ? [] : [subject])
-        return await schemas.byId(id, subject)
+        const schema = await schemas.byId(id, subject)
+        if (schema !== null) await subjectGuard?.requireOnId(rights, id, subject)
+        return schema
       },
       async register(subject, schemaType, text) {
-        await rights.requireOnSubjects('write', [subject])
+        await subjectGuard?.requireOnSubject(rights, 'write', subject)
         return await schemas.register(subject, schemaType, text)
       },
       async delete(subject) {
-        await rights.requireOnSubjects('write', [subject])
+        await subjectGuard?.requireOnSubject(rights, 'write', subject)
         await schemas.delete(subject)
       },
     },
@@ -52,6 +58,18 @@ export function guarded({ topics, schemas }: Lookups, rights: Rights): Lookups {
 export function authorizeReading(query: Query, catalog: Catalog, rights: Rights): Promise<void> {
   const topics = sourceNamesOf(query).map((name) => requireSource(catalog, name).topic)
   return rights.requireOnTopics('READ', topics, 'run this query')
+}
+
+/** Call it before planning, whose errors name the columns and the queries of the statement's target. */
+export async function authorizePlanning(
+  statement: CommandStatement,
+  catalog: Catalog,
+  rights: Rights,
+): Promise<void> {
+  if ('query' in statement) await authorizeReading(statement.query, catalog, rights)
+  const hasTarget = 'name' in statement && !statement.kind.endsWith('-type')
+  const target = hasTarget ? catalog.sources.get(statement.name) : undefined
+  if (target !== undefined) await authorizeSeeing(target, rights)
 }
 
 export function authorizeInserting(source: Source, rights: Rights): Promise<void> {

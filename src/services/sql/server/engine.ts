@@ -6,6 +6,7 @@ import { ANONYMOUS } from '../../common/http/caller.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { Rights } from '../../common/security/rights.ts'
 import { Shares } from '../../common/security/shares.ts'
+import type { SubjectGuard } from '../../common/security/subject-guard.ts'
 import type { ServiceWorld } from '../../common/world.ts'
 import { type Catalog, COMMAND_VERSION } from '../catalog/catalog.ts'
 import type { Config } from '../catalog/declared-source.ts'
@@ -20,7 +21,7 @@ import { type CommandStatement, type PlannedCommand, planCommand } from '../plan
 import { checkWritable, type InsertedRow } from '../planner/insert-values.ts'
 import type { TopicLookup } from '../planner/topics.ts'
 import type { Applications } from './applications.ts'
-import { authorizeCommand, authorizeReading, guarded } from './authorization.ts'
+import { authorizeCommand, authorizePlanning, guarded } from './authorization.ts'
 import type { CommandLog } from './command-log.ts'
 import type { SqlConfig } from './config.ts'
 import type { PersistentQueries } from './persistent-queries.ts'
@@ -32,6 +33,7 @@ export interface EngineParts {
   readonly commands: CommandLog
   readonly functions: FunctionLibrary
   readonly schemas: SchemaStore
+  readonly subjectGuard: SubjectGuard | null
   readonly applications: Applications
   readonly queries: PersistentQueries
 }
@@ -51,6 +53,7 @@ export class Engine implements EngineParts {
   readonly commands: CommandLog
   readonly functions: FunctionLibrary
   readonly schemas: SchemaStore
+  readonly subjectGuard: SubjectGuard | null
   readonly applications: Applications
   readonly queries: PersistentQueries
   readonly #producer: Producer
@@ -73,6 +76,7 @@ export class Engine implements EngineParts {
     this.commands = parts.commands
     this.functions = parts.functions
     this.schemas = parts.schemas
+    this.subjectGuard = parts.subjectGuard
     this.applications = parts.applications
     this.queries = parts.queries
     this.#producer = parts.client.producer()
@@ -123,7 +127,7 @@ export class Engine implements EngineParts {
       if (isOnce && this.commands.statements.has(text))
         return { id: '', message: 'Executed before', changes: [], sequence: -1 }
 
-      if ('query' in statement) await authorizeReading(statement.query, catalog, rights)
+      await authorizePlanning(statement, catalog, rights)
       const planned = await planCommand(statement, { text, catalog, functions, config, schemas, topics })
       const { id, changes, deleted } = planned
       if (changes.length === 0) return { ...planned, sequence: -1 }
