@@ -1,6 +1,8 @@
 /** What the three schema formats have in common. The registry and the serializers use a schema only through this. */
+
 import type { Blame } from '../common/failures.ts'
 import type { Declarations } from './declarations.ts'
+import type { RowType } from './readable/cell-type.ts'
 
 export const SCHEMA_TYPES = ['AVRO', 'JSON', 'PROTOBUF'] as const
 export type SchemaType = (typeof SCHEMA_TYPES)[number]
@@ -55,6 +57,8 @@ export interface Codec {
   /** Encodes JSON text in the readable form, which is the same for all formats: `{"amount": 9.90, "coupon": "WINTER"}`. */
   encodeReadable(text: string): Buffer
   decodeReadable(payload: Buffer): string
+  /** What `encodeReadable` expects of each field, for input without types, such as CSV. */
+  rowType?(): RowType
   /** Parses the format's own JSON encoding, without rounding numbers. `onWarning` reports a likely mistake. */
   fromJson(text: string, onWarning?: (message: string) => void): unknown
   toJson(value: unknown): string

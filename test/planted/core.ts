@@ -1,6 +1,20 @@
 /** One-line bugs in the client and the coordinators. The named tests must fail with each. */
 export const bugs = [
   {
+    name: 'a CSV cell that is not UTF-8 is sent with replacement characters',
+    file: 'src/cli/records/csv-rows.ts',
+    from: 'this.#isUtf8 = false',
+    to: '',
+    tests: ['test/cli/produce-csv.test.ts'],
+  },
+  {
+    name: 'a thousands separator in CSV is taken for a decimal mark',
+    file: 'src/cli/records/csv-cells.ts',
+    from: 'AMBIGUOUS.test(text) &&',
+    to: 'false &&',
+    tests: ['test/cli/produce-csv.test.ts'],
+  },
+  {
     name: 'a misspelt address in a profile selects another cluster',
     file: 'src/cli/profile.ts',
     from: 'if (isOtherCluster) throw new Error(message)',

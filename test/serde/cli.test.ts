@@ -291,3 +291,54 @@ describe('--proto-path', () => {
     expect(await jsonOf('schema list')).toEqual(before)
   })
 })
+
+describe('produce --input csv', () => {
+  const CSV =
+    'Order ID;zip;amount;paid;placed;tags;note\r\n9007199254740993;01234;9,90;TRUE;2026-01-02T03:04:05.678Z;"[""a""]";\r\n'
+  const START =
+    '{"order_id":9007199254740993,"zip":"01234","amount":9.90,"paid":true,"placed":"2026-01-02T03:04:05.678Z","tags":["a"]'
+  const avro = {
+    order_id: 'long',
+    zip: 'string',
+    amount: { type: 'bytes', logicalType: 'decimal', precision: 9, scale: 2 },
+    paid: 'boolean',
+    placed: { type: 'long', logicalType: 'timestamp-millis' },
+    tags: { type: 'array', items: 'string' },
+    note: ['null', 'string'],
+  }
+  const properties = {
+    order_id: { $ref: '#/definitions/id' },
+    zip: { type: 'string' },
+    amount: { anyOf: [{ type: 'null' }, { type: 'number' }] },
+    paid: { type: 'boolean' },
+    placed: { type: 'string', format: 'date-time' },
+    tags: { type: 'array' },
+    note: { type: ['string', 'null'] },
+  }
+  const fields = Object.entries(avro).map(([name, type]) => ({ name, type }))
+
+  it.each([
+    ['avro', { type: 'record', name: 'Row', fields }, ',"note":null}'],
+    ['json', { type: 'object', properties, definitions: { id: { type: 'integer' } } }, ',"note":null}'],
+    [
+      'protobuf',
+      `syntax = "proto3"; import "google/protobuf/timestamp.proto"; import "confluent/type/decimal.proto";
+       message Row { int64 order_id = 1; string zip = 2; confluent.type.Decimal amount = 3; bool paid = 4;
+         google.protobuf.Timestamp placed = 5; repeated string tags = 6; optional string note = 7; }`,
+      '}',
+    ],
+  ])('takes the types of the cells from a schema in %s', async (type, schema, end) => {
+    const topic = `rows-${type}`
+    await sluice(`schema register ${topic}-value - --type ${type}`, schema)
+    await sluice(`schema register ${topic}-key - --type avro`, '"int"')
+    const produce = `produce ${topic} --input csv --value-schema ${topic}-value`
+    expect((await sluice(`${produce} --key-column zip --key-encoding readable`, CSV)).exitCode).toBe(0)
+    const consumed = await sluice(
+      `consume ${topic} --key-encoding readable --value-encoding readable -f %k=%v`,
+    )
+    expect(consumed.output).toBe(`1234=${START}${end}`)
+
+    expect((await sluice(produce, CSV.replace('note', 'remark'))).errors).toMatch(/row 2: .*remark/)
+    expect((await sluice(produce, CSV.replace('9,90', '9 EUR'))).errors).toContain('row 2: column "amount"')
+  })
+})

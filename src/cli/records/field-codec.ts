@@ -1,12 +1,12 @@
 /** Converts keys and values between the text that users read and write, and the bytes of a record. */
 import { type Command, Option } from 'commander'
 import { type BinaryEncoding, decodeBinary } from '../../formats/bytes.ts'
-import type { FieldCodec, RecordCodecs } from '../../formats/record-json.ts'
+import type { FieldCodec } from '../../formats/record-json.ts'
 import type { RegistryClient } from '../../serde/registry/client.ts'
 import type { CliContext } from '../context.ts'
 import { warn } from '../output.ts'
 import { type RegistryFlags, registryOf, withRegistryFlags } from '../schema/registry-flags.ts'
-import { type SchemaEncoding, schemaCodec } from '../schema/schema-codec.ts'
+import { type SchemaEncoding, schemaCodec, type TypedCodec } from '../schema/schema-codec.ts'
 
 export interface CodecFlags extends RegistryFlags {
   readonly keyEncoding: 'raw' | SchemaEncoding | BinaryEncoding
@@ -17,6 +17,8 @@ export interface CodecFlags extends RegistryFlags {
   readonly valueMessage?: string
 }
 
+export type TypedCodecs = Readonly<Record<'key' | 'value', TypedCodec>>
+
 function builtInCodec(encoding: 'raw' | BinaryEncoding): FieldCodec {
   if (encoding === 'raw') return { toBytes: (text) => text, toText: (bytes) => bytes }
   return {
@@ -26,9 +28,9 @@ function builtInCodec(encoding: 'raw' | BinaryEncoding): FieldCodec {
   }
 }
 
-export async function codecsOf(flags: CodecFlags, context: CliContext): Promise<RecordCodecs> {
+export async function codecsOf(flags: CodecFlags, context: CliContext): Promise<TypedCodecs> {
   let registry: RegistryClient | undefined
-  const codecOf = async (field: 'key' | 'value'): Promise<FieldCodec> => {
+  const codecOf = async (field: 'key' | 'value'): Promise<TypedCodec> => {
     const encoding = flags[`${field}Encoding`]
     const schema = flags[`${field}Schema`]
     const message = flags[`${field}Message`]

@@ -1,5 +1,5 @@
 /**
- * `sluice produce TOPIC`: produces the lines or JSON records of standard input or a file.
+ * `sluice produce TOPIC`: produces the lines, JSON records or CSV rows of standard input or a file.
  *
  * Whatever ends it early, it reports what was stored and where to resume.
  */
@@ -72,6 +72,19 @@ function stopMessage(
   return `${cause}\n${sent}. ${outcome}. To resume at ${unit} ${position}, use --skip ${position - 1}.`
 }
 
+/** A cell is in the readable form, also where `--value-schema` has implied the format's own encoding. */
+function codecFlagsOf(flags: ProduceFlags): CodecFlags {
+  const { input, keyEncoding, valueEncoding } = flags
+  if (input !== 'csv') return flags
+  if (valueEncoding === 'hex' || valueEncoding === 'base64')
+    throw new Error(`--input csv cannot be combined with --value-encoding ${valueEncoding}`)
+  return {
+    ...flags,
+    keyEncoding: keyEncoding === 'schema' ? 'readable' : keyEncoding,
+    valueEncoding: valueEncoding === 'schema' ? 'readable' : valueEncoding,
+  }
+}
+
 async function sendInput(
   context: CliContext,
   send: (records: readonly ProducerRecord[]) => Promise<unknown>,
@@ -79,7 +92,7 @@ async function sendInput(
   flags: ProduceFlags,
 ): Promise<void> {
   const { terminal, world } = context
-  const input = new RecordInput(flags, await codecsOf(flags, context), topic, (message) =>
+  const input = new RecordInput(flags, await codecsOf(codecFlagsOf(flags), context), topic, (message) =>
     warn(terminal, message),
   )
   const stop = stopOnSignal(context)
@@ -170,6 +183,23 @@ export function withDeliveryFlags(command: Command): Command {
     )
 }
 
+function parseRowNumber(text: string): number {
+  if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('expected the number of a row, from 1.')
+  return parseWholeNumber(text)
+}
+
+function withCsvFlags(command: Command): Command {
+  return command
+    .option('--key-column <name>', 'CSV: the column that is also the key')
+    .option('--header-row <n>', 'CSV: the row with the names, if a title is above it', parseRowNumber)
+    .addOption(
+      new Option(
+        '--decimal-mark <mark>',
+        'CSV: the decimal mark of numbers, which may then have thousands separators',
+      ).choices(['.', ',']),
+    )
+}
+
 export function addProduceCommand(parent: Command, context: CliContext): void {
   const command = withClusterFlags(
     parent.command('produce [topic]').description('produce one record per line of standard input'),
@@ -179,8 +209,11 @@ export function addProduceCommand(parent: Command, context: CliContext): void {
     .addOption(new Option('-t, --topic <name>').hideHelp())
     .option('-f, --file <path>', 'file to read; - is standard input', '-')
     .addOption(
-      new Option('-i, --input <format>', 'json and jsonl read what consume prints; whole sends one record')
-        .choices(['lines', 'json', 'jsonl', 'whole'])
+      new Option(
+        '-i, --input <format>',
+        'json and jsonl read what consume prints; csv sends rows as JSON; whole sends one record',
+      )
+        .choices(['lines', 'json', 'jsonl', 'csv', 'whole'])
         .default('lines'),
     )
     .option(
@@ -191,7 +224,7 @@ export function addProduceCommand(parent: Command, context: CliContext): void {
     )
     .option(
       '-D, --delimiter <text>',
-      'end records at this text instead of at line ends, such as \\0',
+      'end records at this text instead of at line ends, such as \\0; in CSV, end cells at it',
       parseDelimiter,
     )
     .option(
@@ -215,7 +248,7 @@ export function addProduceCommand(parent: Command, context: CliContext): void {
       'omit the first n lines or records, to resume or to drop a header',
       parseWholeNumber,
     )
-  withAliases(withWriterSchemaFlags(withCodecFlags(withDeliveryFlags(command))), {
+  withAliases(withWriterSchemaFlags(withCodecFlags(withDeliveryFlags(withCsvFlags(command)))), {
     '--tombstone': '--null-on-empty',
   }).action((named: string | undefined, flags: ProduceFlags) => {
     const topic = named ?? flags.topic

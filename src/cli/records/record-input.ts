@@ -1,24 +1,24 @@
 /** Turns the input of `produce` into records, and warns where the input may not be what it was taken for. */
 import type { RecordHeaders } from '../../client/index.ts'
 import { utf8Of } from '../../formats/bytes.ts'
-import {
-  type InputRecord,
-  NotARecordError,
-  parseRecord,
-  type RecordCodecs,
-} from '../../formats/record-json.ts'
+import { type InputRecord, NotARecordError, parseRecord } from '../../formats/record-json.ts'
 import { printable } from './bytes.ts'
+import type { DecimalMark } from './csv-cells.ts'
+import type { TypedCodecs } from './field-codec.ts'
 import { jsonObjectsOf, piecesOf, wholeOf } from './split.ts'
 import { decodedInput, peek } from './text-input.ts'
 
 export interface InputFlags {
   /** `-` is standard input. */
   readonly file: string
-  readonly input: 'lines' | 'json' | 'jsonl' | 'whole'
+  readonly input: 'lines' | 'json' | 'jsonl' | 'csv' | 'whole'
   readonly inputEncoding: string
   readonly delimiter?: Buffer
   readonly keySeparator?: Buffer
   readonly key?: string
+  readonly keyColumn?: string
+  readonly headerRow?: number
+  readonly decimalMark?: DecimalMark
   readonly header?: RecordHeaders
   readonly partition?: number
   readonly keepPartition?: boolean
@@ -45,23 +45,31 @@ function suspicionOf(line: Buffer): string | undefined {
   return SUSPICIOUS[SUSPICIOUS_CHARACTER.exec(text)?.[0] ?? '']
 }
 
+function checkFlags({ input, delimiter, keySeparator, keepPartition, ...flags }: InputFlags): void {
+  if (input === 'csv' && keySeparator !== undefined)
+    throw new Error('--input csv takes its keys from --key-column, not --key-separator')
+  if (input !== 'lines' && input !== 'csv' && (delimiter ?? keySeparator) !== undefined)
+    throw new Error(`--input ${input} cannot be combined with --delimiter or --key-separator`)
+  if (keepPartition && !input.startsWith('json')) throw new Error('--keep-partition requires --input json')
+  if (input !== 'csv' && (flags.keyColumn ?? flags.headerRow ?? flags.decimalMark) !== undefined)
+    throw new Error('--key-column, --header-row and --decimal-mark require --input csv')
+}
+
 export class RecordInput {
   /** What `position` counts. */
-  readonly unit: 'line' | 'record'
+  readonly unit: 'line' | 'row' | 'record'
   /** The number of the line or record that was read last, or that is being read. */
   position = 0
   readonly #flags: InputFlags
-  readonly #codecs: RecordCodecs
+  readonly #codecs: TypedCodecs
   readonly #topic: string
   readonly #onWarning: (message: string) => void
   readonly #warnings = new Set<string>()
 
-  constructor(flags: InputFlags, codecs: RecordCodecs, topic: string, onWarning: (message: string) => void) {
-    if (flags.input !== 'lines' && (flags.delimiter ?? flags.keySeparator) !== undefined)
-      throw new Error(`--input ${flags.input} cannot be combined with --delimiter or --key-separator`)
-    if (flags.keepPartition && !flags.input.startsWith('json'))
-      throw new Error('--keep-partition requires --input json')
-    this.unit = flags.input === 'lines' && flags.delimiter === undefined ? 'line' : 'record'
+  constructor(flags: InputFlags, codecs: TypedCodecs, topic: string, onWarning: (message: string) => void) {
+    checkFlags(flags)
+    const isLines = flags.input === 'lines' && flags.delimiter === undefined
+    this.unit = flags.input === 'csv' ? 'row' : isLines ? 'line' : 'record'
     this.#flags = flags
     this.#codecs = codecs
     this.#topic = topic
@@ -69,15 +77,10 @@ export class RecordInput {
   }
 
   async *read(source: AsyncIterable<Buffer>): AsyncGenerator<InputRecord> {
-    const { input, key, header = [], partition, keepPartition, nullOnEmpty, skip = 0 } = this.#flags
+    const { input, key, header = [], partition, keepPartition, nullOnEmpty } = this.#flags
     const fixedKey = key === undefined ? null : await this.#codecs.key.toBytes(Buffer.from(key), this.#topic)
     this.position = 1
-    for await (const piece of await this.#split(source)) {
-      let record: InputRecord | null = null
-      if (this.position > skip)
-        record = await (input.startsWith('json')
-          ? parseRecord(piece, this.#codecs, this.#topic).catch(withInputHint)
-          : this.#parse(piece))
+    for await (const record of input === 'csv' ? this.#parseRows(source) : this.#parsePieces(source)) {
       if (record !== null)
         yield {
           key: record.key ?? fixedKey,
@@ -87,6 +90,50 @@ export class RecordInput {
           timestampMs: record.timestampMs,
         }
       this.position++
+    }
+  }
+
+  /** Yields null for a piece that is no record. */
+  async *#parsePieces(source: AsyncIterable<Buffer>): AsyncGenerator<InputRecord | null> {
+    const { input, skip = 0 } = this.#flags
+    for await (const piece of await this.#split(source)) {
+      if (this.position <= skip) yield null
+      else if (input.startsWith('json'))
+        yield parseRecord(piece, this.#codecs, this.#topic).catch(withInputHint)
+      else yield this.#parse(piece)
+    }
+  }
+
+  /** Yields null for a row that is no record, so that `position` is the row's number in a spreadsheet. */
+  async *#parseRows(source: AsyncIterable<Buffer>): AsyncGenerator<InputRecord | null> {
+    const { inputEncoding, file, delimiter, keyColumn, decimalMark, headerRow = 1, skip = 0 } = this.#flags
+    const { csvRowsOf, isBlank } = await import('./csv-rows.ts')
+    const { CsvTable } = await import('./csv-table.ts')
+    const options = {
+      keyColumn,
+      decimalMark,
+      keyType: keyColumn === undefined ? undefined : await this.#codecs.key.rowType?.(this.#topic),
+      valueType: await this.#codecs.value.rowType?.(this.#topic),
+      onWarning: (suspicion: string) => this.#warnOnce(suspicion),
+    }
+
+    let table: InstanceType<typeof CsvTable> | undefined
+    const text = decodedInput(source, inputEncoding, file !== '-')
+    for await (const row of csvRowsOf(text, headerRow, delimiter?.toString())) {
+      const isData = this.position >= headerRow && !row.cells.every(isBlank)
+      if (isData && table && this.position > skip) yield this.#encode(table.textsOf(row))
+      else {
+        if (isData) table ??= new CsvTable(row, options)
+        yield null
+      }
+    }
+  }
+
+  async #encode({ key, value }: { key: string | null; value: string }): Promise<InputRecord> {
+    return {
+      key: key === null ? null : await this.#codecs.key.toBytes(Buffer.from(key), this.#topic),
+      value: await this.#codecs.value.toBytes(Buffer.from(value), this.#topic),
+      headers: [],
     }
   }
 
@@ -133,7 +180,7 @@ export class RecordInput {
   #warnOnce(suspicion: string | undefined): void {
     if (suspicion === undefined || this.#warnings.has(suspicion)) return
     this.#warnings.add(suspicion)
-    this.#onWarning(`line ${this.position} ${suspicion}. It is sent as it is.`)
+    this.#onWarning(`${this.unit} ${this.position} ${suspicion}. It is sent as it is.`)
   }
 }
 

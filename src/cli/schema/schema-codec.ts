@@ -4,10 +4,16 @@ import { utf8Of } from '../../formats/bytes.ts'
 import type { FieldCodec } from '../../formats/record-json.ts'
 import { decodeReadable, decodeRecord } from '../../serde/decode-record.ts'
 import { writeFrame } from '../../serde/framing.ts'
+import type { RowType } from '../../serde/readable/cell-type.ts'
 import type { RegistryClient, ResolvedSchema } from '../../serde/registry/client.ts'
 
 /** `schema` is the format's own JSON encoding. */
 export type SchemaEncoding = 'readable' | 'schema'
+
+export interface TypedCodec extends FieldCodec {
+  /** Unset without a schema. */
+  rowType?(topic: string): Promise<RowType | undefined>
+}
 
 interface SchemaSelection {
   readonly field: 'key' | 'value'
@@ -32,7 +38,7 @@ export function schemaCodec(
   registry: RegistryClient,
   { field, encoding, schema: selector, message }: SchemaSelection,
   onWarning: (message: string) => void,
-): FieldCodec {
+): TypedCodec {
   const warnings = new Set<string>()
   const warnOnce = (warning: string): void => {
     if (!warnings.has(warning)) onWarning(`${warning}. To write numbers, use --${field}-encoding readable.`)
@@ -41,11 +47,13 @@ export function schemaCodec(
 
   // One run uses one version, even if another is registered meanwhile.
   let writer: Promise<ResolvedSchema> | undefined
+  const writerOf = (topic: string): Promise<ResolvedSchema> =>
+    (writer ??= resolve(registry, selector ?? `${topic}-${field}`, `${topic}-${field}`))
   return {
     isJson: encoding === 'readable',
+    rowType: async (topic) => (await writerOf(topic)).schema.codec(message).rowType?.(),
     async toBytes(bytes: Buffer, topic: string): Promise<Buffer> {
-      writer ??= resolve(registry, selector ?? `${topic}-${field}`, `${topic}-${field}`)
-      const { id, schema } = await writer
+      const { id, schema } = await writerOf(topic)
       const text = utf8Of(bytes)
       if (text === null) throw new Error('not valid UTF-8; name the encoding with --input-encoding')
       const codec = schema.codec(message)

@@ -23,7 +23,7 @@ import { datumToJson, JsonReader } from './datum.ts'
 import { fromDatum } from './from-datum.ts'
 import { AvroParser } from './parser.ts'
 import { type AvroPrintOptions, printAvro } from './printer.ts'
-import { printReadable, readReadable } from './readable.ts'
+import { avroRowType, printReadable, readReadable } from './readable.ts'
 import { toDatum } from './to-datum.ts'
 import { type AvroType, isNamed, type NamedType, nameOf } from './types.ts'
 import { declareAvro } from './typescript.ts'
@@ -115,6 +115,7 @@ class AvroSchema implements ParsedSchema {
         ),
       decodeReadable: (payload) =>
         attempt('decode the Avro payload', () => printReadable(type, this.#encoding().read(payload))),
+      rowType: () => avroRowType(type),
       fromJson: (text, onWarning) =>
         attempt("read Avro's JSON encoding", () => {
           // Each union adds a level.

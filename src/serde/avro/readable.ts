@@ -1,5 +1,7 @@
 /** Converts between datums and the readable form. Unlike a value of the data model, a datum keeps its union branches. */
+
 import { isJsonObject, type Json, JsonNumber } from '../json.ts'
+import { type CellType, commonKind, type RowType } from '../readable/cell-type.ts'
 import {
   BYTES,
   DECIMAL,
@@ -218,4 +220,40 @@ function readUnion(union: UnionType, json: Json, depth: number): Datum {
   const named = entry && !extra ? branchNamed(union, entry[0]) : undefined
   if (!entry || !named) throw mismatch(`an object whose only key names one of ${branchList(union)}`, json)
   return wrap(named, readReadable(named, entry[1], depth))
+}
+
+function cellKindOf(type: AvroType): CellType['kind'] {
+  switch (type.kind) {
+    case 'string':
+    case 'boolean':
+      return type.kind
+    case 'int':
+    case 'long':
+      // A spreadsheet counts its days from 1900, so a number is not taken for a time.
+      return timeOf(type) ? 'formatted' : 'integer'
+    case 'float':
+    case 'double':
+      return 'float'
+    case 'bytes':
+    case 'fixed':
+      return logicalTypeOf(type) ? 'decimal' : 'formatted'
+    case 'enum':
+      return 'formatted'
+    default:
+      return 'json'
+  }
+}
+
+function cellTypeOf(type: AvroType): CellType {
+  const branches = type.kind === 'union' ? [...type.branches.values()] : [type]
+  const present = branches.filter(({ kind }) => kind !== 'null')
+  return { kind: commonKind(present.map(cellKindOf)), isNullable: present.length < branches.length }
+}
+
+export function avroRowType(type: AvroType): RowType {
+  const fields = type.kind === 'record' ? [...type.fields.values()] : null
+  return {
+    ...cellTypeOf(type),
+    fields: fields && new Map(fields.map((field) => [field.name, cellTypeOf(field.type)])),
+  }
 }

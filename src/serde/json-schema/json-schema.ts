@@ -1,4 +1,5 @@
 /** `ParsedSchema` for JSON Schema, drafts 4 to 2020-12. */
+
 import { rolesOf, schemaTypeChanged, withinBudget } from '../compatibility.ts'
 import type { Declarations } from '../declarations.ts'
 import { compactJson, parseJson, parseSchemaJson, printJson } from '../json.ts'
@@ -12,6 +13,7 @@ import { WorkBudget } from '../work-budget.ts'
 import { JsonSchemaChecker } from './checker.ts'
 import { JsonSchemaCompiler } from './compiler.ts'
 import type { SchemaNode } from './node.ts'
+import { jsonRowType } from './row-type.ts'
 import { declareJsonSchema } from './typescript.ts'
 import { rejectUnknownProperties } from './unknown-properties.ts'
 import { compileValidator, STEPS_PER_CHARACTER } from './validator.ts'
@@ -76,6 +78,7 @@ class JsonSchema implements ParsedSchema {
           parseJson(text, VALUE_DEPTH_MAX)
           return compactJson(text)
         }),
+      rowType: () => jsonRowType(this.#root),
       decode: (payload) => attempt('decode the JSON payload', () => parseJsonValue(utf8.decode(payload))),
       fromJson: (text) => attempt('read the JSON', () => parseJsonValue(text)),
       toJson: (value) => attempt('write the JSON', () => printJsonValue(value)),

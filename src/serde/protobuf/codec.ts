@@ -18,7 +18,7 @@ import { attempt } from '../value-checks.ts'
 import type { Value } from '../values.ts'
 import { fromMessage } from './from-message.ts'
 import { readMessageIndexes, writeMessageIndexes } from './message-indexes.ts'
-import { ReadableMessages } from './readable.ts'
+import { protobufRowType, ReadableMessages } from './readable.ts'
 import { toMessage } from './to-message.ts'
 
 export interface ProtobufCodec extends Codec {
@@ -45,6 +45,7 @@ export function protobufCodec(type: DescMessage, registry: Registry): ProtobufCo
         const { message = type, body } = readMessageIndexes(type.file, payload)
         return readable.print(message, decodeBody(message, body))
       }),
+    rowType: () => protobufRowType(type),
     fromJson: (text) =>
       attempt("read Protobuf's JSON encoding", () => {
         const json = parseJsonExactly<JsonValue>(text, VALUE_DEPTH_MAX, exactNumber)

@@ -11,6 +11,7 @@ import {
 import { reflect } from '@bufbuild/protobuf/reflect'
 import { isJsonObject, type Json, JsonNumber, type JsonObject } from '../json.ts'
 import { VALUE_DEPTH_MAX } from '../limits.ts'
+import type { CellType, RowType } from '../readable/cell-type.ts'
 import * as notations from '../readable/scalars.ts'
 import { isoText, parseIso } from '../readable/times.ts'
 import { SerdeError } from '../schema.ts'
@@ -258,4 +259,29 @@ function unpack(type: DescMessage, bytes: Buffer): Value | undefined {
     // The caller prints the bytes instead.
     return undefined
   }
+}
+
+const SCALAR_CELLS: Partial<Record<ScalarType, CellType['kind']>> = {
+  [ScalarType.BOOL]: 'boolean',
+  [ScalarType.STRING]: 'string',
+  [ScalarType.BYTES]: 'formatted',
+  [ScalarType.FLOAT]: 'float',
+  [ScalarType.DOUBLE]: 'float',
+}
+
+function cellKindOf(field: DescField): CellType['kind'] {
+  if (field.fieldKind === 'scalar') return SCALAR_CELLS[field.scalar] ?? 'integer'
+  if (field.fieldKind === 'enum') return 'formatted'
+  if (field.fieldKind !== 'message') return 'json'
+
+  const { typeName, fields } = field.message
+  if (typeName === DECIMAL) return 'decimal'
+  if (typeName === TIMESTAMP || typeName === DURATION) return 'formatted'
+  return WRAPPER.test(typeName) ? cellKindOf(fields[0] as DescField) : 'json'
+}
+
+/** Null leaves a field unset. */
+export function protobufRowType({ fields }: DescMessage): RowType {
+  const cells = fields.map((field) => [field.name, { kind: cellKindOf(field), isNullable: true }] as const)
+  return { kind: 'json', isNullable: false, fields: new Map(cells) }
 }
