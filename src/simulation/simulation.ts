@@ -5,8 +5,8 @@
  * itself.
  */
 import { Cluster, type ClusterOptions } from '../client/internal.ts'
+import { SeededRandom } from '../runtime/seeded-random.ts'
 import { EventQueue, type EventSource } from './event-queue.ts'
-import { SeededRandom } from './seeded-random.ts'
 import {
   CLIENT_PORT,
   hostOf,

@@ -5,8 +5,9 @@
  * until the link heals, as with TCP retransmission; timeouts are up to the endpoints. A stalled packet delays
  * the rest of its pipe, but not other pipes on the same link. Packets are callbacks, not bytes.
  */
+
+import type { SeededRandom } from '../runtime/seeded-random.ts'
 import type { Events } from './event-queue.ts'
-import type { SeededRandom } from './seeded-random.ts'
 
 export interface LinkDelays {
   readonly minMs: number

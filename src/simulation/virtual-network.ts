@@ -6,8 +6,8 @@
  * detects it. After a reboot it resets the connections that it no longer knows.
  */
 import type { Connection, Listener, Network, Receiver } from '../runtime/network.ts'
+import type { SeededRandom } from '../runtime/seeded-random.ts'
 import type { Events } from './event-queue.ts'
-import type { SeededRandom } from './seeded-random.ts'
 import type { Pipe, VirtualLinks } from './virtual-links.ts'
 
 /** The receive window: bytes that the peer's kernel accepts before the process reads them. */

@@ -9,7 +9,7 @@ import type { Clock } from '../../src/runtime/clock.ts'
 import type { Connection, Network, Receiver } from '../../src/runtime/network.ts'
 import { createNodeClock } from '../../src/runtime/node/clock.ts'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
-import { SeededRandom } from '../../src/simulation/seeded-random.ts'
+import { SeededRandom } from '../../src/runtime/seeded-random.ts'
 
 const VERSION = 11
 const REQUEST = { maxWaitMs: 0, minBytes: 1, topics: [] }

@@ -3,7 +3,7 @@ import { encodeToBuffer } from '../../src/protocol/codec/compile.ts'
 import { consumerProtocolSubscription } from '../../src/protocol/consumer-protocol.ts'
 import type { Field } from '../../src/protocol/schema/field.ts'
 import { ZERO_UUID } from '../../src/protocol/uuid.ts'
-import type { SeededRandom } from '../../src/simulation/seeded-random.ts'
+import type { SeededRandom } from '../../src/runtime/seeded-random.ts'
 import { type Session, TOPIC_RESOURCE } from './session.ts'
 import type { Struct } from './wire.ts'
 

@@ -2,8 +2,8 @@
 import { expect, it } from 'vitest'
 import { Calendar } from '../../src/embedded/calendar.ts'
 import { durationMs } from '../../src/embedded/duration.ts'
+import { SeededRandom } from '../../src/runtime/seeded-random.ts'
 import { EventQueue } from '../../src/simulation/event-queue.ts'
-import { SeededRandom } from '../../src/simulation/seeded-random.ts'
 import { VirtualClock } from '../../src/simulation/virtual-clock.ts'
 
 function world() {

@@ -6,7 +6,7 @@
  */
 import { createHash } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
-import { SeededRandom } from '../../src/simulation/seeded-random.ts'
+import { SeededRandom } from '../../src/runtime/seeded-random.ts'
 import { derivedSeed } from '../support/counts.ts'
 import { FAULTS, MALFORMED } from './faults.ts'
 import { startStage, TOO_LARGE } from './stage.ts'

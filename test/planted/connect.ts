@@ -129,4 +129,11 @@ export const bugs = [
     to: 'const real = normalizePath(path)',
     tests: ['test/common/config-providers.test.ts'],
   },
+  {
+    name: 'Datagen reads a schema file outside the allowed directories',
+    file: `${SOURCE}/connectors/datagen/connector.ts`,
+    from: "await context.resolvePath(config['schema.filename'])",
+    to: "config['schema.filename']",
+    tests: [`${TESTS}/connectors/datagen.test.ts`],
+  },
 ]

@@ -1,8 +1,8 @@
 /** The pipelined producer stays within the broker's deduplication window of five batches (KIP-98). */
 import { expect, it } from 'vitest'
 import { startSimulation } from '../../src/embedded/testing.ts'
+import { SeededRandom } from '../../src/runtime/seeded-random.ts'
 import { History } from '../../src/simulation/history.ts'
-import { SeededRandom } from '../../src/simulation/seeded-random.ts'
 import { PipelinedProducer } from '../../src/simulation/workload/pipelined-producer.ts'
 
 /** The number of batches per producer that a broker keeps. */

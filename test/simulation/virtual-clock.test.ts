@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
+import { SeededRandom } from '../../src/runtime/seeded-random.ts'
 import { EventQueue } from '../../src/simulation/event-queue.ts'
-import { SeededRandom } from '../../src/simulation/seeded-random.ts'
 import { VirtualClock } from '../../src/simulation/virtual-clock.ts'
 
 it('stops and skews the wall clock without affecting monotonic time or timers', async () => {

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { hostTurn } from '../../src/runtime/node/host-turn.ts'
+import { SeededRandom } from '../../src/runtime/seeded-random.ts'
 import { EventQueue } from '../../src/simulation/event-queue.ts'
-import { SeededRandom } from '../../src/simulation/seeded-random.ts'
 import { VirtualLinks } from '../../src/simulation/virtual-links.ts'
 
 it('delivers every packet in order across cuts and healing', async () => {

@@ -1,6 +1,7 @@
 /** The state and helpers that all fault injectors share. */
+
+import type { SeededRandom } from '../../runtime/seeded-random.ts'
 import type { Corruption } from '../history.ts'
-import type { SeededRandom } from '../seeded-random.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import type { Simulation } from '../simulation.ts'
 import type { FaultAtlas } from './fault-atlas.ts'

@@ -2,8 +2,8 @@
 
 import { ClientError } from '../../client/index.ts'
 import { Admin, type Cluster, committedOffsets } from '../../client/internal.ts'
+import type { SeededRandom } from '../../runtime/seeded-random.ts'
 import type { History } from '../history.ts'
-import type { SeededRandom } from '../seeded-random.ts'
 
 const PAUSE_MS_MAX = 150
 const READ_SHARE = 0.3

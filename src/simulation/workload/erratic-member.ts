@@ -9,8 +9,8 @@
 import { ClientError, type TopicPartition } from '../../client/index.ts'
 import { type Cluster, committedOffsets } from '../../client/internal.ts'
 import { offsetCommit } from '../../protocol/messages/offset-commit.ts'
+import type { SeededRandom } from '../../runtime/seeded-random.ts'
 import type { History } from '../history.ts'
-import type { SeededRandom } from '../seeded-random.ts'
 import { ManualMember } from './manual-member.ts'
 
 const SESSION_MS = 1_500

@@ -6,8 +6,8 @@
  */
 import { ClientError } from '../../client/index.ts'
 import { type Cluster, Producer } from '../../client/internal.ts'
+import type { SeededRandom } from '../../runtime/seeded-random.ts'
 import type { History, KeyedSend } from '../history.ts'
-import type { SeededRandom } from '../seeded-random.ts'
 
 const KEYS = 8
 const RECORDS_MAX = 4

@@ -22,8 +22,8 @@ import {
   removeNode,
   TooFewBrokers,
 } from '../../client/internal.ts'
+import type { SeededRandom } from '../../runtime/seeded-random.ts'
 import type { FaultAtlas } from '../nemesis/fault-atlas.ts'
-import type { SeededRandom } from '../seeded-random.ts'
 import { CONTROLLER_PORT, type SimulatedNode } from '../simulated-node.ts'
 import type { Simulation } from '../simulation.ts'
 import { TOPIC } from './topics.ts'

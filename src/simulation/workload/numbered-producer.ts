@@ -6,8 +6,8 @@
 
 import { DeliveryError } from '../../client/index.ts'
 import { type Cluster, Producer } from '../../client/internal.ts'
+import type { SeededRandom } from '../../runtime/seeded-random.ts'
 import { type History, pendingSend, type SentRecords } from '../history.ts'
-import type { SeededRandom } from '../seeded-random.ts'
 
 export interface NumberedProducerOptions {
   readonly name: string

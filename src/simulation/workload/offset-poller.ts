@@ -1,8 +1,8 @@
 /** A client that records a partition's earliest or latest offset (ListOffsets) at random intervals. */
 import { ClientError } from '../../client/index.ts'
 import { type Cluster, EARLIEST, LATEST, lookUpOffset } from '../../client/internal.ts'
+import type { SeededRandom } from '../../runtime/seeded-random.ts'
 import type { History } from '../history.ts'
-import type { SeededRandom } from '../seeded-random.ts'
 
 const PAUSE_MS_MAX = 300
 const END_SHARE = 0.7

@@ -13,8 +13,8 @@ import { errorCode } from '../../protocol/errors.ts'
 import { initProducerId } from '../../protocol/messages/init-producer-id.ts'
 import { produce } from '../../protocol/messages/produce.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
+import type { SeededRandom } from '../../runtime/seeded-random.ts'
 import { type History, pendingSend, type SentRecords } from '../history.ts'
-import type { SeededRandom } from '../seeded-random.ts'
 
 interface Unacknowledged {
   readonly sent: SentRecords

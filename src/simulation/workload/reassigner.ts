@@ -14,7 +14,7 @@ import {
   ONCE,
   requestElections,
 } from '../../client/internal.ts'
-import type { SeededRandom } from '../seeded-random.ts'
+import type { SeededRandom } from '../../runtime/seeded-random.ts'
 
 const PAUSE_MS_MAX = 1_500
 const POLL_MS = 100

@@ -2,8 +2,8 @@
 
 import { ClientError } from '../../client/index.ts'
 import { Admin, type Cluster, EARLIEST, LATEST, lookUpOffset } from '../../client/internal.ts'
+import type { SeededRandom } from '../../runtime/seeded-random.ts'
 import type { History } from '../history.ts'
-import type { SeededRandom } from '../seeded-random.ts'
 
 const PAUSE_MS_MAX = 1_000
 

@@ -6,8 +6,8 @@ import {
   type TopicPartition,
 } from '../../client/index.ts'
 import { type Cluster, Consumer, partitionName } from '../../client/internal.ts'
+import type { SeededRandom } from '../../runtime/seeded-random.ts'
 import type { ConsumerSession, History, Ownership } from '../history.ts'
-import type { SeededRandom } from '../seeded-random.ts'
 import { labelOf } from './numbered-producer.ts'
 
 const POLL_MS = 400

@@ -8,8 +8,8 @@
 
 import { ClientError, type ClientErrorCode } from '../../client/index.ts'
 import { Admin, type Cluster, ONCE, Producer } from '../../client/internal.ts'
+import type { SeededRandom } from '../../runtime/seeded-random.ts'
 import type { History } from '../history.ts'
-import type { SeededRandom } from '../seeded-random.ts'
 
 const PERMANENT = 'shared'
 const PARTITIONS_MAX = 4

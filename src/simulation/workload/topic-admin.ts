@@ -7,8 +7,8 @@
 
 import { ClientError } from '../../client/index.ts'
 import { Admin, type Cluster, ONCE } from '../../client/internal.ts'
+import type { SeededRandom } from '../../runtime/seeded-random.ts'
 import type { History, MetadataChange } from '../history.ts'
-import type { SeededRandom } from '../seeded-random.ts'
 
 const PAUSE_MS_MAX = 400
 const TOPICS_MAX = 4

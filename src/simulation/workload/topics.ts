@@ -1,5 +1,5 @@
 /** The topics of one seed. The first always exists, and the seed selects the others (swarm testing). */
-import type { SeededRandom } from '../seeded-random.ts'
+import type { SeededRandom } from '../../runtime/seeded-random.ts'
 
 /**
  * A `plain` topic keeps every record. A `reassigned` one does too, while its replicas move between nodes. The

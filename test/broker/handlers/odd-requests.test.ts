@@ -16,7 +16,7 @@ import { unregisterBroker } from '../../../src/protocol/messages/unregister-brok
 import { updateFeatures } from '../../../src/protocol/messages/update-features.ts'
 import type { Api } from '../../../src/protocol/schema/message.ts'
 import { hostTurn } from '../../../src/runtime/node/host-turn.ts'
-import type { SeededRandom } from '../../../src/simulation/seeded-random.ts'
+import type { SeededRandom } from '../../../src/runtime/seeded-random.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { ManualMember } from '../../../src/simulation/workload/manual-member.ts'
 import { createTopic } from '../../client/admin-calls.ts'

@@ -1,7 +1,7 @@
 /** Record batches with valid checksums but unusual timestamps, sequences, counts and attributes. */
 import { refreshCrc } from '../../../src/protocol/records/batch.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
-import type { SeededRandom } from '../../../src/simulation/seeded-random.ts'
+import type { SeededRandom } from '../../../src/runtime/seeded-random.ts'
 
 const INT64_MAX = 2n ** 63n - 1n
 const TIMES = [0n, 5n, -1n, INT64_MAX, INT64_MAX - 500n, -INT64_MAX - 1n, 1_735_689_600_000n, 10n ** 18n]

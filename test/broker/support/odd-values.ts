@@ -7,7 +7,7 @@
 import { isNullable, isPresent } from '../../../src/protocol/codec/shape.ts'
 import type { Field, Fields, ScalarKind } from '../../../src/protocol/schema/field.ts'
 import { ZERO_UUID } from '../../../src/protocol/uuid.ts'
-import type { SeededRandom } from '../../../src/simulation/seeded-random.ts'
+import type { SeededRandom } from '../../../src/runtime/seeded-random.ts'
 import { oddRecords } from './odd-records.ts'
 
 /** Values from earlier responses. */

@@ -6,7 +6,7 @@ import { InFlightRecords, unlocked } from '../../../src/coordination/share/parti
 import { SharePartition } from '../../../src/coordination/share/partition/share-partition.ts'
 import { deliveryState, mergeBatches } from '../../../src/coordination/share/state-batches.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
-import { SeededRandom } from '../../../src/simulation/seeded-random.ts'
+import { SeededRandom } from '../../../src/runtime/seeded-random.ts'
 
 const { accept, release, reject, renew } = acknowledgeType
 const RULES = {

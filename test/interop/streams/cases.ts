@@ -1,5 +1,5 @@
 /** Generates a topology and its input from a seed, as lines that both engines read. */
-import { SeededRandom } from '../../../src/simulation/seeded-random.ts'
+import { SeededRandom } from '../../../src/runtime/seeded-random.ts'
 
 const INPUT_COUNT = 40
 const AGGREGATES = ['count', 'reduce', 'aggregate']

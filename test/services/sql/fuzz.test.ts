@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { SeededRandom } from '../../../src/runtime/seeded-random.ts'
 import { isUserError } from '../../../src/services/sql/errors.ts'
 import { planPull } from '../../../src/services/sql/planner/pull.ts'
 import { planSelect } from '../../../src/services/sql/planner/select.ts'
@@ -6,7 +7,6 @@ import { Cursor } from '../../../src/services/sql/syntax/cursor.ts'
 import { parseExpression } from '../../../src/services/sql/syntax/expression-parser.ts'
 import { printExpression } from '../../../src/services/sql/syntax/expressions.ts'
 import { splitStatements } from '../../../src/services/sql/syntax/lexer.ts'
-import { SeededRandom } from '../../../src/simulation/seeded-random.ts'
 import { on, run } from './sandbox.ts'
 
 const ROUNDS = Number(process.env.FUZZ_ROUNDS ?? 3_000)

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
-import { SeededRandom } from '../../../src/simulation/seeded-random.ts'
+import { SeededRandom } from '../../../src/runtime/seeded-random.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { createTopic } from '../../client/admin-calls.ts'
 

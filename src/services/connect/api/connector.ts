@@ -8,6 +8,7 @@ import type { Client, PartitionOffset, RecordMetadata, TopicPartition } from '..
 import type { Clock } from '../../../runtime/clock.ts'
 import type { StreamingHttpClient } from '../../../runtime/http-client.ts'
 import type { Log } from '../../../runtime/log.ts'
+import type { Random } from '../../../runtime/random.ts'
 import type { ConfigDefinition, ConfigProblems, Properties } from './config.ts'
 import type { SinkRecord, SourceOffset, SourcePartition, SourceRecord } from './records.ts'
 
@@ -24,6 +25,8 @@ export interface PluginContext extends PluginWorld {
   /** Every config as text, with the placeholders of config providers resolved. A task's include those from `taskConfigs`. */
   readonly properties: Properties
   readonly log: Log
+  /** Seeded in a simulation. */
+  readonly random: Random
   /**
    * Aborts when the worker wants the connector or task to stop, or gives up on a validation. A sink task's aborts only after its
    * last commit, or when the time for a graceful stop is over.

@@ -7,6 +7,8 @@ import { blameOf } from '../../../common/failures.ts'
 import { type Log, silentLog } from '../../../runtime/log.ts'
 import { createNodeClock } from '../../../runtime/node/clock.ts'
 import { nodeHttpClient } from '../../../runtime/node/http/client.ts'
+import { nodeRandom } from '../../../runtime/node/random.ts'
+import type { Random } from '../../../runtime/random.ts'
 import { type Properties, parseConfig } from './config.ts'
 import type {
   Connector,
@@ -30,6 +32,7 @@ export interface HarnessOptions extends Partial<PluginWorld> {
   /** Only for a connector that uses `context.client`. */
   readonly client?: Client
   readonly log?: Log
+  readonly random?: Random
   readonly maxTasks?: number
   readonly taskId?: number
 }
@@ -92,6 +95,7 @@ async function prepare<Config>(
     taskId: options.taskId ?? 0,
     properties: own,
     log: options.log ?? silentLog,
+    random: options.random ?? nodeRandom,
     signal: stopping.signal,
     get client(): Client {
       if (options.client === undefined) throw new Error('Pass the harness a client')

@@ -42,4 +42,9 @@ export const BUILT_IN_CONNECTORS: readonly BuiltInConnector[] = [
     names: ['io.confluent.connect.s3.S3SinkConnector'],
     load: async () => (await import('./s3/connector.ts')).s3Sink,
   },
+  {
+    type: 'source',
+    names: ['io.confluent.kafka.connect.datagen.DatagenConnector'],
+    load: async () => (await import('./datagen/connector.ts')).datagenSource,
+  },
 ]

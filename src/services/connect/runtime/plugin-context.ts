@@ -52,6 +52,7 @@ export async function withPluginContext<Result>(
       properties,
       clock: worker.world.clock,
       http: worker.world.http,
+      random: worker.world.random,
       log,
       signal,
       client,

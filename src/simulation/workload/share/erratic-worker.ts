@@ -8,7 +8,7 @@ import { acknowledgeType } from '../../../coordination/share/partition/acknowled
 import { errorCode } from '../../../protocol/errors.ts'
 import { shareAcknowledge } from '../../../protocol/messages/share-acknowledge.ts'
 import { type ShareFetchResponse, shareFetch } from '../../../protocol/messages/share-fetch.ts'
-import type { SeededRandom } from '../../seeded-random.ts'
+import type { SeededRandom } from '../../../runtime/seeded-random.ts'
 import {
   JOB_PARTITIONS,
   JOBS,

@@ -19,7 +19,7 @@ import {
 } from '../../../client/internal.ts'
 import { readShareGroupStateSummary } from '../../../protocol/messages/read-share-group-state-summary.ts'
 import { shareGroupHeartbeat } from '../../../protocol/messages/share-group-heartbeat.ts'
-import type { SeededRandom } from '../../seeded-random.ts'
+import type { SeededRandom } from '../../../runtime/seeded-random.ts'
 import {
   DEAD_JOBS,
   DELIVERY_LIMIT,

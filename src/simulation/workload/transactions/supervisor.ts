@@ -7,7 +7,7 @@
  */
 import { ClientError } from '../../../client/index.ts'
 import type { Cluster } from '../../../client/internal.ts'
-import type { SeededRandom } from '../../seeded-random.ts'
+import type { SeededRandom } from '../../../runtime/seeded-random.ts'
 import type { ClientProcess } from '../../simulation.ts'
 import type { ConsumerWorld } from '../group-consumer.ts'
 

@@ -5,7 +5,7 @@
 
 import type { ProducerOptions } from '../../../client/index.ts'
 import { LATEST, lookUpOffset } from '../../../client/internal.ts'
-import type { SeededRandom } from '../../seeded-random.ts'
+import type { SeededRandom } from '../../../runtime/seeded-random.ts'
 import type { RecordedTransaction, TransactionHistory } from '../../transaction-history.ts'
 import { BALANCES, LEDGER, LEDGER_PARTITIONS } from '../topics.ts'
 import { CommittedReader } from './committed-reader.ts'

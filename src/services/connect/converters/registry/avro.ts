@@ -298,11 +298,15 @@ export function avroWriter(schema: Schema): ReturnType<Format['writer']> {
   }
 }
 
+export function avroReader(type: AvroType): Reader {
+  return readerOf(type, [])
+}
+
 export const avroConverter = registryConverter(`${NAMESPACE}.AvroConverter`, {
   schemaType: 'AVRO',
   writer: avroWriter,
   reader(writer) {
-    const reader = readerOf(avroTypeOf(writer), [])
+    const reader = avroReader(avroTypeOf(writer))
     const codec = writer.codec()
     return (payload) => ({ schema: reader.schema, value: readWith(reader, codec.decode(payload) as Data) })
   },

@@ -1,10 +1,10 @@
 /**
- * The random number generator of a simulation: sfc32 (from PractRand), with an independent stream for each
+ * The random number generator of simulations and sample data: sfc32 (from PractRand), with an independent stream for each
  * name.
  *
  * Each component uses its own stream, so an extra draw in one does not change the numbers of another.
  */
-import type { Random } from '../runtime/random.ts'
+import type { Random } from './random.ts'
 
 const WARM_UP_ROUNDS = 15
 const WORDS = 2 ** 32
