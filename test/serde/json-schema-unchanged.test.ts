@@ -23,3 +23,12 @@ it('finds a change at any depth of a recursive schema', () => {
   const nested = (leaf) => jsonSchema(closed({ self: { $ref: '#' }, a: closed({ b: closed({ leaf }) }) }))
   expect(brokenRules(nested(string), nested(integer))).toEqual(['TYPE_CHANGED'])
 })
+
+it.each([
+  [[string, integer], { ...string, maxLength: 5 }],
+  [[{ type: 'number' }, { type: 'null' }], integer],
+])('refuses a oneOf in which a value of the nested anyOf %j also matches %j', (anyOf, other) => {
+  expect(brokenRules(jsonSchema({ anyOf }), jsonSchema({ oneOf: [{ anyOf }, other] }))).toEqual([
+    'COMBINED_TYPE_CHANGED',
+  ])
+})

@@ -99,7 +99,7 @@ export class JsonSchemaChecker {
         other.path === reader.location ? { ...other, rule: 'SUM_TYPE_NARROWED' } : other,
       )
     if (found.length > 0 || reader.keyword === 'anyOf' || choice.keyword === 'oneOf') return found
-    return this.#mayOverlap(reader) && !this.#nestsChoice(reader, writer)
+    return this.#mayOverlap(reader) && !this.#nestsChoice(reader, writer, choice)
       ? [this.#combinatorChanged(reader)]
       : []
   }
@@ -117,12 +117,12 @@ export class JsonSchemaChecker {
     )
   }
 
-  /** Whether the writer's `anyOf` is still one, inside a branch of the reader's `oneOf`. */
-  #nestsChoice({ branches }: Choice, writer: Conjunction): boolean {
-    return branches.some(
-      (branch) =>
-        this.#conjunctions.of([branch]).choices.length > 0 && this.#all(branch, writer).length === 0,
-    )
+  /** Whether the writer's `anyOf` is still one, inside the only branch of the reader's `oneOf` that its values can match. */
+  #nestsChoice({ branches }: Choice, writer: Conjunction, choice: Choice): boolean {
+    const written = new Set(choice.branches.flatMap((branch) => this.#typesOf(branch)))
+    const [only, rival] = branches.filter((branch) => this.#typesOf(branch).some((type) => written.has(type)))
+    if (only === undefined || rival !== undefined) return false
+    return this.#conjunctions.of([only]).choices.length > 0 && this.#all(only, writer).length === 0
   }
 
   /** Combining the branches of several choices is exponential, and one choice usually suffices. */
