@@ -143,6 +143,8 @@ const REGIONS = new Map(
     'America/New_York': 'EST EDT',
     'America/Anchorage': 'AKST AKDT',
     'Pacific/Honolulu': 'HST',
+    'Africa/Maputo': 'CAT',
+    'Africa/Nairobi': 'EAT',
     CET: 'CEST',
     EET: 'EEST',
     'Asia/Tokyo': 'JST',
@@ -156,7 +158,9 @@ function zoneText(print: Part['print']): Part {
   return {
     syntax: '[A-Z][\\w/]*(?:[+-][\\d:]+)?|[+-][\\d:]+',
     print,
-    read: (text, { zones }) => void zones.push(javaZone(REGIONS.get(text) ?? text)),
+    read(text, { regions }) {
+      regions.push(timeZone(REGIONS.get(text) ?? text).id)
+    },
   }
 }
 

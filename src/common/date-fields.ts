@@ -31,6 +31,8 @@ type Fields = Partial<Record<Field, number>>
 export interface Found {
   readonly fields: Fields
   readonly zones: TimeZone[]
+  /** The ids of named zones. */
+  readonly regions: string[]
   /** Decides the century of a year of two digits. */
   readonly nowMs: number
 }

@@ -1,7 +1,9 @@
 /** Prints and parses times with Java's patterns, in English. `date-dialects.ts` says what each letter means. */
+
 import type { Found } from './date-fields.ts'
 import { excerpt, messageOf } from './errors.ts'
-import { instantOf, TimeError, type TimeZone, UTC } from './time-zone.ts'
+import { instantOf, TimeError, type TimeZone, timeZone, UTC } from './time-zone.ts'
+import { javaZone } from './zone-names.ts'
 
 export interface Moment {
   readonly epochMs: number
@@ -145,7 +147,7 @@ export class DatePattern {
   parse(text: string, zone = UTC, nowMs = 0): number {
     this.checkParsable()
     const match = this.#regex.exec(text)
-    const found: Found = { fields: {}, zones: [], nowMs }
+    const found: Found = { fields: {}, zones: [], regions: [], nowMs }
     for (const { part, group } of this.#parts) {
       const field = match?.[group]
       if (field !== undefined) part.read?.(field, found)
@@ -156,8 +158,13 @@ export class DatePattern {
     if (match === null || Number.isNaN(localMs))
       throw new TimeError(`${excerpt(text)} does not match the pattern ${excerpt(this.#text)}`)
 
-    const epochMs = instantOf(localMs, found.zones.pop() ?? zone)
-    if (!isLenient && found.zones.some((other) => instantOf(localMs, other) !== epochMs))
+    // An offset decides a repeated hour, and the meaning of an ambiguous name.
+    const { zones, regions } = found
+    const [region] = zones.length > 0 ? [] : regions.map(javaZone)
+    const epochMs = instantOf(localMs, zones.at(-1) ?? region ?? zone)
+    const differs = (other: TimeZone): boolean =>
+      epochMs + other.offsetMsAt(epochMs) !== localMs && instantOf(localMs, other) !== epochMs
+    if (!isLenient && [...zones, ...regions.map(timeZone)].some(differs))
       throw new TimeError(`The zones in ${excerpt(text)} differ`)
     return epochMs
   }

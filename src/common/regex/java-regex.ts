@@ -2,7 +2,7 @@
  * Java's regular expressions, for the statements and configs that are written for Java products. Neither JavaScript's engine nor RE2
  * can stand in: they read `$`, `\b`, `[a&&b]` and empty iterations differently, and JavaScript's can take exponential time.
  */
-import { Parser, RegexError } from './parser.ts'
+import { type Node, Parser, RegexError } from './parser.ts'
 import { Program } from './program.ts'
 import { type Bounds, type Meter, Search } from './search.ts'
 
@@ -20,6 +20,18 @@ export function groupOf(text: string, match: Bounds, group: number): string | nu
   return start < 0 ? null : text.slice(start, match[2 * group + 1])
 }
 
+function parse(pattern: string, toleratesRe2: boolean): { parser: Parser; root: Node } {
+  let refusal: unknown
+  for (const isRe2 of toleratesRe2 ? [false, true] : [false])
+    try {
+      const parser = new Parser(pattern, isRe2)
+      return { parser, root: parser.parse() }
+    } catch (error) {
+      refusal ??= error
+    }
+  throw refusal
+}
+
 export class JavaRegex {
   readonly groupCount: number
   /** A measure of what compiling it has cost. */
@@ -30,10 +42,13 @@ export class JavaRegex {
   readonly #program: Program
   #lastReplacement = { written: '', parsed: [] as Replacement }
 
-  /** Throws a `RegexError` for a pattern that is invalid, or has lookaround or backreferences. */
-  constructor(pattern: string) {
-    const parser = new Parser(pattern)
-    this.#program = new Program(parser.parse())
+  /**
+   * Throws a `RegexError` for a pattern that is invalid, or has lookaround or backreferences. With `toleratesRe2`, one that only
+   * RE2 accepts, such as `[^[]`, keeps the meaning that it had in release 0.1.0.
+   */
+  constructor(pattern: string, { toleratesRe2 = false } = {}) {
+    const { parser, root } = parse(pattern, toleratesRe2)
+    this.#program = new Program(root)
     this.#groupNames = parser.groupNames
     this.groupCount = parser.groupCount
     this.posixClass = parser.posixClass

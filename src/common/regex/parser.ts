@@ -64,8 +64,11 @@ export class Parser {
   #at = 0
   #flags: Flags = ''
   #depth = 0
+  readonly #isRe2: boolean
 
-  constructor(pattern: string) {
+  /** With `isRe2`, a class has neither inner classes nor intersections, and an octal escape needs no leading zero. */
+  constructor(pattern: string, isRe2 = false) {
+    this.#isRe2 = isRe2
     this.#text = withoutQuotations(pattern)
   }
 
@@ -144,7 +147,7 @@ export class Parser {
     if (this.#read(/\./y)) return { kind: 'character', has: dotOf(this.#flags) }
     if (this.#read(/[?*+]|\{\d+(?:,\d*)?\}/y)) throw new RegexError('a repetition has nothing to repeat')
     if (this.#flags.includes('x') && this.#read(/\{/y)) unsupported('a space in a repetition')
-    if (this.#read(/\\[1-9k]/y)) unsupported('a backreference')
+    if (this.#read(this.#isRe2 ? /\\(?:[1-9](?![0-7])|k)/y : /\\[1-9k]/y)) unsupported('a backreference')
 
     const [symbol] = this.#read(/[$^]|\\[AzZB]|\\b(?!\{g)/y) ?? []
     if (symbol !== undefined)
@@ -185,13 +188,14 @@ export class Parser {
 
     const [written, sign, long, short] = this.#read(/\\([pP])(?:\{([^}]*)\}|(\w))/y) ?? []
     if (written === undefined) return undefined
+    if (this.#isRe2 && long === 'Any') return () => sign === 'p'
     const set = propertySet(long ?? short ?? '', this.#flags) ?? unsupported(`the property ${written}`)
     return sign === 'P' ? not(set) : set
   }
 
   #bracketed(): CharacterSet {
     const isNegated = this.#read(/\^/y) !== null
-    const operands = [this.#union(true)]
+    const operands = [this.#isRe2 ? this.#re2Union() : this.#union(true)]
     while (this.#accept(/&&/y)) operands.push(this.#union(false))
     this.#read(/\]/y)
     return (codePoint) => operands.every((has) => has(codePoint)) !== isNegated
@@ -207,6 +211,15 @@ export class Parser {
       members.push(this.#posix() ?? this.#set() ?? this.#range())
     }
     if (members.length === 0) unsupported('&& without a set on each side')
+    return (codePoint) => members.some((has) => has(codePoint))
+  }
+
+  #re2Union(): CharacterSet {
+    const members: CharacterSet[] = []
+    do {
+      if (this.#at === this.#text.length) throw new RegexError('a character class is not closed')
+      members.push(this.#posix() ?? (this.#text[this.#at] === '[' ? undefined : this.#set()) ?? this.#range())
+    } while (this.#text[this.#at] !== ']')
     return (codePoint) => members.some((has) => has(codePoint))
   }
 
@@ -239,7 +252,7 @@ export class Parser {
     const [hex] =
       this.#read(/\\(?:x[\da-fA-F]{2}|u[\da-fA-F]{4}|x\{0*(?:10|[\da-fA-F])?[\da-fA-F]{1,4}\})/y) ?? []
     if (hex !== undefined) return Number.parseInt(hex.slice(2).replace('{', ''), 16)
-    const [, octal] = this.#read(/\\0([0-3][0-7]{2}|[0-7]{1,2})/y) ?? []
+    const [, octal] = this.#read(this.#isRe2 ? /\\([0-7]{1,3})/y : /\\0([0-3][0-7]{2}|[0-7]{1,2})/y) ?? []
     if (octal !== undefined) return Number.parseInt(octal, 8)
     const [, control] = this.#read(/\\c([!-~])/y) ?? []
     if (control !== undefined) return control.charCodeAt(0) ^ 64

@@ -27,6 +27,8 @@ export function parametersOf(field: DescField): Readonly<Record<string, string>>
       resolve: (written) => (written.replace(/^\./, '') === NAME ? NAME : undefined),
       registry: () => registry,
     },
+    // The registry accepts any value for an option whose definition is not imported.
+    true,
   )
   const meta = getExtension(options as never, registry.getExtension(NAME) as never)
   return (meta as { params: Record<string, string> }).params

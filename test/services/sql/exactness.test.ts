@@ -1,7 +1,9 @@
 /** A value is ksqlDB's, or the statement or the row says why not. */
+
 import { describe, expect, it } from 'vitest'
 import { writeFrame } from '../../../src/serde/framing.ts'
 import { Decimal } from '../../../src/serde/values.ts'
+import { compilePattern } from '../../../src/services/connect/config/patterns.ts'
 import { Sandbox } from '../../../src/services/sql/testing/sandbox.ts'
 import { printField } from '../../../src/services/sql/types/sql-types.ts'
 import { on, rowsOf, run } from './sandbox.ts'
@@ -37,6 +39,10 @@ it.each(
   FORMAT_TIMESTAMP(${JULY}, 'HH:mm z', 'Europe/Berlin') ==> 11:46 CEST
   FORMAT_TIMESTAMP(${JULY}, 'z', 'Asia/Tokyo') ==> JST
   FORMAT_TIMESTAMP(${JULY}, 'z') ==> GMT
+  PARSE_TIMESTAMP('2024-07-03 12:00 +0530 IST', 'yyyy-MM-dd HH:mm Z z') ==> 2024-07-03T06:30:00.000
+  PARSE_TIMESTAMP('2024-07-03 12:00 EAT', 'yyyy-MM-dd HH:mm z') ==> 2024-07-03T09:00:00.000
+  PARSE_TIMESTAMP('2024-10-27 02:30+01:00 Europe/Paris', 'yyyy-MM-dd HH:mmXXX VV') ==> 2024-10-27T01:30:00.000
+  IS_JSON_STRING('404 Not Found') ==> false
   PARSE_DATE('2024-7-3T10:00', 'yyyy-MM-dd') ==> 2024-07-03
   PARSE_DATE('2024-185', 'uuuu-DDD') ==> 2024-07-03
   JSON_RECORDS('{"city":"Porto","at":["a"]}') ==> {city=Porto, at=["a"]}
@@ -201,6 +207,29 @@ describe("a row's budget", () => {
     expect(log).toEqual([containing('The row takes more work than its budget')])
   })
 
+  it.each([
+    [Array(8).fill(`${LONG} LIKE '%NullPointerException%'`).join(' OR '), 'false'],
+    [
+      `LEN(REGEXP_REPLACE(LPAD('', n, 'to a@b.org '), '[a-z.]{1,64}@[a-z.]{1,255}[.][a-z]{2,6}', '*')) < n`,
+      'true',
+    ],
+  ])('covers a large ordinary row in %s', async (expression, value) => {
+    expect(await evaluate(expression, "300000, ''")).toEqual([[value], []])
+  })
+
+  it('covers a lambda that searches a large column', async () => {
+    const sandbox =
+      await run(`${SOURCE} CREATE STREAM r AS SELECT k, ARRAY_LENGTH(FILTER(a, x => ARRAY_CONTAINS(a, x)))
+      FROM (SELECT k, TRANSFORM(${SERIES}, i => LPAD(CAST(i AS STRING), 36, '0')) AS a FROM s); INSERT INTO s VALUES (1, 1200, '');`)
+    expect(await rowsOf(sandbox, 'R')).toEqual(['1: 1200'])
+  })
+
+  it('has the size that the query was created with', async () => {
+    const sandbox = await run(`${SOURCE} SET 'ksql.query.row.budget'='100';
+      CREATE STREAM r AS SELECT k, LEN(${LONG}) FROM s; INSERT INTO s VALUES (1, 50, ''); INSERT INTO s VALUES (1, 200, '');`)
+    expect(await rowsOf(sandbox, 'R')).toEqual(['1: 50', '1: null'])
+  })
+
   it('charges a subscript in a lambda only for its item', async () => {
     const sandbox = await run(`${SOURCE} CREATE STREAM r AS
       SELECT k, ARRAY_LENGTH(TRANSFORM(a, i => a[i])) FROM (SELECT k, ${SERIES} AS a FROM s); INSERT INTO s VALUES (1, 20000, '');`)
@@ -213,4 +242,48 @@ describe("a row's budget", () => {
     expect(values.slice(-3)).toEqual([`${values.length - 2} 100000`, '1 2', '2 2'])
     expect(log.at(-1)).toContain('Dropped the remaining rows of a table function')
   })
+})
+
+it.each([
+  [String.raw`[()[\]{}]`, 'x(1)[2]', 'x12'],
+  [String.raw`\[[^[\]]*\]`, 'a[b]c', 'ac'],
+  ['[][]', 'a[b]', 'ab'],
+  ['[&&|]', 'a&b|c', 'abc'],
+  [String.raw`\41|\p{Any}$`, 'a!bc', 'ab'],
+])(
+  'keeps the meaning of %s, which only RE2 accepts, outside a new constant',
+  async (pattern, text, replaced) => {
+    expect(await evaluate(`REGEXP_REPLACE('${text}', t, '')`, `1, '${pattern}'`)).toEqual([[replaced], []])
+    await expect(evaluate(`REGEXP_REPLACE(t, '${pattern}', '')`)).rejects.toThrow(
+      'Cannot use the regular expression',
+    )
+    expect(compilePattern(pattern).replace(text, '', Infinity)).toBe(replaced)
+  },
+)
+
+it.each([
+  ['AVRO', '{"type":"record","name":"P","fields":[{"name":"price","type":"float"}]}', 9.99],
+  ['PROTOBUF', 'syntax = "proto3"; message P { float price = 1; }', 9.99],
+  [
+    'PROTOBUF',
+    `syntax = "proto3"; import "confluent/type/decimal.proto";
+    message P { confluent.type.Decimal price = 1 [(confluent.field_meta) = {params: [{key: "scale", value: 2}]}]; }`,
+    Decimal.from('9.99'),
+  ],
+])('reads 9.99 into a DECIMAL from %s %s', async (format, schema, price) => {
+  const sandbox = new Sandbox()
+  const id = await sandbox.schemas.register('p-value', format, schema)
+  await run(
+    `CREATE STREAM p (price DECIMAL(10, 2)) WITH (KAFKA_TOPIC='p', PARTITIONS=1, VALUE_FORMAT='${format}');
+    CREATE STREAM r WITH (VALUE_FORMAT='JSON') AS SELECT * FROM p;`,
+    sandbox,
+  )
+  const codec = (await sandbox.schemas.byId(id)).parsed.codec()
+  await sandbox.produce('p', {
+    key: null,
+    value: writeFrame(id, codec.encode({ price })),
+    timestampMs: 0,
+    headers: [],
+  })
+  expect([await rowsOf(sandbox, 'R'), sandbox.processingLog]).toEqual([[containing('9.99')], []])
 })

@@ -148,6 +148,20 @@ describe('a query on a table', async () => {
   })
 })
 
+it('warns once of rows beyond their budget', async () => {
+  await api.execute(stream('sizes', 'n INT'))
+  const [{ commandStatus }] = await api.execute(
+    "CREATE STREAM padded AS SELECT LPAD('', n, 'a') FROM sizes;",
+    {
+      'ksql.query.row.budget': 100,
+    },
+  )
+  await send('sizes', Array(2).fill({ value: '{"n":200}' }))
+  await virtual.pass(8_000)
+  const [{ queryDescription }] = await api.execute(`EXPLAIN ${commandStatus.queryId};`)
+  expect(queryDescription.warnings).toMatchObject([{ kind: 'row-budget' }])
+})
+
 it('warns once of records that have expired when they are written', async () => {
   await api.execute(stream('history', 'n INT'))
   const ids = [

@@ -4,7 +4,7 @@ import { messageOf } from '../../../common/errors.ts'
 import { JavaRegex } from '../../../common/regex/java-regex.ts'
 
 export function compilePattern(pattern: string): JavaRegex {
-  return new JavaRegex(pattern)
+  return new JavaRegex(pattern, { toleratesRe2: true })
 }
 
 /** For the `check` of a config key. */

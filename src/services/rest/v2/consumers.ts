@@ -43,7 +43,7 @@ class TopicPattern extends RegExp {
     super('')
     if (source.length > PATTERN_LENGTH_MAX)
       throw new Error(`it is longer than ${PATTERN_LENGTH_MAX} characters`)
-    this.#compiled = new JavaRegex(source)
+    this.#compiled = new JavaRegex(source, { toleratesRe2: true })
   }
 
   override test(topic: string): boolean {

@@ -19,8 +19,8 @@ import { columnsIn, NULL_LITERAL, printExpression, sameExpression } from '../syn
 import type { Row, SqlValue } from '../types/sql-types.ts'
 import { boundsOfKey, type Key, keyOfRow, rowOfKey } from './keys.ts'
 
-/** A record that was skipped, an expression or a write that `failed`, or something else that affects the result. */
-export type ReportKind = 'unreadable' | 'failed' | 'input'
+/** A record that was skipped, an expression or a write that `failed`, a row beyond its `budget`, or something else that affects the result. */
+export type ReportKind = 'unreadable' | 'failed' | 'budget' | 'input'
 
 export interface Environment {
   readonly functions: FunctionLibrary
@@ -47,12 +47,16 @@ const ROW_COST = 4 * VALUE_COST
 
 const explosionBudgets = new WeakMap<Step, RowBudget>()
 
+function newBudget({ config }: Environment): RowBudget {
+  return new RowBudget(Number(config.get('ksql.query.row.budget')) || undefined)
+}
+
 /** The rows that table functions make of one row share a budget, up to the next step with state. Null if the step has no such rows. */
-export function explosionBudgetOf(step: Step): RowBudget | null {
+export function explosionBudgetOf(step: Step, environment: Environment): RowBudget | null {
   if ('name' in step) return null
-  const earlier = explosionBudgetOf(step.input)
+  const earlier = explosionBudgetOf(step.input, environment)
   if (earlier !== null || step.kind !== 'flatten') return earlier
-  if (!explosionBudgets.has(step)) explosionBudgets.set(step, new RowBudget())
+  if (!explosionBudgets.has(step)) explosionBudgets.set(step, newBudget(environment))
   return explosionBudgets.get(step) as RowBudget
 }
 
@@ -61,8 +65,9 @@ export interface RowScope extends Scope {
   startRow(): void
 }
 
-export function scopeOf(input: Step, { functions, report }: Environment, own = new RowBudget()): RowScope {
-  const shared = explosionBudgetOf(input)
+export function scopeOf(input: Step, environment: Environment, own = newBudget(environment)): RowScope {
+  const { functions, report } = environment
+  const shared = explosionBudgetOf(input, environment)
   const startRow = shared === null ? () => own.refill() : () => {}
   return { columns: input.columns, functions, report, budget: shared ?? own, startRow }
 }
@@ -75,7 +80,10 @@ export function guarded(evaluate: Evaluator, expression: Expression, { report }:
     try {
       return evaluate(row)
     } catch (error) {
-      report(`Failed to evaluate ${text}: ${messageOf(error)}`)
+      report(
+        `Failed to evaluate ${text}: ${messageOf(error)}`,
+        error instanceof BudgetError ? 'budget' : 'failed',
+      )
       return null
     }
   }
@@ -165,14 +173,14 @@ function withinBudget<Rows>(budget: RowBudget, { report }: Environment, build: (
     return build()
   } catch (error) {
     if (!(error instanceof BudgetError)) throw error
-    report(`Dropped the remaining rows of a table function: ${error.message}`)
+    report(`Dropped the remaining rows of a table function: ${error.message}`, 'budget')
     return null
   }
 }
 
 /** Several calls are zipped: the result has as many rows as the longest, and the others end in nulls. */
 export function flattening(step: StepOf<'flatten'>, environment: Environment): (row: Row) => Row[] {
-  const budget = explosionBudgetOf(step) as RowBudget
+  const budget = explosionBudgetOf(step, environment) as RowBudget
   const scope = scopeOf(step.input, environment, budget)
   const evaluators = step.calls.map((call) => {
     const definition = environment.functions.require(call.name) as ScalarFunction
@@ -227,7 +235,7 @@ export function rowFunction(
 ): (row: Row) => Row | null {
   if (step.kind === 'project') {
     const select = projection(step.values, step.input, environment)
-    const budget = explosionBudgetOf(step)
+    const budget = explosionBudgetOf(step, environment)
     return budget === null ? select : explodedProjection(select, budget, environment)
   }
 

@@ -65,7 +65,7 @@ class Compiler {
         if (step.kind === 'filter') return input.filter((_key, row) => row !== null && apply(row) !== null)
         const projected = input.mapValues((row) => row && apply(row))
         // A table function returns no tombstones, so a null is a row that was dropped.
-        return explosionBudgetOf(step) === null
+        return explosionBudgetOf(step, environment) === null
           ? projected
           : projected.filter((_key, row): boolean => row !== null)
       }

@@ -9,31 +9,38 @@ export const VALUE_COST = 8
 /** It fails the whole expression, because what encloses the call could only fail again. */
 export class BudgetError extends EvaluationError {}
 
-/** One instance, because a stack trace for each of a million rows would itself take seconds. */
-const EXHAUSTED = new BudgetError(
-  `The row takes more work than its budget of ${ROW_BUDGET} characters or ${ROW_BUDGET / VALUE_COST} values allows`,
-)
-
 export class RowBudget {
-  #left = ROW_BUDGET
+  readonly #size: number
+  #left: number
+  /** One instance, because a stack trace for each of a million rows would itself take seconds. */
+  #exhausted: BudgetError | undefined
+
+  constructor(size = ROW_BUDGET) {
+    this.#size = size
+    this.#left = size
+  }
 
   get isExhausted(): boolean {
     return this.#left < 0
   }
 
   refill(): void {
-    this.#left = ROW_BUDGET
+    this.#left = this.#size
   }
 
   spend(cost: number): void {
     this.#left -= cost
-    if (this.#left < 0) throw EXHAUSTED
+    if (this.#left >= 0) return
+    this.#exhausted ??= new BudgetError(
+      `The row takes more work than its budget, a ksql.query.row.budget of ${this.#size}, allows`,
+    )
+    throw this.#exhausted
   }
 
   /** A part that occurs several times counts each time, as it will when the value is written. */
-  spendOn(value: SqlValue): SqlValue {
+  spendOn(value: SqlValue, rate = 1): SqlValue {
     const isText = typeof value === 'string' || value instanceof Buffer
-    this.spend(isText ? VALUE_COST + value.length : VALUE_COST)
+    this.spend(rate * (isText ? VALUE_COST + value.length : VALUE_COST))
     if (isText || typeof value !== 'object' || value === null) return value
 
     const parts = Array.isArray(value)
@@ -41,7 +48,7 @@ export class RowBudget {
       : value instanceof Map
         ? [...value].flat()
         : Object.values(value)
-    for (const part of parts) this.spendOn(part)
+    for (const part of parts) this.spendOn(part, rate)
     return value
   }
 }

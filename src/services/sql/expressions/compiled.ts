@@ -43,8 +43,8 @@ export function constant(type: SqlType, value: SqlValue): Compiled {
 }
 
 /** Its values are charged to the row. */
-export function metered({ type, evaluate }: Compiled, { budget }: Scope): Compiled {
-  return { type, evaluate: (row) => budget.spendOn(evaluate(row)) }
+export function metered({ type, evaluate }: Compiled, { budget }: Scope, rate: number): Compiled {
+  return { type, evaluate: (row) => budget.spendOn(evaluate(row), rate) }
 }
 
 export function cast({ type: from, evaluate }: Compiled, type: SqlType): Compiled {

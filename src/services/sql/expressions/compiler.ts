@@ -1,4 +1,5 @@
 /** Checks the types of an expression, and turns it into closures. No user text becomes code. */
+
 import { Decimal } from '../../../serde/values.ts'
 import { SqlError } from '../errors.ts'
 import type { Call, ColumnReference, Expression, Literal } from '../syntax/ast.ts'
@@ -19,6 +20,7 @@ import {
 } from '../types/sql-types.ts'
 import { lookUp } from '../types/values.ts'
 import { compileArithmetic, compileNegation } from './arithmetic.ts'
+import { VALUE_COST } from './budget.ts'
 import { compileCall } from './calls.ts'
 import { coerceList, commonType } from './coercion.ts'
 import { type Compiled, cast, constant, metered, type Scope } from './compiled.ts'
@@ -218,7 +220,9 @@ export function compileCondition(expression: Expression, scope: Scope): Compiled
 /** The body of a lambda runs once per item, so each of its values is charged. Elsewhere only those of calls are. */
 export function compile(expression: Expression, scope: Scope): Compiled {
   const compiled = compileBare(expression, scope)
-  return scope.variables === undefined || expression.kind === 'call' ? compiled : metered(compiled, scope)
+  if (scope.variables === undefined || expression.kind === 'call') return compiled
+  // A column is only read, which takes less than building a value.
+  return metered(compiled, scope, expression.kind === 'column' ? 1 / VALUE_COST : 1)
 }
 
 /** Also for the collection from which a subscript or a field takes one part, whatever its size. */

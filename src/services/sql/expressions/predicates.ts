@@ -150,7 +150,9 @@ export function compileLike(operands: readonly Expression[], scope: Scope, compi
   const [, , escaping] = operands
   if (escaping !== undefined && (escaping.kind !== 'literal' || [...escaping.text].length !== 1))
     throw new SqlError('ESCAPE needs one character in quotes')
-  const matcherOf = rememberLast((written) => likeMatcher(written, escaping?.text ?? null, scope.budget))
+  const matcherOf = rememberLast((written) =>
+    likeMatcher(written, escaping?.text ?? null, scope.budget, operands[1]?.kind === 'literal'),
+  )
   return {
     type: BOOLEAN,
     evaluate(row) {

@@ -83,7 +83,11 @@ function leafShape(type: Exclude<AvroType, { kind: 'union' | 'array' | 'map' | '
     }
   }
   const name = type.kind === 'int' ? type.properties.logicalType : undefined
-  return { kind: 'leaf', type: name === 'date' ? DATE : name === 'time-millis' ? TIME : LEAVES[type.kind] }
+  return {
+    kind: 'leaf',
+    type: name === 'date' ? DATE : name === 'time-millis' ? TIME : LEAVES[type.kind],
+    isFloat32: type.kind === 'float',
+  }
 }
 
 function shapeOf(type: AvroType): Shape {

@@ -34,7 +34,8 @@ function scalarShape(scalar: ScalarType): Shape {
     return { ...leaf(BIGINT), decode: (value: bigint | string) => BigInt.asIntN(64, BigInt(value)) }
   if (scalar === ScalarType.UINT32 || scalar === ScalarType.FIXED32)
     return { ...leaf(BIGINT), decode: BigInt, encode: Number }
-  if (scalar === ScalarType.FLOAT || scalar === ScalarType.DOUBLE) return leaf(DOUBLE)
+  if (scalar === ScalarType.FLOAT || scalar === ScalarType.DOUBLE)
+    return { kind: 'leaf', type: DOUBLE, isFloat32: scalar === ScalarType.FLOAT }
   if (scalar === ScalarType.STRING || scalar === ScalarType.BYTES)
     return leaf(scalar === ScalarType.STRING ? STRING : BYTES)
   // The keys of a map arrive as text.

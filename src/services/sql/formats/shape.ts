@@ -1,5 +1,7 @@
 /** What the three kinds of schema have in common, and the conversions between their values and those of columns. */
+
 import { withBlame } from '../../../common/failures.ts'
+import { javaFloat } from '../../../common/java-number.ts'
 import { EvaluationError, SqlError } from '../errors.ts'
 import { NESTING_MAX, TYPE_SIZE_MAX } from '../limits.ts'
 import { assignmentOf } from '../types/casts.ts'
@@ -27,7 +29,7 @@ export interface ShapeField {
 
 /** `decode` and `encode` convert from and to what the codec uses, if that differs. They never receive null. */
 export type Shape = { decode?(value: never): unknown; encode?(value: never): unknown } & (
-  | { readonly kind: 'leaf'; readonly type: SqlType }
+  | { readonly kind: 'leaf'; readonly type: SqlType; readonly isFloat32?: boolean }
   /** With `isMap`, its items are structs with a key and a value. */
   | { readonly kind: 'array'; readonly item: Shape; readonly isMap?: boolean }
   /** A function, because a schema may be recursive. */
@@ -113,7 +115,12 @@ function leafConversion(from: SqlType, to: SqlType): ((value: never) => SqlValue
 }
 
 function bareReader(shape: Shape, type: SqlType): (value: never) => SqlValue {
-  if (shape.kind === 'leaf') return leafConversion(shape.type, type) ?? mismatch(shape, type)
+  if (shape.kind === 'leaf') {
+    const convert = leafConversion(shape.type, type) ?? mismatch(shape, type)
+    // The float 9.99 is 9.989999771118164 as a double.
+    const needsDigits = shape.isFloat32 && type.kind === 'DECIMAL'
+    return needsDigits ? (value: number) => convert(Number(javaFloat(value)) as never) : convert
+  }
   if (shape.kind === 'array' && type.kind === 'MAP') {
     const read = bareReader(shape, entriesType(type))
     return (entries) =>

@@ -32,9 +32,9 @@ function readFirstValue(text: string): Json {
 }
 
 /** Undefined for text that is not JSON. */
-function tryJson(text: string | null): Json | undefined {
+function tryJson(text: string | null, read = readFirstValue): Json | undefined {
   try {
-    return text === null ? undefined : readFirstValue(text)
+    return text === null ? undefined : read(text)
   } catch {
     return undefined
   }
@@ -103,7 +103,7 @@ export const JSON_FUNCTIONS: readonly ScalarFunction[] = [
   scalar(
     'IS_JSON_STRING',
     'Whether the text is JSON.',
-    withNulls('(text STRING) BOOLEAN', (text: string | null) => tryJson(text) !== undefined),
+    withNulls('(text STRING) BOOLEAN', (text: string | null) => tryJson(text, readJson) !== undefined),
   ),
   scalar(
     'JSON_ARRAY_CONTAINS',

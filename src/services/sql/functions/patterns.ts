@@ -3,12 +3,13 @@ import { RE2JS } from 're2js'
 import { excerpt, messageOf } from '../../../common/errors.ts'
 import { type Bounds, groupOf, JavaRegex, type Meter } from '../../../common/regex/java-regex.ts'
 import { EvaluationError } from '../errors.ts'
-import { type RowBudget, VALUE_COST } from '../expressions/budget.ts'
+import type { RowBudget } from '../expressions/budget.ts'
 import { type Implementation, type ScalarFunction, scalar } from './definition.ts'
 
 const PATTERN_LENGTH_MAX = 10_000
 /** For each character of a pattern that is compiled. */
 export const COMPILING_COST = 200
+const STEP_COST = 2
 
 /** Most calls pass a literal, so remembering the last result avoids nearly all compiling. */
 export function rememberLast<Result>(compile: (text: string) => Result): (text: string) => Result {
@@ -24,10 +25,11 @@ function checkLength(pattern: string): void {
     throw new EvaluationError(`A pattern has at most ${PATTERN_LENGTH_MAX} characters`)
 }
 
-function compileRegex(pattern: string): JavaRegex {
+/** A stored plan keeps running with what release 0.1.0 accepted. */
+function compileRegex(pattern: string, toleratesRe2: boolean): JavaRegex {
   checkLength(pattern)
   try {
-    return new JavaRegex(pattern)
+    return new JavaRegex(pattern, { toleratesRe2 })
   } catch (error) {
     throw new EvaluationError(`Cannot use the regular expression ${excerpt(pattern)}: ${messageOf(error)}`)
   }
@@ -37,6 +39,7 @@ export function likeMatcher(
   pattern: string,
   escapeCharacter: string | null,
   budget: RowBudget,
+  isLiteral: boolean,
 ): (text: string) => boolean {
   checkLength(pattern)
   budget.spend(COMPILING_COST * pattern.length)
@@ -51,8 +54,10 @@ export function likeMatcher(
   }
 
   const regex = RE2JS.compile(`(?s)${parts.join('')}`)
+  // Only an unusual pattern keeps all its parts active, and a statement's own is trusted.
+  const costPerCharacter = isLiteral ? 1 : parts.length
   return (text) => {
-    budget.spend(text.length * parts.length)
+    budget.spend(text.length * costPerCharacter)
     return regex.matches(text)
   }
 }
@@ -64,7 +69,7 @@ function checkGroup(regex: JavaRegex, group = 0): void {
 
 function checkConstants(constants: { pattern?: string; group?: number; replacement?: string }): void {
   if (constants.pattern === undefined) return
-  const regex = compileRegex(constants.pattern)
+  const regex = compileRegex(constants.pattern, false)
   if (regex.posixClass !== null)
     throw new EvaluationError(
       `In Java, ${regex.posixClass} is a list of characters. For a class, write \\p{Alpha}, \\p{Digit} and so on.`,
@@ -106,11 +111,11 @@ function withRegex(
     create({ budget }) {
       const regexOf = rememberLast((pattern) => {
         budget.spend(COMPILING_COST * Math.min(pattern.length, PATTERN_LENGTH_MAX))
-        const regex = compileRegex(pattern)
+        const regex = compileRegex(pattern, true)
         budget.spend(COMPILING_COST * regex.size)
         return regex
       })
-      return create(regexOf, (steps) => budget.spend(steps * VALUE_COST))
+      return create(regexOf, (steps) => budget.spend(steps * STEP_COST))
     },
   })
 }

@@ -34,6 +34,12 @@ const SLOW_START: QueryProblem = {
   message: 'The query cannot start: it waits for the schema registry or the cluster',
 }
 
+const OVER_BUDGET = {
+  kind: 'row-budget',
+  message:
+    'A row has exceeded its budget, so the result lacks values or rows. To allow more, SET ksql.query.row.budget, and repeat the statement with OR REPLACE.',
+} as const
+
 export class QueryRun {
   readonly query: PersistentQuery
   readonly environment: TopologyEnvironment
@@ -75,7 +81,10 @@ export class QueryRun {
       functions,
       schemas,
       config: new Map(Object.entries(query.properties)),
-      report: this.processingLog.report,
+      report: (message, kind) => {
+        this.processingLog.report(message, kind)
+        if (kind === 'budget') this.health.warn(OVER_BUDGET)
+      },
       onWrite: (timestampMs) => this.#expiry?.onWrite(timestampMs),
     }
     this.#done = Promise.resolve(previous).then(() =>
