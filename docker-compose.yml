@@ -3,6 +3,7 @@
 # Clients in other containers of the network: sluice-1:29092,sluice-2:29092,sluice-3:29092
 # The web console: http://localhost:8080
 # `docker compose --profile platform up` adds the Schema Registry at localhost:8081, the REST Proxy at 8082, Connect at 8083 and SQL at 8088.
+# `docker compose --profile demo up` adds those, and a small shop that keeps running.
 # Metrics: localhost:9644 to 9646. The ports have no authentication, so they are published on loopback only.
 # Docker Engine before 28 lets other machines of the local network reach such ports.
 x-node: &node
@@ -65,7 +66,7 @@ services:
 
   registry:
     <<: *service
-    profiles: [platform]
+    profiles: [platform, demo]
     command: registry start --listen 0.0.0.0:8081 --set host.name=registry --set allowed.hosts=registry
     environment: &service-settings
       SLUICE_BOOTSTRAP: sluice-1:29092,sluice-2:29092,sluice-3:29092
@@ -75,7 +76,7 @@ services:
 
   rest:
     <<: *service
-    profiles: [platform]
+    profiles: [platform, demo]
     command: rest start --listen 0.0.0.0:8082 --registry http://registry:8081 --set allowed.hosts=rest
     environment: *service-settings
     healthcheck:
@@ -84,7 +85,7 @@ services:
 
   connect:
     <<: *service
-    profiles: [platform]
+    profiles: [platform, demo]
     command: connect start --listen 0.0.0.0:8083 --registry http://registry:8081 --set host.name=connect --set allowed.hosts=connect
     environment: *service-settings
     healthcheck:
@@ -93,7 +94,7 @@ services:
 
   sql:
     <<: *service
-    profiles: [platform]
+    profiles: [platform, demo]
     command: >-
       sql start --listen 0.0.0.0:8088 --registry http://registry:8081 --connect http://connect:8083
       --set host.name=sql --set allowed.hosts=sql --set ksql.streams.state.dir=/data/sql
@@ -113,6 +114,18 @@ services:
     healthcheck:
       test: [CMD, /sluice/docker/healthcheck, ':8080', /readyz]
     ports: ['127.0.0.1:8080:8080']
+
+  demo:
+    <<: *service
+    profiles: [demo]
+    command: demo --registry http://registry:8081 --connect http://connect:8083 --sql http://sql:8088
+    environment: *service-settings
+    depends_on:
+      registry: { condition: service_healthy }
+      connect: { condition: service_healthy }
+      sql: { condition: service_healthy }
+    # The image's check probes a broker.
+    healthcheck: { disable: true }
 
 volumes:
   sluice-1:

@@ -32,7 +32,7 @@ const world = {
 const startBroker: StartBroker = async (options) => {
   const { nodeProcesses } = await import('./runtime/node/processes.ts')
   const { LocalServices } = await import('./launch/local-services.ts')
-  const services = new LocalServices(terminal, nodeProcesses, options.services)
+  const services = new LocalServices(terminal, nodeProcesses, options.services, options.hasDemo)
   if (options.nodes > 1) {
     const { runLocalCluster } = await import('./launch/local-cluster.ts')
     await runLocalCluster(terminal, nodeProcesses, options, services)

@@ -20,6 +20,7 @@ import { addRecoverCommand, type Recover } from './cluster/recover.ts'
 import { addCompletionCommand } from './completion.ts'
 import { addConnectorCommands } from './connector/connector.ts'
 import { type CliContext, fail, withConnectionFlags } from './context.ts'
+import { addDemoCommand } from './demo/demo.ts'
 import { addExplainCommands } from './explain/explain.ts'
 import { addGroupCommands } from './groups/group.ts'
 import { addTransactionCommands } from './groups/transaction.ts'
@@ -92,6 +93,7 @@ export async function runProgram(host: ProgramHost): Promise<void> {
   withConnectionFlags(program, context)
 
   addStartCommand(program, host.startBroker)
+  addDemoCommand(program, context)
   addServiceCommands(program, context, host.startService)
   addSqlCommands(program, context, host.sql)
   addTopicCommands(program, context)

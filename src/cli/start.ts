@@ -13,6 +13,8 @@ export interface StartOptions {
   readonly nodes: number
   /** The services to run beside the nodes. */
   readonly services: readonly ServiceName[]
+  /** Runs `sluice demo` after the services. */
+  readonly hasDemo: boolean
 }
 
 interface Flags {
@@ -24,6 +26,7 @@ interface Flags {
   readonly quorum?: string
   readonly nodes?: number
   readonly with?: ServiceName[]
+  readonly demo?: boolean
   readonly roles?: string
   readonly rack?: string
   readonly set?: [string, string][]
@@ -69,7 +72,9 @@ function startOptionsOf(file: string | undefined, flags: Flags): StartOptions {
     throw new Error(`two properties files are named, ${file} and ${flags.config}; name one`)
   if (nodes > 1 && flags.rack !== undefined)
     throw new Error('--rack describes a single node and cannot be combined with --nodes')
-  return { configFile: config, overrides: overridesOf(flags), nodes, services: flags.with ?? [] }
+  const hasDemo = flags.demo === true
+  const services = flags.with ?? (hasDemo ? parseServiceNames('all') : [])
+  return { configFile: config, overrides: overridesOf(flags), nodes, services, hasDemo }
 }
 
 export function addStartCommand(program: Command, start: (options: StartOptions) => Promise<void>): void {
@@ -97,6 +102,7 @@ export function addStartCommand(program: Command, start: (options: StartOptions)
       nodeCount,
     )
     .option('--with <services>', 'also run these services, separated by commas, or all', parseServiceNames)
+    .option('--demo', 'also run the demo, and all services unless --with names some')
     .option('--config <file>', "a properties file with Kafka's config names (default: $SLUICE_CONFIG)")
     .option(
       '--set <key=value>',

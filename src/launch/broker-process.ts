@@ -136,6 +136,6 @@ export async function startBrokerProcess(
   const first = broker.endpoints.slice(0, 1)
   const isSecured = first.some(({ name }) => config.securityProtocols.get(name) !== 'PLAINTEXT')
   if (await services.start(first.map(connectable), isSecured))
-    await terminal.write(brokerGreeting(config, broker.endpoints))
+    await terminal.write(brokerGreeting(config, broker.endpoints) + services.greeting)
   else stop('failed service', 1)
 }

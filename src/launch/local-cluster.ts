@@ -51,7 +51,7 @@ function supervise(
   const onAllReady = async ({ isSecured, isAddressSecured }: LocalNode): Promise<void> => {
     const addresses = nodes.map(({ address }) => address)
     if (await services.start(addresses.map(connectable), isAddressSecured))
-      return terminal.write(clusterGreeting(addresses, isSecured))
+      return terminal.write(clusterGreeting(addresses, isSecured) + services.greeting)
     exitCode = 1
     stopAll()
   }

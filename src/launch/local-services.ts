@@ -1,16 +1,22 @@
 /**
- * Supervises the services of `sluice start --with`. Each runs in its own process, away from the broker's event loop.
+ * Supervises the services of `sluice start --with`, and the demo. Each runs in its own process, away from the broker's event loop.
  *
  * If one fails to start, the whole command fails. If one exits later, the rest keep running.
  */
+import { DEMO_READY } from '../cli/demo/demo.ts'
 import type { ServiceName } from '../cli/services/services.ts'
 import { shellCommand } from '../runtime/node/invocation.ts'
 import type { Processes, StartedProcess } from '../runtime/processes.ts'
 import type { Terminal } from '../runtime/terminal.ts'
+import { DEMO_SERVICES, servicesGreeting } from './greeting.ts'
 
-interface Listening {
-  readonly scheme: string
-  readonly address: string
+const LISTENING = 'listening on '
+const USED_SERVICES: Readonly<Record<ServiceName, readonly ServiceName[]>> = {
+  registry: [],
+  rest: ['registry'],
+  connect: ['registry'],
+  sql: ['registry', 'connect'],
+  console: ['registry', 'connect', 'sql'],
 }
 
 /** A service prints this line before its address. */
@@ -24,16 +30,20 @@ function hasClientSettings(environment: Terminal['environment']): boolean {
 }
 
 export class LocalServices {
+  /** The URLs and next commands, once all have started. */
+  greeting = ''
   readonly #terminal: Terminal
   readonly #processes: Processes
   readonly #names: readonly ServiceName[]
+  readonly #hasDemo: boolean
   readonly #children: { readonly child: StartedProcess; readonly exited: Promise<void> }[] = []
   #isStopping = false
 
-  constructor(terminal: Terminal, processes: Processes, names: readonly ServiceName[]) {
+  constructor(terminal: Terminal, processes: Processes, names: readonly ServiceName[], hasDemo = false) {
     this.#terminal = terminal
     this.#processes = processes
     this.#names = names
+    this.#hasDemo = hasDemo
   }
 
   /** Starts them in order, so that each can be connected to the earlier ones. Resolves to false if one fails. */
@@ -45,26 +55,29 @@ export class LocalServices {
       return false
     }
 
-    const connections: [flag: string, url: string, users: readonly ServiceName[]][] = []
-    for (const name of this.#names) {
-      if (this.#isStopping) break
-      const listening = await this.#startOne(name, [
-        name,
-        'start',
-        '--bootstrap',
-        bootstrap.join(),
-        ...(isSecured ? ['--kafka-logins'] : []),
-        ...connections.flatMap(([flag, url, users]) => (users.includes(name) ? [flag, url] : [])),
-      ])
-      if (listening === null) return this.#isStopping
+    const cluster = ['--bootstrap', bootstrap.join()]
+    const urls = new Map<ServiceName, string>()
+    const flagsFor = (used: readonly ServiceName[]): string[] =>
+      [...urls].flatMap(([name, url]) => (used.includes(name) ? [`--${name}`, url] : []))
 
-      const { scheme, address } = listening
+    for (const name of this.#names) {
+      const logins = isSecured ? ['--kafka-logins'] : []
+      const words = [name, 'start', ...cluster, ...logins, ...flagsFor(USED_SERVICES[name])]
+      const lines = await this.#startOne(name, words, LISTENING)
+      if (lines === null) return this.#isStopping
+
+      const address = (lines.at(-1) as string).slice(LISTENING.length)
       await this.#terminal.write(`${name} listening on ${address}\n`)
-      const url = `${scheme}://${address.replace('0.0.0.0', '127.0.0.1')}`
-      if (name === 'registry') connections.push(['--registry', url, this.#names])
-      if (name === 'connect') connections.push(['--connect', url, ['sql', 'console']])
-      if (name === 'sql') connections.push(['--sql', url, ['console']])
+      const scheme = lines.includes(USES_TLS) ? 'https' : 'http'
+      urls.set(name, `${scheme}://${address.replace('0.0.0.0', '127.0.0.1')}`)
     }
+
+    if (this.#hasDemo) {
+      const lines = await this.#startOne('demo', ['demo', ...cluster, ...flagsFor(DEMO_SERVICES)], DEMO_READY)
+      if (lines === null) return this.#isStopping
+      await this.#terminal.write(`${DEMO_READY}\n`)
+    }
+    this.greeting = servicesGreeting(urls, bootstrap, this.#hasDemo)
     return true
   }
 
@@ -75,18 +88,24 @@ export class LocalServices {
     await Promise.all(this.#children.map(({ exited }) => exited))
   }
 
-  /** Resolves to its address, or to null if it exits first. */
-  #startOne(name: ServiceName, programArguments: readonly string[]): Promise<Listening | null> {
-    const ready = Promise.withResolvers<Listening | null>()
+  /** Resolves to its output up to the line that starts with `readyText`, or to null if it exits first. */
+  async #startOne(
+    name: string,
+    programArguments: readonly string[],
+    readyText: string,
+  ): Promise<string[] | null> {
+    if (this.#isStopping) return null
+
+    const ready = Promise.withResolvers<string[] | null>()
     const exit = Promise.withResolvers<void>()
+    const lines: string[] = []
     let isReady = false
-    let scheme = 'http'
     const child = this.#processes.start(programArguments, {
       onLine(text) {
-        if (text === USES_TLS) scheme = 'https'
-        if (!text.startsWith('listening on ')) return
-        isReady = true
-        ready.resolve({ scheme, address: text.slice('listening on '.length) })
+        if (isReady) return
+        lines.push(text)
+        isReady = text.startsWith(readyText)
+        if (isReady) ready.resolve(lines)
       },
       onExit: (_isClean, cause) => {
         exit.resolve()

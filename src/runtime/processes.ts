@@ -20,8 +20,11 @@ export interface Processes {
   start(programArguments: readonly string[], listener: ProcessListener): StartedProcess
 }
 
-/** In a child: the supervisor never writes to standard input, so the first read completes when it exits. */
-export function onSupervisorExit(terminal: Terminal, callback: () => void): void {
+/**
+ * In a child: the supervisor never writes to standard input, so the first read completes when it exits. The read keeps the
+ * process alive until `signal` aborts, which also calls `callback`.
+ */
+export function onSupervisorExit(terminal: Terminal, callback: () => void, signal?: AbortSignal): void {
   if (terminal.environment.SLUICE_SUPERVISED !== 'true') return
-  terminal.readInput()[Symbol.asyncIterator]().next().then(callback, callback)
+  terminal.readInput(signal)[Symbol.asyncIterator]().next().then(callback, callback)
 }

@@ -1,6 +1,20 @@
 /** One-line bugs in the client and the coordinators. The named tests must fail with each. */
 export const bugs = [
   {
+    name: 'the demo takes a topic for its own by its name',
+    file: 'src/cli/demo/manifest.ts',
+    from: 'identity === this.#entries.get(labelOf(resource))',
+    to: 'this.#entries.has(labelOf(resource))',
+    tests: ['test/services/demo.test.ts'],
+  },
+  {
+    name: 'the demo writes to a topic that has replaced its own',
+    file: 'src/cli/demo/demo.ts',
+    from: 'producer.pinTopic(topic, id)',
+    to: 'void id',
+    tests: ['test/services/demo.test.ts'],
+  },
+  {
     name: 'a CSV cell that is not UTF-8 is sent with replacement characters',
     file: 'src/cli/records/csv-rows.ts',
     from: 'this.#isUtf8 = false',

@@ -29,8 +29,8 @@ export interface SqlHost {
 }
 
 interface Flags {
-  readonly server?: string
-  readonly serverCa?: string
+  readonly server?: string | undefined
+  readonly serverCa?: string | undefined
   readonly define?: Variables
   readonly json?: boolean
   readonly extensionDir?: string
@@ -39,7 +39,7 @@ interface Flags {
 const SERVER_DEFAULT = 'http://127.0.0.1:8088'
 const DEFINE = ['-d, --define <name=value>', 'define a variable, repeatable'] as const
 
-async function serverOf(context: CliContext, flags: Flags): Promise<Server> {
+export async function serverOf(context: CliContext, flags: Flags): Promise<Server> {
   const { terminal, world } = context
   const { SLUICE_SQL, SLUICE_SQL_TOKEN: token } = terminal.environment
   const address = flags.server ?? (SLUICE_SQL || SERVER_DEFAULT)

@@ -11,11 +11,11 @@ import { httpClient, spawnSluice } from '../support.ts'
 
 const FREE_PORTS = { SCHEMA_REGISTRY_LISTENERS: '127.0.0.1:0', KAFKA_REST_LISTENERS: '127.0.0.1:0' }
 
-function startWith(services: string, environment) {
+function startWith(services: string, environment, ...flags) {
   const directory = temporaryDirectory('sluice-with-')
   onTestFinished(directory.remove)
   return spawnSluice(
-    ['start', '--listen', '127.0.0.1:0', '--data-dir', directory.path, '--with', services],
+    ['start', '--listen', '127.0.0.1:0', '--data-dir', directory.path, '--with', services, ...flags],
     environment,
   )
 }
@@ -35,6 +35,18 @@ it('starts the services beside a broker, and stops them with it', async () => {
   const { code, errors } = await sluice.exited
   expect([code, errors.match(/"level":[456]0.*/g)]).toEqual([0, null])
   await expect(call('GET /')).rejects.toThrow()
+})
+
+it('runs the demo after the services, lists the URLs and next commands, and stops it', async () => {
+  await using sluice = startWith('registry', FREE_PORTS, '--demo')
+  const [, url] = await sluice.line(/^ {2}Schema Registry +(\S+)/)
+  expect((await httpClient(url)('GET /subjects')).body).toEqual(['demo-payments-value'])
+  const [, words] = await sluice.line(/^ {2}See a group lag .* (group describe .+)/)
+  await spawnSluice(words.split(' ')).line(/^demo-orders +0 /)
+
+  sluice.child.kill('SIGTERM')
+  const { code, errors } = await sluice.exited
+  expect([code, errors.match(/^sluice: .*/gm)]).toEqual([0, null])
 })
 
 it('fails if a service cannot start', async () => {
