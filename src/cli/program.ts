@@ -15,6 +15,7 @@ import { addTokenCommands } from './access/token.ts'
 import { addUserCommands } from './access/user.ts'
 import { addClusterCommands } from './cluster/cluster.ts'
 import { addConfigCommands } from './cluster/config.ts'
+import { addHealthCommand } from './cluster/health.ts'
 import { addNodeCommands } from './cluster/node.ts'
 import { addRecoverCommand, type Recover } from './cluster/recover.ts'
 import { addCompletionCommand } from './completion.ts'
@@ -111,6 +112,7 @@ export async function runProgram(host: ProgramHost): Promise<void> {
   addQuotaCommands(program, context)
   registerAclCommands(program, context)
   addClusterCommands(program, context)
+  addHealthCommand(program, context, 'status')
   addPartitionCommands(program, context)
   addExplainCommands(program, context)
   addNodeCommands(program, context)

@@ -56,6 +56,7 @@ export {
   type ConsumerBatch,
   type ConsumerRecord,
   DecodeError,
+  headerText,
   PartitionError,
   type PartitionProgress,
   type PositionReset,

@@ -73,6 +73,14 @@ function findTable(text: string): { delimiter: string; header: Line; rows: Line[
   )
 }
 
+/** A column with numbers may be a price or a discount, and without `topic` a column of text may be its misspelling. */
+function findNotes(names: readonly string[], rows: readonly Line[]): string[] {
+  const hasNumbers = (index: number): boolean =>
+    rows.some(({ cells }) => /^[^\p{L}]*\d[^\p{L}]*$/u.test(cells[index] ?? ''))
+  if (!names.includes('topic')) return []
+  return names.filter((name, index) => name !== '' && !COLUMNS.includes(name) && !hasNumbers(index))
+}
+
 function checkHeader(names: readonly string[]): void {
   for (const [index, name] of names.entries()) {
     if (name !== '' && !COLUMNS.includes(name))
@@ -119,12 +127,15 @@ function atLine(number: number, read: () => void): void {
   }
 }
 
-export function parsePriceList(bytes: Buffer): PriceList {
+export function parsePriceList(bytes: Buffer, onWarning?: (message: string) => void): PriceList {
   if (bytes.toString('latin1', 0, 4) === 'PK\x03\x04')
     throw new Error('it is a workbook or an archive. Save it as CSV')
   const { delimiter, header, rows } = findTable(decodeProperties(bytes))
   const names = header.cells.map(columnName)
-  atLine(header.number, () => checkHeader(names))
+  const notes = findNotes(names, rows)
+  atLine(header.number, () => checkHeader(names.filter((name) => !notes.includes(name))))
+  for (const name of notes) onWarning?.(`the column ${quoted(name)} is ignored`)
+
   const list = new Map<string, Prices>()
   for (const { number, cells } of rows)
     atLine(number, () => {

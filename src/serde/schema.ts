@@ -76,6 +76,8 @@ export interface ParsedSchema {
   incompatibilities(writer: ParsedSchema, options: CompatibilityOptions): Incompatibility[]
   /** Changes from `writer` that the format allows, but that change the meaning of data. */
   warnings?(writer: ParsedSchema, options: CompatibilityOptions): string[]
+  /** What the format allows in this schema, but its author can hardly have meant. */
+  lint?(): string[]
   /** The full name of the Avro type or the first Protobuf message, or the `title` of a JSON Schema. */
   readonly recordName: string | undefined
   /** `message` selects a Protobuf message to encode by its full name. The default is the first. */

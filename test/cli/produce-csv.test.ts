@@ -97,6 +97,7 @@ describe('typed cells', () => {
   it.each([
     [' +007 ', 'integer', '7'],
     ['0', 'integer', '0'],
+    ['1.2345E+03', 'decimal', '1.2345E+03'],
     ['-,50', 'decimal', '-0.50'],
     ['1.234', 'decimal', '1.234', { isCommaSeparated: true }],
     ['1.234', 'decimal', '1234', { decimalMark: ',' }],

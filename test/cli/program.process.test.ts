@@ -40,7 +40,7 @@ function run(words: readonly string[], input = ''): Promise<Outcome> {
 
 async function sluice(words: string, input = ''): Promise<string> {
   const { code, output, errors } = await run(words.split(' '), input)
-  expect(errors.replace(/^\d+ records sent.*\n/gm, '')).toBe('')
+  expect(errors.replace(/^(\d+ records? sent|Warning: topic \S+ did not exist).*\n/gm, '')).toBe('')
   expect(code).toBe(0)
   return output
 }

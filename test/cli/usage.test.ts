@@ -32,8 +32,18 @@ describe('price files', () => {
     [`${PLAIN}*,1,2,3`, /line 3: the topic \* already has prices/],
     [`a,1,2,3\n${PLAIN}`, /line 1 has prices, but is above the header/],
     [`${HEADER},discount\n*,1,2,3,4`, /unknown column "discount"/],
+    [`${HEADER.replace('topic', 'topics')}\norders,1,2,3`, /unknown column "topics"/],
     ['topic,per_gib_in\n*,1', /per_gib_out is missing/],
   ])('refuses %j', (content, message) => expect(() => parse(content)).toThrow(message))
+
+  it('ignores a column of notes, with a warning', () => {
+    const warnings = []
+    const list = parsePriceList(Buffer.from(`${HEADER},Remarks\n*,0.05,0.1,2,checked in 2026`), (text) =>
+      warnings.push(text),
+    )
+    expect(list).toEqual(parse(PLAIN))
+    expect(warnings).toEqual(['the column "remarks" is ignored'])
+  })
 
   it('finds the lines that apply to no topic', () => {
     const list = parse(`${PLAIN}7,1,1,1\nord*,1,1,1\nTotal,2,2,2`)

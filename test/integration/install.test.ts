@@ -167,7 +167,7 @@ describe.each([
     expect(await shell.run('npm run --silent node-version')).toBe(version)
     expect(existsSync(join(shell.cwd, 'node_modules/.bin/node'))).toBe(false)
     expect(Number.parseInt(await shell.run('du -sm node_modules'), 10)).toBeLessThanOrEqual(INSTALL_MB_MAX)
-    const { bootstrap } = await shell.serve(documented('npx --no sluice start'))
+    const { bootstrap } = await shell.serve(documented('npx --no -- sluice start'))
     await expectRoundTrip(shell, sluice, bootstrap)
     shell.write('example.mjs', testingExample(README))
     expect(await shell.run('node example.mjs')).toContain('127.0.0.1:')

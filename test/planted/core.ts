@@ -15,6 +15,13 @@ export const bugs = [
     tests: ['test/services/demo.test.ts'],
   },
   {
+    name: 'topic delete --regex deletes without --execute',
+    file: 'src/cli/topics/topic.ts',
+    from: ' || (flags.regex && !flags.execute)',
+    to: '',
+    tests: ['test/cli/habits.test.ts'],
+  },
+  {
     name: 'a CSV cell that is not UTF-8 is sent with replacement characters',
     file: 'src/cli/records/csv-rows.ts',
     from: 'this.#isUtf8 = false',

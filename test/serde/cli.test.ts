@@ -65,7 +65,7 @@ it.each(Object.entries(SHOP))(
     )
 
     const line = '{"note":"é","total":{"cents":5}}\n'
-    expect((await sluice(`produce ${type} --value-encoding schema`, line)).errors).toContain('1 records sent')
+    expect((await sluice(`produce ${type} --value-encoding schema`, line)).errors).toContain('1 record sent')
     expect((await sluice(`consume ${type} --value-encoding schema`)).output).toBe(line)
     expect(await sluice(`produce ${type} --value-schema ${type}-value:1`, '{"note":1}')).toMatchObject({
       exitCode: 1,
@@ -113,7 +113,7 @@ describe('an order with a decimal, a time and an optional field', () => {
         )
       ).errors
     expect(await produce('"9.90"')).toMatch(
-      /^[^\n]*the decimal amount looks like a number[^\n]*--value-encoding readable.\n2 records sent/,
+      /^[^\n]*the decimal amount looks like a number[^\n]*--value-encoding readable.\nWarning: topic spelt did not exist.*\n2 records sent/,
     )
     expect(await produce('"\\u0003Þ"')).toBe('2 records sent to spelt\n')
     expect(await produce('12.50')).toContain("expected the decimal's bytes, not its digits")
@@ -341,4 +341,30 @@ describe('produce --input csv', () => {
     expect((await sluice(produce, CSV.replace('note', 'remark'))).errors).toMatch(/row 2: .*remark/)
     expect((await sluice(produce, CSV.replace('9,90', '9 EUR'))).errors).toContain('row 2: column "amount"')
   })
+})
+
+it('warns of a decimal that Avro ignores', async () => {
+  const decimal = { type: 'bytes', logicalType: 'decimal', precision: 10, scale: 2 }
+  const fields = [
+    { name: 'valid', type: decimal },
+    { name: 'quoted', type: ['null', { ...decimal, scale: '2' }] },
+    { name: 'flat', ...decimal },
+    { name: 'next', type: ['null', 'Pay'] },
+  ]
+  const { errors, exitCode } = await sluice('schema register ignored -', {
+    type: 'record',
+    name: 'Pay',
+    fields,
+  })
+  expect(errors.match(/(?<=ignores the logical type of )\w+\.\w+/g)).toEqual(['Pay.quoted', 'Pay.flat'])
+  expect(exitCode).toBe(0)
+})
+
+it.each([
+  ['{\n  "password": "hunter2",\n}', 'line 3, column 1'],
+  ['{\n  // hunter2\n}', 'line 2, column 3'],
+])("locates the error in a connector's file %j without quoting it", async (text, place) => {
+  const { errors } = await sluice('connector validate -f c.json', text)
+  expect(errors).toContain(`c.json is not valid JSON at ${place}`)
+  expect(errors).not.toContain('hunter2')
 })

@@ -8,6 +8,21 @@ import { countOf, escapeControls, jsonText, table } from '../output.ts'
 /** With the start of the process, the verdict comes within 5 s. */
 const TIMEOUT_MS = 4_000
 
+/** More would scroll the verdict away. JSON has all that the controller reports. */
+const PARTITIONS_LISTED_MAX = 10
+
+/** Keeps the controller's order of states, which starts with the worst. Within each, internal topics come last. */
+function sortedPartitions({ partitions }: DescribeHealthResponse): DescribeHealthResponse['partitions'] {
+  return [...Map.groupBy(partitions, ({ state }) => state).values()].flatMap((ofState) =>
+    ofState.sort(
+      (a, b) =>
+        Number(a.topic.startsWith('_')) - Number(b.topic.startsWith('_')) ||
+        a.topic.localeCompare(b.topic, 'en') ||
+        a.partition - b.partition,
+    ),
+  )
+}
+
 function healthText(health: DescribeHealthResponse, problems: readonly string[]): string {
   const nodes = health.nodes.map((node) => ({
     node: node.nodeId,
@@ -20,7 +35,8 @@ function healthText(health: DescribeHealthResponse, problems: readonly string[])
     outOfSync: node.outOfSyncCount,
     safeToRestart: node.restartObstacle === null ? 'yes' : `no: ${node.restartObstacle}`,
   }))
-  const partitions = health.partitions.map(({ topic, partition, state, replicas, isr }) => ({
+  const listed = sortedPartitions(health).slice(0, PARTITIONS_LISTED_MAX)
+  const partitions = listed.map(({ topic, partition, state, replicas, isr }) => ({
     topic,
     partition,
     state,
@@ -41,14 +57,14 @@ function healthText(health: DescribeHealthResponse, problems: readonly string[])
     `${verdict.join('\n')}\n`,
     table(nodes, ['node', 'roles', 'state', 'outOfSync', 'safeToRestart']),
     ...(partitions.length > 0 ? [table(partitions, ['topic', 'partition', 'state', 'replicas', 'isr'])] : []),
-    ...(omitted > 0 ? [`${countOf(omitted, 'partition')} not listed\n`] : []),
+    ...(omitted > 0 ? [`${countOf(omitted, 'partition')} not listed; -o json has more\n`] : []),
   ].join('\n')
 }
 
-export function addHealthCommand(parent: Command, context: CliContext): void {
+export function addHealthCommand(parent: Command, context: CliContext, name = 'health'): void {
   const { terminal } = context
   withClusterFlags(
-    parent.command('health').description('check the quorum, nodes and partitions; exits with 1 if unhealthy'),
+    parent.command(name).description('check the quorum, nodes and partitions; exits with 1 if unhealthy'),
     context,
   ).action((flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {

@@ -1,6 +1,7 @@
 /** `sluice connector`: the commands for Connect's REST API. */
 
 import type { Command } from 'commander'
+import { messageOf } from '../../common/errors.ts'
 import { parseProperties } from '../../common/properties.ts'
 import { overallState } from '../../formats/connector-state.ts'
 import { type CliContext, collectPair, outputOption } from '../context.ts'
@@ -44,21 +45,38 @@ function report({ terminal, flags }: Call, name: string, action: string, sentenc
   return printResult(terminal, flags.output, sentence, { name, action })
 }
 
+/** `JSON.parse` gives no position for some errors. */
+async function locateJsonError(text: string): Promise<string> {
+  const { parse } = await import('lossless-json')
+  try {
+    parse(text, null, { onDuplicateKey: ({ newValue }) => newValue })
+    return ''
+  } catch (error) {
+    const [, position] = /at position (\d+)$/.exec(messageOf(error)) ?? []
+    if (position === undefined) return ''
+    const lines = text.slice(0, Number(position)).split('\n')
+    return ` at line ${lines.length}, column ${(lines.at(-1) as string).length + 1}. JSON allows no comments or trailing commas`
+  }
+}
+
 /** A file has a body of `POST /connectors`, a JSON config, or properties. */
 async function readConfig(
   { terminal, flags }: Call,
   name: string | undefined,
 ): Promise<Record<string, string> & { name: string }> {
   const text = flags.file === undefined ? '' : await readText(terminal, flags.file, 'auto', FILE_BYTES_MAX)
+  const isJson = flags.file?.endsWith('.json') || /^\s*\{/.test(text)
   let parsed: { name?: string; config?: object }
   try {
-    parsed =
-      flags.file?.endsWith('.json') || /^\s*\{/.test(text)
-        ? JSON.parse(text)
-        : Object.fromEntries(parseProperties(text).map(({ key, value }) => [key, value]))
+    parsed = isJson
+      ? JSON.parse(text)
+      : Object.fromEntries(parseProperties(text).map(({ key, value }) => [key, value]))
   } catch {
     // The parser's message would quote the file, which may hold a password.
-    throw new Error(`${flags.file} is neither valid JSON nor a properties file`)
+    const problem = isJson
+      ? `not valid JSON${await locateJsonError(text)}`
+      : 'neither JSON nor a valid properties file'
+    throw new Error(`${flags.file} is ${problem}`)
   }
   const own = name ?? flags.set?.name ?? parsed.name
   if (own === undefined) throw new Error('name the connector, as an argument or in its file')

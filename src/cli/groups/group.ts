@@ -1,4 +1,4 @@
-/** `sluice group …`: list, describe, reset, delete. */
+/** `sluice group …`: list, describe, reset, delete, delete-offsets. */
 
 import { type Command, Option } from 'commander'
 import type { GroupMember, StreamsGroupMember, StreamsTask } from '../../client/index.ts'
@@ -12,8 +12,8 @@ import {
   listAllGroups,
   partitionName,
 } from '../../client/internal.ts'
-import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
-import { escapeControls, printEach, printRows, type Row } from '../output.ts'
+import { type CliContext, type ClusterFlags, collectText, withCluster, withClusterFlags } from '../context.ts'
+import { escapeControls, printEach, printRows, type Row, table } from '../output.ts'
 import { addResetCommand } from './reset.ts'
 
 const OFFSET_COLUMNS = ['topic', 'partition', 'committedOffset', 'logEndOffset', 'lag', 'memberId', 'host']
@@ -24,6 +24,12 @@ const STREAMS_MEMBER_COLUMNS = ['memberId', 'processId', 'host', 'active', 'stan
 interface DescribeFlags extends ClusterFlags {
   readonly summary?: boolean
   readonly members?: boolean
+}
+
+interface Report {
+  readonly heading: string
+  readonly rows: readonly Row[]
+  readonly columns: readonly string[]
 }
 
 /** As Kafka Streams names them. */
@@ -63,29 +69,67 @@ function tableOf({ type, members, offsets }: GroupDescription, flags: DescribeFl
   return [rows, SHARE_OFFSET_COLUMNS]
 }
 
+function reportOf(group: string, description: GroupDescription, flags: DescribeFlags): Report {
+  const { state, type, memberCount: members, protocol, offsets } = description
+  const shared = { group, state, members, protocol }
+  const kind = type === 'share' || type === 'streams' ? `${type} group` : 'group'
+  const heading = `${kind} ${group}  ${state}  members ${members}  ${protocol}`
+  if (flags.summary) {
+    const row = { ...shared, totalLag: offsets.reduce((sum, { lag }) => sum + (lag ?? 0), 0) }
+    return { heading, rows: [{ ...row, type }], columns: Object.keys(row) }
+  }
+
+  const [rows, columns] = tableOf(description, flags)
+  return { heading, rows: rows.map((row) => ({ ...row, ...shared, type })), columns }
+}
+
 async function describe(
   { terminal }: CliContext,
   cluster: Cluster,
-  group: string,
+  groups: readonly string[],
   flags: DescribeFlags,
 ): Promise<void> {
-  const description = await describeGroup(cluster, group)
-  const { state, type, memberCount: members, protocol, offsets } = description
-  const shared = { group, state, members, protocol }
-  if (flags.summary) {
-    const row = { ...shared, totalLag: offsets.reduce((sum, { lag }) => sum + (lag ?? 0), 0) }
-    return printRows(terminal, flags.output, [{ ...row, type }], Object.keys(row))
-  }
-  const kind = type === 'share' || type === 'streams' ? `${type} group` : 'group'
-  const heading = `${kind} ${group}  ${state}  members ${members}  ${protocol}`
-  if (flags.output === 'table') await terminal.write(`${escapeControls(heading)}\n\n`)
-  const [rows, columns] = tableOf(description, flags)
-  await printRows(
-    terminal,
-    flags.output,
-    rows.map((row) => ({ ...row, ...shared, type })),
-    columns,
+  const reports: Report[] = []
+  for (const group of new Set(groups))
+    reports.push(reportOf(group, await describeGroup(cluster, group), flags))
+
+  if (flags.summary || flags.output !== 'table')
+    return printRows(
+      terminal,
+      flags.output,
+      reports.flatMap(({ rows }) => rows),
+      reports[0]?.columns ?? [],
+    )
+  const tables = reports.map(
+    ({ heading, rows, columns }) => `${escapeControls(heading)}\n\n${table(rows, columns)}`,
   )
+  await terminal.write(tables.join('\n'))
+}
+
+async function deleteOffsets(
+  { terminal }: CliContext,
+  cluster: Cluster,
+  group: string,
+  flags: ClusterFlags & { readonly topic: readonly string[] },
+): Promise<void> {
+  const admin = new Admin(cluster)
+  const { type, offsets } = await describeGroup(cluster, group)
+  const committed = Map.groupBy(
+    offsets.filter(({ committedOffset }) => committedOffset !== null),
+    ({ topic }) => topic,
+  )
+  const unknown = flags.topic.find((topic) => !committed.has(topic))
+  if (unknown !== undefined) throw new Error(`group ${group} has no offsets for topic ${unknown}`)
+
+  await printEach(terminal, flags.output, [...new Set(flags.topic)], async (topic) => {
+    const partitions = (committed.get(topic) ?? []).map(({ partition }) => ({ topic, partition }))
+    if (type === 'share') await admin.deleteShareGroupOffsets(group, [topic])
+    else await admin.deleteGroupOffsets(group, partitions)
+    return {
+      text: `Deleted the offsets of group ${group} for topic ${topic}`,
+      fields: { group, topic, deleted: true },
+    }
+  })
 }
 
 export function addGroupCommands(program: Command, context: CliContext): void {
@@ -104,13 +148,27 @@ export function addGroupCommands(program: Command, context: CliContext): void {
         await printRows(context.terminal, flags.output, rows, ['group', 'state', 'protocolType', 'type'])
       }),
     )
-  withClusterFlags(group.command('describe <group>').description("show a group's offsets and lag"), context)
+  withClusterFlags(
+    group.command('describe <group...>').description('show the offsets and lag of groups'),
+    context,
+  )
     .option('-s, --summary', "show one row with the group's state and total lag")
     .addOption(new Option('--members', 'show the members and their partitions or tasks').conflicts('summary'))
-    .action((groupId: string, flags: ClusterFlags) =>
-      withCluster(context, flags, (cluster) => describe(context, cluster, groupId, flags)),
+    .action((groupIds: string[], flags: ClusterFlags) =>
+      withCluster(context, flags, (cluster) => describe(context, cluster, groupIds, flags)),
     )
   addResetCommand(group, context)
+  withClusterFlags(
+    group
+      .command('delete-offsets <group>')
+      .alias('offset-delete')
+      .description("delete a group's offsets for topics that it no longer reads"),
+    context,
+  )
+    .requiredOption('-t, --topic <name>', 'the topic, repeatable', collectText)
+    .action((groupId: string, flags: ClusterFlags & { readonly topic: string[] }) =>
+      withCluster(context, flags, (cluster) => deleteOffsets(context, cluster, groupId, flags)),
+    )
   withClusterFlags(
     group.command('delete <group...>').description('delete groups and their offsets'),
     context,

@@ -23,7 +23,15 @@ import { escapeControls, type OutputFormat, warn } from '../output.ts'
 import type { ConnectionFlags } from '../profile.ts'
 import { perSecond, withProgress } from '../progress.ts'
 import { type CodecFlags, codecsOf, withCodecFlags } from './field-codec.ts'
-import { EARLIEST, LATEST, POSITION_HELP, type Position, parsePosition, timePosition } from './positions.ts'
+import {
+  EARLIEST,
+  LATEST,
+  POSITION_HELP,
+  type Position,
+  parsePosition,
+  splitRange,
+  timePosition,
+} from './positions.ts'
 import { compileFormat, FORMAT_HELP } from './record-format.ts'
 import { readRecords } from './record-reader.ts'
 
@@ -32,6 +40,7 @@ interface ConsumeFlags extends ConnectionFlags, CodecFlags {
   readonly topic?: string[]
   readonly fromBeginning?: boolean
   readonly offset?: string
+  readonly until?: string
   readonly timestamp?: string
   readonly partition?: number[]
   readonly group?: string
@@ -44,12 +53,23 @@ interface ConsumeFlags extends ConnectionFlags, CodecFlags {
 
 const OUTPUTS = ['table', 'json', 'jsonl', 'json-array']
 
+function positionOf(flag: string, text: string, nowMs: number): Position {
+  const position = parsePosition(text, nowMs)
+  if (position === null) throw new Error(`${flag} ${text}: expected ${POSITION_HELP}`)
+  return position
+}
+
+function endOf({ offset = '', until, group, follow }: ConsumeFlags, nowMs: number): Position | undefined {
+  const [, end] = splitRange(offset)
+  if (end !== undefined && until !== undefined) throw new Error('both --offset and --until name an end')
+  const text = until ?? end
+  if (text === undefined) return undefined
+  if (follow || group !== undefined) throw new Error('an end cannot be combined with --follow or --group')
+  return positionOf(until === undefined ? '--offset' : '--until', text, nowMs)
+}
+
 function startOf({ offset, timestamp, fromBeginning, follow }: ConsumeFlags, nowMs: number): Position {
-  if (offset !== undefined) {
-    const position = parsePosition(offset, nowMs)
-    if (position === null) throw new Error(`--offset ${offset}: expected ${POSITION_HELP}`)
-    return position
-  }
+  if (offset !== undefined) return positionOf('--offset', splitRange(offset)[0], nowMs)
   if (timestamp !== undefined) return timePosition(timestamp, nowMs)
   return follow && !fromBeginning ? LATEST : EARLIEST
 }
@@ -67,17 +87,25 @@ async function asText(record: ConsumerRecord, codecs: RecordCodecs): Promise<Con
   }
 }
 
+/** A big-endian long starts with a zero too, but rarely continues with a plausible id. */
+function hasSchemaId(value: Buffer | null): boolean {
+  return value !== null && value.length > 5 && value.readUInt16BE(0) === 0 && value.readUInt32BE(1) > 0
+}
+
 class RecordPrinter {
   count = 0
   readonly #terminal: Terminal
   readonly #output: ConsumeFlags['output']
   readonly #codecs: RecordCodecs
+  /** A person is watching, and has not been told yet how to decode values with a schema. */
+  #mayHint: boolean
   readonly #format: ReturnType<typeof compileFormat>
 
   constructor(terminal: Terminal, flags: ConsumeFlags, codecs: RecordCodecs) {
     this.#terminal = terminal
     this.#output = flags.output
     this.#codecs = codecs
+    this.#mayHint = flags.valueEncoding === 'raw' && terminal.outputIsTerminal
     this.#format = compileFormat(flags.format, terminal.outputIsTerminal, (placeholder) =>
       warn(terminal, `--format has no placeholder ${placeholder}; sluice consume --help lists them`),
     )
@@ -87,6 +115,7 @@ class RecordPrinter {
     let text = ''
     try {
       for (const stored of records) {
+        if (this.#mayHint && hasSchemaId(stored.value)) this.#hint(stored.topic)
         const record = await asText(stored, this.#codecs)
         if (this.#output === 'table') text += this.#format(record, stored)
         else if (this.#output === 'json-array')
@@ -105,6 +134,11 @@ class RecordPrinter {
     if (this.#output === 'json-array') await this.#terminal.write(this.count === 0 ? '[]\n' : '\n]\n')
   }
 
+  #hint(topic: string): void {
+    this.#mayHint = false
+    warn(this.#terminal, `values of ${topic} seem to have a schema; --value-encoding readable decodes them`)
+  }
+
   #json(record: ConsumerRecord): string {
     return escapeControls(printRecord(record, this.#codecs))
   }
@@ -119,6 +153,7 @@ async function consume(
   const { terminal, world } = context
   const { group, partition: partitions, follow = false, max } = flags
   const start = startOf(flags, world.clock.wallMs())
+  const end = endOf(flags, world.clock.wallMs())
   // Seeking would move the committed offsets of the whole group.
   if (group !== undefined && (partitions !== undefined || (start !== EARLIEST && start !== LATEST)))
     throw new Error('--group cannot be combined with --partition, --offset or --timestamp')
@@ -139,7 +174,7 @@ async function consume(
   }
   await withProgress(context, status, (redraw) =>
     readRecords(cluster, {
-      ...{ topics, partitions, start, group, follow, max, signal: stop.signal },
+      ...{ topics, partitions, start, end, group, follow, max, signal: stop.signal },
       isolation: flags.readCommitted ? 'read_committed' : flags.isolationLevel,
       onAssigned() {
         isJoining = false
@@ -161,7 +196,7 @@ function outputOrOffsetOption(command: Command, { world }: CliContext): Option {
     .default('table')
     .argParser((text: string, before: string) => {
       if (OUTPUTS.includes(text)) return text
-      if (parsePosition(text, world.clock.wallMs()) === null)
+      if (parsePosition(splitRange(text)[0], world.clock.wallMs()) === null)
         throw new InvalidArgumentError(`expected ${OUTPUTS.join(', ')} or an offset.`)
       command.setOptionValueWithSource('offset', text, 'cli')
       return before
@@ -174,7 +209,8 @@ export function addConsumeCommand(parent: Command, context: CliContext): void {
     .usage('[options] <topic...>')
     .addOption(outputOrOffsetOption(command, context))
     .option('-b, --from-beginning', 'start at the earliest offset, which is the default without --follow')
-    .option('--offset <position>', `start at ${POSITION_HELP}`)
+    .option('--offset <position>', `start at ${POSITION_HELP}; START:END also sets --until`)
+    .option('--until <position>', 'stop each partition before this position')
     .option(
       '--timestamp <time>',
       'start at this time: a date, an age such as 1h, or seconds or ms since 1970',

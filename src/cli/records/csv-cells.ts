@@ -10,7 +10,7 @@ export interface NumberStyle {
 }
 
 /** How a spreadsheet saves a number of twelve digits or more, of which it keeps six. */
-export const ROUNDED_NUMBER = /^-?\d([.,]\d+)?E\+\d\d$/
+export const ROUNDED_NUMBER = /^-?\d([.,]\d+)?E\+(1[1-9]|[2-9]\d)$/
 
 const NUMBER = /^([+-]?)(?=[.,]?\d)0*(\d*)(?:[.,](\d*))?(e[+-]?\d+)?$/i
 const GROUPED = {

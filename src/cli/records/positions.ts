@@ -27,6 +27,12 @@ export function parsePosition(text: string, nowMs: number): Position | null {
   return { kind: text.startsWith('+') ? 'earliest' : 'latest', distance: Number(text) }
 }
 
+/** Splits rpk's `START:END`, of which either may be empty. A time has colons too, so `@` or a word must follow it. */
+export function splitRange(text: string): [start: string, end: string | undefined] {
+  const [, start = text, end] = (/^s?@/.test(text) ? /^(.*?):([@a-z].*|)$/ : /^(.*?):(.*)$/).exec(text) ?? []
+  return end === undefined ? [start, end] : [start || 'earliest', end || undefined]
+}
+
 /** The partitions of the topics, or only those in `wanted`, which every topic must have. */
 export async function fetchPartitions(
   cluster: Cluster,

@@ -4,7 +4,7 @@
  * Whatever ends it early, it reports what was stored and where to resume.
  */
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { DeliveryError, type ProducerRecord, type RecordHeaders } from '../../client/index.ts'
+import { ClientError, DeliveryError, type ProducerRecord, type RecordHeaders } from '../../client/index.ts'
 import { type Cluster, Producer, roundRobinPartitioner } from '../../client/internal.ts'
 import {
   type CliContext,
@@ -116,7 +116,7 @@ async function sendInput(
   })
 
   if (reason === null && sender.failures.length === 0) {
-    terminal.writeError(`${sender.sentCount} records sent to ${topic}\n`)
+    terminal.writeError(`${countOf(sender.sentCount, 'record')} sent to ${topic}\n`)
     if (flags.output !== 'table')
       await printResult(terminal, flags.output, [], { topic, records: sender.sentCount })
     return
@@ -127,6 +127,17 @@ async function sendInput(
     stopMessage(typeof signal === 'string' ? `stopped by ${signal}` : (reason ?? ''), input, sender),
   )
   if (typeof signal === 'string') terminal.setExitCode(SIGNAL_EXIT_CODES[signal])
+}
+
+/** The broker may create a missing topic, which hides a misspelt name. */
+async function findOrCreateTopic({ terminal }: CliContext, cluster: Cluster, topic: string): Promise<void> {
+  try {
+    await cluster.topic(topic)
+  } catch (error) {
+    if (!(error instanceof ClientError && error.code === 'UNKNOWN_TOPIC_OR_PARTITION')) throw error
+    await cluster.topic(topic, true)
+    warn(terminal, `topic ${topic} did not exist, and was created with the broker's defaults`)
+  }
 }
 
 async function produce(
@@ -147,7 +158,7 @@ async function produce(
   let lookUp: Promise<unknown> | undefined
   const send = async (records: readonly ProducerRecord[]): Promise<unknown> => {
     // Reports a wrong address or topic sooner than the producer would.
-    lookUp ??= cluster.topic(topic, true)
+    lookUp ??= findOrCreateTopic(context, cluster, topic)
     await lookUp
     return producer.send(topic, records)
   }

@@ -15,6 +15,8 @@ export interface ReadOptions {
   readonly partitions?: readonly number[] | undefined
   /** In a group, it applies only to partitions without a committed offset, and must be an end of the log. */
   readonly start: Position
+  /** The first position that is not read. It cannot be combined with `group` or `follow`. */
+  readonly end?: Position | undefined
   readonly group?: string | undefined
   /** Otherwise reading stops at the end offsets from its start. */
   readonly follow: boolean
@@ -31,7 +33,7 @@ export async function readRecords(cluster: Cluster, options: ReadOptions): Promi
   const { topics, start, group, follow, isolation } = options
   const partitions = await fetchPartitions(cluster, topics, options.partitions)
   const positions = group === undefined ? await offsetsAt(cluster, partitions, start, isolation) : null
-  const endOffsets = follow ? [] : await offsetsAt(cluster, partitions, LATEST, isolation)
+  const endOffsets = follow ? [] : await offsetsAt(cluster, partitions, options.end ?? LATEST, isolation)
   const ends = new Map(endOffsets.map((end) => [partitionName(end), end.offset]))
 
   let hasAssignment = false
@@ -71,20 +73,27 @@ export async function readRecords(cluster: Cluster, options: ReadOptions): Promi
       consumer.assign(positions)
       onAssigned()
     }
-    await pollUntil(consumer, options, isDone)
+    await pollUntil(consumer, options, isDone, options.end && ends)
   } finally {
     await consumer.close()
   }
 }
 
-async function pollUntil(consumer: Consumer, options: ReadOptions, isDone: () => boolean): Promise<void> {
+async function pollUntil(
+  consumer: Consumer,
+  options: ReadOptions,
+  isDone: () => boolean,
+  ends: ReadonlyMap<string, number> | undefined,
+): Promise<void> {
   const { signal } = options
   let recordsLeft = options.max ?? Number.POSITIVE_INFINITY
   while (!signal.aborted && recordsLeft > 0 && !isDone()) {
     const handled: PartitionOffset[] = []
     for (const batch of await consumer.poll({ timeoutMs: POLL_MS })) {
       if (recordsLeft === 0) break
-      const records = batch.records.slice(0, recordsLeft)
+      const end = ends?.get(partitionName(batch)) ?? Number.POSITIVE_INFINITY
+      if (batch.nextOffset >= end) consumer.pause([batch])
+      const records = batch.records.slice(0, recordsLeft).filter(({ offset }) => offset < end)
       const { offset = batch.nextOffset, leaderEpoch = batch.leaderEpoch } = batch.records[recordsLeft] ?? {}
       recordsLeft -= records.length
       if (!(await options.onRecords(records))) recordsLeft = 0

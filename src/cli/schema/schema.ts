@@ -85,7 +85,7 @@ async function get(call: Call, subject?: string): Promise<void> {
   } as Row)
 }
 
-/** Changes that the registry accepts although they alter the meaning of data. */
+/** What the registry accepts although it alters the meaning of data: in the schema, or in its changes. */
 async function warnOfChanges(
   { terminal, registry }: Call,
   subject: string,
@@ -94,11 +94,9 @@ async function warnOfChanges(
   if (schema.schemaType !== 'AVRO') return
   const latest = await registry.resolveVersion(subject).catch(ignoring(CODES.subjectNotFound))
   // The registry is the judge of validity, and gives its own reason.
-  const parsed = latest && (await registry.parse(schema, subject).catch(() => undefined))
-  for (const warning of (latest &&
-    parsed?.warnings?.(latest.schema, { policy: 'STRICT', proposed: 'reader' })) ??
-    [])
-    warn(terminal, warning)
+  const parsed = await registry.parse(schema, subject).catch(() => undefined)
+  const changes = latest && parsed?.warnings?.(latest.schema, { policy: 'STRICT', proposed: 'reader' })
+  for (const warning of [...(parsed?.lint?.() ?? []), ...(changes ?? [])]) warn(terminal, warning)
 }
 
 /** With `--proto-path`, `versionOf` finds or registers each import. */

@@ -35,6 +35,7 @@ import {
   withAliases,
   withCluster,
   withClusterFlags,
+  withPlanFlags,
 } from '../context.ts'
 import { printEach, printResult, printRows, warn } from '../output.ts'
 import { addConsumeCommand } from '../records/consume.ts'
@@ -52,18 +53,51 @@ interface AlterFlags extends ChangeFlags, ReassignmentFlags {
   readonly replicationFactor?: number
 }
 
+interface SelectionFlags extends ClusterFlags {
+  readonly internal?: boolean
+  readonly regex?: boolean
+}
+
+interface DeleteFlags extends SelectionFlags {
+  readonly execute?: boolean
+  readonly dryRun?: boolean
+}
+
 const BROKER_DEFAULT = -1
 /** The offset with which DeleteRecords deletes every record. */
 const HIGH_WATERMARK = -1
 
+/** Unless `isRegex`, only `*` and `?` are special, as in a shell. */
+function nameMatcher(patterns: readonly string[], isRegex = false): (name: string) => boolean {
+  const fromGlob = (glob: string): string =>
+    glob.replace(/[^\w-]/g, (character) => ({ '*': '.*', '?': '.' })[character] ?? `\\${character}`)
+  // Compiled alone first, so that `a)|(b` cannot escape the anchors.
+  const expressions = patterns.map(
+    (text) => new RegExp(`^(?:${new RegExp(isRegex ? text : fromGlob(text)).source})$`),
+  )
+  return (name) => expressions.some((expression) => expression.test(name))
+}
+
 function addList(topic: Command, context: CliContext): void {
-  withClusterFlags(topic.command('list').alias('ls').description('list topics'), context)
+  withClusterFlags(
+    topic
+      .command('list [pattern...]')
+      .alias('ls')
+      .description("list topics, or those that match a pattern such as 'shop.*'"),
+    context,
+  )
     .option('--internal', 'include internal topics')
-    .action((flags: ClusterFlags & { internal?: boolean }) =>
+    .option('-r, --regex', 'the patterns are regular expressions for whole names')
+    .action((patterns: string[], flags: SelectionFlags) =>
       withCluster(context, flags, async (cluster) => {
+        const matches = nameMatcher(
+          patterns.length === 0 ? ['*'] : patterns,
+          flags.regex && patterns.length > 0,
+        )
         const topics = await describeTopics(cluster, null)
         const rows = topics
           .filter((info) => flags.internal === true || !info.isInternal)
+          .filter((info) => matches(info.name ?? ''))
           .map((info) => ({
             topic: info.name,
             partitions: info.partitions.length,
@@ -206,20 +240,48 @@ function offsetOf(
   return leaderId < 0 ? null : lookUpOffset(cluster, topic, partitionIndex, timestamp)
 }
 
+async function fetchMatchingTopics(
+  cluster: Cluster,
+  patterns: string[],
+  flags: SelectionFlags,
+): Promise<string[]> {
+  const matches = nameMatcher(patterns, true)
+  const names = (await describeTopics(cluster, null))
+    .filter(({ isInternal }) => flags.internal || !isInternal)
+    .flatMap(({ name }) => name ?? [])
+    .filter(matches)
+  if (names.length === 0) throw new Error(`no topic's whole name matches ${patterns.join(' or ')}`)
+  return names
+}
+
 function addDelete(topic: Command, context: CliContext): void {
-  withClusterFlags(topic.command('delete <name...>').description('delete topics and their records'), context)
+  const command = withClusterFlags(
+    topic.command('delete <name...>').description('delete topics and their records'),
+    context,
+  )
+  withPlanFlags(command, 'delete the topics that --regex matches')
+    .option('-r, --regex', 'the names are regular expressions; only prints the matches without --execute')
     .option('--internal', 'allow deleting an internal topic, with the state of all groups or transactions')
-    .action((names: string[], flags: ClusterFlags & { readonly internal?: boolean }) =>
+    .action((given: string[], flags: DeleteFlags) =>
       withCluster(context, flags, async (cluster) => {
+        const names = flags.regex ? await fetchMatchingTopics(cluster, given, flags) : given
+        const isPlan = flags.dryRun || (flags.regex && !flags.execute)
         const internal = names.find(isInternalTopic)
         if (internal !== undefined && !flags.internal)
           throw new Error(
             `${internal} holds the state of all ${internal === '__transaction_state' ? 'transactions' : 'groups'}; to delete it anyway, add --internal`,
           )
         await printEach(context.terminal, flags.output, names, async (name) => {
+          if (isPlan) {
+            // Fails for a missing topic, as the deletion would.
+            await cluster.topic(name)
+            return { text: `Would delete topic ${name}`, fields: { topic: name, deleted: false } }
+          }
           await new Admin(cluster).deleteTopics([name], ONCE)
           return { text: `Deleted topic ${name}`, fields: { topic: name, deleted: true } }
         })
+        if (isPlan && !flags.dryRun)
+          context.terminal.writeError('Nothing was deleted. To delete them, add --execute.\n')
       }),
     )
 }

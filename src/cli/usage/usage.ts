@@ -12,7 +12,7 @@ import {
   withCluster,
   withConnectionFlags,
 } from '../context.ts'
-import { type OutputFormat, printRows, type Row, table } from '../output.ts'
+import { type OutputFormat, printRows, type Row, table, warn } from '../output.ts'
 import { formatHour, parsePeriod } from './period.ts'
 
 type NameColumn = 'topic' | 'principal'
@@ -38,7 +38,7 @@ async function readPricing({ world, terminal }: CliContext, path: string): Promi
   try {
     const bytes = world.readFile?.(path) ?? null
     if (bytes === null) throw new Error('it does not exist')
-    const list = parsePriceList(bytes)
+    const list = parsePriceList(bytes, (message) => warn(terminal, `${path}: ${message}`))
     return (rows) => {
       const unused = unusedLines(list, rows)
       if (unused.length > 0)

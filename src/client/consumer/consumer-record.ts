@@ -15,6 +15,15 @@ export interface ConsumerRecord<Key = Buffer, Value = Buffer> extends TopicParti
   readonly headers: RecordHeaders
 }
 
+/** The last header with this name, as UTF-8. Null if its value is null, and undefined if there is none. */
+export function headerText(
+  record: { readonly headers: RecordHeaders },
+  name: string,
+): string | null | undefined {
+  const value = record.headers.findLast(({ key }) => key === name)?.value
+  return value === null ? null : value?.toString()
+}
+
 /** Consecutive records of one partition. */
 export interface ConsumerBatch<Key = Buffer, Value = Buffer> extends TopicPartition {
   /** Pass it with an offset that you commit later. Undefined if the broker has no topic ids. */

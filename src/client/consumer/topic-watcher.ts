@@ -27,6 +27,8 @@ export class TopicWatcher implements SubscribedTopics {
   readonly #onRefreshed: () => void
   readonly #changed: Condition
   readonly #topics = new Map<string, TopicMetadata>()
+  /** Required topics that have existed, so that waiting for their creation is not the remedy. */
+  readonly #deleted = new Set<string>()
   readonly #missingSinceMs = new Map<string, number>()
   #namesById = new Map<string, string>()
   #names: readonly string[]
@@ -162,12 +164,16 @@ export class TopicWatcher implements SubscribedTopics {
       // A topic also disappears from a pattern's listing when the client loses access to it.
       const codes = [error.code, 'TOPIC_AUTHORIZATION_FAILED']
       if (!(missing instanceof ClientError) || !codes.includes(missing.code)) throw missing
-      this.#topics.delete(name)
+      const wasKnown = this.#topics.delete(name)
       if (!isRequired || config.waitForTopics) return
+      if (wasKnown) this.#deleted.add(name)
       const nowMs = cluster.world.clock.monotonicMs()
       const sinceMs = this.#missingSinceMs.get(name) ?? nowMs
       this.#missingSinceMs.set(name, sinceMs)
-      if (nowMs - sinceMs >= MISSING_GRACE_MS) errors.onFailure(this.#missingSinceMs, missing)
+      if (nowMs - sinceMs < MISSING_GRACE_MS) return
+      if (missing.code === error.code && !this.#deleted.has(name))
+        missing.message += '; create it, or set waitForTopics to wait for it'
+      errors.onFailure(this.#missingSinceMs, missing)
     }
   }
 }

@@ -1,4 +1,5 @@
 /** `ParsedSchema` for Avro. */
+
 import { messageOf } from '../../common/errors.ts'
 import { rolesOf, schemaTypeChanged, withinBudget } from '../compatibility.ts'
 import type { Declarations } from '../declarations.ts'
@@ -21,6 +22,7 @@ import { type BinaryEncoding, binaryEncoding } from './binary.ts'
 import { AvroChecker } from './compatibility.ts'
 import { datumToJson, JsonReader } from './datum.ts'
 import { fromDatum } from './from-datum.ts'
+import { ignoredDecimals } from './logical-types.ts'
 import { AvroParser } from './parser.ts'
 import { type AvroPrintOptions, printAvro } from './printer.ts'
 import { avroRowType, printReadable, readReadable } from './readable.ts'
@@ -101,6 +103,13 @@ class AvroSchema implements ParsedSchema {
     const checker = new AvroChecker(rolesOf(options), new WorkBudget())
     withinBudget(() => checker.check(this.#root, writer.#root, nameOf(this.#root)))
     return [...checker.warnings]
+  }
+
+  lint(): string[] {
+    return ignoredDecimals(this.#root, nameOf(this.#root)).map(
+      (path) =>
+        `Avro ignores the logical type of ${path}. A decimal is written {"type": {"type": "bytes", "logicalType": "decimal", "precision": 10, "scale": 2}}, with unquoted numbers and a scale of at most the precision.`,
+    )
   }
 
   codec(): Codec {

@@ -74,3 +74,20 @@ export function branchesByKind(union: UnionType): ReadonlyMap<ValueKind, AvroTyp
   }
   return byKind
 }
+
+/** The places in a schema whose `decimal` is ignored, so that applications receive bytes. */
+export function ignoredDecimals(type: AvroType, path: string, seen = new Set<AvroType>()): string[] {
+  if (seen.has(type)) return []
+  seen.add(type)
+  if (type.kind === 'union')
+    return [...type.branches.values()].flatMap((branch) => ignoredDecimals(branch, path, seen))
+  if (type.kind === 'array') return ignoredDecimals(type.items, path, seen)
+  if (type.kind === 'map') return ignoredDecimals(type.values, path, seen)
+  if (type.kind === 'record')
+    return [...type.fields.values()].flatMap((field) => {
+      const fieldPath = `${type.fullName}.${field.name}`
+      const isMisplaced = field.properties.logicalType === 'decimal'
+      return isMisplaced ? [fieldPath] : ignoredDecimals(field.type, fieldPath, seen)
+    })
+  return type.properties.logicalType === 'decimal' && !logicalTypeOf(type) ? [path] : []
+}

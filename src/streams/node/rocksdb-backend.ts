@@ -11,6 +11,7 @@ import { messageOf } from '../../common/errors.ts'
 import { type Bytes, decodeNumber, encodeNumber, NUMBER_SIZE, toBuffer } from '../encoding/bytes.ts'
 import { StateError } from '../errors.ts'
 import type { Backend, Checkpoint, Entry, Write } from '../state/backend.ts'
+import { ROCKSDB_NODE_VERSIONS, supportsRocksDb } from '../state/rocksdb-support.ts'
 import type { KeyRange } from '../state/sorted-map.ts'
 import { STATE_FORMAT_VERSION } from '../state/state-directory.ts'
 
@@ -54,8 +55,11 @@ export async function loadRocksDb(): Promise<RocksBinding> {
     RocksDatabase.config({ blockCacheSize: 32 * MiB, writeBufferManagerSize: 64 * MiB })
     return RocksDatabase
   } catch (cause) {
+    const advice = supportsRocksDb()
+      ? 'npm leaves it out under an older Node.js or with --omit=optional, and it needs glibc 2.34 or musl. Install again'
+      : `It needs ${ROCKSDB_NODE_VERSIONS}. Install again with such a version`
     throw new StateError(
-      `Cannot load RocksDB (@harperfast/rocksdb-js) on Node.js ${process.version}. It needs Node.js 22.18 or 24 and later, and glibc 2.34 or musl. Install again on such a system, or set storage: 'memory'.`,
+      `Cannot load RocksDB (@harperfast/rocksdb-js) on Node.js ${process.version}. ${advice}, or set storage: 'memory'.`,
       { cause },
     )
   }

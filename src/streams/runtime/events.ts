@@ -14,9 +14,15 @@ export interface Problem extends Partial<RecordSource> {
   readonly error?: Error
 }
 
-export type WarningKind = 'input-lost' | 'offsets-lost' | 'topic-changed' | 'future-timestamp' | 'durability'
+export type WarningKind =
+  | 'input-lost'
+  | 'offsets-lost'
+  | 'topic-changed'
+  | 'future-timestamp'
+  | 'durability'
+  | 'memory-storage'
 
-/** The application goes on, but its results or its state may be incomplete. */
+/** The application goes on, but its results or its state may be incomplete, or it lacks a resource. */
 export interface Warning extends Partial<RecordSource> {
   readonly kind: WarningKind
   readonly message: string

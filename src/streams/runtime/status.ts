@@ -37,6 +37,7 @@ export class Status {
     'topic-changed': 0,
     'future-timestamp': 0,
     durability: 0,
+    'memory-storage': 0,
   }
   /** The input offsets that were deleted before they were read. */
   lost = 0

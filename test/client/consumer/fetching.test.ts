@@ -1,8 +1,10 @@
 /** Fetch loops, sessions, prefetch limits, resets and metadata changes. */
+
 import { expect, it } from 'vitest'
 import { requestElections } from '../../../src/client/admin/cluster.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
+import { headerText } from '../../../src/client/index.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { addPartitions, createTopic, deleteRecordsBefore, deleteTopic } from '../admin-calls.ts'
@@ -246,11 +248,24 @@ it('reports a missing topic or partition, or waits for it', async () => {
   const manual = consumer({})
   manual.assign([{ topic: TOPIC, partition: 4 }])
   await expect(world.settled(manual.poll())).rejects.toThrow('orders has no partition 4')
+  await expect(drain(consumer({ topics: ['later'] }), 10_000)).rejects.toThrow('set waitForTopics')
   const patient = consumer({ topics: ['later'], waitForTopics: true })
   expect(await drain(patient, 5_000)).toEqual([])
   await world.settled(createTopic(admin, newTopic('later')))
   await write(['at last'], 0, { topic: 'later' })
   expect(await drain(patient)).toEqual(['at last'])
+})
+
+it('reads the last header of a name as text', () => {
+  const headers = ['app', 'wéb', null].map((text) => ({
+    key: text ? 'source' : 'empty',
+    value: text && Buffer.from(text),
+  }))
+  expect(['source', 'empty', 'other'].map((name) => headerText({ headers }, name))).toEqual([
+    'wéb',
+    null,
+    undefined,
+  ])
 })
 
 it('starts over in a topic that was deleted and created again', async () => {

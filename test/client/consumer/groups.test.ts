@@ -222,6 +222,7 @@ it('reports a subscribed topic that is deleted', async () => {
   const running = member({}, () => deleteTopic(admin, TOPIC))
   await world.advance('10s')
   expect(running.error).toMatchObject({ code: 'UNKNOWN_TOPIC_OR_PARTITION', retriable: false })
+  expect(running.error.message).not.toContain('waitForTopics')
 })
 
 it('closes without an error while the coordinator is away, but reports a refused commit', async () => {

@@ -13,10 +13,8 @@ const eventually = (read) => expect.poll(read, { timeout: 20_000, interval: 50 }
 const editor = () => visit.page.getByRole('textbox', { name: 'Statements' })
 const sql = async (text: string) => (await sluiceSql(['--server', server.url, '-e', text])).out
 
-/** Typing over highlighted text makes Chromium try an inline style, which the content security policy reports. */
 async function enter(text: string): Promise<void> {
   await editor().press('ControlOrMeta+a')
-  await editor().press('Backspace')
   await visit.page.keyboard.insertText(text)
 }
 

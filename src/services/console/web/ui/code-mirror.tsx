@@ -38,6 +38,17 @@ const LANGUAGES: Readonly<Record<Exclude<EditorProps['language'], 'sql'>, Extens
 }
 const nonce = document.querySelector<HTMLElement>('meta[name=style-nonce]')?.nonce ?? ''
 
+/** To replace highlighted text, Chromium would try an inline style, which the content security policy reports. */
+const replaceSelection = EditorView.domEventHandlers({
+  beforeinput({ inputType, data }, view) {
+    const { state } = view
+    if (inputType !== 'insertText' || data === null || state.readOnly || state.selection.main.empty)
+      return false
+    view.dispatch(state.replaceSelection(data), { userEvent: 'input.type', scrollIntoView: true })
+    return true
+  },
+})
+
 export default function CodeMirror({ label, value, language, sql, onChange }: EditorProps) {
   const host = useRef<HTMLDivElement>(null)
   const view = useRef<EditorView>(null)
@@ -53,6 +64,7 @@ export default function CodeMirror({ label, value, language, sql, onChange }: Ed
       EditorView.cspNonce.of(nonce),
       EditorView.contentAttributes.of({ 'aria-label': label, tabindex: '0' }),
       EditorView.lineWrapping,
+      replaceSelection,
       EditorView.updateListener.of(({ docChanged, state }) => docChanged && report(state.doc.toString())),
       language === 'sql' ? sqlSupport(() => currentSql()) : LANGUAGES[language],
       syntaxHighlighting(classHighlighter),
