@@ -112,8 +112,16 @@ export async function startBrokerProcess(
       )
   }
 
-  terminal.onSignal('SIGTERM', () => stop('SIGTERM'))
-  terminal.onSignal('SIGINT', () => stop('SIGINT'))
+  // Ctrl-C reaches a node of `--nodes` at once. Its supervisor repeats it as SIGTERM only after the services have stopped.
+  let expectsRepeat = false
+  terminal.onSignal('SIGINT', () => {
+    expectsRepeat = terminal.environment.SLUICE_SUPERVISED === 'true'
+    stop('SIGINT')
+  })
+  terminal.onSignal('SIGTERM', () => {
+    if (!expectsRepeat) stop('SIGTERM')
+    expectsRepeat = false
+  })
   onSupervisorExit(terminal, () => {
     if (stoppingSinceMs === null) stop('supervisor exit')
   })

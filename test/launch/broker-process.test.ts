@@ -1,3 +1,4 @@
+import { PassThrough } from 'node:stream'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { startBrokerProcess } from '../../src/launch/broker-process.ts'
 import { LocalServices } from '../../src/launch/local-services.ts'
@@ -7,7 +8,7 @@ import type { Signal, Terminal } from '../../src/runtime/terminal.ts'
 async function* nothing(): AsyncGenerator<Buffer> {}
 
 /** Starts a broker in this process, with a fake terminal for signals and the exit code. */
-async function startBroker(dataDirectory: string) {
+async function startBroker(dataDirectory: string, overridden: Partial<Terminal> = {}) {
   const onSignal = new Map<Signal, () => void>()
   const exitCodes: number[] = []
   const hasEnded = Promise.withResolvers<void>()
@@ -31,6 +32,7 @@ async function startBroker(dataDirectory: string) {
       hasEnded.resolve()
       return undefined as never
     },
+    ...overridden,
   }
   const overrides = [
     ['listeners', 'PLAINTEXT://127.0.0.1:0'],
@@ -53,6 +55,17 @@ afterEach(() => {
 it('shuts down gracefully when both the terminal and the parent process deliver one Ctrl-C', async () => {
   const broker = await startBroker(folder.path)
   broker.signal('SIGINT')
+  broker.signal('SIGTERM')
+  await broker.hasEnded
+  expect(broker.exitCodes).toEqual([0])
+})
+
+it('shuts down gracefully when its supervisor repeats a Ctrl-C late', async () => {
+  const environment = { SLUICE_SUPERVISED: 'true' }
+  const broker = await startBroker(folder.path, { environment, readInput: () => new PassThrough() })
+  broker.signal('SIGINT')
+  const now = performance.now.bind(performance)
+  vi.spyOn(performance, 'now').mockImplementation(() => now() + 1_000)
   broker.signal('SIGTERM')
   await broker.hasEnded
   expect(broker.exitCodes).toEqual([0])

@@ -127,6 +127,16 @@ it('leaves alone a topic that has replaced its own, and a group that another app
   expect([await cluster.topicsWith('demo'), await groups()]).toEqual([['demo-orders'], ['demo-billing']])
 })
 
+it('names what a service refuses to create, and can remove the rest', async () => {
+  const { cluster, virtual, demo } = await setUp()
+  const registry = await virtual.start(startRegistry)
+  await registry.call('PUT /mode', { mode: 'READONLY' })
+  const { errors } = await demo('--registry', registry.url).exited()
+  expect(errors).toContain('cannot create subject demo-payments-value')
+  await demo('--remove').exited()
+  expect(await cluster.topicsWith('demo')).toEqual([])
+})
+
 it('refuses a worker of another cluster', async () => {
   const { virtual, demo } = await setUp()
   const other = await virtual.serve('other', (_, response) =>

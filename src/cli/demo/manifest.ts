@@ -1,5 +1,6 @@
 /** Records in a topic what the demo has made, because a name alone does not show who owns something. */
 import type { Client, Producer } from '../../client/index.ts'
+import { describeError } from '../context.ts'
 
 export interface Resource {
   readonly kind: 'topic' | 'group' | 'subject' | 'connector' | 'stream' | 'table'
@@ -18,6 +19,12 @@ function foreignError(resource: Resource): Error {
   return new Error(
     `${labelOf(resource)} exists, and the demo did not make it. Choose other names with sluice demo --prefix NAME`,
   )
+}
+
+function explain(action: string, resource: Resource): (error: unknown) => never {
+  return (error) => {
+    throw new Error(`cannot ${action} ${labelOf(resource)}: ${describeError(error)}`, { cause: error })
+  }
 }
 
 async function readEntries(client: Client, topic: string): Promise<Map<string, string>> {
@@ -79,7 +86,7 @@ export class Manifest {
 
     // After a crash between the two steps, the resource counts as somebody else's, which is the safe error.
     for (const resource of missing) {
-      await resource.create()
+      await resource.create().catch(explain('create', resource))
       const identity = await resource.identify()
       if (identity === null) throw new Error(`${labelOf(resource)} was created, but cannot be found`)
       await this.#producer.send(this.#topic.name, { key: labelOf(resource), value: identity })
@@ -92,13 +99,13 @@ export class Manifest {
     for (const resource of [this.#topic, ...resources].reverse()) {
       const label = labelOf(resource)
       const owner = this.#entries.has(label) ? await this.ownerOf(resource) : 'none'
-      if (owner === 'demo') await resource.remove()
+      if (owner === 'demo') await resource.remove().catch(explain('delete', resource))
       if (owner !== 'none') yield { label, isRemoved: owner === 'demo' }
     }
   }
 
   async ownerOf(resource: Resource): Promise<'none' | 'demo' | 'other'> {
-    const identity = await resource.identify()
+    const identity = await resource.identify().catch(explain('look up', resource))
     if (identity === null) return 'none'
     return identity === this.#entries.get(labelOf(resource)) ? 'demo' : 'other'
   }

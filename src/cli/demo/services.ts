@@ -40,6 +40,8 @@ async function openRegistry(context: CliContext, flags: ServiceFlags): Promise<R
 async function openConnect(context: CliContext, flags: ServiceFlags, client: Client): Promise<CallConnect> {
   const call = await connectOf(context, flags)
   await requireSameCluster(client, JSON.parse(await call('GET', '/')).kafka_cluster_id)
+  // Unlike the first route, this one needs rights.
+  await call('GET', '/connectors')
   return call
 }
 
