@@ -117,6 +117,12 @@ it("hides the passwords that Kafka's worker returns, and keeps them in an edit",
   expect((await (await (await consoleWith(address))('ada')).get('connectors')).status).toBe(502)
 })
 
+it("adds the operator's hint if the worker cannot be reached", async () => {
+  const configs = { 'connect.url': 'http://127.0.0.1:1', 'unreachable.service.hint': 'Start the profile.' }
+  const { body } = await (await (await consoleWith(configs))('ada')).get('connectors')
+  expect(body.message).toMatch(/^Cannot reach.*\. Start the profile\.$/)
+})
+
 it('reads pasted JSON without rounding its numbers', () => {
   expect(
     parseConfigText('{"name":"a","config":{"max":9223372036854775807,"on":true,"q":"1 \\" 2"}}'),
