@@ -59,6 +59,8 @@ export interface Codec {
   decodeReadable(payload: Buffer): string
   /** What `encodeReadable` expects of each field, for input without types, such as CSV. */
   rowType?(): RowType
+  /** A value in the readable form, with `nowMs` for its times. Throws a `SerdeError` if it would be very large. */
+  sample?(nowMs: number): string
   /** Parses the format's own JSON encoding, without rounding numbers. `onWarning` reports a likely mistake. */
   fromJson(text: string, onWarning?: (message: string) => void): unknown
   toJson(value: unknown): string

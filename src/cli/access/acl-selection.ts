@@ -44,12 +44,6 @@ type Roles = Readonly<
   Record<'producer' | 'consumer', Partial<Record<ServedResourceType, readonly OperationName[]>>>
 >
 
-/** What `kafka-acls --producer` and `--consumer` grant, so that either tool can remove what the other added. */
-export const grantedByRole: Roles = {
-  producer: { Topic: ['WRITE', 'DESCRIBE', 'CREATE'], TransactionalId: ['WRITE', 'DESCRIBE'] },
-  consumer: { Topic: ['READ', 'DESCRIBE'], Group: ['READ'] },
-}
-
 /** What a client needs to work with existing topics. */
 export const neededByRole: Roles = {
   producer: { Topic: ['WRITE', 'DESCRIBE'], TransactionalId: ['WRITE', 'DESCRIBE'] },

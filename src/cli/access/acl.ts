@@ -15,6 +15,7 @@ import {
   WILDCARD_PRINCIPAL,
 } from '../../coordination/acls/acl.ts'
 import { type AclFilter, everyAcl, exactFilter, matchesFilter } from '../../coordination/acls/acl-filter.ts'
+import { GRANTED_BY_ROLE } from '../../formats/acl-roles.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import { type CliContext, withCluster, withClusterFlags } from '../context.ts'
 import { printRows } from '../output.ts'
@@ -22,7 +23,6 @@ import { checkAccess } from './acl-check.ts'
 import {
   type AclFlags,
   aclOf,
-  grantedByRole,
   patternTypeOf,
   principalOf,
   type Resource,
@@ -92,7 +92,7 @@ async function list(
 }
 
 function aclsOf(user: string, flags: AclFlags): Acl[] {
-  return rightsOf(flags, grantedByRole).map((right) => aclOf(principalOf(user), right, flags))
+  return rightsOf(flags, GRANTED_BY_ROLE).map((right) => aclOf(principalOf(user), right, flags))
 }
 
 async function add(terminal: Terminal, cluster: Cluster, user: string, flags: AclFlags): Promise<void> {

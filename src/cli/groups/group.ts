@@ -12,8 +12,10 @@ import {
   listAllGroups,
   partitionName,
 } from '../../client/internal.ts'
+import { serviceOfGroup } from '../../formats/service-state.ts'
 import { type CliContext, type ClusterFlags, collectText, withCluster, withClusterFlags } from '../context.ts'
 import { escapeControls, printEach, printRows, type Row, table } from '../output.ts'
+import { confirmDeletion, shownRows } from '../service-state.ts'
 import { addResetCommand } from './reset.ts'
 
 const OFFSET_COLUMNS = ['topic', 'partition', 'committedOffset', 'logEndOffset', 'lag', 'memberId', 'host']
@@ -24,6 +26,10 @@ const STREAMS_MEMBER_COLUMNS = ['memberId', 'processId', 'host', 'active', 'stan
 interface DescribeFlags extends ClusterFlags {
   readonly summary?: boolean
   readonly members?: boolean
+}
+
+interface SelectionFlags extends ClusterFlags {
+  readonly internal?: boolean
 }
 
 interface Report {
@@ -132,11 +138,32 @@ async function deleteOffsets(
   })
 }
 
+async function deleteGroups(
+  { terminal }: CliContext,
+  cluster: Cluster,
+  groupIds: readonly string[],
+  flags: SelectionFlags,
+): Promise<void> {
+  // Listing needs every broker, so a script's deletion must not depend on it.
+  const listed = terminal.readLine === undefined ? [] : await listAllGroups(cluster).catch(() => [])
+  const candidates = groupIds.map((groupId) => ({
+    name: groupId,
+    service: serviceOfGroup(listed.find((one) => one.groupId === groupId) ?? { groupId, protocolType: '' }),
+  }))
+  await confirmDeletion(terminal, flags, 'group', candidates)
+
+  await printEach(terminal, flags.output, groupIds, async (groupId) => {
+    await new Admin(cluster).deleteGroups([groupId])
+    return { text: `Deleted group ${groupId}`, fields: { group: groupId, deleted: true } }
+  })
+}
+
 export function addGroupCommands(program: Command, context: CliContext): void {
   const group = program.command('group').description('manage consumer, share and streams groups')
   withClusterFlags(group.command('list').alias('ls').description('list groups'), context)
     .addOption(new Option('--type <type>', 'only groups of this type').choices(GROUP_TYPES))
-    .action((flags: ClusterFlags & { readonly type?: string }) =>
+    .option('--internal', 'include the groups of the services')
+    .action((flags: SelectionFlags & { readonly type?: string }) =>
       withCluster(context, flags, async (cluster) => {
         const listed = (await listAllGroups(cluster)).filter(({ type }) => type === (flags.type ?? type))
         const rows = listed.map(({ groupId, state, protocolType, type }) => ({
@@ -144,8 +171,10 @@ export function addGroupCommands(program: Command, context: CliContext): void {
           state,
           protocolType,
           type,
+          service: serviceOfGroup({ groupId, protocolType }),
         }))
-        await printRows(context.terminal, flags.output, rows, ['group', 'state', 'protocolType', 'type'])
+        const shown = shownRows(context.terminal, flags, 'group', rows, ({ service }) => service !== null)
+        await printRows(context.terminal, flags.output, shown, ['group', 'state', 'protocolType', 'type'])
       }),
     )
   withClusterFlags(
@@ -169,15 +198,9 @@ export function addGroupCommands(program: Command, context: CliContext): void {
     .action((groupId: string, flags: ClusterFlags & { readonly topic: string[] }) =>
       withCluster(context, flags, (cluster) => deleteOffsets(context, cluster, groupId, flags)),
     )
-  withClusterFlags(
-    group.command('delete <group...>').description('delete groups and their offsets'),
-    context,
-  ).action((groupIds: string[], flags: ClusterFlags) =>
-    withCluster(context, flags, (cluster) =>
-      printEach(context.terminal, flags.output, groupIds, async (groupId) => {
-        await new Admin(cluster).deleteGroups([groupId])
-        return { text: `Deleted group ${groupId}`, fields: { group: groupId, deleted: true } }
-      }),
-    ),
-  )
+  withClusterFlags(group.command('delete <group...>').description('delete groups and their offsets'), context)
+    .option('--internal', "allow deleting a service's group")
+    .action((groupIds: string[], flags: SelectionFlags) =>
+      withCluster(context, flags, (cluster) => deleteGroups(context, cluster, groupIds, flags)),
+    )
 }

@@ -18,6 +18,8 @@ import {
   type TopicLayout,
 } from '../../client/internal.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
+import { nameMatcher } from '../../formats/name-patterns.ts'
+import { serviceOfTopic } from '../../formats/service-state.ts'
 import {
   alterConfigs,
   type ChangeFlags,
@@ -40,6 +42,7 @@ import {
 import { printEach, printResult, printRows, warn } from '../output.ts'
 import { addConsumeCommand } from '../records/consume.ts'
 import { addProduceCommand } from '../records/produce.ts'
+import { confirmDeletion, shownRows } from '../service-state.ts'
 import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
 
 interface CreateFlags extends ClusterFlags {
@@ -67,17 +70,6 @@ const BROKER_DEFAULT = -1
 /** The offset with which DeleteRecords deletes every record. */
 const HIGH_WATERMARK = -1
 
-/** Unless `isRegex`, only `*` and `?` are special, as in a shell. */
-function nameMatcher(patterns: readonly string[], isRegex = false): (name: string) => boolean {
-  const fromGlob = (glob: string): string =>
-    glob.replace(/[^\w-]/g, (character) => ({ '*': '.*', '?': '.' })[character] ?? `\\${character}`)
-  // Compiled alone first, so that `a)|(b` cannot escape the anchors.
-  const expressions = patterns.map(
-    (text) => new RegExp(`^(?:${new RegExp(isRegex ? text : fromGlob(text)).source})$`),
-  )
-  return (name) => expressions.some((expression) => expression.test(name))
-}
-
 function addList(topic: Command, context: CliContext): void {
   withClusterFlags(
     topic
@@ -86,7 +78,7 @@ function addList(topic: Command, context: CliContext): void {
       .description("list topics, or those that match a pattern such as 'shop.*'"),
     context,
   )
-    .option('--internal', 'include internal topics')
+    .option('--internal', 'include internal topics, and those of the services')
     .option('-r, --regex', 'the patterns are regular expressions for whole names')
     .action((patterns: string[], flags: SelectionFlags) =>
       withCluster(context, flags, async (cluster) => {
@@ -102,8 +94,12 @@ function addList(topic: Command, context: CliContext): void {
             topic: info.name,
             partitions: info.partitions.length,
             replicas: info.partitions[0]?.replicaNodes.length ?? 0,
+            service: serviceOfTopic(info.name ?? ''),
           }))
-        await printRows(context.terminal, flags.output, rows, ['topic', 'partitions', 'replicas'])
+        const isHidden = (row: (typeof rows)[number]): boolean =>
+          row.service !== null && !patterns.includes(row.topic ?? '')
+        const shown = shownRows(context.terminal, flags, 'topic', rows, isHidden)
+        await printRows(context.terminal, flags.output, shown, ['topic', 'partitions', 'replicas'])
       }),
     )
 }
@@ -247,7 +243,7 @@ async function fetchMatchingTopics(
 ): Promise<string[]> {
   const matches = nameMatcher(patterns, true)
   const names = (await describeTopics(cluster, null))
-    .filter(({ isInternal }) => flags.internal || !isInternal)
+    .filter(({ name, isInternal }) => flags.internal || !(isInternal || serviceOfTopic(name ?? '')))
     .flatMap(({ name }) => name ?? [])
     .filter(matches)
   if (names.length === 0) throw new Error(`no topic's whole name matches ${patterns.join(' or ')}`)
@@ -261,7 +257,7 @@ function addDelete(topic: Command, context: CliContext): void {
   )
   withPlanFlags(command, 'delete the topics that --regex matches')
     .option('-r, --regex', 'the names are regular expressions; only prints the matches without --execute')
-    .option('--internal', 'allow deleting an internal topic, with the state of all groups or transactions')
+    .option('--internal', 'allow deleting the state of all groups, of all transactions or of a service')
     .action((given: string[], flags: DeleteFlags) =>
       withCluster(context, flags, async (cluster) => {
         const names = flags.regex ? await fetchMatchingTopics(cluster, given, flags) : given
@@ -271,6 +267,9 @@ function addDelete(topic: Command, context: CliContext): void {
           throw new Error(
             `${internal} holds the state of all ${internal === '__transaction_state' ? 'transactions' : 'groups'}; to delete it anyway, add --internal`,
           )
+        const candidates = names.map((name) => ({ name, service: serviceOfTopic(name) }))
+        if (!isPlan) await confirmDeletion(context.terminal, flags, 'topic', candidates)
+
         await printEach(context.terminal, flags.output, names, async (name) => {
           if (isPlan) {
             // Fails for a missing topic, as the deletion would.

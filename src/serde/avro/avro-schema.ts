@@ -26,6 +26,7 @@ import { ignoredDecimals } from './logical-types.ts'
 import { AvroParser } from './parser.ts'
 import { type AvroPrintOptions, printAvro } from './printer.ts'
 import { avroRowType, printReadable, readReadable } from './readable.ts'
+import { avroSample } from './sample.ts'
 import { toDatum } from './to-datum.ts'
 import { type AvroType, isNamed, type NamedType, nameOf } from './types.ts'
 import { declareAvro } from './typescript.ts'
@@ -125,6 +126,7 @@ class AvroSchema implements ParsedSchema {
       decodeReadable: (payload) =>
         attempt('decode the Avro payload', () => printReadable(type, this.#encoding().read(payload))),
       rowType: () => avroRowType(type),
+      sample: (nowMs) => avroSample(type, nowMs),
       fromJson: (text, onWarning) =>
         attempt("read Avro's JSON encoding", () => {
           // Each union adds a level.

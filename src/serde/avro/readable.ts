@@ -36,7 +36,7 @@ const TIMES = new Map<string, Notation<bigint>>([
   ['long local-timestamp-nanos', timeNotation('local', 1n)],
 ])
 
-function timeOf(type: AvroType): Notation<bigint> | undefined {
+export function timeOf(type: AvroType): Notation<bigint> | undefined {
   const name = type.kind === 'union' ? undefined : type.properties.logicalType
   return typeof name === 'string' ? TIMES.get(`${type.kind} ${name}`) : undefined
 }

@@ -14,6 +14,7 @@ import { JsonSchemaChecker } from './checker.ts'
 import { JsonSchemaCompiler } from './compiler.ts'
 import type { SchemaNode } from './node.ts'
 import { jsonRowType } from './row-type.ts'
+import { jsonSample } from './sample.ts'
 import { declareJsonSchema } from './typescript.ts'
 import { rejectUnknownProperties } from './unknown-properties.ts'
 import { compileValidator, STEPS_PER_CHARACTER } from './validator.ts'
@@ -79,6 +80,7 @@ class JsonSchema implements ParsedSchema {
           return compactJson(text)
         }),
       rowType: () => jsonRowType(this.#root),
+      sample: (nowMs) => jsonSample(this.#root, nowMs),
       decode: (payload) => attempt('decode the JSON payload', () => parseJsonValue(utf8.decode(payload))),
       fromJson: (text) => attempt('read the JSON', () => parseJsonValue(text)),
       toJson: (value) => attempt('write the JSON', () => printJsonValue(value)),

@@ -1,4 +1,5 @@
 /** The Protobuf codec, on @bufbuild/protobuf. */
+
 import {
   type DescFile,
   type DescMessage,
@@ -19,6 +20,7 @@ import type { Value } from '../values.ts'
 import { fromMessage } from './from-message.ts'
 import { readMessageIndexes, writeMessageIndexes } from './message-indexes.ts'
 import { protobufRowType, ReadableMessages } from './readable.ts'
+import { protobufSample } from './sample.ts'
 import { toMessage } from './to-message.ts'
 
 export interface ProtobufCodec extends Codec {
@@ -46,6 +48,7 @@ export function protobufCodec(type: DescMessage, registry: Registry): ProtobufCo
         return readable.print(message, decodeBody(message, body))
       }),
     rowType: () => protobufRowType(type),
+    sample: (nowMs) => protobufSample(type, nowMs),
     fromJson: (text) =>
       attempt("read Protobuf's JSON encoding", () => {
         const json = parseJsonExactly<JsonValue>(text, VALUE_DEPTH_MAX, exactNumber)

@@ -24,11 +24,12 @@ import { toMessage } from './to-message.ts'
 
 type Fields = Record<string, Value>
 
-const ANY = 'google.protobuf.Any'
-const DURATION = 'google.protobuf.Duration'
-const VALUE = 'google.protobuf.Value'
+export const ANY = 'google.protobuf.Any'
+export const DURATION = 'google.protobuf.Duration'
+export const VALUE = 'google.protobuf.Value'
 /** The messages that are written as their only field. */
-const WRAPPER = /^google\.protobuf\.(Struct|(List|Double|Float|U?Int32|U?Int64|Bool|String|Bytes)Value)$/
+export const WRAPPER =
+  /^google\.protobuf\.(Struct|(List|Double|Float|U?Int32|U?Int64|Bool|String|Bytes)Value)$/
 const NANOS_PER_SECOND = 1_000_000_000n
 
 /** Whether the message is written as something else than its fields. */

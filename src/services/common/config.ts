@@ -13,7 +13,8 @@ export interface ConfigSources {
 }
 
 /** Ignoring one of these, or a misspelling of one, would run the service with less protection than its operator wants. */
-const PROTECTIVE = /auth|ssl|sasl|tls|secur|\.acl|allowed\.hosts|read\.?only|(extension|initializor)\.class/i
+const PROTECTIVE =
+  /auth|ssl|sasl|tls|secur|\.acl|allowed\.hosts|read\.?only|(extension|initializor)\.class|^(cluster\.[^.]+\.)?mask/i
 /** Variables of Confluent's images that configure the JVM. */
 const JVM_VARIABLES = /^((HEAP_|JMX_|LOG4J_|JVM_PERFORMANCE_)?OPTS|JMX_.*|LOG4J_.*|CUB_.*)$/
 
@@ -47,6 +48,8 @@ export class ServiceConfig {
   readonly #values: ReadonlyMap<string, string>
   readonly #defaults: ReadonlyMap<string, string>
   #read = new Set<string>()
+  /** What precedes this view's names in `#read`. */
+  #prefix = ''
 
   /** Unlike the entries, `defaults` need not be read. */
   constructor(
@@ -78,9 +81,18 @@ export class ServiceConfig {
     return view
   }
 
+  /** A view of only the configs that start with `prefix`, by the rest of their names. */
+  under(prefix: string): ServiceConfig {
+    const own = [...this.#values].filter(([name]) => name.startsWith(prefix))
+    const view = new ServiceConfig(own.map(([name, value]) => [name.slice(prefix.length), value]))
+    view.#read = this.#read
+    view.#prefix = this.#prefix + prefix
+    return view
+  }
+
   /** The value of the first name that is set. An empty value is returned as it is. */
   text(...names: readonly string[]): string | undefined {
-    for (const name of names) this.#read.add(name)
+    for (const name of names) this.#read.add(this.#prefix + name)
     const candidates = [this.#values, this.#defaults].flatMap((values) =>
       names.map((name) => values.get(name)),
     )

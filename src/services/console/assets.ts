@@ -9,6 +9,7 @@ import type { FastifyInstance } from 'fastify'
 import type { Random } from '../../runtime/random.ts'
 import { UNDOCUMENTED } from '../common/http/api/openapi.ts'
 import { HttpError } from '../common/http/errors.ts'
+import { CLUSTERS_PATH } from './api/constants.ts'
 
 /** Tests run this file from src/. The bundle runs it from dist/. */
 const DIRECTORY = new URL(import.meta.url.endsWith('.ts') ? '../../../dist/web/' : './web/', import.meta.url)
@@ -17,6 +18,7 @@ const TYPES: Readonly<Record<string, string>> = {
   '.css': 'text/css; charset=utf-8',
   '.svg': 'image/svg+xml',
 }
+const API_PATH = new RegExp(`^(${CLUSTERS_PATH}/[^/]+)?/api/`)
 const NONCE_PLACEHOLDER = '{{nonce}}'
 const POLICY = [
   "default-src 'none'",
@@ -62,7 +64,7 @@ export async function addAssetRoutes(app: FastifyInstance, random: Random): Prom
   })
   // The browser routes every other path.
   app.get('/*', UNDOCUMENTED, async ({ url }, reply) => {
-    if (url.startsWith('/api/')) throw new HttpError(404, 'No such endpoint.')
+    if (API_PATH.test(url)) throw new HttpError(404, 'No such endpoint.')
     const nonce = random.bytes(16).toString('base64')
     reply.header('content-security-policy', POLICY.replace(NONCE_PLACEHOLDER, nonce))
     return reply.type('text/html; charset=utf-8').send(page.replace(NONCE_PLACEHOLDER, nonce))

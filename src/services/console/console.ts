@@ -1,13 +1,9 @@
-/** Assembles the web console. It keeps no state in Kafka, and starts also while the cluster is unreachable. */
+/** Assembles the web console. It keeps no state in Kafka, and starts also while a cluster is unreachable. */
 
 import { setFlagsFromString } from 'node:v8'
 import { Gauge } from 'prom-client'
-import { messageOf } from '../../common/errors.ts'
-import { type PriceList, parsePriceList } from '../../formats/price-list.ts'
-import { readConfigFile, type ServiceConfig } from '../common/config.ts'
 import { acceptJson } from '../common/http/json-body.ts'
 import { createHttpServer, type HttpServer } from '../common/http/server.ts'
-import { registryClientOf } from '../common/registry-client.ts'
 import { SubjectGuard } from '../common/security/subject-guard.ts'
 import {
   type RunningService,
@@ -15,11 +11,12 @@ import {
   type ServiceContext,
   type ServiceDefinition,
 } from '../common/service.ts'
-import { SqlClient } from '../sql/console-entry.ts'
 import { addAssetRoutes } from './assets.ts'
-import { loadConnectClient } from './connect/connect-client.ts'
+import { loadClusters, type ServedCluster } from './clusters.ts'
+import { Connectors } from './connect/connectors.ts'
 import { mapConsoleError, withHint } from './errors.ts'
 import { consoleLimits } from './limits.ts'
+import { sum } from './monitoring/partial.ts'
 import { ScanSlots } from './records/scan-slots.ts'
 import { addAdministrationRoutes } from './routes/administration.ts'
 import { addClusterRoutes } from './routes/cluster.ts'
@@ -31,82 +28,86 @@ import { Router } from './routes/router.ts'
 import { addScanRoutes } from './routes/scans.ts'
 import { addSchemaRoutes } from './routes/schemas.ts'
 import { addSqlRoutes } from './routes/sql.ts'
+import { addTopicSchemaRoutes } from './routes/topic-schemas.ts'
 import { addTopicRoutes } from './routes/topics.ts'
+import { addTroubleRoute } from './routes/trouble.ts'
 import { addUsageRoutes } from './routes/usage.ts'
-import { loadServiceAddress } from './service-address.ts'
-import { kafkaAccess } from './sessions/kafka-access.ts'
 import { SessionStore } from './sessions/session-store.ts'
-
-const PRICE_FILE = 'usage.price.file'
-
-function readPrices(config: ServiceConfig): PriceList | null {
-  const path = config.text(PRICE_FILE)
-  try {
-    return path ? parsePriceList(readConfigFile(path)) : null
-  } catch (error) {
-    throw new Error(`${PRICE_FILE}: ${path}: ${messageOf(error)}`)
-  }
-}
 
 function addGauge({ metrics }: HttpServer, name: string, help: string, read: () => number): void {
   const gauge: Gauge = new Gauge({ name, help, registers: [metrics], collect: () => gauge.set(read()) })
 }
 
+function addRoutes(
+  router: Router,
+  { registry, connect, sql, prices, masks }: ServedCluster,
+  {
+    log,
+    world,
+    slots,
+    hint,
+  }: ServiceContext & { readonly slots: ScanSlots; readonly hint: string | undefined },
+): void {
+  const asUser = router.requiring('kafka')
+  const scans = { registry, masks, slots, log }
+  const guard = registry && new SubjectGuard(registry, world.clock)
+
+  addClusterRoutes(asUser, [
+    ...(registry ? (['registry'] as const) : []),
+    ...(connect ? (['connect'] as const) : []),
+    ...(sql ? (['sql'] as const) : []),
+  ])
+  addTroubleRoute(asUser, { registry, connectors: connect && new Connectors(connect), sql, hint })
+  addTopicRoutes(asUser, masks)
+  addRecordRoutes(asUser, scans, guard)
+  addScanRoutes(asUser, scans)
+  addGroupRoutes(asUser)
+  addAdministrationRoutes(asUser)
+  addUsageRoutes(asUser, prices)
+
+  if (registry && guard) {
+    addSchemaRoutes(router, registry, guard)
+    addTopicSchemaRoutes(router, registry, guard)
+  }
+  if (connect !== null) addConnectRoutes(router, connect)
+  if (sql !== null) addSqlRoutes(router, sql, scans)
+}
+
 export function startConsole(context: ServiceContext): Promise<RunningService> {
   return runService(async (resources) => {
     const { config, log, world } = context
-    const access = await kafkaAccess(context)
-    const registry = await registryClientOf(config, world)
-    const connect = await loadConnectClient(config, world.http)
-    const sql = await loadServiceAddress(config, 'sql', 8088)
-    const prices = readPrices(config)
+    const clusters = await loadClusters(context)
     const hint = config.text('unreachable.service.hint')
-    const isReadOnly = config.boolean('read.only', false)
 
     const server = resources.add(
       await createHttpServer(context, {
         title: 'Sluice Console',
         defaultPort: 8080,
         bodyBytesMax: consoleLimits.bodyBytesMax,
-        hasOwnLogin: access.needsLogin,
-        connection: access.connection,
+        hasOwnLogin: clusters.every(({ access }) => access.needsLogin),
+        connection: clusters[0].access.connection,
         mapError: (error) => withHint(mapConsoleError(error), hint),
       }),
     )
     server.checkConfigs()
-
-    // Closed before the server, which would otherwise wait for the live tails.
-    const sessions = resources.add(new SessionStore(access, world, log))
-    const scans = { registry, slots: new ScanSlots(), log }
     acceptJson(server.app, /^application\/json\b/)
     await addAssetRoutes(server.app, world.random)
 
-    const router = new Router(server.app, sessions, log, isReadOnly)
-    const asUser = router.requiring('kafka')
-    addLoginRoutes(router, sessions, access)
-    addClusterRoutes(asUser, [
-      ...(registry ? (['registry'] as const) : []),
-      ...(connect ? (['connect'] as const) : []),
-      ...(sql ? (['sql'] as const) : []),
-    ])
-    addTopicRoutes(asUser)
-    const guard = registry && new SubjectGuard(registry, world.clock)
-    addRecordRoutes(asUser, scans, guard)
-    addScanRoutes(asUser, scans)
-    addGroupRoutes(asUser)
-    addAdministrationRoutes(asUser)
-    addUsageRoutes(asUser, prices)
-    if (registry && guard) addSchemaRoutes(router, registry, guard)
-    if (connect !== null) addConnectRoutes(router, connect)
-    if (sql !== null) addSqlRoutes(router, new SqlClient(sql, world), scans)
+    const slots = new ScanSlots()
+    const stores = clusters.map((cluster) => {
+      const clusterLog = clusters.length > 1 ? log.child({ cluster: cluster.name }) : log
+      // Closed before the server, which would otherwise wait for the live tails.
+      const sessions = resources.add(new SessionStore(cluster.access, world, clusterLog))
+      const router = new Router(server.app, sessions, clusterLog, cluster)
+      addLoginRoutes(router, sessions, clusters)
+      addRoutes(router, cluster, { ...context, log: clusterLog, slots, hint })
+      return sessions
+    })
 
-    addGauge(server, 'sluice_console_sessions', 'Sessions of logged-in users.', () => sessions.loginCount)
-    addGauge(
-      server,
-      'sluice_console_scans',
-      'Running scans, live tails and exports.',
-      () => scans.slots.count,
+    addGauge(server, 'sluice_console_sessions', 'Sessions of logged-in users.', () =>
+      sum(stores.map(({ loginCount }) => loginCount)),
     )
+    addGauge(server, 'sluice_console_scans', 'Running scans, live tails and exports.', () => slots.count)
     return { ...(await server.listen()), failure: new Promise(() => {}) }
   })
 }

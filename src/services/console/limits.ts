@@ -5,6 +5,10 @@ const MINUTE_MS = 60_000
 export const consoleLimits = {
   bodyBytesMax: 8 * 1024 * 1024,
 
+  clustersMax: 20,
+  healthTimeoutMs: 3_000,
+
+  /** Of each cluster. */
   sessionsMax: 100,
   /** A further login ends the user's least recently used session. */
   sessionsPerUserMax: 10,
@@ -26,6 +30,10 @@ export const consoleLimits = {
   scansPerSessionMax: 4,
   pageRecordsMax: 500,
   previewLengthMax: 400,
+  /** Of the fields that a row of the list can show as columns. */
+  previewFieldsMax: 40,
+  previewFieldDepthMax: 3,
+  previewFieldLengthMax: 100,
   /** Of the records that one request shows in full or sends back. */
   heldRecordBytesMax: 32 * 1024 * 1024,
   /** A response ends if the browser has read nothing for this long. */

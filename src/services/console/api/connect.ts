@@ -1,6 +1,6 @@
 /** What the console shows of Connect. */
 import * as s from '../../common/http/api/schema.ts'
-import { stringOrNull, text } from './fields.ts'
+import { stringOrNull, strings, text } from './fields.ts'
 
 export const connectorConfig = s.record(text)
 export type ConnectorConfig = s.Infer<typeof connectorConfig>
@@ -37,6 +37,9 @@ export const pluginKey = s.object({
   isRequired: s.boolean,
   default: stringOrNull,
   documentation: s.string,
+  importance: s.string,
+  /** The values that the plugin recommends. */
+  choices: strings,
 })
 export type PluginKey = s.Infer<typeof pluginKey>
 

@@ -4,6 +4,16 @@ export const CSRF_HEADER = 'x-csrf-token'
 /** The `error_code` after which the browser fetches its session again, because the console may have restarted. */
 export const STALE_CSRF_TOKEN = 40_310
 
+/** The pages and the API of an additional cluster are under this path and its name. */
+export const CLUSTERS_PATH = '/clusters'
+export const VOLUME_WARNING_SHARE = 0.85
+
+/** The keys of a connector's config that decide which other keys it has. */
+export const SELECTS_PLUGIN =
+  /^(connector\.class|(key|value|header)\.converter|(transforms|predicates)(\.[^.]+\.type)?)$/
+
+export const DECODERS = ['auto', 'text', 'binary', 'int32', 'int64', 'float', 'double'] as const
+
 export const COMPATIBILITY_LEVELS = [
   'BACKWARD',
   'BACKWARD_TRANSITIVE',

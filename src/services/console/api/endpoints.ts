@@ -78,6 +78,12 @@ export const ENDPOINTS = {
 
   features: query('List the optional features', {}, s.array(views.feature)),
   cluster: query('Describe the health and the brokers', {}, views.clusterView),
+  'cluster/outage': query('Check that the cluster has a quorum', {}, views.outageView),
+  'cluster/trouble': query(
+    'List the disks, connectors, queries and services that need attention',
+    {},
+    s.array(views.trouble),
+  ),
   'cluster/quorum': query('Describe the metadata quorum', {}, views.quorumView),
   'cluster/charts': query(
     'Get the recent throughput, lag and disk use',
@@ -86,7 +92,7 @@ export const ENDPOINTS = {
   ),
   'cluster/placement': query(
     'Show the replicas by broker',
-    { search: s.optional(text) },
+    { search: s.optional(text), hidesInternal: s.optional(s.flag) },
     views.placementView,
   ),
   balancer: query("Describe the balancer's plan", {}, views.balancerView),
@@ -100,7 +106,17 @@ export const ENDPOINTS = {
   }),
 
   topics: query('List the topics', {}, s.array(views.topicSummary)),
-  topic: query('Describe a topic', topic, views.topicView),
+  topic: query('Describe a topic', topic, views.topicDetails),
+  'topic/retention': query(
+    "Get a topic's retention, or null without the right",
+    topic,
+    s.nullable(views.retentionView),
+  ),
+  'topic/schemas': query(
+    "Get the latest schemas of a topic's keys and values",
+    topic,
+    s.object({ key: s.nullable(views.topicSchema), value: s.nullable(views.topicSchema) }),
+  ),
   'topic/chart': query("Get a topic's recent throughput", topic, views.chart),
   'topic/explanation': query("Explain a topic's replication and retention", topic, views.explanationView),
   'topic/create': command('Create a topic', {
@@ -113,11 +129,12 @@ export const ENDPOINTS = {
     ...topic,
     count: s.between(1, 2 ** 31 - 1),
   }),
+  'topic/empty': command("Delete a topic's records", topic),
   'topic/delete': command('Delete a topic', topic),
 
   record: query(
     'Get a whole record',
-    { ...topic, ...records.recordPosition.fields, readable: records.readable },
+    { ...topic, ...records.recordPosition.fields, ...records.decodingInput },
     records.recordView,
   ),
   'records/scan': {
@@ -160,6 +177,7 @@ export const ENDPOINTS = {
   }),
   'group/delete': command('Delete a group', group),
 
+  schema: query('Get a schema by its id', { id: s.natural }, s.object(views.schemaText)),
   subjects: query('List the subjects', {}, strings),
   subject: query("List a subject's versions", { subject }, views.subjectView),
   'subject/version': query(
@@ -188,6 +206,11 @@ export const ENDPOINTS = {
   'connector/offsets': query("List a connector's offsets", named, s.array(connect.connectorOffset)),
   plugins: query("List Connect's plugins", {}, s.array(connect.pluginSummary)),
   plugin: query("Describe a plugin's configs", named, s.array(connect.pluginKey)),
+  'connector/keys': post(
+    'Describe the configs of a connector, its converters and its transforms',
+    { config: connect.connectorConfig },
+    s.array(connect.pluginKey),
+  ),
   // It connects to the servers that the config names, so it is guarded like a change.
   'connector/validate': command('Validate a config', connectorInput, s.array(connect.configProblem)),
   'connector/create': command('Create a connector', connectorInput),

@@ -1,6 +1,8 @@
 /** Records in the console's API. Contents travel as text, so that the browser rounds no number. */
+
 import * as s from '../../common/http/api/schema.ts'
 import { consoleLimits } from '../limits.ts'
+import { DECODERS } from './constants.ts'
 import { at, integers, name, nameOfAtMost, partition, stringOrNull, text } from './fields.ts'
 
 const HEADERS_MAX = 1_000
@@ -10,13 +12,13 @@ const PARTITIONS_MAX = 100_000
 const payload = s.named(
   'Payload',
   s.object({
-    format: s.choice(['text', 'json', 'binary', 'avro', 'protobuf', 'json-schema']),
+    format: s.choice(['text', 'json', 'binary', 'number', 'avro', 'protobuf', 'json-schema']),
     /** Hexadecimal for `binary`, and JSON for the registry's formats. */
     text: s.string,
     schemaId: s.optional(s.integer),
     /** The full name of a Protobuf message. */
     message: s.optional(s.string),
-    /** Why bytes that seem to name a schema are shown as binary. */
+    /** Why the bytes are shown as binary, although they seem to name a schema or a decoder was chosen. */
     problem: s.optional(s.string),
   }),
 )
@@ -49,10 +51,17 @@ export const producedRecord = s.object({
 })
 export type ProducedRecord = s.Infer<typeof producedRecord>
 
-export const readable = s.described(
+const readable = s.described(
   "Contents with a schema are in the readable form, also for a filter, instead of in their format's JSON encoding.",
   s.optional(s.flag),
 )
+
+export type Decoder = (typeof DECODERS)[number]
+const decoder = s.described('The default recognizes schemas, JSON and text.', s.optional(s.choice(DECODERS)))
+
+/** How contents are shown, also to a search or a filter. */
+export const decodingInput = { readable, keyDecoder: decoder, valueDecoder: decoder }
+export type DecodingInput = s.InferFields<typeof decodingInput>
 
 /** A row of a list, with only the start of the key and the value. */
 const recordPreview = s.object({
@@ -63,6 +72,8 @@ const recordPreview = s.object({
   sizeBytes: s.integer,
   /** Set if the record is a dead letter. */
   sourceTopic: stringOrNull,
+  /** With `withFields`: the starts of the value's fields, by their paths. Strings have no quotes. */
+  fields: s.optional(s.array(s.object({ path: s.string, text: s.string }))),
 })
 export type RecordPreview = s.Infer<typeof recordPreview>
 
@@ -86,13 +97,18 @@ export const selectionInput = {
   from: s.choice(['newest', 'oldest', 'offset', 'time', 'live']),
   at: s.described('The offset, or the time in milliseconds.', at),
   partition: s.optional(s.natural),
+  search: s.described(
+    'A text in the key, the value or a header, ignoring case.',
+    s.optional(nameOfAtMost(consoleLimits.filterLengthMax)),
+  ),
   filter: s.described('In CEL.', s.optional(nameOfAtMost(consoleLimits.filterLengthMax))),
   uncommitted: s.described('Includes the records of open and aborted transactions.', s.optional(s.flag)),
-  readable,
+  ...decodingInput,
 }
 
 export const scanInput = {
   ...selectionInput,
+  withFields: s.optional(s.flag),
   limit: s.optional(s.between(1, consoleLimits.pageRecordsMax)),
   cursor: s.described('That of the previous page.', s.optional(s.array(recordPosition, PARTITIONS_MAX))),
 }

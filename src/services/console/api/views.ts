@@ -14,6 +14,8 @@ export const sessionView = s.named(
     csrfToken: s.string,
     isReadOnly: s.boolean,
     defaultMechanism: s.choice(MECHANISMS),
+    /** All that the console serves. `path` precedes a cluster's pages and its API. */
+    clusters: s.array(s.object({ name: s.string, path: s.string })),
   }),
 )
 export type SessionView = s.Infer<typeof sessionView>
@@ -68,8 +70,30 @@ export const clusterView = s.object({
   brokers: s.array(brokerView),
   topicCount: s.integer,
   partitionCount: s.integer,
+  /** Those among `topicCount` that belong to a service. */
+  serviceTopicCount: s.integer,
+  /** With the internal topics, as `problems` counts them. */
+  totalPartitionCount: s.integer,
 })
 export type ClusterView = s.Infer<typeof clusterView>
+
+export const outageView = s.object({
+  /** False on Apache Kafka, and for a user who may not describe the cluster. */
+  isKnown: s.boolean,
+  /** Why the cluster as a whole does not work: it has no quorum, or no broker responds. */
+  problem: stringOrNull,
+})
+export type OutageView = s.Infer<typeof outageView>
+
+export const trouble = s.object({
+  kind: s.choice(['cluster', 'broker', 'service', 'connector', 'query']),
+  name: s.string,
+  severity: s.choice(['bad', 'warning', 'info']),
+  message: s.string,
+})
+export type Trouble = s.Infer<typeof trouble>
+
+const service = s.described('The service whose state it holds.', stringOrNull)
 
 /** Columns of equal length. A null is a gap. */
 export const chart = s.named(
@@ -100,9 +124,12 @@ export type PartitionLayout = Pick<PartitionView, 'partition' | 'leader' | 'repl
 export const topicSummary = s.object({
   name: s.string,
   isInternal: s.boolean,
+  service,
   partitionCount: s.integer,
   replicationFactor: s.integer,
   offlineCount: s.integer,
+  /** The partitions whose leader does not respond. Without a quorum, the metadata still names it. */
+  unavailableCount: s.integer,
   underReplicatedCount: s.integer,
   /** The distance between the first and last offsets, which includes compacted records and transaction markers. */
   recordCount: integerOrNull,
@@ -112,6 +139,12 @@ export type TopicSummary = s.Infer<typeof topicSummary>
 
 export const topicView = s.object({ ...topicSummary.fields, partitions: s.array(partitionView) })
 export type TopicView = s.Infer<typeof topicView>
+
+export const topicDetails = s.object({ ...topicView.fields, isMasked: s.boolean })
+export type TopicDetails = s.Infer<typeof topicDetails>
+
+export const retentionView = s.object({ cleanupPolicy: s.string, ms: s.number, bytes: s.number })
+export type RetentionView = s.Infer<typeof retentionView>
 
 export const placementView = s.object({
   brokers: s.array(brokerView),
@@ -185,6 +218,7 @@ export const groupSummary = s.object({
   groupId: s.string,
   state: s.string,
   protocolType: s.string,
+  service,
   type: s.string,
   memberCount: integerOrNull,
   topics: strings,
@@ -222,6 +256,7 @@ const position = s.object({
 })
 export const groupView = s.object({
   groupId: s.string,
+  service,
   state: s.string,
   type: s.string,
   assignor: s.string,
@@ -259,6 +294,10 @@ export const schemaVersion = s.object({
   ruleSet: s.optional(s.unknown),
 })
 export type SchemaVersion = s.Infer<typeof schemaVersion>
+
+/** `sample` is a value in the readable form. */
+export const topicSchema = s.named('TopicSchema', s.object({ ...schemaVersion.fields, sample: stringOrNull }))
+export type TopicSchema = s.Infer<typeof topicSchema>
 
 export const subjectView = s.object({ versions: integers, compatibility: s.string })
 export type SubjectView = s.Infer<typeof subjectView>
@@ -302,6 +341,7 @@ const usageRow = s.object({
   storedByteHours: s.integer,
   /** Null without a price for the topic. */
   cost: s.nullable(s.number),
+  service,
 })
 export const usageView = s.object({
   isEnabled: s.boolean,

@@ -12,6 +12,7 @@ import type {
   PluginKey,
   UnitState,
 } from '../api/connect.ts'
+import { SELECTS_PLUGIN } from '../api/constants.ts'
 import type { CallConnect } from './connect-client.ts'
 
 interface WireState extends UnitStatus {
@@ -31,8 +32,23 @@ interface WireKey {
   readonly type: string
   readonly required: boolean
   readonly default_value: string | null
+  readonly importance?: string
   readonly documentation: string | null
 }
+
+interface WireValidation {
+  readonly configs: readonly {
+    readonly definition: WireKey | null
+    readonly value: {
+      readonly name: string
+      readonly errors: readonly string[]
+      readonly recommended_values?: readonly string[]
+    } | null
+  }[]
+}
+
+/** In a path, a name of dots would resolve as another path. */
+const NO_PLUGIN = /^\.{0,2}$/
 
 const pluginPath = (name: string, part: string): string =>
   `/connector-plugins/${encodeURIComponent(name)}${part}`
@@ -43,6 +59,18 @@ const rethrow =
   (error: HttpError): never => {
     throw new HttpError(error.status, hide(error.message))
   }
+
+function keyOf(key: WireKey, choices: readonly string[] = []): PluginKey {
+  return {
+    name: key.name,
+    type: key.type,
+    isRequired: key.required,
+    default: key.default_value,
+    documentation: key.documentation ?? '',
+    importance: key.importance ?? 'MEDIUM',
+    choices,
+  }
+}
 
 function summaryOf(
   { name, type, connector, tasks }: WireStatus,
@@ -93,21 +121,33 @@ export class Connectors {
     }
   }
 
-  async keysOf(plugin: string): Promise<PluginKey[]> {
-    return (await this.#call<WireKey[]>('GET', pluginPath(plugin, '/config'))).map((one) => ({
-      name: one.name,
-      type: one.type,
-      isRequired: one.required,
-      default: one.default_value,
-      documentation: one.documentation ?? '',
-    }))
+  /** Only a validation reports the choices. A converter or a transform has none, and the console's login may lack the right. */
+  async describePlugin(plugin: string): Promise<PluginKey[]> {
+    const keys = await this.#keysOf(plugin)
+    const validated = await this.keysFor({ 'connector.class': plugin }).catch(() => [])
+    return keys.map((one) => validated.find(({ name }) => name === one.name) ?? one)
+  }
+
+  /** The worker gets only the keys that select plugins, and no name. So it finds the config invalid, and connects nowhere. */
+  async keysFor(config: ConnectorConfig): Promise<PluginKey[]> {
+    if (NO_PLUGIN.test(pluginOf(config))) return []
+    const selectors = Object.entries(config).filter(([name]) => SELECTS_PLUGIN.test(name))
+    // Kafka's worker refuses to validate a sink without topics.
+    const body = { ...Object.fromEntries(selectors), topics: 'topic' }
+    const { configs } = await this.#call<WireValidation>(
+      'PUT',
+      pluginPath(pluginOf(config), '/config/validate'),
+      body,
+    )
+    return configs.flatMap(({ definition, value }) =>
+      definition ? [keyOf(definition, value?.recommended_values)] : [],
+    )
   }
 
   async validate(name: string, submitted: ConnectorConfig): Promise<ConfigProblem[]> {
-    if (/^\.{0,2}$/.test(pluginOf(submitted))) return [{ key: 'connector.class', message: 'is required' }]
-    type Validation = { configs: { value: { name: string; errors: string[] } | null }[] }
+    if (NO_PLUGIN.test(pluginOf(submitted))) return [{ key: 'connector.class', message: 'is required' }]
     const { config, hide } = await this.#withPasswords(name, submitted, 'same-address')
-    const { configs } = await this.#call<Validation>(
+    const { configs } = await this.#call<WireValidation>(
       'PUT',
       pluginPath(pluginOf(config), '/config/validate'),
       config,
@@ -133,6 +173,10 @@ export class Connectors {
     await this.#call('PUT', connectorPath(name, '/config'), config).catch(rethrow(hide))
   }
 
+  async #keysOf(plugin: string): Promise<PluginKey[]> {
+    return (await this.#call<WireKey[]>('GET', pluginPath(plugin, '/config'))).map((one) => keyOf(one))
+  }
+
   /** `hide` removes those passwords from the worker's messages. */
   async #withPasswords(name: string, submitted: ConnectorConfig, scope: RestoreScope) {
     const isHidden = Object.values(submitted).some((value) => value.includes(HIDDEN))
@@ -150,7 +194,7 @@ export class Connectors {
 
   async #secretsOf(config: ConnectorConfig): Promise<Secrets> {
     // Without its plugin, nothing says which of a config's keys are passwords.
-    const passwords = await this.keysOf(pluginOf(config)).then(
+    const passwords = await this.#keysOf(pluginOf(config)).then(
       (keys) => keys.filter(({ type }) => type === 'PASSWORD').map(({ name }) => name),
       (error: HttpError) =>
         error.status === 502

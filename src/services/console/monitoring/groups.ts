@@ -1,6 +1,6 @@
 /** Reads the groups that a user may describe, with their committed offsets and lag. */
 
-import type { GroupListing } from '../../../client/index.ts'
+import { ClientError, type GroupListing } from '../../../client/index.ts'
 import {
   Admin,
   type Cluster,
@@ -10,6 +10,7 @@ import {
   ONCE,
   partitionName,
 } from '../../../client/internal.ts'
+import { serviceOfGroup } from '../../../formats/service-state.ts'
 import type { GroupSummary } from '../api/views.ts'
 import { orNull } from '../errors.ts'
 import { consoleLimits } from '../limits.ts'
@@ -18,6 +19,10 @@ import { availableOffsets, succeeded, sum } from './partial.ts'
 export interface GroupSnapshot extends GroupSummary {
   /** The sum of the committed offsets, and how many there are. Null if they were not read. */
   readonly committed: { readonly total: number; readonly count: number } | null
+  /** The topics that `lag` does not cover in full. */
+  readonly missingTopics: readonly string[]
+  /** Its coordinator did not respond. */
+  readonly isUnavailable: boolean
 }
 
 const REQUESTS_IN_FLIGHT_MAX = 32
@@ -25,17 +30,21 @@ const REQUESTS_IN_FLIGHT_MAX = 32
 async function offsetsByGroup(
   cluster: Cluster,
   groups: readonly GroupListing[],
-): Promise<Map<string, GroupPosition[]>> {
+): Promise<{ offsets: Map<string, GroupPosition[]>; unavailable: Set<string> }> {
   const offsets = new Map<string, GroupPosition[]>()
+  const unavailable = new Set<string>()
   const queue = groups.values()
   const work = async (): Promise<void> => {
     for (const group of queue) {
-      const found = await listPositions(cluster, group, ONCE).catch(orNull)
+      const found = await listPositions(cluster, group, ONCE).catch((error: unknown) => {
+        if (error instanceof ClientError && error.retriable) unavailable.add(group.groupId)
+        return orNull(error)
+      })
       if (found !== null) offsets.set(group.groupId, found)
     }
   }
   await Promise.all(Array.from({ length: REQUESTS_IN_FLIGHT_MAX }, work))
-  return offsets
+  return { offsets, unavailable }
 }
 
 export async function loadGroups(cluster: Cluster): Promise<GroupSnapshot[]> {
@@ -43,7 +52,7 @@ export async function loadGroups(cluster: Cluster): Promise<GroupSnapshot[]> {
   const listed = await admin.listGroups()
   const detailed = listed.filter(({ groupId }) => groupId !== '').slice(0, consoleLimits.groupsWithLagMax)
   const ids = detailed.map(({ groupId }) => groupId)
-  const [described, offsets] = await Promise.all([
+  const [described, { offsets, unavailable }] = await Promise.all([
     succeeded(admin.describeGroups(ids, ONCE)),
     offsetsByGroup(cluster, detailed),
   ])
@@ -59,6 +68,7 @@ export async function loadGroups(cluster: Cluster): Promise<GroupSnapshot[]> {
       groupId,
       state,
       protocolType,
+      service: serviceOfGroup({ groupId, protocolType }),
       type,
       memberCount: members.get(groupId)?.length ?? null,
       topics: [...new Set([...(committed ?? []), ...assigned].map(({ topic }) => topic))].sort(),
@@ -66,6 +76,10 @@ export async function loadGroups(cluster: Cluster): Promise<GroupSnapshot[]> {
       committed: committed
         ? { total: sum(committed.map(({ offset }) => offset)), count: committed.length }
         : null,
+      missingTopics: (committed ?? [])
+        .filter((one) => !ends.has(partitionName(one)))
+        .map(({ topic }) => topic),
+      isUnavailable: unavailable.has(groupId),
     }
   })
 }

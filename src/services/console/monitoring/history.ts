@@ -3,7 +3,7 @@ import type { Chart } from '../api/views.ts'
 import { consoleLimits } from '../limits.ts'
 import type { GroupSnapshot } from './groups.ts'
 import { sum, sumOrNull } from './partial.ts'
-import type { TopicsSnapshot } from './topics.ts'
+import { isUserTopic, type TopicsSnapshot } from './topics.ts'
 
 /** The highest of many named values. */
 class Highest {
@@ -30,6 +30,7 @@ interface Sample {
   readonly produced?: Highest | undefined
   readonly consumed?: number | undefined
   readonly lag?: Highest | undefined
+  readonly totalLag?: number | undefined
   readonly diskBytes?: ReadonlyMap<number, number | null>
 }
 
@@ -48,6 +49,18 @@ function ratesOf(before: Counters, after: Counters, seconds: number): Highest {
   )
 }
 
+/** A lag that leaves partitions out is a gap, because it would look as if the group had caught up. */
+function lagsOf(
+  groups: readonly GroupSnapshot[],
+  topics: TopicsSnapshot['topics'],
+): Pick<Sample, 'lag' | 'totalLag'> {
+  const existing = new Set(topics.map(({ name }) => name))
+  const isPartial = ({ isUnavailable, missingTopics }: GroupSnapshot): boolean =>
+    isUnavailable || missingTopics.some((topic) => existing.has(topic))
+  const lag = new Highest(groups.map((group) => [group.groupId, isPartial(group) ? null : group.lag]))
+  return { lag, totalLag: groups.some(isPartial) ? undefined : lag.total }
+}
+
 export class History {
   readonly #samples: Sample[] = []
   #previous: { readonly timeMs: number; readonly ends: Counters; readonly commits: Counters | null } | null =
@@ -58,7 +71,7 @@ export class History {
     if (previous !== null && timeMs <= previous.timeMs) return
     const ends: Counters = new Map(
       topics
-        .filter(({ isInternal }) => !isInternal)
+        .filter(isUserTopic)
         .map(({ name, partitions }) => [
           name,
           { total: sumOrNull(partitions.map(({ endOffset }) => endOffset)), count: partitions.length },
@@ -71,7 +84,7 @@ export class History {
       timeMs,
       produced: previous ? ratesOf(previous.ends, ends, seconds) : undefined,
       consumed: previous?.commits && commits ? ratesOf(previous.commits, commits, seconds).total : undefined,
-      lag: groups ? new Highest(groups.map(({ groupId, lag }) => [groupId, lag])) : undefined,
+      ...(groups && lagsOf(groups, topics)),
       diskBytes: new Map(brokers.map(({ id, sizeBytes }) => [id, sizeBytes])),
     })
   }
@@ -90,7 +103,7 @@ export class History {
 
   /** Of all groups, unless one is named. */
   lag(groupId?: string): Chart {
-    return this.#chart({ Lag: ({ lag }) => (groupId === undefined ? lag?.total : lag?.get(groupId)) })
+    return this.#chart({ Lag: ({ lag, totalLag }) => (groupId === undefined ? totalLag : lag?.get(groupId)) })
   }
 
   disk(): Chart {

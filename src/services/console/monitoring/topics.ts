@@ -9,6 +9,7 @@ import {
   partitionName,
   type TopicMetadata,
 } from '../../../client/internal.ts'
+import { serviceOfTopic } from '../../../formats/service-state.ts'
 import type { BrokerView, PartitionView, TopicView } from '../api/views.ts'
 import { availableOffsets, succeeded, sum, sumOrNull } from './partial.ts'
 
@@ -24,6 +25,8 @@ const REGISTRY_TOPIC = '_schemas'
 
 /** By partition name. */
 type Amounts = Readonly<Record<'starts' | 'ends' | 'sizes', ReadonlyMap<string, number>>>
+
+export const isUserTopic = ({ isInternal, service }: TopicView): boolean => !isInternal && !service
 
 function sizesOf(directories: readonly LogDir[]): Map<string, number> {
   const sizes = new Map<string, number>()
@@ -54,9 +57,11 @@ function topicView(metadata: TopicMetadata, { starts, ends, sizes }: Amounts): T
   return {
     name: topic,
     isInternal: metadata.isInternal || topic === REGISTRY_TOPIC,
+    service: serviceOfTopic(topic),
     partitionCount: partitions.length,
     replicationFactor: partitions[0]?.replicas.length ?? 0,
     offlineCount: partitions.length - online.length,
+    unavailableCount: online.filter(({ endOffset }) => endOffset === null).length,
     underReplicatedCount: online.filter(({ isr, replicas }) => isr.length < replicas.length).length,
     recordCount: sumOrNull(
       partitions.map(({ startOffset, endOffset }) =>

@@ -12,16 +12,22 @@ interface ExportFormat {
 
 /** The contents as the page shows them. */
 async function csvLines(records: readonly ConsumerRecord[], payloads: Payloads): Promise<string> {
-  const keys = await payloads.texts(records.map(({ key }) => key))
-  const values = await payloads.texts(records.map(({ value }) => value))
-  const lines = records.map(({ partition, offset, timestampMs, headers }, index) =>
+  const keys = await payloads.texts(records, 'key')
+  const values = await payloads.texts(records, 'value')
+  const headersOf = (record: ConsumerRecord): ConsumerRecord['headers'] =>
+    payloads.isMasked
+      ? payloads
+          .headerTexts(record)
+          .map(([key, text]) => ({ key, value: text === null ? null : Buffer.from(text) }))
+      : record.headers
+  const lines = records.map((record, index) =>
     csvLine([
-      partition,
-      offset,
-      new Date(timestampMs).toJSON(),
+      record.partition,
+      record.offset,
+      new Date(record.timestampMs).toJSON(),
       keys[index],
       values[index],
-      JSON.stringify(headersJson(headers)),
+      JSON.stringify(headersJson(headersOf(record))),
     ]),
   )
   return lines.join('')

@@ -11,7 +11,7 @@ import type { ConsumerRecord } from '../../../client/index.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { consoleLimits } from '../limits.ts'
 import type { FilterReply, FilterRequest, FilterResult } from './filter-messages.ts'
-import { type Payloads, plainText } from './payloads.ts'
+import type { Payloads } from './payloads.ts'
 
 const PROGRAM = fileURLToPath(new URL(`./filter-process${extname(import.meta.url)}`, import.meta.url))
 const NODE_OPTIONS = [`--max-old-space-size=${consoleLimits.filterHeapMiB}`, '--max-semi-space-size=2']
@@ -63,11 +63,9 @@ export class Filter {
       partition: records[0]?.partition ?? 0,
       offsets: records.map(({ offset }) => offset),
       timestampsMs: naming(/timestamp/).map(({ timestampMs }) => timestampMs),
-      keys: await this.#payloads.texts(naming(/key/).map(({ key }) => key)),
-      values: await this.#payloads.texts(naming(/value|text/).map(({ value }) => value)),
-      headers: naming(/headers/).map(({ headers }) =>
-        headers.map(({ key, value }) => [key, value && plainText(value)]),
-      ),
+      keys: await this.#payloads.texts(naming(/key/), 'key'),
+      values: await this.#payloads.texts(naming(/value|text/), 'value'),
+      headers: naming(/headers/).map((record) => this.#payloads.headerTexts(record)),
     })
     this.failedCount += result.failedCount
     this.firstFailure ??= result.firstFailure

@@ -12,7 +12,7 @@ export interface LiveTailOptions {
   readonly consumer: Consumer
   readonly selection: Selection
   readonly payloads: Payloads
-  /** With a filter, every record is read. */
+  /** With a search or a filter, every record is read. */
   readonly mayJump: boolean
   readonly limit: number
   readonly signal: AbortSignal

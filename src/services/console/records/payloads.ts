@@ -1,146 +1,143 @@
-/** Converts keys and values between bytes and the text that a page shows: plain text, JSON, hexadecimal or a schema's JSON. */
+/** Decodes keys, values and headers to the text that a page shows. Searches, filters and CSV exports get the same text. */
 
 import type { ConsumerRecord } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
-import { decodeBinary, utf8Of } from '../../../formats/bytes.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import { isFramed, readFrame, writeFrame } from '../../../serde/framing.ts'
+import { isFramed, readFrame } from '../../../serde/framing.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import { RegistryError } from '../../../serde/registry/errors.ts'
 import type { ParsedSchema } from '../../../serde/schema.ts'
-import { HttpError } from '../../common/http/errors.ts'
-import type { Payload, PayloadInput, RecordPreview, RecordView } from '../api/records.ts'
-import { mapConsoleError } from '../errors.ts'
+import type { Decoder, DecodingInput, Payload, RecordPreview, RecordView } from '../api/records.ts'
 import { consoleLimits } from '../limits.ts'
 import { sourceTopicOf } from './dead-letters.ts'
+import { decodeAs, plainPayload, plainText } from './decoders.ts'
+import { flatMembers } from './json-text.ts'
+import { Mask, type MaskRule } from './masks.ts'
+
+export interface PayloadSources {
+  readonly registry: RegistryClient | null
+  readonly masks: readonly MaskRule[]
+}
+
+interface PayloadOptions extends DecodingInput {
+  readonly topic: string
+  readonly withFields?: boolean | undefined
+}
+
+type Part = 'key' | 'value'
 
 const FORMATS = { AVRO: 'avro', PROTOBUF: 'protobuf', JSON: 'json-schema' } as const
-/** Control characters other than tabs and line breaks. */
-const NOT_TEXT = /[^\t\n\r -\uffff]/
 /** Binary data can look like a frame, with another id in every record. */
 const FAILED_LOOKUPS_MAX = 20
 const FAILED_LOOKUP_KEPT_MS = 30_000
 const SCHEMAS_KEPT_MAX = 1_000
 
-function textOrNull(bytes: Buffer): string | null {
-  const text = utf8Of(bytes)
-  return text === null || NOT_TEXT.test(text) ? null : text
-}
-
-/** For what has no schema. */
-export function plainText(bytes: Buffer): string {
-  return textOrNull(bytes) ?? bytes.toString('hex')
-}
-
-function plainPayload(bytes: Buffer): Payload {
-  const text = textOrNull(bytes)
-  if (text === null) return { format: 'binary', text: bytes.toString('hex') }
-  return { format: /^\s*[[{]/.test(text) && jsonProblem(text) === null ? 'json' : 'text', text }
-}
-
-function jsonProblem(text: string): string | null {
-  try {
-    JSON.parse(text)
-    return null
-  } catch (error) {
-    return messageOf(error)
-  }
+/** It returns a copy, because a slice would keep the whole string alive. */
+function startOf(text: string, lengthMax: number): string {
+  return Buffer.from(text.slice(0, lengthMax)).toString() + (text.length > lengthMax ? '…' : '')
 }
 
 function shortened(payload: Payload | null): Payload | null {
   if (payload === null || payload.text.length <= consoleLimits.previewLengthMax) return payload
-  // A slice would keep the whole string alive.
-  return {
-    ...payload,
-    text: `${Buffer.from(payload.text.slice(0, consoleLimits.previewLengthMax)).toString()}…`,
-  }
+  return { ...payload, text: startOf(payload.text, consoleLimits.previewLengthMax) }
 }
 
-export function usesSchema({ encoding }: PayloadInput): boolean {
-  return encoding === 'readable' || encoding === 'schema'
+function fieldsOf(payload: Payload | null): { path: string; text: string }[] {
+  const { previewFieldsMax, previewFieldDepthMax, previewFieldLengthMax } = consoleLimits
+  if (payload === null || ['text', 'binary', 'number'].includes(payload.format)) return []
+
+  const fields = []
+  for (const [path, json] of flatMembers(payload.text, previewFieldDepthMax)) {
+    const text: string = json.startsWith('"') ? JSON.parse(json) : json
+    const field = { path: startOf(path, previewFieldLengthMax), text: startOf(text, previewFieldLengthMax) }
+    if (fields.push(field) === previewFieldsMax) break
+  }
+  return fields
 }
 
 /** One serves a request or a scan. */
 export class Payloads {
-  /** Likely mistakes in what `encode` has accepted. */
-  readonly warnings = new Set<string>()
   readonly #clock: Clock
   readonly #registry: RegistryClient | null
-  readonly #isReadable: boolean
+  readonly #options: PayloadOptions
+  readonly #mask: Mask | null
   readonly #schemas = new Map<number | string, ParsedSchema>()
   readonly #failures = new Map<number | string, string>()
   #failuresExpireMs = 0
   /** Failed look-ups would each take their full timeout. */
   #isRegistryDown = false
 
-  /** `isReadable` selects the readable form for decoding, instead of each format's own JSON encoding. */
-  constructor(registry: RegistryClient | null, clock: Clock, isReadable = false) {
+  constructor({ registry, masks }: PayloadSources, clock: Clock, options: PayloadOptions) {
     this.#clock = clock
     this.#registry = registry
-    this.#isReadable = isReadable
+    this.#options = options
+    this.#mask = Mask.of(masks, options.topic)
   }
 
-  async texts(fields: readonly (Buffer | null)[]): Promise<(string | null)[]> {
+  get isMasked(): boolean {
+    return this.#mask !== null
+  }
+
+  async texts(records: readonly ConsumerRecord[], part: Part): Promise<(string | null)[]> {
+    const fields = records.map((record) => record[part])
     await this.#loadSchemas(fields)
-    return fields.map((bytes) => bytes && (isFramed(bytes) ? this.#decode(bytes).text : plainText(bytes)))
+    const isPlain = (bytes: Buffer): boolean =>
+      this.#mask === null && this.#decoderOf(part) === 'auto' && !isFramed(bytes)
+    return fields.map(
+      (bytes) => bytes && (isPlain(bytes) ? plainText(bytes) : this.#decode(bytes, part).text),
+    )
+  }
+
+  headerTexts(record: ConsumerRecord): [name: string, value: string | null][] {
+    return this.#headersOf(record).map(({ key, value }) => [key, value?.text ?? null])
   }
 
   async previews(records: readonly ConsumerRecord[]): Promise<RecordPreview[]> {
     await this.#loadSchemas(records.flatMap(({ key, value }) => [key, value]))
-    return records.map((record) => this.#describe(record, shortened))
+    return records.map((record) => {
+      const whole = this.#describe(record)
+      const fields = this.#options.withFields && { fields: fieldsOf(whole.value) }
+      return { ...whole, key: shortened(whole.key), value: shortened(whole.value), ...fields }
+    })
   }
 
   async view(record: ConsumerRecord): Promise<RecordView> {
     await this.#loadSchemas([record.key, record.value])
-    const headers = record.headers.map(({ key, value }) => ({ key, value: value && plainPayload(value) }))
-    return { ...this.#describe(record, (payload) => payload), headers }
+    return { ...this.#describe(record), headers: this.#headersOf(record) }
   }
 
-  /** `field` names the payload in errors. */
-  async encode(field: string, input: PayloadInput): Promise<Buffer> {
-    const { encoding, text } = input
-    try {
-      if (usesSchema(input)) return await this.#encodeWithSchema(input)
-      if (encoding === 'binary') return decodeBinary(text.replace(/\s/g, ''), 'hex')
-      if (encoding === 'json') JSON.parse(text)
-      return Buffer.from(text)
-    } catch (error) {
-      throw new HttpError(
-        mapConsoleError(error)?.status ?? 400,
-        `Cannot encode ${field}: ${messageOf(error)}`,
-      )
-    }
+  #headersOf({ headers }: ConsumerRecord): RecordView['headers'] {
+    return headers.map(({ key, value }) => {
+      const payload = value && plainPayload(value)
+      return { key, value: payload && (this.#mask?.header(key, payload) ?? payload) }
+    })
   }
 
-  async #encodeWithSchema({
-    encoding,
-    text,
-    schemaId,
-    subject = '',
-    message,
-  }: PayloadInput): Promise<Buffer> {
-    if (this.#registry === null) throw new Error('the console has no schema.registry.url')
-    // Not the cached latest version, because the user may just have registered a newer one.
-    const id = schemaId ?? (await this.#registry.getVersion(subject, 'latest')).id
-    const codec = (await this.#registry.resolveId(id)).codec(message)
-    if (encoding === 'readable') return writeFrame(id, codec.encodeReadable(text))
-    return writeFrame(id, codec.encode(codec.fromJson(text, (warning) => this.warnings.add(warning))))
-  }
-
-  #describe(record: ConsumerRecord, shape: (payload: Payload | null) => Payload | null): RecordPreview {
+  #describe(record: ConsumerRecord): RecordPreview {
     const { partition, offset, timestampMs, key, value } = record
     return {
       partition,
       offset,
       timestampMs,
-      key: shape(key && this.#decode(key)),
-      value: shape(value && this.#decode(value)),
+      key: key && this.#decode(key, 'key'),
+      value: value && this.#decode(value, 'value'),
       sizeBytes: (key?.length ?? 0) + (value?.length ?? 0),
       sourceTopic: sourceTopicOf(record),
     }
   }
 
-  #decode(bytes: Buffer): Payload {
+  /** Another decoder would show the bytes that a mask hides. */
+  #decoderOf(part: Part): Decoder {
+    return (this.#mask === null && this.#options[`${part}Decoder`]) || 'auto'
+  }
+
+  #decode(bytes: Buffer, part: Part): Payload {
+    const decoder = this.#decoderOf(part)
+    const payload = decoder === 'auto' ? this.#recognize(bytes) : decodeAs(decoder, bytes)
+    return this.#mask?.[part](payload) ?? payload
+  }
+
+  #recognize(bytes: Buffer): Payload {
     if (!isFramed(bytes)) return plainPayload(bytes)
     const { id, payload } = readFrame(bytes)
     const schema = this.#schemas.get(id)
@@ -149,7 +146,9 @@ export class Payloads {
       if (schema !== undefined) {
         const message = schema.messageOf?.(payload)
         const codec = schema.codec(message)
-        const text = this.#isReadable ? codec.decodeReadable(payload) : codec.toJson(codec.decode(payload))
+        const text = this.#options.readable
+          ? codec.decodeReadable(payload)
+          : codec.toJson(codec.decode(payload))
         return {
           format: FORMATS[schema.schemaType],
           text,

@@ -1,20 +1,28 @@
 /** The cluster as a whole: health, brokers, the quorum, charts, replica placement, the balancer and configs. */
 
-import type { QuorumReplica } from '../../../client/index.ts'
+import { ClientError, type QuorumReplica } from '../../../client/index.ts'
 import { type Cluster, callBalancer, clusterHealth, healthProblems } from '../../../client/internal.ts'
 import { type BalanceResponse, balance } from '../../../protocol/extensions/balance.ts'
 import { describeHealth } from '../../../protocol/extensions/describe-health.ts'
 import { explain } from '../../../protocol/extensions/explain.ts'
 import { usage } from '../../../protocol/extensions/usage.ts'
 import { timeoutSignal } from '../../../runtime/waiting.ts'
-import type { BalancerView, ClusterView, Feature, PlacementView, TopicView } from '../api/views.ts'
+import type { InputOf } from '../api/endpoints.ts'
+import type {
+  BalancerView,
+  ClusterView,
+  Feature,
+  OutageView,
+  PlacementView,
+  TopicView,
+} from '../api/views.ts'
 import { orNull } from '../errors.ts'
+import { consoleLimits } from '../limits.ts'
 import { sum } from '../monitoring/partial.ts'
-import type { TopicsSnapshot } from '../monitoring/topics.ts'
+import { isUserTopic, type TopicsSnapshot } from '../monitoring/topics.ts'
 import type { AddEndpoint, Call } from './router.ts'
 
 const EXTENSIONS = { health: describeHealth, balancer: balance, explain, usage } as const
-const HEALTH_TIMEOUT_MS = 3_000
 const QUORUM_TIMEOUT_MS = 5_000
 const PLACEMENT_TOPICS_MAX = 40
 const PLACEMENT_PARTITIONS_MAX = 64
@@ -40,7 +48,7 @@ function visibleProblems({ brokers, topics }: TopicsSnapshot): string[] {
 async function clusterView({ session }: Call): Promise<ClusterView> {
   const [snapshot, health] = await Promise.all([
     session.monitor.topics.get(),
-    clusterHealth(session.cluster, HEALTH_TIMEOUT_MS).catch(orNull),
+    clusterHealth(session.cluster, consoleLimits.healthTimeoutMs).catch(orNull),
   ])
   const down = new Set(health?.nodes.filter(({ isUp }) => !isUp).map(({ nodeId }) => nodeId))
   const topics = snapshot.topics.filter(({ isInternal }) => !isInternal)
@@ -51,20 +59,39 @@ async function clusterView({ session }: Call): Promise<ClusterView> {
     brokers: snapshot.brokers.map((broker) => ({ ...broker, isUp: broker.isUp && !down.has(broker.id) })),
     topicCount: topics.length,
     partitionCount: sum(topics.map(({ partitionCount }) => partitionCount)),
+    serviceTopicCount: topics.filter(({ service }) => service !== null).length,
+    totalPartitionCount: sum(snapshot.topics.map(({ partitionCount }) => partitionCount)),
+  }
+}
+
+async function outageView({ session }: Call): Promise<OutageView> {
+  try {
+    const { quorumProblem } = await clusterHealth(session.cluster, consoleLimits.healthTimeoutMs)
+    return { isKnown: true, problem: quorumProblem }
+  } catch (error) {
+    if (error instanceof ClientError && error.retriable)
+      return { isKnown: true, problem: `No broker responds: ${error.message}` }
+    return { isKnown: false, problem: orNull(error) }
   }
 }
 
 /** Shows the topics with problems first, then the largest. */
-function placementView({ brokers, topics }: TopicsSnapshot, search: string): PlacementView {
+function placementView(
+  { brokers, topics }: TopicsSnapshot,
+  { search = '', hidesInternal }: InputOf<'cluster/placement'>,
+): PlacementView {
   const rank = (topic: TopicView): number =>
     topic.offlineCount > 0 ? 2 : Math.sign(topic.underReplicatedCount)
-  const matching = topics.filter(({ name }) => name.toLowerCase().includes(search.toLowerCase()))
+  const matching = topics.filter(
+    (topic) =>
+      topic.name.toLowerCase().includes(search.toLowerCase()) && (!hidesInternal || isUserTopic(topic)),
+  )
   const shown = matching
     .sort((a, b) => rank(b) - rank(a) || (b.sizeBytes ?? 0) - (a.sizeBytes ?? 0))
     .slice(0, PLACEMENT_TOPICS_MAX)
     .sort(
       (a, b) =>
-        rank(b) - rank(a) || Number(a.isInternal) - Number(b.isInternal) || (a.name < b.name ? -1 : 1),
+        rank(b) - rank(a) || Number(isUserTopic(b)) - Number(isUserTopic(a)) || (a.name < b.name ? -1 : 1),
     )
   return {
     brokers,
@@ -102,6 +129,7 @@ function balancerView(response: BalanceResponse): BalancerView {
 export function addClusterRoutes(add: AddEndpoint, services: readonly Feature[]): void {
   add('features', async ({ session }) => [...(await fetchExtensions(session.cluster)), ...services])
   add('cluster', clusterView)
+  add('cluster/outage', outageView)
   add('cluster/quorum', async ({ admin, session }) => {
     const quorum = await admin.describeQuorum({ signal: timeoutSignal(session.clock, QUORUM_TIMEOUT_MS) })
     const roleOf = (replica: QuorumReplica) =>
@@ -117,7 +145,7 @@ export function addClusterRoutes(add: AddEndpoint, services: readonly Feature[])
     return { throughput: history.throughput(), lag: history.lag(), disk: history.disk() }
   })
   add('cluster/placement', async ({ session, input }) =>
-    placementView(await session.monitor.topics.get(), input.search ?? ''),
+    placementView(await session.monitor.topics.get(), input),
   )
 
   add('balancer', async ({ session }) => balancerView(await callBalancer(session.cluster, 'describe')))

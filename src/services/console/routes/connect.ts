@@ -15,9 +15,13 @@ export function addConnectRoutes(router: Router, call: CallConnect): void {
   read('connectors', () => connectors.list())
   // Traces and offsets can quote data.
   read('connector', async ({ input, session }) =>
-    connectors.describe(input.name, await session.rights.hasOnCluster('ALTER')),
+    connectors.describe(
+      input.name,
+      !router.cluster.guardsServices && (await session.rights.hasOnCluster('ALTER')),
+    ),
   )
   manage('connector/offsets', async ({ input }) => {
+    router.refuseIfMasked("A connector's offsets")
     type Offsets = { offsets: { partition: object; offset: object }[] }
     const { offsets } = await call<Offsets>('GET', connectorPath(input.name, '/offsets'))
     return offsets.map(({ partition, offset }) => ({
@@ -30,11 +34,18 @@ export function addConnectRoutes(router: Router, call: CallConnect): void {
     const plugins = await call<Plugin[]>('GET', '/connector-plugins?connectorsOnly=false')
     return plugins.map(({ class: name, type, version = null }) => ({ name, type, version }))
   })
-  read('plugin', ({ input }) => connectors.keysOf(input.name))
+  read('plugin', ({ input }) => connectors.describePlugin(input.name))
 
+  manage('connector/keys', ({ input }) => connectors.keysFor(input.config))
   manage('connector/validate', ({ input }) => connectors.validate(input.name, input.config))
-  manage('connector/create', ({ input }) => connectors.create(input.name, input.config))
-  manage('connector/update', ({ input }) => connectors.update(input.name, input.config))
+  manage('connector/create', ({ input }) => {
+    router.refuseIfMasked('A new connector')
+    return connectors.create(input.name, input.config)
+  })
+  manage('connector/update', ({ input }) => {
+    router.refuseIfMasked('A changed connector')
+    return connectors.update(input.name, input.config)
+  })
   manage('connector/pause', ({ input }) => send('PUT', input.name, '/pause'))
   manage('connector/resume', ({ input }) => send('PUT', input.name, '/resume'))
   manage('connector/stop', ({ input }) => send('PUT', input.name, '/stop'))

@@ -11,6 +11,7 @@ import {
   listPositions,
   partitionName,
 } from '../../../client/internal.ts'
+import { serviceOfGroup } from '../../../formats/service-state.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { ResetInput } from '../api/endpoints.ts'
@@ -32,7 +33,7 @@ async function findGroup({ session, input }: GroupCall): Promise<{ groupId: stri
 async function groupView({ admin, session, input }: GroupCall): Promise<GroupView> {
   const groupId = input.group
   const [group] = await admin.describeGroups([groupId])
-  const { state, type, assignor, coordinator, members } = group as GroupDetails
+  const { state, type, protocolType, assignor, coordinator, members } = group as GroupDetails
   const committed = await listPositions(session.cluster, { groupId, type })
   const assigned = members.flatMap(({ assignment, clientId }) =>
     assignment.map((id) => ({ ...id, clientId })),
@@ -50,7 +51,8 @@ async function groupView({ admin, session, input }: GroupCall): Promise<GroupVie
     const lag = lagOf(positions.get(name), ends.get(name))
     return { topic, partition, offset, endOffset, lag, clientId: owners.get(name) ?? null }
   })
-  return { groupId, state, type, assignor, coordinator, members, offsets }
+  const service = serviceOfGroup({ groupId, protocolType })
+  return { groupId, service, state, type, assignor, coordinator, members, offsets }
 }
 
 /** The reset commits exactly these offsets, so that it does what its preview has shown. */
@@ -89,7 +91,9 @@ async function planReset(call: Call<ResetInput>): Promise<PlannedOffset[]> {
 
 export function addGroupRoutes(add: AddEndpoint): void {
   add('groups', async ({ session }) =>
-    (await session.monitor.groups.get()).map(({ committed: _, ...summary }) => summary),
+    (await session.monitor.groups.get()).map(
+      ({ committed, missingTopics, isUnavailable, ...summary }) => summary,
+    ),
   )
   add('group', groupView)
   add('group/chart', async ({ session, input }) => session.monitor.history.lag(input.group))

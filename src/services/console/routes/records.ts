@@ -15,7 +15,8 @@ import { subject } from '../api/fields.ts'
 import type { PayloadInput, ProducedRecord, RecordInput, RecordPosition } from '../api/records.ts'
 import { consoleLimits } from '../limits.ts'
 import { originalOf, sourceTopicOf } from '../records/dead-letters.ts'
-import { Payloads, usesSchema } from '../records/payloads.ts'
+import { PayloadEncoder, usesSchema } from '../records/payload-encoder.ts'
+import { Payloads } from '../records/payloads.ts'
 import { RangeReader } from '../records/range-reader.ts'
 import type { AddEndpoint, Call } from './router.ts'
 import type { ScanServices } from './scans.ts'
@@ -105,13 +106,13 @@ async function authorizeSchema(
 
 async function produce(
   call: Call<RecordInput>,
-  payloads: Payloads,
+  encoder: PayloadEncoder,
   guard: SubjectGuard | null,
 ): Promise<ProducedRecord> {
   const { input, session } = call
   const encode = async (payload: PayloadInput | null, label: string): Promise<Buffer | null> => {
     if (payload && usesSchema(payload)) await authorizeSchema(payload, session.rights, guard)
-    return payload && (await payloads.encode(label, payload))
+    return payload && (await encoder.encode(label, payload))
   }
 
   const partitionCount = await fetchPartitionCount(call, input.topic)
@@ -127,7 +128,7 @@ async function produce(
   }
 
   const [{ partition, offset }] = (await send(call, input.topic, [record])) as [RecordMetadata]
-  return { partition, offset, ...(payloads.warnings.size > 0 && { warnings: [...payloads.warnings] }) }
+  return { partition, offset, ...(encoder.warnings.size > 0 && { warnings: [...encoder.warnings] }) }
 }
 
 /** Checks every line before it sends one. */
@@ -152,10 +153,13 @@ async function importLines(call: Call<InputOf<'records/import'>>): Promise<{ cou
 
 async function sendBack(
   call: Call<InputOf<'records/send-back'>>,
-  { slots }: ScanServices,
+  { slots, masks }: ScanServices,
 ): Promise<{ count: number }> {
   const { input, session } = call
   const { topic, sourceTopic, records: positions } = input
+  if (masks.some(({ covers }) => covers(topic) && !covers(sourceTopic)))
+    throw new HttpError(403, `${topic} has masked fields, which ${sourceTopic} would show.`)
+
   const partitionCount = await fetchPartitionCount(call, sourceTopic)
   const slot = slots.take(session, false)
   const records = await readRecords(call, topic, positions).finally(() => slot.close())
@@ -174,12 +178,12 @@ async function sendBack(
 export function addRecordRoutes(add: AddEndpoint, services: ScanServices, guard: SubjectGuard | null): void {
   const { registry, slots } = services
   add('record', async (call) => {
-    const { topic, readable, ...position } = call.input
+    const { topic, partition, offset } = call.input
     const slot = slots.take(call.session, false)
-    const [record] = await readRecords(call, topic, [position]).finally(() => slot.close())
-    return new Payloads(registry, call.session.clock, readable).view(record as ConsumerRecord)
+    const [record] = await readRecords(call, topic, [{ partition, offset }]).finally(() => slot.close())
+    return new Payloads(services, call.session.clock, call.input).view(record as ConsumerRecord)
   })
-  add('records/produce', (call) => produce(call, new Payloads(registry, call.session.clock), guard))
+  add('records/produce', (call) => produce(call, new PayloadEncoder(registry), guard))
   add('records/import', importLines)
   add('records/send-back', (call) => sendBack(call, services))
 }

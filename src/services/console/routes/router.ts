@@ -1,4 +1,4 @@
-/** Adds endpoints under `/api`. All pass the same checks: the site, the CSRF token, the session and read-only mode. */
+/** Adds one cluster's endpoints under `/api`. All pass the same checks: the site, the CSRF token, the session and read-only mode. */
 
 import { timingSafeEqual } from 'node:crypto'
 import type { FastifyInstance, FastifyRequest } from 'fastify'
@@ -18,7 +18,8 @@ import { callerOf, setCaller } from '../../common/http/caller.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { CSRF_HEADER, STALE_CSRF_TOKEN } from '../api/constants.ts'
 import { ENDPOINTS, type Endpoint, type InputOf, type OutputOf } from '../api/endpoints.ts'
-import { sessionIdOf } from '../sessions/cookie.ts'
+import type { ServedCluster } from '../clusters.ts'
+import { SessionCookie } from '../sessions/cookie.ts'
 import type { Session } from '../sessions/session.ts'
 import type { SessionStore } from '../sessions/session-store.ts'
 
@@ -44,21 +45,22 @@ function isEqual(secret: string, given: unknown): boolean {
 
 function declare<Added>(
   routes: Routes<Added>,
+  path: string,
   name: Endpoint,
   handler: (call: never) => Promise<unknown>,
 ): void {
   const { method, summary, input, output, ...rest } = ENDPOINTS[name]
-  const words = method === 'GET' ? `get/${name}` : name
+  const words = `${method === 'GET' ? 'get/' : ''}${name}${path}`
   const id = words.replace(/[/-](.)/g, (_match, letter: string) => letter.toUpperCase())
   const spec = { ...rest, id, summary, response: output as s.Schema }
   const respond = async (call: object, given: unknown) =>
     (await handler({ ...call, input: given } as never)) ?? null
 
   if (method === 'GET')
-    routes.add(`GET /api/${name}`, { ...spec, query: input }, (call) => respond(call, call.query))
+    routes.add(`GET ${path}/api/${name}`, { ...spec, query: input }, (call) => respond(call, call.query))
   else {
     const request = { headers: { [CSRF_HEADER]: s.string }, body: s.omissible(s.object(input)) }
-    routes.add(`POST /api/${name}`, { ...spec, ...request }, (call) => respond(call, call.body))
+    routes.add(`POST ${path}/api/${name}`, { ...spec, ...request }, (call) => respond(call, call.body))
   }
 }
 
@@ -68,16 +70,18 @@ export type AddEndpoint = <Name extends Endpoint>(
 ) => void
 
 export class Router {
-  readonly isReadOnly: boolean
+  readonly cluster: ServedCluster
+  readonly cookie: SessionCookie
   readonly #open: Routes
   readonly #loggedIn: UndeclaredRoutes<Context>
   readonly #sessions: SessionStore
   readonly #log: Log
 
-  constructor(app: FastifyInstance, sessions: SessionStore, log: Log, isReadOnly: boolean) {
+  constructor(app: FastifyInstance, sessions: SessionStore, log: Log, cluster: ServedCluster) {
     this.#sessions = sessions
     this.#log = log
-    this.isReadOnly = isReadOnly
+    this.cluster = cluster
+    this.cookie = new SessionCookie(cluster.path)
     const routes = Routes.of(app, {
       refuse: ({ path, expected }) =>
         new HttpError(400, path ? `${path}: expected ${expected}.` : `Expected ${expected}.`),
@@ -92,27 +96,37 @@ export class Router {
         return await next({ session, admin: session.client.admin })
       } catch (error) {
         // The password has changed, or the token has expired.
-        if (isLoginRefused(error)) await sessions.logOut(sessionIdOf(request))
+        if (isLoginRefused(error)) await sessions.logOut(this.cookie.read(request))
         throw error
       }
     })
   }
 
   requiring(right: Exclude<Right, 'none' | `subject:${string}`>): AddEndpoint {
-    return (name, handler) => declare(this.#routesFor(name).requiring(right), name, handler)
+    return (name, handler) =>
+      declare(this.#routesFor(name).requiring(right), this.cluster.path, name, handler)
   }
 
   withoutLogin<Name extends Endpoint>(
     name: Name,
     handler: Handler<Name, Exchange & { input: InputOf<Name> }>,
   ): void {
-    declare(this.#open, name, handler)
+    declare(this.#open, this.cluster.path, name, handler)
+  }
+
+  /** For what would let SQL or Connect show or copy the fields that the console masks. */
+  refuseIfMasked(what: string): void {
+    if (this.cluster.guardsServices)
+      throw new HttpError(
+        403,
+        `${what} could expose masked fields. The console's config mask.exempt.services allows it.`,
+      )
   }
 
   #routesFor(name: Endpoint): UndeclaredRoutes<Context> {
     const { isChange } = ENDPOINTS[name]
     return this.#loggedIn.around(async ({ session, request }, next) => {
-      if (isChange && this.isReadOnly) throw new HttpError(403, 'The console is in read-only mode.')
+      if (isChange && this.cluster.isReadOnly) throw new HttpError(403, 'The console is in read-only mode.')
       if (!isChange) return await next({})
 
       const result = await next({}).finally(() => session.monitor.invalidate())
@@ -134,7 +148,7 @@ export class Router {
   }
 
   #sessionOf(request: FastifyRequest): Session {
-    const { session } = this.#sessions.visitorOf(sessionIdOf(request))
+    const { session } = this.#sessions.visitorOf(this.cookie.read(request))
     if (session === null) throw new HttpError(401, 'Log in first.')
     return session
   }
@@ -144,7 +158,7 @@ export class Router {
     if (['cross-site', 'same-site'].includes(String(request.headers['sec-fetch-site'])))
       throw new HttpError(403, "Only the console's own pages may call its API.")
 
-    const { csrfToken } = this.#sessions.visitorOf(sessionIdOf(request))
+    const { csrfToken } = this.#sessions.visitorOf(this.cookie.read(request))
     if (request.method !== 'GET' && !isEqual(csrfToken, request.headers[CSRF_HEADER]))
       throw new HttpError(
         STALE_CSRF_TOKEN,

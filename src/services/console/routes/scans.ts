@@ -1,10 +1,10 @@
 /** The endpoints that stream records: scans, live tails and exports. */
 
+import type { ConsumerRecord } from '../../../client/index.ts'
 import { toError } from '../../../common/errors.ts'
 import { closeQuietly, Resources } from '../../../common/resources.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
-import type { RegistryClient } from '../../../serde/registry/client.ts'
 import { RESPONDED } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
@@ -15,15 +15,15 @@ import { EXPORT_FORMATS } from '../records/export-formats.ts'
 import { Filter } from '../records/filter.ts'
 import { tail } from '../records/live-tail.ts'
 import { PageScan } from '../records/page-scan.ts'
-import { Payloads } from '../records/payloads.ts'
+import { type PayloadSources, Payloads } from '../records/payloads.ts'
 import { type OffsetRange, RangeReader, rangesOf, readerOptions } from '../records/range-reader.ts'
 import type { ScanSlots } from '../records/scan-slots.ts'
 import { Selection } from '../records/selection.ts'
+import { searchText } from '../records/text-search.ts'
 import type { AddEndpoint, Call } from './router.ts'
 import { StreamedResponse } from './streamed-response.ts'
 
-export interface ScanServices {
-  readonly registry: RegistryClient | null
+export interface ScanServices extends PayloadSources {
   readonly slots: ScanSlots
   readonly log: Log
 }
@@ -46,24 +46,29 @@ const lineOf = (event: ScanEvent): string => `${JSON.stringify(event)}\n`
 async function withScan(
   call: Call<ScanInput>,
   response: StreamedResponse,
-  { registry, slots }: ScanServices,
+  services: ScanServices,
   work: (scan: Scan) => Promise<void>,
 ): Promise<void> {
   const { input } = call
+  const { search } = input
   const { clock } = call.session
   if (input.from === 'offset' || input.from === 'time') s.natural.read(input.at, 'at')
 
-  const payloads = new Payloads(registry, clock, input.readable)
+  const payloads = new Payloads(services, clock, input)
   const resources = new Resources()
   try {
-    resources.add(slots.take(call.session, input.filter !== undefined))
+    resources.add(services.slots.take(call.session, input.filter !== undefined))
     const filter = input.filter === undefined ? null : resources.add(new Filter(input.filter, payloads))
     response.signal.addEventListener('abort', () => filter?.close())
     const [{ ranges, offlinePartitions }] = await Promise.all([
       rangesOf(call.admin, input),
       filter?.compile(),
     ])
-    const selection = new Selection(filter, offlinePartitions)
+    const searcher =
+      search === undefined
+        ? null
+        : (records: readonly ConsumerRecord[]) => searchText(records, search, payloads)
+    const selection = new Selection(searcher, filter, offlinePartitions)
     await work({ ...call, clock, ranges, selection, payloads, response, resources })
   } finally {
     await closeQuietly(resources)
@@ -117,7 +122,7 @@ function sendLive(scan: Scan): Promise<never> {
   return tail({
     ...scan,
     consumer,
-    mayJump: input.filter === undefined,
+    mayJump: input.filter === undefined && input.search === undefined,
     limit: input.limit ?? consoleLimits.pageRecordsMax,
     signal: response.signal,
     report: (records) => response.write(lineOf({ type: 'live', records, progress: selection.progress })),
@@ -126,6 +131,11 @@ function sendLive(scan: Scan): Promise<never> {
 
 async function sendFile(scan: Scan, format: keyof typeof EXPORT_FORMATS): Promise<void> {
   const { input, selection, response } = scan
+  if (format === 'jsonl' && scan.payloads.isMasked)
+    throw new HttpError(
+      403,
+      `Topic ${input.topic} has masked fields, so its bytes cannot be exported. Use CSV.`,
+    )
   const [offline] = selection.progress.offlinePartitions
   if (offline !== undefined)
     throw new HttpError(503, `Partition ${offline} is offline, so the export would be incomplete.`)

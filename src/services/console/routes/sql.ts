@@ -114,14 +114,18 @@ export function addSqlRoutes(router: Router, client: SqlClient, shared: Shared):
       .statement({ ksql }, timeoutSignal(call.session.clock, TIMEOUT_MS))
       .catch(rethrow)
     const query = (entity as { queryDescription: QueryDescription }).queryDescription
-    if (maySeeRecords) return querySections(query)
+    const { guardsServices } = router.cluster
+    if (maySeeRecords && !guardsServices) return querySections(query)
+
+    const reason = guardsServices ? 'the console masks fields' : 'you lack ALTER on the cluster'
     const note = {
-      lines: ['Errors and the processing log quote records, so they need ALTER on the cluster.'],
+      lines: [`Errors and the processing log quote records. They are left out, because ${reason}.`],
     }
     return [...querySections({ ...query, queryErrors: [], processingLog: [] }), note]
   })
   manage('sql/run', async (call) => {
-    await run(call, allowedStatements(call.input.sql, router.isReadOnly), client, shared)
+    router.refuseIfMasked('Running SQL')
+    await run(call, allowedStatements(call.input.sql, router.cluster.isReadOnly), client, shared)
     return RESPONDED
   })
 }

@@ -1,10 +1,35 @@
 /** Topics. */
+
+import { type Admin, ClientError } from '../../../client/index.ts'
 import { explainTopic } from '../../../client/internal.ts'
 import { HttpError } from '../../common/http/errors.ts'
+import type { RetentionView } from '../api/views.ts'
+import { orNull } from '../errors.ts'
 import { loadTopics } from '../monitoring/topics.ts'
+import type { MaskRule } from '../records/masks.ts'
 import type { AddEndpoint } from './router.ts'
 
-export function addTopicRoutes(add: AddEndpoint): void {
+async function fetchRetention(admin: Admin, name: string): Promise<RetentionView> {
+  const [described] = await admin.describeConfigs([{ type: 'topic', name }])
+  const read = (config: string): string => described?.configs[config]?.value ?? '-1'
+  return {
+    cleanupPolicy: read('cleanup.policy'),
+    ms: Number(read('retention.ms')),
+    bytes: Number(read('retention.bytes')),
+  }
+}
+
+async function emptyTopic(admin: Admin, topic: string): Promise<void> {
+  const ends = await admin.listOffsets([topic], 'latest')
+  await admin
+    .deleteRecords(ends.map(({ partition, offset }) => ({ topic, partition, offset })))
+    .catch((error: unknown) => {
+      if (!(error instanceof ClientError && error.code === 'POLICY_VIOLATION')) throw error
+      throw new HttpError(400, `Topic ${topic} cannot be emptied unless its cleanup.policy includes delete.`)
+    })
+}
+
+export function addTopicRoutes(add: AddEndpoint, masks: readonly MaskRule[]): void {
   add('topics', async ({ session }) => {
     const { topics } = await session.monitor.topics.get()
     return topics.map(({ partitions: _, ...summary }) => summary)
@@ -14,8 +39,9 @@ export function addTopicRoutes(add: AddEndpoint): void {
     await admin.describeTopics([input.topic])
     const [topic] = (await loadTopics(session.cluster, [input.topic])).topics
     if (topic === undefined) throw new HttpError(404, `Topic ${input.topic} does not exist.`)
-    return topic
+    return { ...topic, isMasked: masks.some(({ covers }) => covers(topic.name)) }
   })
+  add('topic/retention', ({ admin, input }) => fetchRetention(admin, input.topic).catch(orNull))
   add('topic/chart', async ({ session, input }) => session.monitor.history.topicThroughput(input.topic))
   add('topic/explanation', ({ session, input }) => explainTopic(session.cluster, input.topic))
 
@@ -30,5 +56,6 @@ export function addTopicRoutes(add: AddEndpoint): void {
     ])
   })
   add('topic/add-partitions', ({ admin, input }) => admin.createPartitions([input]))
+  add('topic/empty', ({ admin, input }) => emptyTopic(admin, input.topic))
   add('topic/delete', ({ admin, input }) => admin.deleteTopics([input.topic]))
 }

@@ -3,6 +3,7 @@
 import type { UsageRow } from '../../../client/index.ts'
 import { csv } from '../../../formats/csv.ts'
 import { costOf, lineFor, type PriceList } from '../../../formats/price-list.ts'
+import { serviceOfTopic } from '../../../formats/service-state.ts'
 import { Verbatim } from '../../common/http/api/routes.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { UsageInput } from '../api/endpoints.ts'
@@ -32,6 +33,7 @@ async function usageView({ admin, input }: Call<UsageInput>, prices: PriceList |
     bytesOut: sum(group.map(({ bytesOut }) => bytesOut)),
     storedByteHours: Math.round(sum(group.map(({ storedByteHours }) => storedByteHours))),
     cost: sumOrNull(group.map(costOrNull)),
+    service: by === 'principal' ? null : serviceOfTopic(group[0]?.topic ?? ''),
   }))
   return { ...report, hasPrices: prices !== null, rows }
 }

@@ -1,6 +1,7 @@
 /** SHOW, DESCRIBE and EXPLAIN. */
 
 import { existingOnly } from '../../../client/internal.ts'
+import { serviceOfTopic } from '../../../formats/service-state.ts'
 import { type PersistentQuery, requireSource } from '../catalog/catalog.ts'
 import { SqlError } from '../errors.ts'
 import { buildTopology } from '../execution/topology.ts'
@@ -31,11 +32,8 @@ const PRESETS: Readonly<Record<string, string>> = {
   'commit.interval.ms': '100',
   'ksql.persistence.default.format.key': 'KAFKA',
 }
-const HIDDEN_PREFIXES = ['_sluice-sql-', '_confluent', '__']
-const HIDDEN_TOPICS = ['_schemas', 'connect-configs', 'connect-offsets', 'connect-status', 'connect-statuses']
 
-const isHidden = (topic: string): boolean =>
-  HIDDEN_TOPICS.includes(topic) || HIDDEN_PREFIXES.some((prefix) => topic.startsWith(prefix))
+const isHidden = (topic: string): boolean => topic.startsWith('__') || serviceOfTopic(topic) !== null
 
 /** Without the sink, whose serializers would register schemas. */
 async function describeQuery(

@@ -1,4 +1,5 @@
 /** The server's configs, under ksqlDB's names. */
+import { supportsRocksDb } from '../../../streams/state/rocksdb-support.ts'
 import type { ServiceConfig } from '../../common/config.ts'
 import type { Config } from '../catalog/declared-source.ts'
 import { checkedProperty, PROPERTIES } from '../session.ts'
@@ -22,9 +23,6 @@ export interface SqlConfig {
   readonly transientQueriesMax: number
 }
 
-/** Its binding needs this version. State in memory is as safe, because it has the same changelogs. */
-const HAS_ROCKSDB = process.versions.node.localeCompare('22.18', 'en', { numeric: true }) >= 0
-
 export function sqlConfigOf(config: ServiceConfig): SqlConfig {
   const serviceId = config.text('ksql.service.id') || 'default_'
   // Two dashes end the id in topic names, so that no service takes another's topics for its own.
@@ -38,7 +36,8 @@ export function sqlConfigOf(config: ServiceConfig): SqlConfig {
   const store = config.choice(
     ['ksql.streams.default.dsl.store'],
     ['rocksdb', 'in_memory'],
-    HAS_ROCKSDB ? 'rocksdb' : 'in_memory',
+    // State in memory is as safe, because it has the same changelogs.
+    supportsRocksDb() ? 'rocksdb' : 'in_memory',
   )
 
   return {

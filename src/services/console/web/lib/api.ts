@@ -1,8 +1,10 @@
 /** Calls the console's API, and keeps the session. */
+
 import { keepPreviousData, QueryClient, type UseQueryResult, useQuery } from '@tanstack/react-query'
 import { CSRF_HEADER, STALE_CSRF_TOKEN } from '../../api/constants.ts'
 import type { Commands, LoginInput, Queries } from '../../api/endpoints.ts'
 import type { Feature, SessionView } from '../../api/views.ts'
+import { CLUSTER_PATH } from './location.ts'
 import { createStore } from './store.ts'
 
 export class ApiError extends Error {
@@ -33,7 +35,7 @@ function setSession(session: SessionView): void {
 
 export function urlOf(name: string, input: object = {}): string {
   const entries = Object.entries(input).filter(([, value]) => value !== undefined)
-  return `/api/${name}${entries.length > 0 ? `?${new URLSearchParams(entries)}` : ''}`
+  return `${CLUSTER_PATH}/api/${name}${entries.length > 0 ? `?${new URLSearchParams(entries)}` : ''}`
 }
 
 /** Sends a POST if there is a body. Rejects unless the status is a success. */

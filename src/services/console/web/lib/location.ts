@@ -1,7 +1,14 @@
 /** The URL is the state of a view: `/page/name/tab?parameters`. */
-import { navigate, usePathname, useSearch } from 'wouter/use-browser-location'
 
-export { navigate }
+import { navigate as navigateTo, usePathname, useSearch } from 'wouter/use-browser-location'
+import { CLUSTERS_PATH } from '../../api/constants.ts'
+
+/** Precedes every path of this window's cluster. It is empty for the first cluster. */
+export const CLUSTER_PATH = new RegExp(`^${CLUSTERS_PATH}/[\\w-]+`).exec(location.pathname)?.[0] ?? ''
+
+export function navigate(path: string, options?: { readonly replace: boolean }): void {
+  navigateTo(CLUSTER_PATH + path, options)
+}
 
 /** A URL drops the segments "", "." and "..", which are valid group ids. A leading tilde protects them. */
 const NEEDS_TILDE = /^~*\.{0,2}$/
@@ -21,7 +28,7 @@ function decode(segment: string): string {
 }
 
 export function useSegments(): string[] {
-  return usePathname().split('/').filter(Boolean).map(decode)
+  return usePathname().slice(CLUSTER_PATH.length).split('/').filter(Boolean).map(decode)
 }
 
 export function useParameters(): URLSearchParams {
@@ -35,7 +42,7 @@ export function urlWith(changes: Readonly<Record<string, string>>): string {
     if (value === '') parameters.delete(name)
     else parameters.set(name, value)
   }
-  return location.pathname + (parameters.size > 0 ? `?${parameters}` : '')
+  return location.pathname.slice(CLUSTER_PATH.length) + (parameters.size > 0 ? `?${parameters}` : '')
 }
 
 /** Like `useState`. A change adds no entry to the history. */

@@ -1,16 +1,17 @@
 /** What `sluice explain` reports about a group or a topic: findings with their remedies, and the recent history. */
-import { CircleCheck, History } from 'lucide-react'
+import { CircleCheck, History as HistoryIcon } from 'lucide-react'
 import type { ExplanationView, Finding } from '../../api/views.ts'
 import { localTime, visible } from '../lib/format.ts'
 import { Badge, Card } from '../ui/layout.tsx'
 import { Empty, Notice } from '../ui/states.tsx'
 
 const ITEMS_MAX = 200
+/** These only say why retention keeps a segment. */
+const AS_CONFIGURED = /^retention-(not|within|compact|unlimited|active)/
 
 function Item({ finding, timeMs }: { readonly finding: Finding; readonly timeMs?: number }) {
   const { cause, topic, partition, message, remedy } = finding
-  const isTrouble =
-    remedy !== null && !/^(retention-(not|within|compact|unlimited|active)|member-left)/.test(cause)
+  const isTrouble = remedy !== null && cause !== 'member-left' && !AS_CONFIGURED.test(cause)
   return (
     <li>
       {timeMs !== undefined && <time>{localTime(timeMs).slice(0, 19)}</time>}
@@ -26,14 +27,49 @@ function Item({ finding, timeMs }: { readonly finding: Finding; readonly timeMs?
   )
 }
 
-export function Explanation({
+function FindingList({ findings }: Pick<ExplanationView, 'findings'>) {
+  return (
+    <ul className="events">
+      {findings.slice(0, ITEMS_MAX).map((finding) => (
+        <Item key={JSON.stringify(finding)} finding={finding} />
+      ))}
+      {findings.length > ITEMS_MAX && <li className="muted">and {findings.length - ITEMS_MAX} more</li>}
+    </ul>
+  )
+}
+
+export function Findings({ findings }: Pick<ExplanationView, 'findings'>) {
+  const problems = findings.filter(({ cause }) => !AS_CONFIGURED.test(cause))
+  const kept = findings.filter(({ cause }) => AS_CONFIGURED.test(cause))
+  return (
+    <>
+      <Card title="Findings">
+        {problems.length === 0 ? (
+          <Empty title="Nothing is wrong" icon={CircleCheck} />
+        ) : (
+          <FindingList findings={problems} />
+        )}
+      </Card>
+      {kept.length > 0 && (
+        <Card>
+          <details>
+            <summary>Why the oldest records are still there</summary>
+            <FindingList findings={kept} />
+          </details>
+        </Card>
+      )}
+    </>
+  )
+}
+
+export function History({
   explanation,
-  historyTitle,
+  title,
 }: {
   readonly explanation: ExplanationView
-  readonly historyTitle: string
+  readonly title: string
 }) {
-  const { findings, history, missingBrokers } = explanation
+  const { history, missingBrokers } = explanation
   const events = history.map((event, index) => ({ ...event, index })).slice(-ITEMS_MAX)
   return (
     <>
@@ -42,17 +78,8 @@ export function Explanation({
           These brokers did not respond, so their history is missing: {missingBrokers.join(', ')}
         </Notice>
       )}
-      <Card title="Findings">
-        {findings.length === 0 && <Empty title="Nothing needs attention" icon={CircleCheck} />}
-        <ul className="events">
-          {findings.slice(0, ITEMS_MAX).map((finding) => (
-            <Item key={JSON.stringify(finding)} finding={finding} />
-          ))}
-          {findings.length > ITEMS_MAX && <li className="muted">and {findings.length - ITEMS_MAX} more</li>}
-        </ul>
-      </Card>
-      <Card title={historyTitle}>
-        {events.length === 0 && <Empty title="No events since the brokers started" icon={History} />}
+      <Card title={title}>
+        {events.length === 0 && <Empty title="No events since the brokers started" icon={HistoryIcon} />}
         <ul className="events">
           {events.reverse().map((event) => (
             <Item key={event.index} finding={event} timeMs={event.timeMs} />

@@ -1,4 +1,5 @@
 /** Loads the session, and shows the login or the page that the URL names. */
+
 import { useMutation } from '@tanstack/react-query'
 import { SearchX } from 'lucide-react'
 import { Component, type ReactNode, useEffect, useRef } from 'react'
@@ -10,6 +11,7 @@ import { Page } from '../ui/layout.tsx'
 import { Empty, Failure, Loaded, Loading } from '../ui/states.tsx'
 import { Toasts } from '../ui/toasts.tsx'
 import { LoginPage } from './login.tsx'
+import { OutageBanner } from './outage.tsx'
 import { PAGES } from './pages.ts'
 import { Sidebar } from './sidebar.tsx'
 
@@ -75,6 +77,7 @@ function Shell({ session }: { readonly session: SessionView }) {
       </a>
       <Sidebar session={session} pageId={id} />
       <main id="main" ref={main} tabIndex={-1}>
+        <OutageBanner />
         <ErrorBoundary key={place}>
           <Content />
           <DialogHost />
@@ -90,6 +93,6 @@ export function App() {
   const { mutate: load, error } = useMutation({ mutationFn: loadSession })
   useEffect(() => load(), [load])
   if (session === null) return error === null ? <Loading /> : <Failure error={error} onRetry={() => load()} />
-  if (session.state === 'logged-out') return <LoginPage defaultMechanism={session.defaultMechanism} />
+  if (session.state === 'logged-out') return <LoginPage session={session} />
   return <Shell key={session.user} session={session} />
 }

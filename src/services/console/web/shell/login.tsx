@@ -1,18 +1,20 @@
 /** The login with the user's own Kafka credentials. */
+
 import { useMutation } from '@tanstack/react-query'
 import { useState } from 'react'
-import type { Mechanism } from '../../api/views.ts'
+import type { Mechanism, SessionView } from '../../api/views.ts'
 import { logIn } from '../lib/api.ts'
 import { Button, SelectField, TextField } from '../ui/controls.tsx'
 import { Notice } from '../ui/states.tsx'
+import { ClusterField } from './clusters.tsx'
 import { Brand } from './sidebar.tsx'
 
 const MECHANISMS = ['scram-sha-512', 'scram-sha-256', 'plain', 'oauthbearer'].map(
   (name) => [name, name.toUpperCase()] as const,
 )
 
-export function LoginPage({ defaultMechanism }: { readonly defaultMechanism: Mechanism }) {
-  const [mechanism, setMechanism] = useState(defaultMechanism)
+export function LoginPage({ session }: { readonly session: SessionView }) {
+  const [mechanism, setMechanism] = useState(session.defaultMechanism)
   const login = useMutation({
     mutationFn: (form: FormData) =>
       logIn({ mechanism, username: String(form.get('username')), password: String(form.get('password')) }),
@@ -35,6 +37,7 @@ export function LoginPage({ defaultMechanism }: { readonly defaultMechanism: Mec
             Use your Kafka credentials. The cluster's ACLs decide what you can see and change.
           </p>
         </div>
+        <ClusterField clusters={session.clusters} />
         {!isToken && <TextField label="User" name="username" autoComplete="username" required autoFocus />}
         <TextField
           label={isToken ? 'Token' : 'Password'}

@@ -1,4 +1,5 @@
 /** The navigation. A narrow window folds it into a menu. */
+
 import { LogOut, Menu } from 'lucide-react'
 import { useState } from 'react'
 import { Link } from 'wouter'
@@ -8,6 +9,7 @@ import { visible } from '../lib/format.ts'
 import logo from '../logo.svg'
 import { Button } from '../ui/controls.tsx'
 import { Badge } from '../ui/layout.tsx'
+import { ClusterField } from './clusters.tsx'
 import { PAGES } from './pages.ts'
 import { ThemeButton } from './theme.tsx'
 
@@ -36,6 +38,7 @@ export function Sidebar({ session, pageId }: { readonly session: SessionView; re
         <Button label="Menu" icon={Menu} iconOnly aria-expanded={isOpen} onClick={() => setOpen(!isOpen)} />
       </header>
       <nav aria-label="Pages">
+        <ClusterField clusters={session.clusters} />
         {sections.map(({ section, pages }) => (
           <div key={section}>
             <p>{section}</p>

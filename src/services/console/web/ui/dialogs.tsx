@@ -59,6 +59,8 @@ interface FormDialogProps extends Omit<DialogProps, 'onClose'> {
   readonly isDestructive?: boolean
   readonly canSubmit?: boolean
   readonly extraButton?: ReactNode
+  /** It stays in view while the fields scroll. */
+  readonly notice?: ReactNode
   /** Resolves to the message of its success. */
   readonly onSubmit: (values: FormValues, form: FormData) => Promise<string>
 }
@@ -68,6 +70,7 @@ export function FormDialog({
   isDestructive,
   canSubmit = true,
   extraButton,
+  notice,
   onSubmit,
   children,
   ...props
@@ -97,6 +100,7 @@ export function FormDialog({
         }}
       >
         <div className="dialog-body">{children}</div>
+        {notice}
         {submission.error && <Notice tone="bad">{submission.error.message}</Notice>}
         <footer>
           {extraButton}
@@ -116,15 +120,17 @@ export function FormDialog({
 
 interface ConfirmProps extends Pick<FormDialogProps, 'title' | 'submitLabel' | 'onSubmit' | 'children'> {
   /** For what loses data: the user must type this name. */
-  readonly typedName?: string
+  readonly typedName?: string | undefined
+  readonly warning?: ReactNode
 }
 
 /** Asks before a destructive action. The title names its object. */
-export function ConfirmDialog({ typedName, children, ...props }: ConfirmProps) {
+export function ConfirmDialog({ typedName, warning, children, ...props }: ConfirmProps) {
   const [typed, setTyped] = useState('')
   return (
     <FormDialog {...props} isDestructive canSubmit={typedName === undefined || typed === typedName}>
       <p>{children}</p>
+      {warning}
       {typedName !== undefined && (
         <TextField
           label="Type its name to confirm"

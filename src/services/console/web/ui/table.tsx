@@ -1,13 +1,15 @@
-/** A sortable table. A long one renders only the rows near the viewport, so all rows have the same height. */
+/** A sortable table. A long one renders only the rows near the viewport, so their heights are fixed. */
 import { useWindowVirtualizer } from '@tanstack/react-virtual'
 import { ArrowDown, ArrowUp } from 'lucide-react'
-import { type ReactNode, useCallback, useLayoutEffect, useMemo, useRef, useState } from 'react'
+import { Fragment, type ReactNode, useCallback, useLayoutEffect, useMemo, useRef, useState } from 'react'
 import { count, UNKNOWN, visible } from '../lib/format.ts'
 import { useParameter } from '../lib/location.ts'
 import { Empty } from './states.tsx'
 
 export interface Column<Row> {
   readonly title: string
+  /** For a title that need not be unique. */
+  readonly id?: string
   /** Makes the column sortable, and is the default content. */
   readonly value?: (row: Row) => string | number | null
   readonly cell?: (row: Row) => ReactNode
@@ -28,6 +30,11 @@ interface TableProps<Row> {
   readonly empty: ReactNode
   /** Renders every row, for a table that scrolls inside a dialog. */
   readonly isPlain?: boolean
+  /** The rows with these keys have their detail below them. */
+  readonly expansion?: {
+    readonly keys: ReadonlySet<string | number>
+    readonly detailOf: (row: Row) => ReactNode
+  }
 }
 
 interface Order {
@@ -37,6 +44,7 @@ interface Order {
 
 /** As in table.css. */
 const ROW_HEIGHT = 40
+const DETAIL_HEIGHT = 340
 const SHARED_WIDTH_MIN = 140
 const PLAIN_ROWS_MAX = 120
 const collator = new Intl.Collator('en', { numeric: true })
@@ -94,7 +102,7 @@ function Cell<Row>({
 }
 
 /** The rows to render, and the heights of those before and after them. */
-function useWindow(rowCount: number, isVirtual: boolean) {
+function useWindow(heights: readonly number[], isVirtual: boolean) {
   const body = useRef<HTMLTableSectionElement>(null)
   const [scrollMargin, setScrollMargin] = useState(0)
   useLayoutEffect(() => {
@@ -102,15 +110,23 @@ function useWindow(rowCount: number, isVirtual: boolean) {
       setScrollMargin(Math.round(body.current.getBoundingClientRect().top + scrollY))
   })
   const options = {
-    count: rowCount,
-    estimateSize: () => ROW_HEIGHT,
+    count: heights.length,
+    estimateSize: (index: number) => heights[index] ?? ROW_HEIGHT,
     overscan: 15,
     scrollMargin,
     enabled: isVirtual,
   }
-  const items = useWindowVirtualizer(options).getVirtualItems()
-  const [start, end] = isVirtual ? [items[0]?.index ?? 0, (items.at(-1)?.index ?? -1) + 1] : [0, rowCount]
-  return { body, start, end, before: start * ROW_HEIGHT, after: (rowCount - end) * ROW_HEIGHT }
+  const virtualizer = useWindowVirtualizer(options)
+  const tallRows = heights.flatMap((height, index) => (height > ROW_HEIGHT ? index : [])).join()
+  // biome-ignore lint/correctness/useExhaustiveDependencies: the virtualizer caches the heights
+  useLayoutEffect(() => virtualizer.measure(), [tallRows])
+
+  const items = virtualizer.getVirtualItems()
+  const [start, end] = isVirtual
+    ? [items[0]?.index ?? 0, (items.at(-1)?.index ?? -1) + 1]
+    : [0, heights.length]
+  const total = (some: readonly number[]): number => some.reduce((sum, height) => sum + height, 0)
+  return { body, start, end, before: total(heights.slice(0, start)), after: total(heights.slice(end)) }
 }
 
 function fitting<Row>(columns: readonly Column<Row>[], available: number): readonly Column<Row>[] {
@@ -132,32 +148,53 @@ function useAvailableWidth() {
   return [width, ref] as const
 }
 
-export function Table<Row>({ label, rows, columns: allColumns, keyOf, empty, isPlain }: TableProps<Row>) {
+export function Table<Row>({
+  label,
+  rows,
+  columns: allColumns,
+  keyOf,
+  empty,
+  isPlain,
+  expansion,
+}: TableProps<Row>) {
   const [order, setOrder] = useState<Order | null>(null)
   const [search] = useParameter('search')
   const [available, table] = useAvailableWidth()
   const columns = fitting(allColumns, available)
   const value = allColumns.find(({ title }) => title === order?.title)?.value
   const ordered = useMemo(() => sorted(rows, value, order?.direction ?? 1), [rows, value, order])
-  const { body, start, end, before, after } = useWindow(rows.length, !isPlain && rows.length > PLAIN_ROWS_MAX)
+  const isExpanded = (row: Row): boolean => expansion?.keys.has(keyOf(row)) ?? false
+  const isVirtual = !isPlain && rows.length > PLAIN_ROWS_MAX
+  const heights = ordered.map((row) => ROW_HEIGHT + (isExpanded(row) ? DETAIL_HEIGHT : 0))
+  const { body, start, end, before, after } = useWindow(heights, isVirtual)
+
   if (rows.length === 0) return search === '' ? empty : <Empty title="Nothing matches the search" />
   return (
     <table ref={table} className="table" aria-label={label} aria-rowcount={rows.length + 1}>
       <thead>
         <tr>
           {columns.map((column) => (
-            <Heading key={column.title} column={column} order={order} onOrder={setOrder} />
+            <Heading key={column.id ?? column.title} column={column} order={order} onOrder={setOrder} />
           ))}
         </tr>
       </thead>
       <tbody ref={body}>
         {before > 0 && <tr className="spacer" style={{ height: before }} />}
         {ordered.slice(start, end).map((row, index) => (
-          <tr key={keyOf(row)} aria-rowindex={start + index + 2}>
-            {columns.map((column) => (
-              <Cell key={column.title} column={column} row={row} />
-            ))}
-          </tr>
+          <Fragment key={keyOf(row)}>
+            <tr aria-rowindex={start + index + 2}>
+              {columns.map((column) => (
+                <Cell key={column.id ?? column.title} column={column} row={row} />
+              ))}
+            </tr>
+            {isExpanded(row) && (
+              <tr className="detail" data-fixed={isVirtual || undefined}>
+                <td colSpan={columns.length}>
+                  <div>{expansion?.detailOf(row)}</div>
+                </td>
+              </tr>
+            )}
+          </Fragment>
         ))}
         {after > 0 && <tr className="spacer" style={{ height: after }} />}
       </tbody>

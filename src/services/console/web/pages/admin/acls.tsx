@@ -1,10 +1,19 @@
 /** The ACLs. */
+
 import { Plus, Trash } from 'lucide-react'
 import { useState } from 'react'
+import { GRANTED_BY_ROLE } from '../../../../../formats/acl-roles.ts'
 import type { Acl } from '../../../api/views.ts'
 import { command, useApi } from '../../lib/api.ts'
 import { countOf, visible } from '../../lib/format.ts'
-import { Checkbox, SearchBox, SelectField, TextField, useSearchFilter } from '../../ui/controls.tsx'
+import {
+  Checkbox,
+  type Option,
+  SearchBox,
+  SelectField,
+  TextField,
+  useSearchFilter,
+} from '../../ui/controls.tsx'
 import { Action, ConfirmDialog, FormDialog, type FormValues } from '../../ui/dialogs.tsx'
 import { Badge, Card, Page } from '../../ui/layout.tsx'
 import { Empty, Loaded } from '../../ui/states.tsx'
@@ -19,16 +28,98 @@ const OPERATIONS: Readonly<Record<string, readonly string[]>> = {
   cluster: ['DESCRIBE', 'CREATE', 'ALTER', 'CLUSTER_ACTION', 'IDEMPOTENT_WRITE', ...CONFIGS, 'ALL'],
 }
 
-function CreateAcls() {
+type Role = keyof typeof GRANTED_BY_ROLE
+type Right = Pick<Acl, 'resourceType' | 'resourceName' | 'operation'>
+
+const PRESETS: readonly Option[] = [
+  ['', 'None: choose the operations'],
+  ['producer', 'Producer'],
+  ['consumer', 'Consumer'],
+]
+const RESOURCE_LABELS: Readonly<Record<string, string>> = {
+  Topic: 'Topic',
+  Group: 'Group',
+  TransactionalId: 'Transactional id (optional)',
+}
+
+function rightsOf(role: Role | '', values: FormValues, form: FormData): Right[] {
+  if (role === '') {
+    const resourceType = values('resourceType')
+    const resourceName = resourceType === 'cluster' ? 'kafka-cluster' : values('resourceName')
+    return form
+      .getAll('operation')
+      .map((operation) => ({ resourceType, resourceName, operation: String(operation) }))
+  }
+  return Object.entries<readonly string[]>(GRANTED_BY_ROLE[role])
+    .filter(([type]) => values(type) !== '')
+    .flatMap(([type, operations]) => {
+      const resourceType = type.charAt(0).toLowerCase() + type.slice(1)
+      return operations.map((operation) => ({ resourceType, resourceName: values(type), operation }))
+    })
+}
+
+function PatternField({ disabled = false }: { readonly disabled?: boolean }) {
+  return (
+    <SelectField label="Pattern" name="patternType" options={['literal', 'prefixed']} disabled={disabled} />
+  )
+}
+
+function RoleFields({ preset }: { readonly preset: Role }) {
+  return (
+    <div className="config-form">
+      {Object.entries<readonly string[]>(GRANTED_BY_ROLE[preset]).map(([type, operations]) => (
+        <TextField
+          key={type}
+          label={RESOURCE_LABELS[type] ?? type}
+          name={type}
+          required={type !== 'TransactionalId'}
+          hint={operations.join(', ')}
+        />
+      ))}
+      <PatternField />
+    </div>
+  )
+}
+
+function OperationFields() {
   const [resourceType, setResourceType] = useState('topic')
+  return (
+    <>
+      <div className="row">
+        <SelectField
+          label="Resource type"
+          name="resourceType"
+          options={Object.keys(OPERATIONS)}
+          value={resourceType}
+          onChange={({ target }) => setResourceType(target.value)}
+        />
+        <PatternField disabled={resourceType === 'cluster'} />
+        <TextField
+          label="Resource name"
+          name="resourceName"
+          required
+          placeholder="* for all"
+          disabled={resourceType === 'cluster'}
+        />
+      </div>
+      <fieldset className="choices" key={resourceType}>
+        <legend>Operations</legend>
+        {OPERATIONS[resourceType]?.map((operation) => (
+          <Checkbox key={operation} label={operation} name="operation" value={operation} />
+        ))}
+      </fieldset>
+    </>
+  )
+}
+
+function CreateAcls() {
+  const [role, setRole] = useState<Role | ''>('')
   const create = async (values: FormValues, form: FormData): Promise<string> => {
-    const acls = form.getAll('operation').map((operation) => ({
+    const acls = rightsOf(role, values, form).map((right) => ({
+      ...right,
       principal: values('principal'),
       permission: values('permission'),
-      operation: String(operation),
-      resourceType,
       patternType: values('patternType') || 'literal',
-      resourceName: resourceType === 'cluster' ? 'kafka-cluster' : values('resourceName'),
       host: values('host'),
     }))
     if (acls.length === 0) throw new Error('Choose at least one operation.')
@@ -49,33 +140,13 @@ function CreateAcls() {
         <SelectField label="Permission" name="permission" options={['allow', 'deny']} />
         <TextField label="Host" name="host" required defaultValue="*" />
       </div>
-      <div className="row">
-        <SelectField
-          label="Resource type"
-          options={Object.keys(OPERATIONS)}
-          value={resourceType}
-          onChange={({ target }) => setResourceType(target.value)}
-        />
-        <SelectField
-          label="Pattern"
-          name="patternType"
-          options={['literal', 'prefixed']}
-          disabled={resourceType === 'cluster'}
-        />
-        <TextField
-          label="Resource name"
-          name="resourceName"
-          required
-          placeholder="* for all"
-          disabled={resourceType === 'cluster'}
-        />
-      </div>
-      <fieldset className="choices" key={resourceType}>
-        <legend>Operations</legend>
-        {OPERATIONS[resourceType]?.map((operation) => (
-          <Checkbox key={operation} label={operation} name="operation" value={operation} />
-        ))}
-      </fieldset>
+      <SelectField
+        label="Preset"
+        options={PRESETS}
+        value={role}
+        onChange={({ target }) => setRole(target.value as Role | '')}
+      />
+      {role === '' ? <OperationFields /> : <RoleFields preset={role} />}
     </FormDialog>
   )
 }

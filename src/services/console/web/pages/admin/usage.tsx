@@ -1,4 +1,5 @@
 /** Usage and cost by topic and principal. */
+
 import { Download } from 'lucide-react'
 import type { UsageInput } from '../../../api/endpoints.ts'
 import type { UsageView } from '../../../api/views.ts'
@@ -9,6 +10,7 @@ import { type Option, SelectField, TextField } from '../../ui/controls.tsx'
 import { Card, Figures, Page } from '../../ui/layout.tsx'
 import { Empty, Loaded, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
+import { InternalCheckbox, useShowsInternal } from '../internal.tsx'
 
 type Row = UsageView['rows'][number]
 
@@ -25,7 +27,7 @@ const storageText = (byteHours: number | null): string =>
 function columnsOf(by: string, hasPrices: boolean): Column<Row>[] {
   const amount = (
     title: string,
-    field: keyof Omit<Row, 'topic' | 'principal'>,
+    field: keyof Omit<Row, 'topic' | 'principal' | 'service'>,
     format: typeof bytes,
   ): Column<Row> => ({
     title,
@@ -87,6 +89,7 @@ export function UsagePage() {
   const [by, setBy] = useParameter('by', 'topic')
   const input = { from, to, by } as UsageInput
   const query = useApi('usage', input, { refreshMs: false, keepPrevious: true })
+  const showsInternal = useShowsInternal()
   const tools = (
     <>
       <TextField
@@ -107,6 +110,7 @@ export function UsagePage() {
         value={by}
         onChange={({ target }) => setBy(target.value)}
       />
+      {by !== 'principal' && <InternalCheckbox noun="topics" />}
     </>
   )
   const download = (
@@ -123,7 +127,7 @@ export function UsagePage() {
           {({ rows, hasPrices }) => (
             <Table
               label="Usage"
-              rows={rows}
+              rows={rows.filter(({ service }) => showsInternal || service === null)}
               columns={columnsOf(by, hasPrices)}
               keyOf={({ topic, principal }) => `${topic} ${principal}`}
               empty={<Empty title="No usage in this period" />}

@@ -1,5 +1,7 @@
 /** The brokers, the metadata quorum, and the page of one broker. */
+
 import { Link } from 'wouter'
+import { VOLUME_WARNING_SHARE } from '../../../api/constants.ts'
 import type { BrokerView, QuorumView } from '../../../api/views.ts'
 import { useApi } from '../../lib/api.ts'
 import { bytes, count, duration, UNKNOWN } from '../../lib/format.ts'
@@ -8,8 +10,6 @@ import { Badge, Card, Figures, Meter, Page } from '../../ui/layout.tsx'
 import { Empty, Loaded } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { Configs } from '../configs.tsx'
-
-const VOLUME_WARNING_SHARE = 0.85
 
 export function BrokerState({ isUp }: { readonly isUp: boolean }) {
   return <Badge tone={isUp ? 'good' : 'bad'}>{isUp ? 'Up' : 'Down'}</Badge>

@@ -1,22 +1,36 @@
-/** The first page: the health verdict, the cluster in figures and charts, its brokers and its quorum. */
-import type { ClusterView } from '../../../api/views.ts'
+/** The first page: the health verdict, what needs attention, the cluster in figures and charts, its brokers and its quorum. */
+
+import type { ClusterView, Trouble } from '../../../api/views.ts'
 import { useApi } from '../../lib/api.ts'
-import { bytes, count, sumOf } from '../../lib/format.ts'
+import { bytes, count, countOf, sumOf } from '../../lib/format.ts'
 import { ChartCard } from '../../ui/chart.tsx'
 import { Card, Figures, Page } from '../../ui/layout.tsx'
 import { Loaded, Notice } from '../../ui/states.tsx'
 import { BrokerTable, QuorumCard } from './brokers.tsx'
+import { LaggingGroups, TroubleCard } from './trouble.tsx'
 
-function Verdict({ cluster: { problems, isPartial } }: { readonly cluster: ClusterView }) {
+interface VerdictProps {
+  readonly cluster: ClusterView
+  readonly trouble: readonly Trouble[]
+}
+
+function Verdict({ cluster: { problems, isPartial }, trouble }: VerdictProps) {
   const scope = isPartial ? ' This covers only the topics that you may describe.' : ''
-  return problems.length === 0 ? (
-    <Notice tone="good" title="Healthy">
+  if (problems.length > 0)
+    return (
+      <Notice tone="bad" title="Unhealthy">
+        {problems.join(' ')}
+        {scope}
+      </Notice>
+    )
+
+  const troubleCount = trouble.filter(({ severity }) => severity !== 'info').length
+  return (
+    <Notice
+      tone={troubleCount > 0 ? 'warning' : 'good'}
+      title={troubleCount > 0 ? countOf(troubleCount, 'problem') : 'Healthy'}
+    >
       Every broker is up, and every replica is in sync.{scope}
-    </Notice>
-  ) : (
-    <Notice tone="bad" title="Unhealthy">
-      {problems.join(' ')}
-      {scope}
     </Notice>
   )
 }
@@ -34,7 +48,8 @@ function Charts() {
 
 export function OverviewPage() {
   const query = useApi('cluster', {}, { refreshMs: 2_000 })
-  const groupCount = useApi('groups', {}, { refreshMs: 10_000 }).data?.length ?? null
+  const groups = useApi('groups', {}, { refreshMs: 10_000 }).data?.filter(({ service }) => service === null)
+  const trouble = useApi('cluster/trouble', {}, { refreshMs: 5_000 }).data ?? []
   return (
     <Page
       title="Overview"
@@ -49,17 +64,19 @@ export function OverviewPage() {
       <Loaded query={query}>
         {(cluster) => (
           <>
-            {query.error === null && <Verdict cluster={cluster} />}
+            {query.error === null && <Verdict cluster={cluster} trouble={trouble} />}
+            <TroubleCard trouble={trouble} />
             <Figures
               items={{
                 'Brokers up': `${cluster.brokers.filter(({ isUp }) => isUp).length} of ${cluster.brokers.length}`,
-                Topics: count(cluster.topicCount),
-                Partitions: count(cluster.partitionCount),
-                Groups: count(groupCount),
+                Topics: count(cluster.topicCount - cluster.serviceTopicCount),
+                'Partitions, with internal ones': count(cluster.totalPartitionCount),
+                Groups: count(groups?.length ?? null),
                 'Data on disk': bytes(sumOf(cluster.brokers, ({ sizeBytes }) => sizeBytes)),
               }}
             />
             <Charts />
+            <LaggingGroups groups={groups ?? []} />
             <Card title="Brokers">
               <BrokerTable brokers={cluster.brokers} />
             </Card>

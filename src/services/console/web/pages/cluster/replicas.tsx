@@ -1,4 +1,5 @@
 /** A picture of the replicas on each broker, and the balancer. */
+
 import type { PartitionLayout, PlacementView } from '../../../api/views.ts'
 import { useApi, useFeature } from '../../lib/api.ts'
 import { count, countOf } from '../../lib/format.ts'
@@ -6,6 +7,7 @@ import { useParameter } from '../../lib/location.ts'
 import { SearchBox } from '../../ui/controls.tsx'
 import { Card, Page } from '../../ui/layout.tsx'
 import { Empty, Loaded } from '../../ui/states.tsx'
+import { InternalCheckbox, useShowsInternal } from '../internal.tsx'
 import { NameLink } from '../links.tsx'
 import { BalancerCard } from './balancer.tsx'
 import { BrokerState } from './brokers.tsx'
@@ -98,7 +100,11 @@ function Placement({ placement: { brokers, topics, topicCount } }: { readonly pl
 
 export function ReplicasPage() {
   const [search] = useParameter('search')
-  const query = useApi('cluster/placement', { search }, { keepPrevious: true })
+  const query = useApi(
+    'cluster/placement',
+    { search, hidesInternal: !useShowsInternal() },
+    { keepPrevious: true },
+  )
   const hasBalancer = useFeature('balancer')
   return (
     <Page title="Replicas">
@@ -106,6 +112,7 @@ export function ReplicasPage() {
         tools={
           <>
             <SearchBox label="Search topics" />
+            <InternalCheckbox noun="topics" />
             <ReplicaLegend />
           </>
         }

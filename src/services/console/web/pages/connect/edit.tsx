@@ -1,14 +1,16 @@
 /** Validates and stores the config of a new or an existing connector. */
+
 import { useMutation } from '@tanstack/react-query'
 import { useState } from 'react'
-import type { ConfigProblem, ConnectorView, PluginKey } from '../../../api/connect.ts'
-import { command, send, urlOf, useApi } from '../../lib/api.ts'
+import type { ConfigProblem, ConnectorConfig, ConnectorView } from '../../../api/connect.ts'
+import { command, useApi } from '../../lib/api.ts'
 import { countOf, visible } from '../../lib/format.ts'
 import { navigate, pathOf } from '../../lib/location.ts'
-import { Button, type Option, SelectField, TextField } from '../../ui/controls.tsx'
+import { Button, Checkbox, type Option, SelectField, TextField } from '../../ui/controls.tsx'
 import { FormDialog } from '../../ui/dialogs.tsx'
 import { Editor } from '../../ui/editor.tsx'
 import { Notice } from '../../ui/states.tsx'
+import { ConfigForm } from './config-form.tsx'
 import { configText, parseConfigText } from './config-text.ts'
 import { shortName } from './states.tsx'
 
@@ -25,37 +27,76 @@ function Verdict({ problems }: { readonly problems: readonly ConfigProblem[] }) 
   )
 }
 
-/** Offers a config with the required keys of a plugin. */
-function TemplateField({ onTemplate }: { readonly onTemplate: (text: string) => void }) {
-  const plugins = (useApi('plugins', {}, { refreshMs: false }).data ?? []).filter(
-    ({ type }) => type === 'source' || type === 'sink',
-  )
-  const template = useMutation({
-    async mutationFn(name: string) {
-      const keys: PluginKey[] = await (await send(urlOf('plugin', { name }))).json()
-      const isSink = plugins.some((one) => one.name === name && one.type === 'sink')
-      const required = [
-        ...(isSink ? ['topics'] : []),
-        ...keys.filter(({ isRequired }) => isRequired).map((one) => one.name),
-      ]
-      onTemplate(
-        configText({
-          ...Object.fromEntries(['connector.class', ...required].map((key) => [key, ''])),
-          'connector.class': name,
-        }),
-      )
-    },
-  })
-  const options = [...new Set(plugins.map(({ name }) => name))].map(
+function PluginField({
+  plugin,
+  onChange,
+}: {
+  readonly plugin: string
+  readonly onChange: (plugin: string) => void
+}) {
+  const plugins = useApi('plugins', {}, { refreshMs: false }).data ?? []
+  const names = plugins.filter(({ type }) => type === 'source' || type === 'sink').map(({ name }) => name)
+  const options = [...new Set([...names, plugin].filter(Boolean))].map(
     (name): Option => [name, visible(shortName(name))],
   )
   return (
     <SelectField
-      label="Start from a plugin"
-      hint={template.error?.message}
-      options={[['', 'None'], ...options]}
-      onChange={({ target }) => target.value && template.mutate(target.value)}
+      label="Plugin"
+      options={[['', 'Choose one'], ...options]}
+      value={plugin}
+      onChange={({ target }) => onChange(target.value)}
     />
+  )
+}
+
+/** Null while the text is no config. */
+function configOrNull(text: string): ConnectorConfig | null {
+  try {
+    return text.trim() === '' ? {} : parseConfigText(text)
+  } catch {
+    // Validating reports the reason.
+    return null
+  }
+}
+
+interface ConfigFieldsProps {
+  readonly text: string
+  readonly isNew: boolean
+  readonly problems: readonly ConfigProblem[]
+  readonly onChange: (text: string) => void
+}
+
+/** The form and the editor change the same text. */
+function ConfigFields({ text, isNew, problems, onChange }: ConfigFieldsProps) {
+  const [isJson, setJson] = useState(false)
+  const config = configOrNull(text)
+  const plugin = config?.['connector.class'] ?? ''
+  const change = (changed: ConnectorConfig): void => onChange(JSON.stringify(changed, null, 2))
+  return (
+    <>
+      {isNew && config !== null && (
+        <PluginField plugin={plugin} onChange={(name) => change({ ...config, 'connector.class': name })} />
+      )}
+      <Checkbox
+        label="Edit as JSON"
+        checked={isJson}
+        disabled={config === null}
+        onChange={({ target }) => setJson(target.checked)}
+      />
+      {isJson || config === null ? (
+        <div className="part" data-tall>
+          <Editor label="Config" language="json" value={text} onChange={onChange} />
+          {isNew && (
+            <small className="muted">You can also paste the JSON that you would post to /connectors.</small>
+          )}
+        </div>
+      ) : (
+        plugin !== '' && <ConfigForm key={plugin} config={config} problems={problems} onChange={change} />
+      )}
+      {!isNew && (
+        <small className="muted">Saving restarts the tasks. [hidden] keeps the stored secret.</small>
+      )}
+    </>
   )
 }
 
@@ -100,28 +141,28 @@ export function EditConnector({ connector }: { readonly connector?: ConnectorVie
           onClick={() => check.mutate()}
         />
       }
+      notice={
+        check.error ? (
+          <Notice tone="bad">{check.error.message}</Notice>
+        ) : (
+          check.data && <Verdict problems={check.data} />
+        )
+      }
       onSubmit={save}
     >
       {!connector && (
-        <div className="row">
-          <TextField
-            label="Name"
-            value={draft.name}
-            onChange={({ target }) => change({ name: target.value })}
-          />
-          <TemplateField onTemplate={(text) => change({ text })} />
-        </div>
+        <TextField
+          label="Name"
+          value={draft.name}
+          onChange={({ target }) => change({ name: target.value })}
+        />
       )}
-      <div className="part" data-tall>
-        <Editor label="Config" language="json" value={draft.text} onChange={(text) => change({ text })} />
-        <small className="muted">
-          {connector
-            ? 'Saving restarts the tasks. [hidden] keeps the stored secret.'
-            : 'You can also paste the JSON that you would post to /connectors.'}
-        </small>
-      </div>
-      {check.data && <Verdict problems={check.data} />}
-      {check.error && <Notice tone="bad">{check.error.message}</Notice>}
+      <ConfigFields
+        text={draft.text}
+        isNew={!connector}
+        problems={check.data ?? []}
+        onChange={(text) => change({ text })}
+      />
     </FormDialog>
   )
 }

@@ -42,12 +42,13 @@ export function PluginsPage() {
   )
 }
 
-function Key({ name, type, isRequired, default: preset, documentation }: PluginKey) {
+function Key({ name, type, isRequired, default: preset, documentation, choices }: PluginKey) {
   return (
     <li>
       <div>
         <code>{visible(name)}</code>
         <p className="muted">{visible(documentation.replace(/\s+/g, ' '))}</p>
+        {choices.length > 0 && <p className="muted">Values: {visible(choices.join(', '))}</p>}
       </div>
       {preset && <span className="muted">Default: {visible(preset)}</span>}
       {isRequired && <Badge tone="info">Required</Badge>}

@@ -1,4 +1,5 @@
 /** The page of one group. */
+
 import { RotateCcw, Trash } from 'lucide-react'
 import type { GroupView, StreamsTask } from '../../../api/views.ts'
 import { command, useApi, useFeature } from '../../lib/api.ts'
@@ -9,7 +10,8 @@ import { Action, ConfirmDialog } from '../../ui/dialogs.tsx'
 import { Card, Figures, Meter, Page, type Tab, Tabs } from '../../ui/layout.tsx'
 import { Empty, Loaded } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
-import { Explanation } from '../explanation.tsx'
+import { Findings, History } from '../explanation.tsx'
+import { ServiceWarning } from '../internal.tsx'
 import { NameLink } from '../links.tsx'
 import { GroupState } from './groups.tsx'
 import { ResetOffsets } from './reset-offsets.tsx'
@@ -55,7 +57,13 @@ const SHARE_COLUMNS: readonly Column<Offset>[] = [
   { title: 'Start offset', kind: 'number', width: 140, isOptional: true, value: ({ offset }) => offset },
 ]
 
-function Offsets({ group: { groupId, type, offsets } }: { readonly group: GroupView }) {
+function Offsets({
+  group: { groupId, type, offsets },
+  canExplain,
+}: {
+  readonly group: GroupView
+  readonly canExplain: boolean
+}) {
   const chart = useApi('group/chart', { group: groupId }).data
   const highest = offsets.reduce((max, { lag }) => Math.max(max, lag ?? 0), 0)
   const columns: Column<Offset>[] = [
@@ -83,6 +91,7 @@ function Offsets({ group: { groupId, type, offsets } }: { readonly group: GroupV
   return (
     <>
       <ChartCard title="Lag over time" chart={chart} unit="records" />
+      {canExplain && <Diagnosis group={groupId} />}
       <Card title="Lag by partition">
         <Table
           label="Offsets"
@@ -96,11 +105,16 @@ function Offsets({ group: { groupId, type, offsets } }: { readonly group: GroupV
   )
 }
 
+function Diagnosis({ group }: { readonly group: string }) {
+  const findings = useApi('group/explanation', { group }).data?.findings ?? []
+  return findings.length === 0 ? null : <Findings findings={findings} />
+}
+
 function Rebalances({ group }: { readonly group: string }) {
   const query = useApi('group/explanation', { group })
   return (
     <Loaded query={query}>
-      {(explanation) => <Explanation explanation={explanation} historyTitle="Rebalance history" />}
+      {(explanation) => <History explanation={explanation} title="Rebalance history" />}
     </Loaded>
   )
 }
@@ -118,22 +132,28 @@ function tabsOf(group: GroupView, canExplain: boolean): Tab[] {
     </Card>
   )
   return [
-    { id: '', title: 'Lag', content: <Offsets group={group} /> },
+    { id: '', title: 'Lag', content: <Offsets group={group} canExplain={canExplain} /> },
     { id: 'members', title: 'Members', content: members },
-    ...(canExplain && group.type !== 'share'
+    ...(canExplain
       ? [{ id: 'rebalances', title: 'Rebalances', content: <Rebalances group={group.groupId} /> }]
       : []),
   ]
 }
 
-function DeleteGroup({ name, type }: { readonly name: string; readonly type: string }) {
+function DeleteGroup({ group: { groupId: name, type, service } }: { readonly group: GroupView }) {
   const remove = async (): Promise<string> => {
     await command('group/delete', { group: name })
     navigate('/groups')
     return `Deleted group ${name}`
   }
   return (
-    <ConfirmDialog title={`Delete group ${name}?`} submitLabel="Delete" onSubmit={remove}>
+    <ConfirmDialog
+      title={`Delete group ${name}?`}
+      submitLabel="Delete"
+      typedName={service === null ? undefined : name}
+      warning={<ServiceWarning service={service} />}
+      onSubmit={remove}
+    >
       {type === 'share'
         ? 'Its start offsets and delivery counts are lost, so its next member starts as share.auto.offset.reset says.'
         : 'Its committed offsets are lost, so its next consumer starts as auto.offset.reset says.'}
@@ -146,7 +166,7 @@ export function GroupPage({ name, tab }: { readonly name: string; readonly tab: 
   const canExplain = useFeature('explain')
   const actions = query.data && (
     <>
-      <Action label="Delete group" icon={Trash} dialog={<DeleteGroup name={name} type={query.data.type} />} />
+      <Action label="Delete group" icon={Trash} dialog={<DeleteGroup group={query.data} />} />
       <Action
         label="Reset offsets"
         icon={RotateCcw}
@@ -174,7 +194,11 @@ export function GroupPage({ name, tab }: { readonly name: string; readonly tab: 
                 Coordinator: `Broker ${group.coordinator}`,
               }}
             />
-            <Tabs path={pathOf('groups', name)} current={tab} tabs={tabsOf(group, canExplain)} />
+            <Tabs
+              path={pathOf('groups', name)}
+              current={tab}
+              tabs={tabsOf(group, canExplain && group.type !== 'share')}
+            />
           </>
         )}
       </Loaded>

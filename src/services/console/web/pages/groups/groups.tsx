@@ -1,4 +1,5 @@
 /** The list of groups. */
+
 import type { ReactNode } from 'react'
 import type { GroupSummary } from '../../../api/views.ts'
 import { useApi } from '../../lib/api.ts'
@@ -7,6 +8,7 @@ import { SearchBox, useSearchFilter } from '../../ui/controls.tsx'
 import { Badge, Card, Page } from '../../ui/layout.tsx'
 import { Empty, Loaded } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
+import { InternalCheckbox, useShowsInternal } from '../internal.tsx'
 import { NameLink } from '../links.tsx'
 
 export function GroupState({ state }: { readonly state: string }) {
@@ -51,10 +53,14 @@ export function GroupTable({
 export function GroupsPage() {
   const query = useApi('groups', {})
   const matches = useSearchFilter()
-  const rows = query.data?.filter(({ groupId, topics }) => matches(groupId, ...topics))
+  const showsInternal = useShowsInternal()
+  const rows = query.data?.filter(
+    ({ groupId, topics, service }) => (showsInternal || service === null) && matches(groupId, ...topics),
+  )
   const tools = (
     <>
       <SearchBox label="Search groups" />
+      <InternalCheckbox noun="groups" />
       <span className="muted end">{rows && countOf(rows.length, 'group')}</span>
     </>
   )

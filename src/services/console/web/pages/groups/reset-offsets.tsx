@@ -29,16 +29,24 @@ function effectOf({ offset, currentOffset }: PlannedOffset): string {
 }
 
 const COLUMNS: readonly Column<PlannedOffset>[] = [
-  { title: 'Partition', value: partitionName },
-  { title: 'Current offset', kind: 'number', isOptional: true, value: ({ currentOffset }) => currentOffset },
-  { title: 'New offset', kind: 'number', value: ({ offset }) => offset },
+  { title: 'Topic', value: ({ topic }) => topic },
+  { title: 'Partition', kind: 'number', width: 80, value: ({ partition }) => partition },
+  {
+    title: 'Current offset',
+    kind: 'number',
+    width: 110,
+    isOptional: true,
+    value: ({ currentOffset }) => currentOffset,
+  },
+  { title: 'New offset', kind: 'number', width: 100, value: ({ offset }) => offset },
   {
     title: 'New lag',
     kind: 'number',
+    width: 90,
     isOptional: true,
     value: ({ offset, endOffset }) => endOffset - offset,
   },
-  { title: 'Effect', kind: 'number', cell: effectOf },
+  { title: 'Effect', kind: 'number', width: 140, cell: effectOf },
 ]
 
 /** A topic's name cannot contain a slash. */

@@ -1,14 +1,16 @@
 /** Produces a new record, or an edited copy of one. */
+
 import { Plus, X } from 'lucide-react'
 import { useState } from 'react'
-import type { Payload, PayloadInput, RecordView } from '../../../api/records.ts'
-import type { TopicView } from '../../../api/views.ts'
-import { command, useApi, useFeature } from '../../lib/api.ts'
+import type { Payload, PayloadInput, RecordPosition, RecordView } from '../../../api/records.ts'
+import type { TopicSchema, TopicView } from '../../../api/views.ts'
+import { command, useApi, useFeature, useFeatures } from '../../lib/api.ts'
 import { indentJson } from '../../lib/format.ts'
 import { navigate, urlWith } from '../../lib/location.ts'
 import { Button, type Option, SelectField, TextField } from '../../ui/controls.tsx'
-import { FormDialog, type FormValues } from '../../ui/dialogs.tsx'
+import { Dialog, FormDialog, type FormValues } from '../../ui/dialogs.tsx'
 import { Editor } from '../../ui/editor.tsx'
+import { Loaded, Notice } from '../../ui/states.tsx'
 import { partitionOptions } from './scan-form.tsx'
 import { onRecordsWritten } from './use-scan.ts'
 
@@ -37,6 +39,12 @@ function inputOf(payload: Payload | null): PayloadInput | null {
   const { format, text, schemaId, message } = payload
   if (format === 'text' || format === 'json' || format === 'binary') return { encoding: format, text }
   return { encoding: 'readable', text: indentJson(text), schemaId, message }
+}
+
+function sampleOf(schema: TopicSchema | null | undefined): PayloadInput | null {
+  return schema
+    ? { encoding: 'readable', text: indentJson(schema.sample ?? ''), subject: schema.subject }
+    : null
 }
 
 interface PayloadFieldProps {
@@ -141,19 +149,19 @@ function HeaderFields({
   )
 }
 
-export function ProduceDialog({
-  topic,
-  original,
-}: {
-  readonly topic: TopicView
-  readonly original?: RecordView
-}) {
-  const [key, setKey] = useState(inputOf(original?.key ?? null))
-  const [value, setValue] = useState<PayloadInput | null>(
-    original ? inputOf(original.value) : { encoding: 'text', text: '' },
-  )
+interface Start {
+  readonly key: PayloadInput | null
+  readonly value: PayloadInput | null
+  readonly headers?: RecordView['headers']
+  readonly partition?: number
+  readonly warning?: string | undefined
+}
+
+function ProduceForm({ topic, start }: { readonly topic: TopicView; readonly start: Start }) {
+  const [key, setKey] = useState(start.key)
+  const [value, setValue] = useState(start.value)
   const [headers, setHeaders] = useState<Header[]>(
-    original?.headers.map((header, id) => ({ id, key: header.key, value: inputOf(header.value) })) ?? [],
+    start.headers?.map((header, id) => ({ id, key: header.key, value: inputOf(header.value) })) ?? [],
   )
   const produce = async (values: FormValues): Promise<string> => {
     const partition = values('partition') === '' ? undefined : Number(values('partition'))
@@ -165,6 +173,7 @@ export function ProduceDialog({
   }
   return (
     <FormDialog title={`Produce to ${topic.name}`} shape="wide" submitLabel="Produce" onSubmit={produce}>
+      {start.warning && <Notice tone="warning">{start.warning}</Notice>}
       <PayloadField label="Key" topic={topic.name} value={key} onChange={setKey} />
       <PayloadField label="Value" topic={topic.name} value={value} onChange={setValue} />
       <HeaderFields headers={headers} onChange={setHeaders} />
@@ -173,10 +182,55 @@ export function ProduceDialog({
           label="Partition"
           name="partition"
           options={partitionOptions(topic, 'Chosen by the key')}
-          defaultValue={original?.partition ?? ''}
+          defaultValue={start.partition ?? ''}
         />
         <span />
       </div>
     </FormDialog>
+  )
+}
+
+/** It starts from a sample of the topic's schemas. */
+export function ProduceDialog({ topic }: { readonly topic: TopicView }) {
+  const features = useFeatures()
+  const hasRegistry = features.data?.includes('registry') ?? false
+  const { data, error, isFetchedAfterMount } = useApi(
+    'topic/schemas',
+    { topic: topic.name },
+    { refreshMs: false, enabled: hasRegistry },
+  )
+  if (features.isPending || (hasRegistry && !isFetchedAfterMount)) return null
+
+  const start: Start = {
+    key: sampleOf(data?.key),
+    value: sampleOf(data?.value) ?? { encoding: 'text', text: '' },
+    warning: error ? `It is not known whether the topic has a schema. ${error.message}` : undefined,
+  }
+  return <ProduceForm topic={topic} start={start} />
+}
+
+/** It loads the record without the list's decoders, which need not keep its bytes. */
+export function ResendDialog({
+  topic,
+  position: { partition, offset },
+}: {
+  readonly topic: TopicView
+  readonly position: RecordPosition
+}) {
+  const query = useApi(
+    'record',
+    { topic: topic.name, partition, offset, readable: true },
+    { refreshMs: false },
+  )
+  if (query.data === undefined)
+    return (
+      <Dialog title={`Produce to ${topic.name}`}>
+        <Loaded query={query}>{() => null}</Loaded>
+      </Dialog>
+    )
+
+  const { key, value, headers } = query.data
+  return (
+    <ProduceForm topic={topic} start={{ key: inputOf(key), value: inputOf(value), headers, partition }} />
   )
 }

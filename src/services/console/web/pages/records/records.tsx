@@ -1,70 +1,40 @@
 /** The records of a topic. */
 import { Download, Play, Square, Undo2, Upload } from 'lucide-react'
-import { Link } from 'wouter'
-import type { Payload, RecordPreview, ScanInput } from '../../../api/records.ts'
-import type { TopicView } from '../../../api/views.ts'
-import { bytes, count, countOf, localTime, visible } from '../../lib/format.ts'
-import { urlWith, useParameter } from '../../lib/location.ts'
+import { useState } from 'react'
+import type { ScanInput } from '../../../api/records.ts'
+import type { TopicDetails } from '../../../api/views.ts'
+import { count, countOf } from '../../lib/format.ts'
+import { useParameter } from '../../lib/location.ts'
 import { Button } from '../../ui/controls.tsx'
 import { Action, openDialog } from '../../ui/dialogs.tsx'
 import { Badge, Card } from '../../ui/layout.tsx'
 import { Empty, Failure, Loading, Notice } from '../../ui/states.tsx'
-import { type Column, Table } from '../../ui/table.tsx'
-import { FORMAT_NAMES, RecordDrawer } from './record-drawer.tsx'
+import { Table } from '../../ui/table.tsx'
+import { FieldChooser, idOf, recordColumns, useFieldChoice } from './columns.tsx'
+import { ExpandedRecord, RecordDrawer } from './record-views.tsx'
 import { ScanForm, useScanInput } from './scan-form.tsx'
 import { ExportDialog, ImportDialog, SendBackDialog } from './transfer.tsx'
 import { type Scan, useScan } from './use-scan.ts'
 
-const idOf = ({ partition, offset }: RecordPreview): string => `${partition}-${offset}`
-
-function Preview({ payload }: { readonly payload: Payload | null }) {
-  if (payload === null) return <i className="muted">null</i>
-  const isPlain = payload.format === 'text' || payload.format === 'json'
-  return (
-    <>
-      {!isPlain && <Badge>{FORMAT_NAMES[payload.format]}</Badge>} {visible(payload.text.replace(/\s+/g, ' '))}
-    </>
-  )
-}
-
-const COLUMNS: readonly Column<RecordPreview>[] = [
-  {
-    title: 'Time',
-    width: 205,
-    isOptional: true,
-    cell: ({ timestampMs }) => <time>{localTime(timestampMs)}</time>,
-  },
-  { title: 'Partition', kind: 'number', width: 80, isOptional: true, cell: ({ partition }) => partition },
-  {
-    title: 'Offset',
-    kind: 'number',
-    width: 100,
-    cell: (record) => (
-      <Link
-        className="row-link"
-        href={urlWith({ record: idOf(record) })}
-        aria-label={`Offset ${record.offset} of partition ${record.partition}`}
-      >
-        {record.offset}
-      </Link>
-    ),
-  },
-  { title: 'Key', kind: 'code', width: 160, isOptional: true, cell: ({ key }) => <Preview payload={key} /> },
-  { title: 'Value', kind: 'code', cell: ({ value }) => <Preview payload={value} /> },
-  { title: 'Size', kind: 'number', width: 90, isOptional: true, cell: ({ sizeBytes }) => bytes(sizeBytes) },
-]
-
-function statusText({ records, progress, status }: Scan, { filter }: ScanInput): string {
+function statusText({ records, progress, status }: Scan, { search, filter }: ScanInput): string {
   const parts = [
     status === 'stopped' && 'Stopped',
     countOf(records.length, 'record'),
-    filter && progress && `${count(progress.scannedCount)} scanned`,
+    (search || filter) && progress && `${count(progress.scannedCount)} scanned`,
     progress?.skippedCount && `${count(progress.skippedCount)} skipped to keep up`,
   ]
   return parts.filter(Boolean).join(' · ')
 }
 
-function StatusBar({ scan, input }: { readonly scan: Scan; readonly input: ScanInput }) {
+function StatusBar({
+  scan,
+  input,
+  isMasked,
+}: {
+  readonly scan: Scan
+  readonly input: ScanInput
+  readonly isMasked: boolean
+}) {
   const { status, progress } = scan
   const isLive = input.from === 'live'
   const deadLetters = scan.records.filter(({ sourceTopic }) => sourceTopic !== null)
@@ -83,6 +53,7 @@ function StatusBar({ scan, input }: { readonly scan: Scan; readonly input: ScanI
       {status === 'stopped' && (
         <Button label="Start again" icon={Play} variant="quiet" onClick={scan.restart} />
       )}
+      {isMasked && <Badge tone="info">Masked</Badge>}
       <span className="end" />
       {deadLetters.length > 0 && (
         <Action
@@ -97,7 +68,7 @@ function StatusBar({ scan, input }: { readonly scan: Scan; readonly input: ScanI
         label="Export"
         icon={Download}
         variant="quiet"
-        onClick={() => openDialog(<ExportDialog input={input} />)}
+        onClick={() => openDialog(<ExportDialog input={input} isMasked={isMasked} />)}
       />
     </div>
   )
@@ -125,25 +96,39 @@ function Warnings({ scan: { progress, error, records } }: { readonly scan: Scan 
 
 function NoRecords({ scan, input }: { readonly scan: Scan; readonly input: ScanInput }) {
   if (scan.error !== null) return <Failure error={scan.error} onRetry={scan.restart} />
-  if (scan.status !== 'running')
-    return <Empty title={input.filter ? 'No record matches the filter' : 'No records'} />
+  const title = input.filter
+    ? 'No record matches the filter'
+    : input.search
+      ? 'No record contains the text'
+      : 'No records'
+  if (scan.status !== 'running') return <Empty title={title} />
   return input.from === 'live' ? <Empty title="Waiting for records" /> : <Loading />
 }
 
-export function Records({ topic }: { readonly topic: TopicView }) {
+export function Records({ topic }: { readonly topic: TopicDetails }) {
   const input = useScanInput(topic.name)
   const scan = useScan(input)
   const [opened, setOpened] = useParameter('record')
   const [partition = 0, offset = 0] = opened.split('-').map(Number)
+  const choice = useFieldChoice(scan.records)
+  const [expanded, setExpanded] = useState<ReadonlySet<string>>(new Set())
+  const toggle = (id: string): void =>
+    setExpanded(new Set(expanded.has(id) ? [...expanded].filter((one) => one !== id) : [...expanded, id]))
+
   return (
     <Card>
       <ScanForm topic={topic} input={input} onRepeat={scan.restart} />
-      <StatusBar scan={scan} input={input} />
+      <FieldChooser choice={choice} />
+      <StatusBar scan={scan} input={input} isMasked={topic.isMasked} />
       <Warnings scan={scan} />
       <Table
         label="Records"
         rows={scan.records}
-        columns={COLUMNS}
+        columns={recordColumns(choice.chosen, expanded, toggle)}
+        expansion={{
+          keys: expanded,
+          detailOf: (record) => <ExpandedRecord topic={topic} position={record} decoding={input} />,
+        }}
         keyOf={idOf}
         empty={<NoRecords scan={scan} input={input} />}
       />
@@ -156,7 +141,12 @@ export function Records({ topic }: { readonly topic: TopicView }) {
         </footer>
       )}
       {opened !== '' && (
-        <RecordDrawer topic={topic} position={{ partition, offset }} onClose={() => setOpened('')} />
+        <RecordDrawer
+          topic={topic}
+          position={{ partition, offset }}
+          decoding={input}
+          onClose={() => setOpened('')}
+        />
       )}
     </Card>
   )

@@ -1,8 +1,8 @@
 /** The form that selects records. It keeps the selection in the URL. */
 import { Search } from 'lucide-react'
-import { useState } from 'react'
-import type { ScanInput } from '../../../api/records.ts'
-import type { TopicView } from '../../../api/views.ts'
+import { type ChangeEvent, useState } from 'react'
+import type { Decoder, ScanInput } from '../../../api/records.ts'
+import type { TopicDetails, TopicView } from '../../../api/views.ts'
 import { localTime } from '../../lib/format.ts'
 import { navigate, urlWith, useParameters } from '../../lib/location.ts'
 import { Button, Checkbox, type Option, SelectField, TextField } from '../../ui/controls.tsx'
@@ -14,6 +14,19 @@ const STARTS: readonly Option[] = [
   ['offset', 'From an offset'],
   ['time', 'From a time'],
 ]
+const MODES = {
+  text: { label: 'Text to find', placeholder: 'In the key, the value or a header' },
+  filter: { label: 'Filter (CEL)', placeholder: 'value.status == "failed"' },
+}
+const DECODER_NAMES: Readonly<Record<Decoder, string>> = {
+  auto: 'Automatic',
+  text: 'Text',
+  binary: 'Hexadecimal',
+  int32: '32-bit integer',
+  int64: '64-bit integer',
+  float: 'Float',
+  double: 'Double',
+}
 const EXAMPLES = [
   ['text.contains("timeout")', 'The value as text'],
   ['value.total > 100 && value.status == "paid"', 'Fields of JSON, Avro and Protobuf'],
@@ -33,7 +46,11 @@ export function useScanInput(topic: string): ScanInput {
     from: (parameters.get('from') ?? 'newest') as ScanInput['from'],
     at: number('at'),
     partition: number('partition'),
+    search: parameters.get('text') || undefined,
     filter: parameters.get('filter') || undefined,
+    keyDecoder: (parameters.get('keys') || undefined) as Decoder | undefined,
+    valueDecoder: (parameters.get('values') || undefined) as Decoder | undefined,
+    withFields: parameters.has('fields'),
     uncommitted: parameters.has('uncommitted'),
     readable: true,
   }
@@ -74,7 +91,11 @@ function urlOfForm(form: HTMLFormElement): string {
           ? text('offset')
           : '',
     partition: text('partition'),
-    filter: text('filter'),
+    text: text('mode') === 'text' ? text('query') : '',
+    filter: text('mode') === 'filter' ? text('query') : '',
+    keys: text('keys').replace('auto', ''),
+    values: text('values').replace('auto', ''),
+    fields: text('fields') && 'true',
     uncommitted: text('uncommitted') && 'true',
   })
 }
@@ -97,22 +118,87 @@ function Examples() {
   )
 }
 
+interface Draft {
+  readonly from: ScanInput['from']
+  readonly mode: keyof typeof MODES
+  readonly query: string
+}
+
+function draftOf({ from, search, filter }: ScanInput): Draft {
+  return { from, mode: filter === undefined ? 'text' : 'filter', query: filter ?? search ?? '' }
+}
+
+function ViewOptions({
+  topic,
+  input,
+  onChange,
+}: {
+  readonly topic: TopicDetails
+  readonly input: ScanInput
+  readonly onChange: (event: ChangeEvent<HTMLInputElement | HTMLSelectElement>) => void
+}) {
+  const decoding = { options: Object.entries(DECODER_NAMES), disabled: topic.isMasked, onChange }
+  return (
+    <>
+      <SelectField label="Keys as" name="keys" value={input.keyDecoder ?? 'auto'} {...decoding} />
+      <SelectField label="Values as" name="values" value={input.valueDecoder ?? 'auto'} {...decoding} />
+      <Checkbox label="Fields as columns" name="fields" checked={input.withFields} onChange={onChange} />
+      <Checkbox
+        label="Include uncommitted records"
+        name="uncommitted"
+        checked={input.uncommitted}
+        onChange={onChange}
+      />
+    </>
+  )
+}
+
+function SearchFields({
+  draft,
+  onChange,
+}: {
+  readonly draft: Draft
+  readonly onChange: (draft: Draft) => void
+}) {
+  return (
+    <>
+      <SelectField
+        label="Search by"
+        name="mode"
+        options={[
+          ['text', 'Text'],
+          ['filter', 'CEL'],
+        ]}
+        value={draft.mode}
+        onChange={({ target }) => onChange({ ...draft, mode: target.value as Draft['mode'] })}
+      />
+      <TextField
+        {...MODES[draft.mode]}
+        name="query"
+        isCode
+        value={draft.query}
+        onChange={({ target }) => onChange({ ...draft, query: target.value })}
+      />
+    </>
+  )
+}
+
 /** `onRepeat` is called if the user searches again without a change. */
 export function ScanForm({
   topic,
   input,
   onRepeat,
 }: {
-  readonly topic: TopicView
+  readonly topic: TopicDetails
   readonly input: ScanInput
   readonly onRepeat: () => void
 }) {
-  const [draft, setDraft] = useState(input)
+  const [draft, setDraft] = useState(draftOf(input))
   const [applied, setApplied] = useState(input)
   // The back button changes the input too.
   if (JSON.stringify(applied) !== JSON.stringify(input)) {
     setApplied(input)
-    setDraft(input)
+    setDraft({ ...draftOf(input), ...(!input.filter && !input.search && { mode: draft.mode }) })
   }
   const at = input.from === draft.from ? input.at : undefined
   const submit = (form: HTMLFormElement | null): void => {
@@ -157,23 +243,11 @@ export function ScanForm({
         value={input.partition ?? ''}
         onChange={({ target }) => submit(target.form)}
       />
-      <TextField
-        label="Filter (CEL)"
-        name="filter"
-        isCode
-        placeholder='value.status == "failed"'
-        value={draft.filter ?? ''}
-        onChange={({ target }) => setDraft({ ...draft, filter: target.value })}
-      />
+      <SearchFields draft={draft} onChange={setDraft} />
       <Button type="submit" label="Search" icon={Search} />
       <div className="scan-options">
-        <Examples />
-        <Checkbox
-          label="Include uncommitted records"
-          name="uncommitted"
-          checked={input.uncommitted}
-          onChange={({ target }) => submit(target.form)}
-        />
+        <ViewOptions topic={topic} input={input} onChange={({ target }) => submit(target.form)} />
+        {draft.mode === 'filter' && <Examples />}
       </div>
     </form>
   )

@@ -16,12 +16,13 @@ const EXPORT_FORMATS: readonly Option[] = [
 const IMPORT_BATCH = { lines: 5_000, characters: 1_000_000 }
 const SEND_BACK_BATCH = 500
 
-export function ExportDialog({ input }: { readonly input: ScanInput }) {
-  const [format, setFormat] = useState('jsonl')
-  const { topic, partition, from, filter } = input
+export function ExportDialog({ input, isMasked }: { readonly input: ScanInput; readonly isMasked: boolean }) {
+  const [format, setFormat] = useState(isMasked ? 'csv' : 'jsonl')
+  const { topic, partition, from, search, filter } = input
   const scope = [
     partition === undefined ? 'all records' : `the records of partition ${partition}`,
     (from === 'offset' || from === 'time') && `from the chosen ${from} on`,
+    search && 'that contain the text',
     filter && 'that match the filter',
   ]
   return (
@@ -30,7 +31,7 @@ export function ExportDialog({ input }: { readonly input: ScanInput }) {
         <p>The file has {scope.filter(Boolean).join(' ')}, including those that the page does not show.</p>
         <SelectField
           label="Format"
-          options={EXPORT_FORMATS}
+          options={EXPORT_FORMATS.filter(([name]) => !isMasked || name === 'csv')}
           value={format}
           onChange={({ target }) => setFormat(target.value)}
         />

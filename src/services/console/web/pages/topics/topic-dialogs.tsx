@@ -1,4 +1,5 @@
-/** Creating, growing and deleting a topic. */
+/** Creating, growing, emptying and deleting a topic. */
+
 import type { TopicSummary } from '../../../api/views.ts'
 import { command } from '../../lib/api.ts'
 import { countOf } from '../../lib/format.ts'
@@ -6,6 +7,8 @@ import { navigate, pathOf } from '../../lib/location.ts'
 import { TextArea, TextField } from '../../ui/controls.tsx'
 import { ConfirmDialog, FormDialog, type FormValues } from '../../ui/dialogs.tsx'
 import { Notice } from '../../ui/states.tsx'
+import { ServiceWarning } from '../internal.tsx'
+import { onRecordsWritten } from '../records/use-scan.ts'
 
 function parseConfigs(text: string): Record<string, string> {
   const lines = text.split(/[\r\n]+/).filter((line) => line.trim() !== '')
@@ -83,14 +86,40 @@ export function AddPartitions({ topic: { name, partitionCount } }: { readonly to
   )
 }
 
-export function DeleteTopic({ name }: { readonly name: string }) {
+export function EmptyTopic({ topic: { name, service } }: { readonly topic: TopicSummary }) {
+  const empty = async (): Promise<string> => {
+    await command('topic/empty', { topic: name })
+    onRecordsWritten()
+    return `Emptied topic ${name}`
+  }
+  return (
+    <ConfirmDialog
+      title={`Empty topic ${name}?`}
+      submitLabel="Empty"
+      typedName={name}
+      warning={<ServiceWarning service={service} />}
+      onSubmit={empty}
+    >
+      All its records are deleted, also those that no group has read. Its configs stay, and its offsets
+      continue.
+    </ConfirmDialog>
+  )
+}
+
+export function DeleteTopic({ topic: { name, service } }: { readonly topic: TopicSummary }) {
   const remove = async (): Promise<string> => {
     await command('topic/delete', { topic: name })
     navigate('/topics')
     return `Deleted topic ${name}`
   }
   return (
-    <ConfirmDialog title={`Delete topic ${name}?`} submitLabel="Delete" typedName={name} onSubmit={remove}>
+    <ConfirmDialog
+      title={`Delete topic ${name}?`}
+      submitLabel="Delete"
+      typedName={name}
+      warning={<ServiceWarning service={service} />}
+      onSubmit={remove}
+    >
       All its records are deleted. This cannot be undone.
     </ConfirmDialog>
   )

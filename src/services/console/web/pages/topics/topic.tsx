@@ -1,8 +1,9 @@
 /** The page of one topic. */
-import { Plus, Send, Trash } from 'lucide-react'
-import type { PartitionView, TopicView } from '../../../api/views.ts'
+
+import { Eraser, Plus, Send, Trash } from 'lucide-react'
+import type { PartitionView, RetentionView, TopicDetails, TopicView } from '../../../api/views.ts'
 import { useApi, useFeature } from '../../lib/api.ts'
-import { bytes, count } from '../../lib/format.ts'
+import { bytes, count, duration, UNKNOWN } from '../../lib/format.ts'
 import { pathOf } from '../../lib/location.ts'
 import { ChartCard } from '../../ui/chart.tsx'
 import { Action } from '../../ui/dialogs.tsx'
@@ -11,11 +12,12 @@ import { Empty, Loaded } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { Replica, ReplicaLegend } from '../cluster/replicas.tsx'
 import { Configs } from '../configs.tsx'
-import { Explanation } from '../explanation.tsx'
+import { Findings, History } from '../explanation.tsx'
 import { GroupTable } from '../groups/groups.tsx'
 import { ProduceDialog } from '../records/produce.tsx'
 import { Records } from '../records/records.tsx'
-import { AddPartitions, DeleteTopic } from './topic-dialogs.tsx'
+import { AddPartitions, DeleteTopic, EmptyTopic } from './topic-dialogs.tsx'
+import { TopicSchemas } from './topic-schemas.tsx'
 import { TopicHealth } from './topics.tsx'
 
 function partitionColumns({ partitions }: TopicView): Column<PartitionView>[] {
@@ -84,15 +86,30 @@ function Diagnosis({ topic }: { readonly topic: string }) {
   const query = useApi('topic/explanation', { topic })
   return (
     <Loaded query={query}>
-      {(explanation) => <Explanation explanation={explanation} historyTitle="Leader and ISR changes" />}
+      {(explanation) => (
+        <>
+          <Findings findings={explanation.findings} />
+          <History explanation={explanation} title="Leader and ISR changes" />
+        </>
+      )}
     </Loaded>
   )
 }
 
-function tabsOf(topic: TopicView, canExplain: boolean): Tab[] {
+function retentionText(retention: RetentionView | null | undefined): string {
+  if (!retention) return UNKNOWN
+  const policies = retention.cleanupPolicy.split(/\s*,\s*/)
+  const limits = policies.includes('delete')
+    ? [retention.ms >= 0 && duration(retention.ms), retention.bytes >= 0 && bytes(retention.bytes)]
+    : []
+  return [policies.includes('compact') && 'Compacted', ...limits].filter(Boolean).join(', ') || 'Forever'
+}
+
+function tabsOf(topic: TopicDetails, hasRegistry: boolean, canExplain: boolean): Tab[] {
   const { name } = topic
   return [
     { id: '', title: 'Records', content: <Records topic={topic} /> },
+    ...(hasRegistry ? [{ id: 'schema', title: 'Schema', content: <TopicSchemas topic={name} /> }] : []),
     { id: 'partitions', title: 'Partitions', content: <Partitions topic={topic} /> },
     { id: 'groups', title: 'Groups', content: <Consumers topic={name} /> },
     { id: 'configs', title: 'Configs', content: <Configs type="topic" name={name} /> },
@@ -102,10 +119,13 @@ function tabsOf(topic: TopicView, canExplain: boolean): Tab[] {
 
 export function TopicPage({ name, tab }: { readonly name: string; readonly tab: string }) {
   const query = useApi('topic', { topic: name })
+  const retention = useApi('topic/retention', { topic: name }, { refreshMs: false }).data
+  const hasRegistry = useFeature('registry')
   const canExplain = useFeature('explain')
   const actions = query.data && (
     <>
-      <Action label="Delete topic" icon={Trash} dialog={<DeleteTopic name={name} />} />
+      <Action label="Delete topic" icon={Trash} dialog={<DeleteTopic topic={query.data} />} />
+      <Action label="Empty topic" icon={Eraser} dialog={<EmptyTopic topic={query.data} />} />
       <Action label="Produce" icon={Send} variant="primary" dialog={<ProduceDialog topic={query.data} />} />
     </>
   )
@@ -125,9 +145,10 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab: 
                 Size: bytes(topic.sizeBytes),
                 Partitions: count(topic.partitionCount),
                 'Replication factor': count(topic.replicationFactor),
+                Retention: retentionText(retention),
               }}
             />
-            <Tabs path={pathOf('topics', name)} current={tab} tabs={tabsOf(topic, canExplain)} />
+            <Tabs path={pathOf('topics', name)} current={tab} tabs={tabsOf(topic, hasRegistry, canExplain)} />
           </>
         )}
       </Loaded>

@@ -1,23 +1,25 @@
 /** The list of topics. */
+
 import { Plus } from 'lucide-react'
 import type { TopicSummary } from '../../../api/views.ts'
 import { useApi } from '../../lib/api.ts'
 import { bytes, count, countOf } from '../../lib/format.ts'
-import { useParameter } from '../../lib/location.ts'
-import { Checkbox, SearchBox, useSearchFilter } from '../../ui/controls.tsx'
+import { SearchBox, useSearchFilter } from '../../ui/controls.tsx'
 import { Action } from '../../ui/dialogs.tsx'
 import { Badge, Card, Page } from '../../ui/layout.tsx'
 import { Empty, Loaded } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
+import { InternalCheckbox, useShowsInternal } from '../internal.tsx'
 import { NameLink } from '../links.tsx'
 import { CreateTopic } from './topic-dialogs.tsx'
 
 export function TopicHealth({
-  topic: { offlineCount, underReplicatedCount },
+  topic: { offlineCount, unavailableCount, underReplicatedCount },
 }: {
   readonly topic: TopicSummary
 }) {
   if (offlineCount > 0) return <Badge tone="bad">{count(offlineCount)} offline</Badge>
+  if (unavailableCount > 0) return <Badge tone="bad">{count(unavailableCount)} unavailable</Badge>
   if (underReplicatedCount > 0)
     return <Badge tone="warning">{count(underReplicatedCount)} under-replicated</Badge>
   return <Badge tone="good">In sync</Badge>
@@ -29,7 +31,8 @@ const COLUMNS: readonly Column<TopicSummary>[] = [
     title: 'Replication',
     width: 180,
     isOptional: true,
-    value: ({ offlineCount, underReplicatedCount }) => -(offlineCount + underReplicatedCount),
+    value: ({ offlineCount, unavailableCount, underReplicatedCount }) =>
+      -(offlineCount + unavailableCount + underReplicatedCount),
     cell: (topic) => <TopicHealth topic={topic} />,
   },
   {
@@ -58,17 +61,15 @@ const COLUMNS: readonly Column<TopicSummary>[] = [
 
 export function TopicsPage() {
   const query = useApi('topics', {}, { refreshMs: 5_000 })
-  const [internal, setInternal] = useParameter('internal')
+  const showsInternal = useShowsInternal()
   const matches = useSearchFilter()
-  const rows = query.data?.filter(({ name, isInternal }) => (internal || !isInternal) && matches(name))
+  const rows = query.data?.filter(
+    ({ name, isInternal, service }) => (showsInternal || !(isInternal || service)) && matches(name),
+  )
   const tools = (
     <>
       <SearchBox label="Search topics" />
-      <Checkbox
-        label="Show internal topics"
-        checked={internal !== ''}
-        onChange={({ target }) => setInternal(target.checked ? 'true' : '')}
-      />
+      <InternalCheckbox noun="topics" />
       <span className="muted end">{rows && countOf(rows.length, 'topic')}</span>
     </>
   )

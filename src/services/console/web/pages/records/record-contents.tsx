@@ -1,21 +1,19 @@
-/** One record in full. */
-import { Copy, Pencil, Undo2 } from 'lucide-react'
-import type { Payload, PayloadFormat, RecordPosition, RecordView } from '../../../api/records.ts'
-import type { TopicView } from '../../../api/views.ts'
-import { useApi } from '../../lib/api.ts'
-import { bytes, indentJson, localTime, visible } from '../../lib/format.ts'
+/** The key, the value and the headers of a record, in full. */
+import { Copy } from 'lucide-react'
+import { Link } from 'wouter'
+import type { Payload, PayloadFormat, RecordView } from '../../../api/records.ts'
+import { indentJson, visible } from '../../lib/format.ts'
+import { pathOf } from '../../lib/location.ts'
 import { Button } from '../../ui/controls.tsx'
-import { Action, Dialog } from '../../ui/dialogs.tsx'
 import { Editor } from '../../ui/editor.tsx'
 import { Badge } from '../../ui/layout.tsx'
-import { Loaded, Notice } from '../../ui/states.tsx'
-import { ProduceDialog } from './produce.tsx'
-import { SendBackDialog } from './transfer.tsx'
+import { Notice } from '../../ui/states.tsx'
 
 export const FORMAT_NAMES: Readonly<Record<PayloadFormat, string>> = {
   text: 'Text',
   json: 'JSON',
   binary: 'Binary',
+  number: 'Number',
   avro: 'Avro',
   protobuf: 'Protobuf',
   'json-schema': 'JSON Schema',
@@ -33,7 +31,15 @@ function hexDump(hex: string): string {
   return lines.join('\n')
 }
 
-function PayloadSection({ title, payload }: { readonly title: string; readonly payload: Payload | null }) {
+export function PayloadSection({
+  title,
+  topic,
+  payload,
+}: {
+  readonly title: string
+  readonly topic: string
+  readonly payload: Payload | null
+}) {
   const { format = 'text', text = '', schemaId, message, problem } = payload ?? {}
   const isJson = format !== 'text' && format !== 'binary'
   // Browsers offer the clipboard only on localhost and over TLS.
@@ -43,7 +49,10 @@ function PayloadSection({ title, payload }: { readonly title: string; readonly p
       <header>
         <h3>{title}</h3>
         <Badge>{payload === null ? 'null' : FORMAT_NAMES[format]}</Badge>
-        {schemaId !== undefined && <span className="muted">{`Schema ${schemaId} ${message ?? ''}`}</span>}
+        {schemaId !== undefined && (
+          <Link href={`${pathOf('topics', topic, 'schema')}?id=${schemaId}`}>Schema {schemaId}</Link>
+        )}
+        {message && <span className="muted">{message}</span>}
         <span className="end" />
         {canCopy && (
           <Button
@@ -66,7 +75,7 @@ function PayloadSection({ title, payload }: { readonly title: string; readonly p
   )
 }
 
-function Headers({ headers }: Pick<RecordView, 'headers'>) {
+export function Headers({ headers }: Pick<RecordView, 'headers'>) {
   return (
     <section className="part">
       <header>
@@ -85,51 +94,5 @@ function Headers({ headers }: Pick<RecordView, 'headers'>) {
         ))}
       </dl>
     </section>
-  )
-}
-
-export function RecordDrawer({
-  topic,
-  position,
-  onClose,
-}: {
-  readonly topic: TopicView
-  readonly position: RecordPosition
-  readonly onClose: () => void
-}) {
-  const query = useApi('record', { topic: topic.name, ...position, readable: true }, { refreshMs: false })
-  return (
-    <Dialog
-      title={`Offset ${position.offset} of ${topic.name}-${position.partition}`}
-      shape="drawer"
-      onClose={onClose}
-    >
-      <Loaded query={query}>
-        {(record) => (
-          <>
-            <div className="dialog-body">
-              <p className="muted">{`${localTime(record.timestampMs)} · ${record.timestampMs} ms · ${bytes(record.sizeBytes)}`}</p>
-              <PayloadSection title="Key" payload={record.key} />
-              <PayloadSection title="Value" payload={record.value} />
-              <Headers headers={record.headers} />
-            </div>
-            <footer>
-              {record.sourceTopic !== null && (
-                <Action
-                  label={`Send back to ${record.sourceTopic}`}
-                  icon={Undo2}
-                  dialog={<SendBackDialog topic={topic.name} records={[record]} />}
-                />
-              )}
-              <Action
-                label="Edit and resend"
-                icon={Pencil}
-                dialog={<ProduceDialog topic={topic} original={record} />}
-              />
-            </footer>
-          </>
-        )}
-      </Loaded>
-    </Dialog>
   )
 }

@@ -1,0 +1,45 @@
+/** How listings and deletions treat the topics and groups of the services. */
+import type { Terminal } from '../runtime/terminal.ts'
+import { countOf, escapeControls, type OutputFormat, warn } from './output.ts'
+
+interface Flags {
+  readonly output: OutputFormat
+  readonly internal?: boolean
+}
+
+type Noun = 'topic' | 'group'
+
+/** JSON keeps every row, for the programs that read it. */
+export function shownRows<Row>(
+  terminal: Terminal,
+  flags: Flags,
+  noun: Noun,
+  rows: readonly Row[],
+  isHidden: (row: Row) => boolean,
+): readonly Row[] {
+  if (flags.internal || flags.output !== 'table') return rows
+
+  const shown = rows.filter((row) => !isHidden(row))
+  if (shown.length < rows.length && terminal.errorIsTerminal)
+    terminal.writeError(
+      `--internal also shows ${countOf(rows.length - shown.length, noun)} of the services.\n`,
+    )
+  return shown
+}
+
+/** A person must type each name. A script only gets a warning. Throws before anything is deleted. */
+export async function confirmDeletion(
+  terminal: Terminal,
+  flags: Flags,
+  noun: Noun,
+  candidates: readonly { readonly name: string; readonly service: string | null }[],
+): Promise<void> {
+  // With its output captured, the command runs in a script, even if that script has a terminal.
+  const ask = terminal.outputIsTerminal ? terminal.readLine : undefined
+  for (const { name, service } of candidates) {
+    if (service === null || flags.internal) continue
+    warn(terminal, `${noun} ${name} holds the state of ${service}`)
+    if (ask !== undefined && (await ask(`Type ${escapeControls(name)} to delete it: `)).trim() !== name)
+      throw new Error('nothing was deleted')
+  }
+}

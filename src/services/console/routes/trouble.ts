@@ -1,0 +1,95 @@
+/** What needs attention beside the health of the brokers: disks, connectors, queries, and services that do not respond. */
+
+import { clusterHealth } from '../../../client/internal.ts'
+import { messageOf } from '../../../common/errors.ts'
+import type { RegistryClient } from '../../../serde/registry/client.ts'
+import { readOverview, type SqlClient } from '../../sql/console-entry.ts'
+import { VOLUME_WARNING_SHARE } from '../api/constants.ts'
+import type { Trouble } from '../api/views.ts'
+import type { Connectors } from '../connect/connectors.ts'
+import { orNull } from '../errors.ts'
+import { consoleLimits } from '../limits.ts'
+import type { Session } from '../sessions/session.ts'
+import type { AddEndpoint } from './router.ts'
+
+export interface TroubleSources {
+  readonly registry: RegistryClient | null
+  readonly connectors: Connectors | null
+  readonly sql: SqlClient | null
+  /** It is set where the services are optional, so one that is not running is only mentioned. */
+  readonly hint: string | undefined
+}
+
+const CONNECTOR_SEVERITIES = new Map<string, Trouble['severity']>([
+  ['FAILED', 'bad'],
+  ['DEGRADED', 'bad'],
+  ['STALLED', 'bad'],
+  ['RESTARTING', 'warning'],
+  ['WARNING', 'warning'],
+])
+
+async function brokerTrouble({ cluster, monitor }: Session): Promise<Trouble[]> {
+  const [snapshot, health] = await Promise.all([
+    monitor.topics.get().catch(orNull),
+    clusterHealth(cluster, consoleLimits.healthTimeoutMs).catch(orNull),
+  ])
+  const disks = (snapshot?.brokers ?? []).flatMap(({ id, totalBytes, usableBytes }): Trouble[] => {
+    const share = totalBytes === null || usableBytes === null ? 0 : 1 - usableBytes / totalBytes
+    const message = `Its disks are ${Math.floor(share * 100)} % full.`
+    return share > VOLUME_WARNING_SHARE
+      ? [{ kind: 'broker', name: String(id), severity: 'warning', message }]
+      : []
+  })
+  const warnings = (health?.warnings ?? []).map(
+    (message): Trouble => ({ kind: 'cluster', name: '', severity: 'warning', message }),
+  )
+  return [...disks, ...warnings]
+}
+
+async function connectorTrouble(connectors: Connectors): Promise<Trouble[]> {
+  return (await connectors.list()).flatMap(({ name, overall, tasks }): Trouble[] => {
+    const severity = CONNECTOR_SEVERITIES.get(overall)
+    const failedCount = tasks.filter(({ state }) => state === 'FAILED').length
+    const message =
+      failedCount > 0 ? `${failedCount} of ${tasks.length} tasks failed.` : `Its state is ${overall}.`
+    return severity === undefined ? [] : [{ kind: 'connector', name, severity, message }]
+  })
+}
+
+async function queryTrouble(sql: SqlClient): Promise<Trouble[]> {
+  const { queries } = await readOverview(sql)
+  return queries
+    .filter(({ queryType, state, problem }) => queryType === 'PERSISTENT' && (state === 'ERROR' || problem))
+    .map(({ id, state, problem }) => ({
+      kind: 'query',
+      name: id,
+      severity: state === 'ERROR' ? 'bad' : 'warning',
+      message: problem || `Its state is ${state}.`,
+    }))
+}
+
+export function addTroubleRoute(add: AddEndpoint, { registry, connectors, sql, hint }: TroubleSources): void {
+  const ask = async (name: string, trouble: Promise<Trouble[]> | null | false): Promise<Trouble[]> => {
+    try {
+      return (await trouble) || []
+    } catch (error) {
+      const message = messageOf(error)
+      if (!hint || !message.startsWith('Cannot reach'))
+        return [{ kind: 'service', name, severity: 'bad', message }]
+      return [{ kind: 'service', name, severity: 'info', message: `It is not reachable. ${hint}` }]
+    }
+  }
+
+  add('cluster/trouble', async ({ session }) => {
+    const maySeeServices =
+      (connectors !== null || sql !== null) &&
+      (await session.rights.hasOnCluster('DESCRIBE_CONFIGS').catch(orNull)) === true
+    const found = await Promise.all([
+      ask('Connect', maySeeServices && connectors && connectorTrouble(connectors)),
+      ask('SQL', maySeeServices && sql && queryTrouble(sql)),
+      ask('Schema Registry', registry?.listSchemaTypes().then(() => []) ?? null),
+      brokerTrouble(session),
+    ])
+    return found.flat()
+  })
+}

@@ -1,0 +1,127 @@
+/** The columns of the list of records. The value is one column, or one for each chosen field. */
+import { ChevronDown, ChevronRight } from 'lucide-react'
+import { Link } from 'wouter'
+import type { Payload, RecordPreview } from '../../../api/records.ts'
+import { bytes, localTime, UNKNOWN, visible } from '../../lib/format.ts'
+import { urlWith, useParameter } from '../../lib/location.ts'
+import { Button, Checkbox } from '../../ui/controls.tsx'
+import { Badge } from '../../ui/layout.tsx'
+import type { Column } from '../../ui/table.tsx'
+import { FORMAT_NAMES } from './record-contents.tsx'
+
+const FIELDS_AT_FIRST = 4
+const FIELDS_OFFERED_MAX = 100
+
+export const idOf = ({ partition, offset }: RecordPreview): string => `${partition}-${offset}`
+
+export interface FieldChoice {
+  readonly offered: readonly string[]
+  readonly chosen: readonly string[]
+  choose(paths: readonly string[]): void
+}
+
+/** The choice is in the URL, one path per line. */
+export function useFieldChoice(records: readonly RecordPreview[]): FieldChoice {
+  const [parameter, setParameter] = useParameter('columns')
+  const named = parameter === '' ? [] : parameter.split('\n')
+  const found = new Set(records.flatMap(({ fields = [] }) => fields.map(({ path }) => path)))
+  const chosen = found.size > 0 && named.length > 0 ? named : [...found].slice(0, FIELDS_AT_FIRST)
+  return {
+    offered: [...new Set([...[...found].slice(0, FIELDS_OFFERED_MAX), ...chosen])],
+    chosen,
+    choose: (paths) => setParameter(paths.join('\n')),
+  }
+}
+
+export function FieldChooser({ choice: { offered, chosen, choose } }: { readonly choice: FieldChoice }) {
+  if (offered.length === 0) return null
+  return (
+    <fieldset className="field-chooser">
+      <legend className="hidden-label">Columns</legend>
+      {offered.map((path) => (
+        <Checkbox
+          key={path}
+          label={visible(path)}
+          checked={chosen.includes(path)}
+          disabled={chosen.length === 1 && chosen[0] === path}
+          onChange={({ target }) =>
+            choose(offered.filter((one) => (one === path ? target.checked : chosen.includes(one))))
+          }
+        />
+      ))}
+    </fieldset>
+  )
+}
+
+function Preview({ payload }: { readonly payload: Payload | null }) {
+  if (payload === null) return <i className="muted">null</i>
+  const isPlain = ['text', 'json', 'number'].includes(payload.format)
+  return (
+    <>
+      {!isPlain && <Badge>{FORMAT_NAMES[payload.format]}</Badge>} {visible(payload.text.replace(/\s+/g, ' '))}
+    </>
+  )
+}
+
+/** A value without fields, such as a tombstone, stands in the first of them. */
+function fieldColumn(path: string, index: number): Column<RecordPreview> {
+  return {
+    id: `field ${path}`,
+    title: visible(path),
+    kind: 'code',
+    cell({ fields = [], value }) {
+      if (fields.length === 0 && index === 0) return <Preview payload={value} />
+      return visible(fields.findLast((field) => field.path === path)?.text ?? UNKNOWN)
+    },
+  }
+}
+
+export function recordColumns(
+  fields: readonly string[],
+  expanded: ReadonlySet<string>,
+  onToggle: (id: string) => void,
+): Column<RecordPreview>[] {
+  const toggle = (record: RecordPreview) => (
+    <Button
+      label={`Expand offset ${record.offset} of partition ${record.partition}`}
+      icon={expanded.has(idOf(record)) ? ChevronDown : ChevronRight}
+      iconOnly
+      data-covers-row
+      aria-expanded={expanded.has(idOf(record))}
+      onClick={() => onToggle(idOf(record))}
+    />
+  )
+  const link = (record: RecordPreview) => (
+    <Link
+      href={urlWith({ record: idOf(record) })}
+      aria-label={`Offset ${record.offset} of partition ${record.partition}`}
+    >
+      {record.offset}
+    </Link>
+  )
+  const value: Column<RecordPreview> = {
+    title: 'Value',
+    kind: 'code',
+    cell: (record) => <Preview payload={record.value} />,
+  }
+  return [
+    { title: 'Details', kind: 'actions', width: 40, cell: toggle },
+    {
+      title: 'Time',
+      width: 195,
+      isOptional: true,
+      cell: ({ timestampMs }) => <time>{localTime(timestampMs)}</time>,
+    },
+    { title: 'Partition', kind: 'number', width: 80, isOptional: true, cell: ({ partition }) => partition },
+    { title: 'Offset', kind: 'number', width: 90, cell: link },
+    {
+      title: 'Key',
+      kind: 'code',
+      width: 150,
+      isOptional: true,
+      cell: ({ key }) => <Preview payload={key} />,
+    },
+    ...(fields.length === 0 ? [value] : fields.map(fieldColumn)),
+    { title: 'Size', kind: 'number', width: 90, isOptional: true, cell: ({ sizeBytes }) => bytes(sizeBytes) },
+  ]
+}
