@@ -37,7 +37,8 @@ function nodeText(node: SchemaNode, sampling: Sampling<SchemaNode>): string {
   const [symbol] = merged.values?.values() ?? []
   if (symbol !== undefined) return printJson(symbol)
 
-  const isShown = (inner: SchemaNode): boolean => !isFalse(inner) && !sampling.isEnclosing(inner)
+  const isShown = (inner: SchemaNode): boolean =>
+    !isFalse(inner) && !partsOf(inner).some((part) => sampling.isEnclosing(part))
   const implied: JsonType = merged.properties ? 'object' : merged.items ? 'array' : 'string'
   const type = merged.types ? (merged.types.find((one) => one !== 'null') ?? 'null') : implied
   return sampling.within(node, () => {

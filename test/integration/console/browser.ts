@@ -77,7 +77,9 @@ export class Visit {
   }
 
   rows(table: string) {
-    return this.page.getByRole('table', { name: table, exact: true }).locator('tbody tr:not(.spacer)')
+    return this.page
+      .getByRole('table', { name: table, exact: true })
+      .locator('tbody tr:not(.spacer, .detail)')
   }
 
   /** The text of each cell of each row. */

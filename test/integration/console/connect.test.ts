@@ -21,8 +21,11 @@ let [browser, cluster, worker, service] = [null, null, null, null]
 let visit: Visit = null
 
 const eventually = (read) => expect.poll(read, { timeout: 20_000, interval: 50 })
-const enter = (config: object) =>
-  visit.dialog.getByRole('textbox', { name: 'Config' }).fill(JSON.stringify(config))
+
+async function enter(config: object): Promise<void> {
+  await visit.dialog.getByLabel('Edit as JSON').check()
+  await visit.dialog.getByRole('textbox', { name: 'Config', exact: true }).fill(JSON.stringify(config))
+}
 
 /** A page refreshes when it becomes visible, which is sooner than by its timer. */
 async function whenWorkerSays(state: string, taskCount: number): Promise<void> {
@@ -64,11 +67,18 @@ afterAll(async () => {
 it('creates a connector only with a valid config, and shows why its task fails', async () => {
   await visit.click('Connectors')
   await visit.click('Create connector')
-  await visit.fill({ Name: NAME, 'Start from a plugin': 'FileStreamSinkConnector' })
-  await visit.dialog.getByText('"topics"').waitFor()
+  await visit.fill({ Name: NAME, Plugin: 'FileStreamSinkConnector' })
+  await visit.dialog.getByText('The topics to consume.').waitFor()
   await visit.click('Create')
-  await visit.see('set exactly one of topics and topics.regex')
+  await visit.dialog
+    .getByRole('textbox', { name: 'topics', exact: true, description: /set exactly one/ })
+    .waitFor()
   expect(await visit.violations()).toEqual([])
+
+  await visit.fill({ topics: 'lines', 'errors.tolerance': 'all', 'value.converter': 'JsonConverter' })
+  await visit.dialog.getByLabel('value.converter.schemas.enable').waitFor()
+  await visit.dialog.getByLabel('Edit as JSON').check()
+  await visit.see('"errors.tolerance": "all"')
   await enter({ name: NAME, config: { ...CONFIG, 'tasks.max': 1 } })
   await visit.submit('Create', `Created connector ${NAME}`)
   await whenWorkerSays('FAILED', 1)
@@ -76,11 +86,19 @@ it('creates a connector only with a valid config, and shows why its task fails',
   await checkAccessibility()
 })
 
+it('shows the failed connector on the overview', async () => {
+  await visit.click('Overview')
+  await visit.see('1 of 1 tasks failed.')
+  expect(await visit.page.getByText('Healthy').count()).toBe(0)
+  await checkAccessibility()
+  await visit.click(NAME)
+})
+
 it('edits the config without showing its secret', async () => {
   await visit.click('Config')
   await visit.see('[hidden]')
   await visit.click('Edit config')
-  await enter({ ...CONFIG, 'transforms.unused.token': '[hidden]', 'value.converter': 'StringConverter' })
+  await visit.fill({ 'value.converter': 'StringConverter' })
   await visit.submit('Save', 'Updated connector')
   await eventually(() => readFileSync(file, 'utf8')).toBe('not JSON\n')
   expect(await visit.page.content()).not.toContain('top-secret')
@@ -113,6 +131,12 @@ it('lists connectors and plugins, and deletes after asking', async () => {
   await visit.click('org.apache.kafka.connect.file.FileStreamSourceConnector')
   await visit.see('batch.size')
   await checkAccessibility()
+  await visit.click('Plugins')
+  await visit.page
+    .getByRole('link', { name: /JdbcSourceConnector/ })
+    .first()
+    .click()
+  await visit.see(/Values: .*bulk/)
   await visit.click('Connectors')
   await eventually(async () => (await visit.cells('Connectors'))[0]).toEqual([
     NAME,

@@ -14,7 +14,7 @@ let visit: Visit = null
 const eventually = (read) => expect.poll(read, { timeout: 30_000, interval: 100 })
 const column = async (table: string, index: number) => (await visit.cells(table)).map((cells) => cells[index])
 const orderNumbers = async () =>
-  (await column('Records', 4)).map((text) => Number(/"number":(\d+)/.exec(text)[1]))
+  (await column('Records', 5)).map((text) => Number(/"number":(\d+)/.exec(text)[1]))
 const editorText = (label: string) =>
   visit.page.getByRole('textbox', { name: label, exact: true }).last().innerText()
 const failedResponses = (...statuses: number[]) => expect.stringMatching(`status of (${statuses.join('|')})`)
@@ -131,7 +131,12 @@ describe('records', () => {
     await eventually(orderNumbers).toEqual([597, 598, 599])
     await visit.fill({ Start: 'offset', Offset: '98', Partition: '2' })
     await eventually(orderNumbers).toEqual([590, 596])
-    await visit.fill({ Start: 'oldest', Partition: '', 'Filter (CEL)': 'value.id == 9007199254741077' })
+    await visit.fill({
+      Start: 'oldest',
+      Partition: '',
+      'Search by': 'filter',
+      'Filter (CEL)': 'value.id == 9007199254741077',
+    })
     await visit.page.keyboard.press('Enter')
     await visit.see(`1 record · ${ORDER_COUNT} scanned`)
     await visit.click('Offset 12 of partition 5')
@@ -161,7 +166,7 @@ describe('records', () => {
     ['thumbnails', 'Binary 89504e470d0a1a0a0000000d49484452'],
   ])('of %s are decoded', async (topic, text) => {
     await visit.goTo(`/topics/${topic}`)
-    await eventually(() => column('Records', 4)).toContain(text)
+    await eventually(() => column('Records', 5)).toContain(text)
   })
 
   it('are edited and resent with their schema', async () => {
@@ -169,7 +174,7 @@ describe('records', () => {
     await visit.click('Edit and resend')
     await visit.fill({ Value: '{"orderId":9223372036854775807,"amount":1,"currency":"JPY"}' })
     await visit.submit('Produce', /Produced offset \d+ of payments-0/)
-    await eventually(async () => (await column('Records', 4))[0]).toMatch(
+    await eventually(async () => (await column('Records', 5))[0]).toMatch(
       /^Avro {"orderId":9223372036854775807,.*JPY/,
     )
   })
@@ -187,10 +192,10 @@ describe('records', () => {
       'Value of header 1': MARKUP,
     })
     await visit.submit('Produce', 'Produced offset')
-    await eventually(async () => (await visit.cells('Records')).map((cells) => cells.slice(3, 5))).toEqual([
+    await eventually(async () => (await visit.cells('Records')).map((cells) => cells.slice(4, 6))).toEqual([
       [MARKUP, MARKUP],
     ])
-    await visit.rows('Records').click()
+    await visit.rows('Records').getByRole('link').click()
     expect([await editorText('Key'), await editorText('Value')]).toEqual([MARKUP, MARKUP])
     expect(await visit.dialog.locator('dt, dd').allInnerTexts()).toEqual([MARKUP, MARKUP])
     expect(await visit.page.locator('main :is(img, script)').count()).toBe(0)
@@ -207,7 +212,7 @@ describe('records', () => {
     await visit.click('Import')
     await visit.dialog.getByLabel('File').setInputFiles(file)
     await visit.submit('Import', 'Imported 150 records')
-    await eventually(() => column('Records', 4)).toEqual([order(3).value])
+    await eventually(() => column('Records', 5)).toEqual([order(3).value])
   })
 
   it('go back from a dead letter topic to their source', async () => {
@@ -252,12 +257,13 @@ describe('groups', () => {
     await visit.see('Stop its consumers first')
     await consumer.close()
     await visit.fill({ 'Move to': 'shift', Records: '-20' })
-    await eventually(() => visit.cells('Preview')).toEqual([['copy-0', '50', '30', '121', 'Repeats 20']])
+    await eventually(() => visit.cells('Preview')).toEqual([['copy', '0', '50', '30', '121', 'Repeats 20']])
     await visit.submit('Reset offsets', 'Reset 1 offset')
     expect(await shop.client.admin.listGroupOffsets(groupId)).toMatchObject([{ offset: 30 }])
     await visit.click('Rebalances')
     await visit.page.reload()
     await visit.see('member-left')
+    await visit.click('Lag')
     await visit.see('Start a consumer')
     await visit.click('Delete group')
     await visit.heading(`Delete group ${groupId}?`).waitFor()
@@ -319,6 +325,16 @@ describe('administration', () => {
     await visit.submit('Delete', 'Deleted the ACL')
     await eventually(() => shop.client.admin.describeAcls({ principal: 'User:mia' })).toMatchObject([
       { operation: 'READ' },
+    ])
+    await visit.click('Create ACLs')
+    await visit.fill({ Principal: 'User:app', Preset: 'consumer', Topic: 'orders', Group: 'app' })
+    expect(await visit.violations()).toEqual([])
+    await visit.submit('Create', 'Created 3 ACLs')
+    const granted = await shop.client.admin.describeAcls({ principal: 'User:app' })
+    expect(granted.map((acl) => `${acl.operation} ${acl.resourceType} ${acl.resourceName}`).sort()).toEqual([
+      'DESCRIBE topic orders',
+      'READ group app',
+      'READ topic orders',
     ])
     await visit.click('Users')
     await visit.click('Delete mia')
@@ -416,6 +432,8 @@ describe('every page', () => {
     ['/topics', 'Create topic'],
     ['/topics/orders.dead-letters', 'Offset 0 of partition 0'],
     ['/topics/thumbnails', 'Produce'],
+    ['/topics/orders?fields=true&filter=true'],
+    ['/topics/payments/schema', 'Empty topic'],
     ['/topics/orders/partitions'],
     ['/topics/orders/diagnosis'],
     ['/groups'],
@@ -476,5 +494,22 @@ describe('when a broker is killed', () => {
     await vi.waitFor(() => visit.see('Every broker is up'), 40_000)
     for (const problem of [...visit.takeProblems(), ...tail.takeProblems()])
       expect(problem).toEqual(failedResponses(503))
+  })
+
+  it('and a second one, every page says that there is no quorum', async () => {
+    await visit.goTo('/topics')
+    await visit.see('In sync')
+    await Promise.all([shop.cluster.kill(2), shop.cluster.kill(3)])
+    await visit.page
+      .getByRole('alert')
+      .filter({ hasText: /The cluster is unavailable.*quorum/ })
+      .waitFor()
+    await visit
+      .rows('Topics')
+      .filter({ hasText: /page-views\d+ (unavailable|offline)/ })
+      .waitFor()
+    await visit.click('Quotas')
+    await visit.see('The cluster is unavailable')
+    for (const problem of visit.takeProblems()) expect(problem).toEqual(failedResponses(503))
   })
 })

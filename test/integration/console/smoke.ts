@@ -9,7 +9,7 @@ export async function expectWorkingConsole(url: string, topic: string): Promise<
   await visit.see('Brokers up')
   await visit.goTo(`/topics/${topic}?filter=text.size()>0`)
   await visit.see('1 record · 1 scanned')
-  await visit.rows('Records').click()
+  await visit.rows('Records').getByRole('link').click()
   expect(await visit.dialog.getByRole('textbox', { name: 'Value' }).innerText()).not.toBe('')
   expect(visit.takeProblems()).toEqual([])
 }

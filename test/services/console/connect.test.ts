@@ -42,11 +42,13 @@ async function consoleWith(configs = {}) {
 }
 
 /** The statuses of all Connect endpoints with this method, for a connector that does not exist. */
-async function statusesOf(api, method: 'get' | 'post') {
+async function statusesOf(api, method: 'get' | 'post', except = '') {
   const { paths } = (await api.call('GET /openapi.json')).body
   const names = Object.keys(paths).filter((path) => /connector|plugin/.test(path) && paths[path][method])
   const responses = await Promise.all(
-    names.map((path) => api[method](path.slice('/api/'.length), { name: 'absent' })),
+    names
+      .filter((path) => path !== except)
+      .map((path) => api[method](path.slice('/api/'.length), { name: 'absent' })),
   )
   return [...new Set(responses.map(({ status }) => status))].sort()
 }
@@ -76,7 +78,8 @@ it('needs DESCRIBE_CONFIGS on the cluster to read, and ALTER to change', async (
 
 it('changes nothing in read-only mode', async () => {
   const ada = await (await consoleWith({ 'read.only': true }))('ada')
-  expect([(await ada.get('connectors')).status, await statusesOf(ada, 'post')]).toEqual([200, [403]])
+  const changes = await statusesOf(ada, 'post', '/api/connector/keys')
+  expect([(await ada.get('connectors')).status, changes]).toEqual([200, [403]])
 })
 
 it("hides the passwords that Kafka's worker returns, and keeps them in an edit", async () => {

@@ -28,7 +28,12 @@ it('shows no spike when a partition returns, or a topic is new or recreated', ()
 
 it('keeps a bounded number of samples and groups, and does not show a dropped group as zero', () => {
   const history = new History()
-  const groups = Array.from({ length: 150 }, (_, lag) => ({ groupId: `g${lag}`, lag, committed: null }))
+  const groups = Array.from({ length: 150 }, (_, lag) => ({
+    groupId: `g${lag}`,
+    lag,
+    committed: null,
+    missingTopics: [],
+  }))
   for (let second = 1; second <= 400; second++) history.add(snapshot(second, {}), groups)
   expect(history.lag().timesMs).toHaveLength(consoleLimits.samplesMax)
   expect([undefined, 'g149', 'g1'].map((group) => history.lag(group).series[0].values.at(-1))).toEqual([
@@ -36,4 +41,20 @@ it('keeps a bounded number of samples and groups, and does not show a dropped gr
     149,
     null,
   ])
+})
+
+it('shows a gap, and not a drop, while a lag is known only in part', () => {
+  const history = new History()
+  const states = [
+    {},
+    { lag: 0, missingTopics: ['a'] },
+    { lag: null, isUnavailable: true },
+    { missingTopics: ['deleted'] },
+  ]
+  for (const [index, state] of states.entries())
+    history.add(snapshot(index + 1, { a: [0] }), [
+      { groupId: 'g', lag: 3_600, committed: null, missingTopics: [], ...state },
+    ])
+  for (const group of [undefined, 'g'])
+    expect(history.lag(group).series[0].values).toEqual([3_600, null, null, 3_600])
 })

@@ -53,6 +53,9 @@ describe('a scan', () => {
     [{ from: 'time', at: START_MS + 100 }, [100, 101, 102]],
     [{ from: 'time', at: START_MS + 300 }, []],
     [{ from: 'offset', at: 98, partition: 1 }, [295, 298]],
+    [{ search: 'K29' }, [29, 290, 291]],
+    [{ search: ':77}' }, [77]],
+    [{ search: 'TENS', filter: 'value.n > 297' }, [298, 299]],
     [
       { from: 'newest', filter: 'value.n % 100 == 7 && key.startsWith("k") && text.contains("7")' },
       [207, 107, 7],

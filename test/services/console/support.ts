@@ -4,16 +4,17 @@ import { linesOf } from '../../../src/services/console/web/lib/lines.ts'
 import { conforming } from '../openapi.ts'
 import { httpClient } from '../support.ts'
 
-export async function consoleClient(url: string) {
+/** `path` is that of a cluster. */
+export async function consoleClient(url: string, path = '') {
   const headers = { 'content-type': 'application/json' }
   const call = conforming(httpClient(url, headers))
-  headers['x-csrf-token'] = (await call('GET /api/session')).body.csrfToken
-  const get = (name: string, input = {}) => call(`GET /api/${name}?${new URLSearchParams(input)}`)
-  const post = (name: string, input = {}) => call(`POST /api/${name}`, input)
+  headers['x-csrf-token'] = (await call(`GET ${path}/api/session`)).body.csrfToken
+  const get = (name: string, input = {}) => call(`GET ${path}/api/${name}?${new URLSearchParams(input)}`)
+  const post = (name: string, input = {}) => call(`POST ${path}/api/${name}`, input)
   /** Resolves when the response has started. */
   async function stream(input: object) {
     const abort = new AbortController()
-    const response = await fetch(`${url}/api/records/scan`, {
+    const response = await fetch(`${url}${path}/api/records/scan`, {
       method: 'POST',
       headers,
       body: JSON.stringify(input),
