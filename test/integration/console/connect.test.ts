@@ -68,7 +68,7 @@ it('creates a connector only with a valid config, and shows why its task fails',
   await visit.click('Connectors')
   await visit.click('Create connector')
   await visit.fill({ Name: NAME, Plugin: 'FileStreamSinkConnector' })
-  await visit.dialog.getByText('The topics to consume.').waitFor()
+  await visit.dialog.getByText('The topics to consume.', { exact: true }).waitFor()
   await visit.click('Create')
   await visit.dialog
     .getByRole('textbox', { name: 'topics', exact: true, description: /set exactly one/ })
