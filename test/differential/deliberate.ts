@@ -1,5 +1,5 @@
 /**
- * Where Sluice differs from Kafka on purpose. Each title has a row in docs/compatibility.md.
+ * Where Sluice differs from Kafka on purpose. Each title has a row in docs/reference/compatibility.md.
  *
  * Keep each match narrow: whatever it covers, the test can no longer find.
  */

@@ -39,6 +39,6 @@ it('reports different state behind equal responses', async () => {
 })
 
 it('has every deliberate difference documented', () => {
-  const page = readFileSync(new URL('../../docs/compatibility.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../docs/reference/compatibility.md', import.meta.url), 'utf8')
   expect(deliberateDifferences.filter(({ title }) => !page.includes(`| ${title} |`))).toEqual([])
 })

@@ -1,4 +1,4 @@
-/** Runs the commands of docs/getting-started.md against a real cluster, on other ports, and compares the documented output. */
+/** Runs the commands of docs/start/getting-started.md against a real cluster, on other ports, and compares the documented output. */
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import {
@@ -18,7 +18,7 @@ import { freePortWith } from '../cluster/support/free-port.ts'
 
 const ROOT = resolve(import.meta.dirname, '../..')
 const PROGRAM = join(ROOT, 'bin/sluice.js')
-const PAGE = readFileSync(join(ROOT, 'docs/getting-started.md'), 'utf8')
+const PAGE = readFileSync(join(ROOT, 'docs/start/getting-started.md'), 'utf8')
 
 function codeBlocks(markdown: string, language: string): string[] {
   return [...markdown.matchAll(/```(\w+)\n(.*?)```/gs)].flatMap(([, tag, code = '']) =>
@@ -73,7 +73,7 @@ test('the getting-started commands work as documented', async () => {
 test('links between the pages lead to existing files and headings', () => {
   const pages = [
     ...readdirSync(ROOT),
-    ...readdirSync(join(ROOT, 'docs')).map((name) => `docs/${name}`),
+    ...readdirSync(join(ROOT, 'docs'), { recursive: true }).map((name) => `docs/${name}`),
   ].filter((name) => name.endsWith('.md'))
   const anchorsOf = (path: string): string[] =>
     [...readFileSync(path, 'utf8').matchAll(/^#+ (.*)/gm)].map(([, title = '']) =>

@@ -22,10 +22,10 @@ function withContext(sample: string): string {
 }
 
 it.each([
-  ['client.md', ['ada: hello', '', 'visible', '', '', '']],
-  ['client/admin.md', ['lag', 'missing UNKNOWN_TOPIC_OR_PARTITION\npayments deleted']],
-  ['client/processing.md', ['eve', 'eve', 'eve']],
-  ['client/queues.md', ['eve', 'eve']],
+  ['build/client.md', ['ada: hello', '', 'visible', '', '', '']],
+  ['build/client/admin.md', ['lag', 'missing UNKNOWN_TOPIC_OR_PARTITION\npayments deleted']],
+  ['build/client/processing.md', ['eve', 'eve', 'eve']],
+  ['build/client/queues.md', ['eve', 'eve']],
 ])('the samples of docs/%s run', async (page, outputs) => {
   await using plain = await startCluster({ topics: ['signups'], records: { signups: ['eve'] } })
   await using secure = await startCluster({ tls: true, users: { alice: 'secret' }, topics: ['visible'] })

@@ -234,7 +234,10 @@ describe.each([
 
     it('runs in jest without flags', async () => {
       cpSync(join(ROOT, 'node_modules/kafkajs'), join(shell.cwd, 'node_modules/kafkajs'), { recursive: true })
-      shell.write('example.test.js', testingExample(readFileSync(join(ROOT, 'docs/testing.md'), 'utf8')))
+      shell.write(
+        'example.test.js',
+        testingExample(readFileSync(join(ROOT, 'docs/build/testing.md'), 'utf8')),
+      )
       shell.write(
         'on-disk.test.js',
         `const { startCluster } = require('sluice/testing')

@@ -1,4 +1,4 @@
-/** Follows docs/migration.md: a live kafkajs application moves from Apache Kafka to Sluice, and the mirror is killed on the way. */
+/** Follows docs/start/migration.md: a live kafkajs application moves from Apache Kafka to Sluice, and the mirror is killed on the way. */
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
 import { expect, it, onTestFinished } from 'vitest'

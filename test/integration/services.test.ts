@@ -37,8 +37,12 @@ describe.skipIf(!hasMaven)('on Apache Kafka', () => {
 it('responds to the curl examples as documented', async () => {
   await using cluster = await startCluster({ registry: true })
   expect(
-    await runConsoleBlocks('schema-registry.md', { 'localhost:8081': new URL(cluster.registryUrl).host }),
+    await runConsoleBlocks('services/schema-registry.md', {
+      'localhost:8081': new URL(cluster.registryUrl).host,
+    }),
   ).toBe(4)
   await using proxy = await spawnService('rest', cluster.bootstrap)
-  expect(await runConsoleBlocks('rest-proxy.md', { 'localhost:8082': new URL(proxy.url).host })).toBe(6)
+  expect(
+    await runConsoleBlocks('services/rest-proxy.md', { 'localhost:8082': new URL(proxy.url).host }),
+  ).toBe(6)
 })

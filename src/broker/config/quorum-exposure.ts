@@ -23,5 +23,5 @@ export function quorumExposureWarning({ quorum, securityProtocols, statics }: Br
     tls === null
       ? `Map ${listener.name} to SSL in listener.security.protocol.map`
       : `Finish the move to TLS, and remove controller.quorum.tls.mode=${tlsMode}`
-  return `The quorum listener ${formatAddress(listener)} does not authenticate its peers: anyone who reaches it can read and change the cluster's metadata, including users and ACLs. ${remedy} (see docs/tls.md)`
+  return `The quorum listener ${formatAddress(listener)} does not authenticate its peers: anyone who reaches it can read and change the cluster's metadata, including users and ACLs. ${remedy} (see docs/secure/tls.md)`
 }

@@ -1,4 +1,4 @@
-/** The configs that Sluice applies. The tables in docs/configuration.md are generated from these descriptions. */
+/** The configs that Sluice applies. The tables in docs/reference/configuration.md are generated from these descriptions. */
 import { topicDefinitions } from './definition.ts'
 import { shareConfigs, streamsConfigs } from './group-configs.ts'
 import { authorizerConfigs } from './security/authorizer-configs.ts'

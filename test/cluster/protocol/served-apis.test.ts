@@ -17,7 +17,7 @@ it('advertises every API and version that Kafka advertises', () => {
   expect(missing).toEqual([])
 })
 
-it('docs/compatibility.md lists the served APIs', async () => {
+it('docs/reference/compatibility.md lists the served APIs', async () => {
   const rows = handlers
     .toSorted((a, b) => a.api.key - b.api.key)
     .map(({ api, advertised }) => {
@@ -28,7 +28,7 @@ it('docs/compatibility.md lists the served APIs', async () => {
       return `| ${api.key} | ${api.name} | ${ours} | ${ours === theirs ? 'same' : theirs} |\n`
     })
   const table = `| Key | API | Versions | Kafka 4.3.1 |\n|---|---|---|---|\n${rows.join('')}`
-  const path = resolve(import.meta.dirname, '../../../docs/compatibility.md')
+  const path = resolve(import.meta.dirname, '../../../docs/reference/compatibility.md')
   const section = /(?<=<!-- generated: apis -->\n)[\s\S]*?(?=<!-- end -->)/
   const page = readFileSync(path, 'utf8')
   expect(page).toMatch(section)

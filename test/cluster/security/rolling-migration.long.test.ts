@@ -1,4 +1,4 @@
-/** A running PLAINTEXT cluster becomes fully secured in three rolling restarts, as docs/security.md describes. */
+/** A running PLAINTEXT cluster becomes fully secured in three rolling restarts, as docs/secure/security.md describes. */
 import { connect } from 'node:net'
 import kafkajs from 'kafkajs'
 import { expect, onTestFinished, test } from 'vitest'

@@ -1,4 +1,4 @@
-/** To regenerate the tables in docs/configuration.md, run this file with `vitest run --update`. */
+/** To regenerate the tables in docs/reference/configuration.md, run this file with `vitest run --update`. */
 import { readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { expect, it } from 'vitest'
@@ -52,7 +52,7 @@ function table(header: string[], rows: string[][]): string {
   return [header, header.map(() => '---'), ...rows].map((cells) => `| ${cells.join(' | ')} |\n`).join('')
 }
 
-it('docs/configuration.md is current', async () => {
+it('docs/reference/configuration.md is current', async () => {
   const tables: Record<string, string> = {
     refused: table(
       ['Config', 'If it were ignored'],
@@ -85,7 +85,7 @@ it('docs/configuration.md is current', async () => {
       ]),
     ),
   }
-  const path = join(ROOT, 'docs/configuration.md')
+  const path = join(ROOT, 'docs/reference/configuration.md')
   let page = readFileSync(path, 'utf8')
   for (const [name, content] of Object.entries(tables)) {
     const section = new RegExp(`(?<=<!-- generated: ${name} -->\n).*?(?=<!-- end -->)`, 's')

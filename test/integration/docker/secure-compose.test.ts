@@ -1,4 +1,4 @@
-/** Follows docs/security.md and docs/tls.md: a secure Compose cluster with its services, through a kill and a certificate rotation. */
+/** Follows docs/secure/security.md and docs/secure/tls.md: a secure Compose cluster with its services, through a kill and a certificate rotation. */
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

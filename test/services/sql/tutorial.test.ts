@@ -4,11 +4,11 @@ import { expect, it } from 'vitest'
 import { startSqlCluster } from './servers.ts'
 import { sluiceSql } from './shell-support.ts'
 
-it('docs/sql-tutorial.md shows what a server returns', async () => {
+it('docs/start/sql-tutorial.md shows what a server returns', async () => {
   await using cluster = await startSqlCluster()
   const { virtual } = cluster
   const server = await cluster.start()
-  const page = readFileSync(new URL('../../../docs/sql-tutorial.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../../docs/start/sql-tutorial.md', import.meta.url), 'utf8')
   const blocks = [...page.matchAll(/```sql\n([^`]*)```(?:\s*```text\n([^`]*)```)?/g)]
   expect(blocks.filter(([, , out]) => out).length).toBe(page.split('```text').length - 1)
   // Each block is a session of its own here, so it repeats the earlier SET statements.

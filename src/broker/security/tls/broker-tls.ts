@@ -116,7 +116,7 @@ export class BrokerTls implements ListenerTls {
     )
     if (shared !== undefined && this.#config.quorum.listener !== null)
       this.#environment?.log.warn(
-        `The quorum shares its trust store with listener ${shared.name}, so any certificate from those authorities can read and change the cluster's metadata. List the nodes in super.users, or give the quorum its own authority (see docs/tls.md)`,
+        `The quorum shares its trust store with listener ${shared.name}, so any certificate from those authorities can read and change the cluster's metadata. List the nodes in super.users, or give the quorum its own authority (see docs/secure/tls.md)`,
       )
     return gate
   }

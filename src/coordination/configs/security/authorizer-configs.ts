@@ -3,7 +3,7 @@ import type { AuthorizerPolicy } from '../../acls/authorize.ts'
 
 export const authorizerConfigs: Readonly<Record<string, string>> = {
   'allow.everyone.if.no.acl.found': 'Allows every operation on a resource that has no ACLs.',
-  'authorizer.class.name': '`StandardAuthorizer` enables [ACLs](acls.md).',
+  'authorizer.class.name': '`StandardAuthorizer` enables [ACLs](../secure/acls.md).',
   'super.users': 'Principals that ACLs do not restrict, separated by semicolons.',
 }
 

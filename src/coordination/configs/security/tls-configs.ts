@@ -1,7 +1,7 @@
 /** The TLS configs that Sluice applies. */
 export const tlsConfigs: Readonly<Record<string, string>> = {
   'controller.quorum.tls.mode':
-    '`allow`, `prefer` and then `require` move a running quorum [to TLS](tls.md#moving-a-running-quorum-to-tls).',
+    '`allow`, `prefer` and then `require` move a running quorum [to TLS](../secure/tls.md#moving-a-running-quorum-to-tls).',
   'security.inter.broker.protocol': 'Selects the inter-broker listener that is named after this protocol.',
   'ssl.allow.dn.changes': 'Lets a rotation change the distinguished name of the certificate.',
   'ssl.allow.san.changes': 'Lets a rotation remove hosts from the certificate.',
