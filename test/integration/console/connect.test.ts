@@ -15,7 +15,7 @@ const CONFIG = {
   'connector.class': 'FileStreamSink',
   topics: 'lines',
   file,
-  'transforms.unused.token': 'top-secret',
+  '_api.token': 'top-secret',
 }
 let [browser, cluster, worker, service] = [null, null, null, null]
 let visit: Visit = null
