@@ -15,7 +15,7 @@ const CONFIG = {
   'connector.class': 'FileStreamSink',
   topics: 'lines',
   file,
-  'transforms.unused.token': 'top-secret',
+  '_api.token': 'top-secret',
 }
 let [browser, cluster, worker, service] = [null, null, null, null]
 let visit: Visit = null
@@ -80,7 +80,7 @@ it('edits the config without showing its secret', async () => {
   await visit.click('Config')
   await visit.see('[hidden]')
   await visit.click('Edit config')
-  await enter({ ...CONFIG, 'transforms.unused.token': '[hidden]', 'value.converter': 'StringConverter' })
+  await enter({ ...CONFIG, '_api.token': '[hidden]', 'value.converter': 'StringConverter' })
   await visit.submit('Save', 'Updated connector')
   await eventually(() => readFileSync(file, 'utf8')).toBe('not JSON\n')
   expect(await visit.page.content()).not.toContain('top-secret')
