@@ -57,7 +57,7 @@ function addRoutes(
     ...(connect ? (['connect'] as const) : []),
     ...(sql ? (['sql'] as const) : []),
   ])
-  addTroubleRoute(asUser, { registry, connectors: connect && new Connectors(connect), sql, hint })
+  addTroubleRoute(router, { registry, connectors: connect && new Connectors(connect), sql, hint })
   addTopicRoutes(asUser, masks)
   addRecordRoutes(asUser, scans, guard)
   addScanRoutes(asUser, scans)

@@ -6,15 +6,16 @@ import { startCluster } from '../../../src/embedded/testing.ts'
 import { writeFrame } from '../../../src/serde/framing.ts'
 import { RegistryClient } from '../../../src/serde/registry/client.ts'
 import { startConsole } from '../../../src/services/console/console.ts'
-import { replaceMembers } from '../../../src/services/console/records/json-text.ts'
+import { replaceValues } from '../../../src/services/console/records/json-text.ts'
+import { sluiceSql, startSqlServer } from '../sql/shell-support.ts'
 import { serviceContext } from '../support.ts'
 import { consoleClient, textsOf } from './support.ts'
 
 const SECRET = '4111x1111'
-const RULE = { 'mask.cards.topics': 'pay-*', 'mask.cards.fields': 'customer.card_number,x.token' }
+const RULE = { 'mask.cards.topics': 'pay.*', 'mask.cards.fields': 'customer.card_number,x.token' }
 const UNUSED_URL = 'http://127.0.0.1:1'
 
-const cluster = await startCluster({ registry: true, topics: ['pay-eu', 'orders'] })
+const cluster = await startCluster({ registry: true, topics: ['pay-eu', 'orders', 'dead', 'connect-status'] })
 const client = new Client({ bootstrap: cluster.bootstrap })
 const start = (configs: object) =>
   startConsole(serviceContext(cluster, { 'schema.registry.url': cluster.registryUrl, ...configs }))
@@ -31,6 +32,15 @@ const records = [
   { key: writeFrame(999, avro), value: writeFrame(999, avro) },
   { value: `{"cardNumber":"${SECRET}"`, headers: { 'x.token': SECRET, inner: `{"cardNumber":"${SECRET}"}` } },
   { value: `cardNumber=${SECRET}`, headers: { '__connect.errors.topic': 'orders' } },
+  {
+    key: `Struct{cardNumber=${SECRET}}`,
+    value: JSON.stringify({
+      'a.cardNumber': SECRET,
+      after: JSON.stringify({ card_number: SECRET }),
+      b: 'card: 1',
+    }),
+    headers: { '__connect.errors.exception.message': `"${SECRET}" is no number` },
+  },
 ].map((record) => ({ ...record, partition: 0 }))
 await client.producer().send('pay-eu', records)
 await client.producer().send('orders', records[0])
@@ -52,6 +62,7 @@ describe('a masked topic', () => {
       '[masked]',
       '[masked]',
       '[masked]',
+      '{"a.cardNumber":"[masked]","after":"[masked]","b":"card: 1"}',
     ])
     expect(textsOf(await api.scan({ topic: 'orders' }))).toEqual([records[0].value])
   })
@@ -80,7 +91,7 @@ describe('a masked topic', () => {
   ])('does not confirm a guess by %j', async (input) => {
     expect(await api.scan({ topic: 'pay-eu', ...input })).toMatchObject({
       records: [],
-      progress: { scannedCount: 5 },
+      progress: { scannedCount: 6 },
     })
   })
 
@@ -102,6 +113,40 @@ describe('a masked topic', () => {
   })
 })
 
+it("masks a dead letter as its source, and the services' topics whole", async () => {
+  await client.producer().send('dead', { ...records[0], headers: { '__connect.errors.topic': 'pay-eu' } })
+  await client.producer().send('connect-status', { key: SECRET, value: `{"trace":"${SECRET}"}` })
+  for (const topic of ['dead', 'connect-status']) {
+    const text = JSON.stringify(await api.scan({ topic, valueDecoder: 'text' }))
+    expect([text.includes('[masked]'), text.includes(SECRET)]).toEqual([true, false])
+    expect((await api.get('records/export', { topic, from: 'oldest', format: 'jsonl' })).status).toBe(403)
+  }
+})
+
+it('leaves out the problem of a query, which quotes the record', async () => {
+  await client.producer().send('pay-us', { value: `{"cardNumber":"${SECRET}"}` })
+  await using server = await startSqlServer(cluster)
+  const script = `SET 'auto.offset.reset' = 'earliest'; SET 'ksql.fail.on.deserialization.error' = 'true';
+    CREATE STREAM cards (cardNumber INT) WITH (KAFKA_TOPIC='pay-us', VALUE_FORMAT='JSON');
+    CREATE STREAM copied AS SELECT * FROM cards;`
+  await sluiceSql(['--server', server.url, '-e', script])
+  await using open = await start({ 'sql.url': server.url })
+  await using masked = await start({ ...RULE, 'sql.url': server.url })
+  const textsAt = async ({ url }) => {
+    const { get } = await consoleClient(url)
+    const overview = await get('sql')
+    const others = [get('cluster/trouble'), get('sql/query', { id: overview.body.queries[0].id })]
+    return [overview, ...(await Promise.all(others))].map(({ text }) => text)
+  }
+
+  await expect
+    .poll(() => textsAt(open), { timeout: 30_000 })
+    .toEqual(Array(3).fill(expect.stringContaining(SECRET)))
+  const texts = await textsAt(masked)
+  expect(texts).toEqual(Array(3).fill(expect.stringContaining('can quote records')))
+  expect(texts.join()).not.toContain(SECRET)
+})
+
 it('masks whole keys, and lets SQL run if the operator says so', async () => {
   await using other = await start({
     'mask.ids.topics': 'orders',
@@ -119,7 +164,11 @@ it('masks whole keys, and lets SQL run if the operator says so', async () => {
 it.each([
   [{ 'mask.cards.topics': 'pay' }, 'mask.cards.fields: expected'],
   [{ 'mask.cards.fields': 'card' }, 'mask.cards.topics: expected'],
-  [{ ...RULE, 'mask.cards.topics': '.*' }, 'mask.cards.topics: expected'],
+  [{ ...RULE, 'mask.cards.topics': '^pay$' }, 'mask.cards.topics: expected'],
+  ...['card*', 'a.*', 'card email', 'card;email', '"card"', '/a/card'].map((fields) => [
+    { ...RULE, 'mask.cards.fields': fields },
+    'mask.cards.fields: expected',
+  ]),
   [{ ...RULE, 'mask.cards.field': 'email' }, '"mask.cards.field" seems to concern security'],
   [{ 'masking.fields': 'email' }, '"masking.fields" seems to concern security'],
 ])('refuses to start with %j', (configs, message) => expect(start(configs)).rejects.toThrow(message))
@@ -135,9 +184,11 @@ it('replaces the same members as a parser would', () => {
   fc.assert(
     fc.property(tree, fc.nat(2), (value, indent) => {
       const text = JSON.stringify(value, null, indent)
-      expect(JSON.parse(replaceMembers(text, (name) => name === 'a', '0'))).toEqual(
-        JSON.parse(text, (name, member) => (name === 'a' ? 0 : member)),
-      )
+      expect(
+        JSON.parse(
+          replaceValues(text, { name: (name) => name === 'a', string: (string) => string === '},' }, '0'),
+        ),
+      ).toEqual(JSON.parse(text, (name, member) => (name === 'a' || member === '},' ? 0 : member)))
     }),
   )
 })

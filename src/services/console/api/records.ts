@@ -80,6 +80,7 @@ export type RecordPreview = s.Infer<typeof recordPreview>
 export const recordView = s.object({
   ...recordPreview.fields,
   headers: s.array(s.object({ key: s.string, value: s.nullable(payload) })),
+  isMasked: s.boolean,
 })
 export type RecordView = s.Infer<typeof recordView>
 

@@ -17,6 +17,12 @@ function sourceField(
   return pattern.test(text) ? text : null
 }
 
+/** Such a header has an error's message or trace, which can quote the record. */
+export function quotesFailure(header: string): boolean {
+  const isFailureHeader = SLUICE_HEADERS.has(header) || header.startsWith(CONNECT_PREFIX)
+  return isFailureHeader && /message|stack/.test(header)
+}
+
 /** Null if the record is no dead letter. */
 export function sourceTopicOf(record: ConsumerRecord): string | null {
   return sourceField(record, 'topic', /^[\w.-]{1,249}$/)

@@ -1,7 +1,9 @@
 /** The files that an export writes. */
+
 import type { ConsumerRecord } from '../../../client/index.ts'
 import { csvLine } from '../../../formats/csv.ts'
 import { headersJson, printRecord } from '../../../formats/record-json.ts'
+import { HttpError } from '../../common/http/errors.ts'
 import type { Payloads } from './payloads.ts'
 
 interface ExportFormat {
@@ -10,12 +12,19 @@ interface ExportFormat {
   linesOf(records: readonly ConsumerRecord[], payloads: Payloads): Promise<string>
 }
 
+/** The stored bytes, as `sluice consume -o jsonl` prints them. */
+async function jsonLines(records: readonly ConsumerRecord[], payloads: Payloads): Promise<string> {
+  if (records.some((record) => payloads.isMasked(record)))
+    throw new HttpError(403, 'The records have masked fields, so their bytes cannot be exported. Use CSV.')
+  return records.map((record) => `${printRecord(record)}\n`).join('')
+}
+
 /** The contents as the page shows them. */
 async function csvLines(records: readonly ConsumerRecord[], payloads: Payloads): Promise<string> {
   const keys = await payloads.texts(records, 'key')
   const values = await payloads.texts(records, 'value')
   const headersOf = (record: ConsumerRecord): ConsumerRecord['headers'] =>
-    payloads.isMasked
+    payloads.isMasked(record)
       ? payloads
           .headerTexts(record)
           .map(([key, text]) => ({ key, value: text === null ? null : Buffer.from(text) }))
@@ -37,8 +46,7 @@ export const EXPORT_FORMATS: Readonly<Record<'jsonl' | 'csv', ExportFormat>> = {
   jsonl: {
     type: 'application/x-ndjson',
     header: '',
-    // The stored bytes, as `sluice consume -o jsonl` prints them.
-    linesOf: async (records) => records.map((record) => `${printRecord(record)}\n`).join(''),
+    linesOf: jsonLines,
   },
   csv: {
     type: 'text/csv; charset=utf-8',

@@ -20,15 +20,21 @@ function endOfValue(text: string, start: number): number {
   return text.length
 }
 
-/** Replaces the value of each member, at any depth, whose name is selected. */
-export function replaceMembers(text: string, isSelected: (name: string) => boolean, value: string): string {
+/** Replaces the values, at any depth, that are selected by their member's name, or that are a selected string. */
+export function replaceValues(
+  text: string,
+  isSelected: Readonly<Record<'name' | 'string', (text: string) => boolean>>,
+  value: string,
+): string {
   const tokens = tokensFrom(0)
   let result = ''
   let copied = 0
   for (let token = tokens.exec(text); token !== null; token = tokens.exec(text)) {
-    if (token[2] === undefined || !isSelected(JSON.parse(token[1] as string))) continue
-    result += text.slice(copied, tokens.lastIndex) + value
-    copied = tokens.lastIndex = endOfValue(text, tokens.lastIndex)
+    const [, string, colon] = token
+    if (string === undefined || !isSelected[colon ? 'name' : 'string'](JSON.parse(string))) continue
+    result += text.slice(copied, colon ? tokens.lastIndex : token.index) + value
+    if (colon) tokens.lastIndex = endOfValue(text, tokens.lastIndex)
+    copied = tokens.lastIndex
   }
   return result + text.slice(copied)
 }

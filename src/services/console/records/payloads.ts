@@ -60,6 +60,7 @@ export class Payloads {
   readonly #clock: Clock
   readonly #registry: RegistryClient | null
   readonly #options: PayloadOptions
+  readonly #rules: readonly MaskRule[]
   readonly #mask: Mask | null
   readonly #schemas = new Map<number | string, ParsedSchema>()
   readonly #failures = new Map<number | string, string>()
@@ -71,21 +72,22 @@ export class Payloads {
     this.#clock = clock
     this.#registry = registry
     this.#options = options
+    this.#rules = masks
     this.#mask = Mask.of(masks, options.topic)
   }
 
-  get isMasked(): boolean {
-    return this.#mask !== null
+  isMasked(record: ConsumerRecord): boolean {
+    return this.#maskOf(record) !== null
   }
 
   async texts(records: readonly ConsumerRecord[], part: Part): Promise<(string | null)[]> {
-    const fields = records.map((record) => record[part])
-    await this.#loadSchemas(fields)
-    const isPlain = (bytes: Buffer): boolean =>
-      this.#mask === null && this.#decoderOf(part) === 'auto' && !isFramed(bytes)
-    return fields.map(
-      (bytes) => bytes && (isPlain(bytes) ? plainText(bytes) : this.#decode(bytes, part).text),
-    )
+    await this.#loadSchemas(records.map((record) => record[part]))
+    const isAutomatic = this.#decoderOf(part) === 'auto'
+    return records.map((record) => {
+      const bytes = record[part]
+      if (bytes && isAutomatic && !isFramed(bytes) && !this.isMasked(record)) return plainText(bytes)
+      return this.#decode(record, part)?.text ?? null
+    })
   }
 
   headerTexts(record: ConsumerRecord): [name: string, value: string | null][] {
@@ -103,13 +105,20 @@ export class Payloads {
 
   async view(record: ConsumerRecord): Promise<RecordView> {
     await this.#loadSchemas([record.key, record.value])
-    return { ...this.#describe(record), headers: this.#headersOf(record) }
+    return { ...this.#describe(record), headers: this.#headersOf(record), isMasked: this.isMasked(record) }
   }
 
-  #headersOf({ headers }: ConsumerRecord): RecordView['headers'] {
-    return headers.map(({ key, value }) => {
+  /** A dead letter also has the mask of its source. */
+  #maskOf(record: ConsumerRecord): Mask | null {
+    const source = this.#rules.length === 0 ? null : sourceTopicOf(record)
+    return source === null ? this.#mask : Mask.of(this.#rules, this.#options.topic, source)
+  }
+
+  #headersOf(record: ConsumerRecord): RecordView['headers'] {
+    const mask = this.#maskOf(record)
+    return record.headers.map(({ key, value }) => {
       const payload = value && plainPayload(value)
-      return { key, value: payload && (this.#mask?.header(key, payload) ?? payload) }
+      return { key, value: payload && (mask?.header(key, payload) ?? payload) }
     })
   }
 
@@ -119,22 +128,26 @@ export class Payloads {
       partition,
       offset,
       timestampMs,
-      key: key && this.#decode(key, 'key'),
-      value: value && this.#decode(value, 'value'),
+      key: this.#decode(record, 'key'),
+      value: this.#decode(record, 'value'),
       sizeBytes: (key?.length ?? 0) + (value?.length ?? 0),
       sourceTopic: sourceTopicOf(record),
     }
   }
 
-  /** Another decoder would show the bytes that a mask hides. */
   #decoderOf(part: Part): Decoder {
-    return (this.#mask === null && this.#options[`${part}Decoder`]) || 'auto'
+    return this.#options[`${part}Decoder`] ?? 'auto'
   }
 
-  #decode(bytes: Buffer, part: Part): Payload {
+  #decode(record: ConsumerRecord, part: Part): Payload | null {
+    const bytes = record[part]
+    if (bytes === null) return null
+
+    const mask = this.#maskOf(record)
+    // Another decoder would show the bytes that the mask hides.
+    if (mask !== null) return mask[part](this.#recognize(bytes))
     const decoder = this.#decoderOf(part)
-    const payload = decoder === 'auto' ? this.#recognize(bytes) : decodeAs(decoder, bytes)
-    return this.#mask?.[part](payload) ?? payload
+    return decoder === 'auto' ? this.#recognize(bytes) : decodeAs(decoder, bytes)
   }
 
   #recognize(bytes: Buffer): Payload {

@@ -15,10 +15,7 @@ export function addConnectRoutes(router: Router, call: CallConnect): void {
   read('connectors', () => connectors.list())
   // Traces and offsets can quote data.
   read('connector', async ({ input, session }) =>
-    connectors.describe(
-      input.name,
-      !router.cluster.guardsServices && (await session.rights.hasOnCluster('ALTER')),
-    ),
+    connectors.describe(input.name, await router.maySeeRecords(session)),
   )
   manage('connector/offsets', async ({ input }) => {
     router.refuseIfMasked("A connector's offsets")

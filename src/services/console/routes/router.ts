@@ -114,6 +114,11 @@ export class Router {
     declare(this.#open, this.cluster.path, name, handler)
   }
 
+  /** Whether the user may see the traces and problems of SQL and Connect, which can quote any record. */
+  async maySeeRecords({ rights }: Session): Promise<boolean> {
+    return !this.cluster.guardsServices && (await rights.hasOnCluster('ALTER'))
+  }
+
   /** For what would let SQL or Connect show or copy the fields that the console masks. */
   refuseIfMasked(what: string): void {
     if (this.cluster.guardsServices)

@@ -131,11 +131,6 @@ function sendLive(scan: Scan): Promise<never> {
 
 async function sendFile(scan: Scan, format: keyof typeof EXPORT_FORMATS): Promise<void> {
   const { input, selection, response } = scan
-  if (format === 'jsonl' && scan.payloads.isMasked)
-    throw new HttpError(
-      403,
-      `Topic ${input.topic} has masked fields, so its bytes cannot be exported. Use CSV.`,
-    )
   const [offline] = selection.progress.offlinePartitions
   if (offline !== undefined)
     throw new HttpError(503, `Partition ${offline} is offline, so the export would be incomplete.`)

@@ -16,7 +16,6 @@ import {
   errorAt,
   keywordOf,
   querySections,
-  readOverview,
   type ScriptStatement,
   SESSION_KEYWORDS,
   ServerError,
@@ -28,6 +27,7 @@ import {
 } from '../../sql/console-entry.ts'
 import type { SqlRunEvent, SqlRunInput } from '../api/sql.ts'
 import type { ScanSlots } from '../records/scan-slots.ts'
+import { fetchOverview, WITHHELD, withoutRecords } from './query-problems.ts'
 import type { Call, Router } from './router.ts'
 import { StreamedResponse } from './streamed-response.ts'
 
@@ -106,22 +106,21 @@ export function addSqlRoutes(router: Router, client: SqlClient, shared: Shared):
   const read = router.requiring('cluster:DESCRIBE_CONFIGS')
   const manage = router.requiring('cluster:ALTER')
 
-  read('sql', () => readOverview(client).catch(rethrow))
+  read('sql', async ({ session }) =>
+    fetchOverview(client, await router.maySeeRecords(session)).catch(rethrow),
+  )
   read('sql/query', async (call) => {
-    const maySeeRecords = await call.session.rights.hasOnCluster('ALTER')
+    const maySeeRecords = await router.maySeeRecords(call.session)
     const ksql = `EXPLAIN \`${call.input.id.replaceAll('`', '``')}\`;`
     const [entity]: unknown[] = await client
       .statement({ ksql }, timeoutSignal(call.session.clock, TIMEOUT_MS))
       .catch(rethrow)
     const query = (entity as { queryDescription: QueryDescription }).queryDescription
-    const { guardsServices } = router.cluster
-    if (maySeeRecords && !guardsServices) return querySections(query)
-
-    const reason = guardsServices ? 'the console masks fields' : 'you lack ALTER on the cluster'
-    const note = {
-      lines: [`Errors and the processing log quote records. They are left out, because ${reason}.`],
-    }
-    return [...querySections({ ...query, queryErrors: [], processingLog: [] }), note]
+    if (maySeeRecords) return querySections(query)
+    return [
+      ...querySections(withoutRecords(query)),
+      { lines: [`Problems, errors and the processing log are left out. ${WITHHELD}`] },
+    ]
   })
   manage('sql/run', async (call) => {
     router.refuseIfMasked('Running SQL')

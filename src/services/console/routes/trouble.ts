@@ -3,14 +3,15 @@
 import { clusterHealth } from '../../../client/internal.ts'
 import { messageOf } from '../../../common/errors.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
-import { readOverview, type SqlClient } from '../../sql/console-entry.ts'
+import type { SqlClient } from '../../sql/console-entry.ts'
 import { VOLUME_WARNING_SHARE } from '../api/constants.ts'
 import type { Trouble } from '../api/views.ts'
 import type { Connectors } from '../connect/connectors.ts'
 import { orNull } from '../errors.ts'
 import { consoleLimits } from '../limits.ts'
 import type { Session } from '../sessions/session.ts'
-import type { AddEndpoint } from './router.ts'
+import { fetchOverview } from './query-problems.ts'
+import type { Router } from './router.ts'
 
 export interface TroubleSources {
   readonly registry: RegistryClient | null
@@ -56,8 +57,8 @@ async function connectorTrouble(connectors: Connectors): Promise<Trouble[]> {
   })
 }
 
-async function queryTrouble(sql: SqlClient): Promise<Trouble[]> {
-  const { queries } = await readOverview(sql)
+async function queryTrouble(sql: SqlClient, maySeeRecords: Promise<boolean>): Promise<Trouble[]> {
+  const { queries } = await fetchOverview(sql, await maySeeRecords)
   return queries
     .filter(({ queryType, state, problem }) => queryType === 'PERSISTENT' && (state === 'ERROR' || problem))
     .map(({ id, state, problem }) => ({
@@ -68,7 +69,7 @@ async function queryTrouble(sql: SqlClient): Promise<Trouble[]> {
     }))
 }
 
-export function addTroubleRoute(add: AddEndpoint, { registry, connectors, sql, hint }: TroubleSources): void {
+export function addTroubleRoute(router: Router, { registry, connectors, sql, hint }: TroubleSources): void {
   const ask = async (name: string, trouble: Promise<Trouble[]> | null | false): Promise<Trouble[]> => {
     try {
       return (await trouble) || []
@@ -80,13 +81,13 @@ export function addTroubleRoute(add: AddEndpoint, { registry, connectors, sql, h
     }
   }
 
-  add('cluster/trouble', async ({ session }) => {
+  router.requiring('request')('cluster/trouble', async ({ session }) => {
     const maySeeServices =
       (connectors !== null || sql !== null) &&
       (await session.rights.hasOnCluster('DESCRIBE_CONFIGS').catch(orNull)) === true
     const found = await Promise.all([
       ask('Connect', maySeeServices && connectors && connectorTrouble(connectors)),
-      ask('SQL', maySeeServices && sql && queryTrouble(sql)),
+      ask('SQL', maySeeServices && sql && queryTrouble(sql, router.maySeeRecords(session))),
       ask('Schema Registry', registry?.listSchemaTypes().then(() => []) ?? null),
       brokerTrouble(session),
     ])

@@ -36,7 +36,7 @@ function Actions({ topic, record }: { readonly topic: TopicDetails; readonly rec
           dialog={<SendBackDialog topic={topic.name} records={[record]} />}
         />
       )}
-      {!topic.isMasked && (
+      {!record.isMasked && (
         <Action
           label="Edit and resend"
           icon={Pencil}

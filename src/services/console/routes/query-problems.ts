@@ -1,0 +1,19 @@
+/** The problems, warnings and errors of a query can quote records, so not every user of the console may see them. */
+import { type QueryDescription, readOverview, type SqlClient } from '../../sql/console-entry.ts'
+import type { SqlOverview } from '../api/sql.ts'
+
+export const WITHHELD =
+  'The details can quote records. They need ALTER on the cluster, and a console without masks.'
+
+export async function fetchOverview(client: SqlClient, maySeeRecords: boolean): Promise<SqlOverview> {
+  const overview = await readOverview(client)
+  if (maySeeRecords) return overview
+  const queries = overview.queries.map((query) =>
+    query.problem ? { ...query, problem: `It has a problem. ${WITHHELD}` } : query,
+  )
+  return { ...overview, queries }
+}
+
+export function withoutRecords(query: QueryDescription): QueryDescription {
+  return { ...query, queryErrors: [], processingLog: [], problems: [], warnings: [] }
+}
