@@ -38,6 +38,8 @@ export default defineConfig([
       dir: 'dist',
       format: 'esm',
       sourcemap: true,
+      // Stack traces need only the positions. The sources would triple the size of the maps.
+      sourcemapExcludeSources: true,
       chunkFileNames: '[name]-[hash].js',
       cleanDir: true,
     },
