@@ -4,6 +4,7 @@ import { once } from 'node:events'
 import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { delimiter, dirname, join, resolve } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
+import { startCluster } from '../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
 import { freePort } from '../cluster/support/free-port.ts'
 import { expectWorkingConsole } from './console/smoke.ts'
@@ -14,7 +15,8 @@ const ROOT = resolve(import.meta.dirname, '../..')
 const README = readFileSync(join(ROOT, 'README.md'), 'utf8')
 const OLDEST_NODE = '20.19.0'
 /** Includes the 23 MB of the optional RocksDB binding. */
-const INSTALL_MB_MAX = 110
+const SLUICE_BUDGET = { megabytes: 105, packages: 180 }
+const CLIENT_BUDGET = { megabytes: 8, packages: 12 }
 const LISTENING = /^listening on (\S+)\n/m
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
 
@@ -23,6 +25,7 @@ const clone = join(scratch.path, 'clone')
 const tools = join(scratch.path, 'tools')
 const oldestNodeBin = join(tools, 'node_modules/oldest-node/bin')
 const currentNodeBin = dirname(process.execPath)
+let cloneInstallOutput: string
 
 /** A user's shell: its own directory and Node.js, and nothing from the npm script that runs this test. */
 class Shell {
@@ -44,6 +47,10 @@ class Shell {
       npm_config_audit: 'false',
       npm_config_prefer_offline: 'true',
     }
+  }
+
+  read(name: string): string {
+    return readFileSync(join(this.cwd, name), 'utf8')
   }
 
   write(name: string, text: string): void {
@@ -97,6 +104,21 @@ function testingExample(markdown: string): string {
   )
 }
 
+async function compile(shell: Shell, module: string, files: string[]): Promise<void> {
+  const options = `--strict --target es2022 --lib es2022 --typeRoots ${tools}/node_modules/@types --types node`
+  await shell.run(
+    `node ${tools}/node_modules/typescript/bin/tsc ${options} --module ${module} ${files.join(' ')}`,
+  )
+}
+
+async function expectWithinBudget(shell: Shell, budget: typeof SLUICE_BUDGET): Promise<void> {
+  const megabytes = Number.parseInt(await shell.run('du -sm node_modules'), 10)
+  expect(megabytes, 'installed megabytes').toBeLessThanOrEqual(budget.megabytes)
+
+  const { packages } = JSON.parse(shell.read('node_modules/.package-lock.json'))
+  expect(Object.keys(packages).length, 'installed packages').toBeLessThanOrEqual(budget.packages)
+}
+
 async function expectRoundTrip(
   shell: Shell,
   sluice: string,
@@ -129,12 +151,25 @@ beforeAll(async () => {
   await shell.run(
     'git init -q && git add . && git -c user.name=test -c user.email=test@example.com commit -qm test',
   )
-  await shell.run(documented('npm ci && npm pack'))
+  cloneInstallOutput = await shell.run(`exec 2>&1; ${documented('npm ci && npm pack')}`)
+})
+
+beforeAll(async () => {
+  await new Shell(clone, oldestNodeBin).run(documented('npm run pack:client'))
 })
 
 afterAll(() => scratch.remove())
 
 describe(`a checkout on Node.js ${OLDEST_NODE}`, () => {
+  it('installs without engine warnings', () => {
+    expect(cloneInstallOutput).toMatch(/added \d+ packages/)
+    expect(cloneInstallOutput).not.toContain('EBADENGINE')
+  })
+
+  it("still prints npm's errors", async () => {
+    await expect(new Shell(clone, oldestNodeBin).run('npm run absent')).rejects.toThrow('Missing script')
+  })
+
   it('serves a record with npm start, and prints no bundler output', async () => {
     const shell = new Shell(clone, oldestNodeBin)
     const { bootstrap, output } = await shell.serve('npm start --')
@@ -166,7 +201,7 @@ describe.each([
   async function expectWorkingInstall(shell: Shell): Promise<void> {
     expect(await shell.run('npm run --silent node-version')).toBe(version)
     expect(existsSync(join(shell.cwd, 'node_modules/.bin/node'))).toBe(false)
-    expect(Number.parseInt(await shell.run('du -sm node_modules'), 10)).toBeLessThanOrEqual(INSTALL_MB_MAX)
+    await expectWithinBudget(shell, SLUICE_BUDGET)
     const { bootstrap } = await shell.serve(documented('npx --no -- sluice start'))
     await expectRoundTrip(shell, sluice, bootstrap)
     shell.write('example.mjs', testingExample(README))
@@ -183,6 +218,92 @@ describe.each([
     const shell = await install('global', `${documented('npm install --global')} --prefix prefix`)
     const { bootstrap } = await shell.serve('prefix/bin/sluice start')
     await expectRoundTrip(shell, 'prefix/bin/sluice', bootstrap)
+  })
+
+  describe('sluice-client, without install scripts', () => {
+    let shell: Shell
+    beforeAll(async () => {
+      shell = await install('client', `${documented('npm install /')} --engine-strict --ignore-scripts`)
+    })
+
+    it('stays within its budget', () => expectWithinBudget(shell, CLIENT_BUDGET))
+
+    // Without @node-rs/crc32 the client still works, but slowly, so no other test would miss it.
+    it('has the licence, and only the codecs as dependencies, at the versions of sluice', () => {
+      const { version, dependencies, optionalDependencies } = JSON.parse(
+        readFileSync(join(ROOT, 'package.json'), 'utf8'),
+      )
+      const client = JSON.parse(shell.read('node_modules/sluice-client/package.json'))
+      expect(Object.keys(client.dependencies)).toEqual(['@node-rs/crc32', 'lz4-napi', 'snappy'])
+      expect(Object.keys(client.optionalDependencies)).toEqual(['@toondepauw/node-zstd'])
+      expect({ version, dependencies, optionalDependencies }).toMatchObject({
+        version: client.version,
+        dependencies: client.dependencies,
+        optionalDependencies: client.optionalDependencies,
+      })
+      expect(shell.read('node_modules/sluice-client/LICENSE')).toContain('Apache License')
+    })
+
+    it('runs the example of its README', async () => {
+      await using cluster = await startCluster()
+      const example = /```js\n(.*?)```/s.exec(shell.read('node_modules/sluice-client/README.md'))?.[1] ?? ''
+      shell.write('example.mjs', example.replace('localhost:9092', cluster.bootstrap.join()))
+      expect(await shell.run('node example.mjs')).toBe('en: hello')
+    })
+
+    it.each([
+      ['secure.mjs', `import { Client } from 'sluice-client'`],
+      ['secure.cjs', `const { Client } = require('sluice-client')`],
+    ])('sends and reads every codec over TLS and SASL in %s', async (file, header) => {
+      await using cluster = await startCluster({ tls: true, users: { alice: 'secret' }, topics: ['t'] })
+      const logins = (['plain', 'scram-sha-256', 'scram-sha-512'] as const).map((mechanism) =>
+        cluster.clientOptions('alice', mechanism),
+      )
+      // Small batches are compressed on the event loop and large ones in the thread pool, which loads the codecs separately.
+      const values = CODECS.flatMap((codec) => [100, 100_000].map((repeats) => ({ codec, repeats })))
+      shell.write(
+        file,
+        `${header}
+        async function main() {
+          const clients = ${JSON.stringify(logins)}.map(({ brokers, ...security }) => new Client({ bootstrap: brokers, ...security }))
+          const values = ${JSON.stringify(values)}
+          for (const [index, { codec, repeats }] of values.entries()) {
+            const producer = clients[index % clients.length].producer({ compression: codec })
+            await producer.send('t', { partition: 0, key: codec, value: codec.repeat(repeats) })
+          }
+          const received = []
+          for await (const { key, value } of clients[0].consumer({ groupId: 'g', topics: ['t'] })) {
+            received.push({ codec: key, repeats: value.split(key).length - 1 })
+            if (received.length === values.length) break
+          }
+          for (const client of clients) await client.close()
+          console.log(JSON.stringify(received))
+        }
+        main()`,
+      )
+      expect(JSON.parse(await shell.run(`node ${file}`))).toEqual(values)
+    })
+
+    it.each([
+      ['commonjs', ['types.ts']],
+      ['node16', ['types.cts', 'types.mts']],
+    ])('has types for --module %s in %j', async (module, files) => {
+      await using cluster = await startCluster({ topics: ['sizes'] })
+      const program = `import { Client, defineTopic, serializers } from 'sluice-client'
+        const sizes = defineTopic('sizes', { value: serializers.json<{ nodes: number }>() })
+        // @ts-expect-error
+        const mistyped = (client: Client) => client.producer().send(sizes, { value: { nodes: 'one' } })
+        async function main() {
+          await using client = new Client({ bootstrap: '${cluster.bootstrap}' })
+          const { brokers } = await client.admin.describeCluster()
+          await client.producer().send(sizes, { value: { nodes: brokers.length } })
+          console.log(brokers.length)
+        }
+        void main()`
+      for (const file of files) shell.write(file, program)
+      await compile(shell, module, files)
+      for (const file of files) expect(await shell.run(`node ${file.replace(/ts$/, 'js')}`)).toBe('1')
+    })
   })
 
   describe('installed from a tarball, without install scripts', () => {
@@ -291,10 +412,7 @@ describe.each([
         }
         void main()`
       for (const file of files) shell.write(file, program)
-      const options = `--strict --target es2022 --lib es2022 --typeRoots ${tools}/node_modules/@types --types node`
-      await shell.run(
-        `node ${tools}/node_modules/typescript/bin/tsc ${options} --module ${module} ${files.join(' ')}`,
-      )
+      await compile(shell, module, files)
       for (const file of files) expect(await shell.run(`node ${file.replace(/ts$/, 'js')}`)).toBe('3')
     })
   })
