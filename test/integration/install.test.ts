@@ -273,7 +273,7 @@ describe.each([
           }
           const received = []
           for await (const { key, value } of clients[0].consumer({ groupId: 'g', topics: ['t'] })) {
-            received.push({ codec: key, repeats: value.split(key).length - 1 })
+            received.push({ codec: String(key), repeats: String(value).split(key).length - 1 })
             if (received.length === values.length) break
           }
           for (const client of clients) await client.close()
