@@ -73,6 +73,12 @@ function startOptionsOf(file: string | undefined, flags: Flags): StartOptions {
   if (nodes > 1 && flags.rack !== undefined)
     throw new Error('--rack describes a single node and cannot be combined with --nodes')
   const hasDemo = flags.demo === true
+  // The brokers would only warn of an unknown config, and the console would run unmasked.
+  if (flags.set?.some(([name]) => name.startsWith('mask.')))
+    throw new Error(
+      '--set configures the brokers; give the console its masks in variables such as CONSOLE_MASK_CARDS_FIELDS',
+    )
+
   const services = flags.with ?? (hasDemo ? parseServiceNames('all') : [])
   return { configFile: config, overrides: overridesOf(flags), nodes, services, hasDemo }
 }

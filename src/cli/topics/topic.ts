@@ -246,7 +246,10 @@ async function fetchMatchingTopics(
     .filter(({ name, isInternal }) => flags.internal || !(isInternal || serviceOfTopic(name ?? '')))
     .flatMap(({ name }) => name ?? [])
     .filter(matches)
-  if (names.length === 0) throw new Error(`no topic's whole name matches ${patterns.join(' or ')}`)
+  if (names.length === 0)
+    throw new Error(
+      `no topic's whole name matches ${patterns.join(' or ')}${flags.internal ? '' : '; --internal includes those of the services'}`,
+    )
   return names
 }
 

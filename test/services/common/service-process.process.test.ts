@@ -57,6 +57,11 @@ it('fails if a service cannot start', async () => {
   })
 })
 
+it("refuses the console's masks among the brokers' configs", async () => {
+  await using sluice = startWith('console', {}, '--set', 'mask.cards.fields=card')
+  expect(await sluice.exited).toEqual({ code: 1, errors: expect.stringContaining('CONSOLE_MASK_') })
+})
+
 it('names the variable that moves a service from a port in use', async () => {
   await using taken = createServer().listen(0, '127.0.0.1')
   await once(taken, 'listening')
