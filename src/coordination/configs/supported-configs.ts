@@ -16,7 +16,7 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
     'Absence after which the replicas of a broker are re-created elsewhere; -1 means never.',
   'balancer.disk.max.percent': 'Disk usage above which replicas move away from a broker.',
   'balancer.enable':
-    'Moves replicas and leaders automatically. A cluster created after release 0.1.0 defaults to `true`.',
+    'Moves replicas and leaders automatically. It may be off in an [upgraded](../operate/upgrades.md) or migrated cluster.',
   'balancer.interval.ms': 'Time between load reports, and between plans.',
   'balancer.throttle.bytes.per.second':
     'Rate at which a broker copies the replicas that the balancer moves to it.',
@@ -124,7 +124,7 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'transactional.id.expiration.ms': 'Time the coordinator remembers an idle transactional id.',
   'usage.flush.interval.ms': 'Time between writes of the metered usage, and thus what a crash can lose.',
   'usage.metering.enable':
-    'Meters traffic and storage. A cluster created after release 0.1.0 defaults to `true`.',
+    'Meters traffic and storage. It may be off in an [upgraded](../operate/upgrades.md) or migrated cluster.',
   ...shareConfigs,
   ...streamsConfigs,
   ...tlsConfigs,

@@ -18,11 +18,13 @@ import {
   refusedConfigs,
   unsupportedDynamicProblem,
 } from '../../../src/coordination/configs/unsupported-configs.ts'
+import { limits } from '../../../src/runtime/limits.ts'
 
 const ROOT = resolve(import.meta.dirname, '../../..')
 
 /** Defaults that do not come from the config definitions. */
 const COMPUTED_DEFAULTS: Record<string, string> = {
+  'balancer.enable': '`true`',
   'broker.id': '',
   'controller.listener.names': '`CONTROLLER`',
   'default.replication.factor': '`3` with three or more brokers, else `1`',
@@ -34,7 +36,10 @@ const COMPUTED_DEFAULTS: Record<string, string> = {
   'log.level': '`info`',
   'min.insync.replicas': '`2` with three or more brokers, else `1`',
   'node.id': '`1`',
+  'replica.silence.timeout.ms': `\`${limits.followerSilenceMsMin}\``,
+  'sasl.mechanism.inter.broker.protocol': 'the first enabled mechanism',
   'ssl.client.auth': '',
+  'usage.metering.enable': '`true`',
 }
 
 const code = (text: string): string => `\`${text}\``
