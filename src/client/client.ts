@@ -60,16 +60,19 @@ export class Client implements AsyncDisposable {
     this.admin = new Admin(this.#cluster)
   }
 
+  /** Creates a producer, which `close` of this client also closes. */
   producer(options: ProducerOptions = {}): Producer {
     this.#requireOpen()
     return own(this.#producers, new Producer(this.#cluster, options))
   }
 
+  /** Creates a consumer, which `close` of this client also closes. */
   consumer<Key = Buffer, Value = Buffer>(options: ConsumerOptions<Key, Value> = {}): Consumer<Key, Value> {
     this.#requireOpen()
     return own(this.#consumers, new Consumer(this.#cluster, options))
   }
 
+  /** Creates a member of a share group, for your own loop. You must accept, release or reject every record. */
   shareConsumer<Key = Buffer, Value = Buffer>(
     options: ShareConsumerOptions<Key, Value>,
   ): ShareConsumer<Key, Value> {
@@ -133,6 +136,7 @@ export class Client implements AsyncDisposable {
     })
   }
 
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }

@@ -14,7 +14,9 @@ export interface SerializerContext {
  * `Input` is for a serializer that accepts more than it returns. `NoInfer` keeps it from widening a consumer's `T`.
  */
 export interface Serializer<T, Input = NoInfer<T>> {
+  /** Encodes a key or a value. It may be asynchronous, as for a schema lookup. */
   serialize(value: Input, context: SerializerContext): Uint8Array | Promise<Uint8Array>
+  /** Decodes a key or a value. A null one does not reach the serializer. */
   deserialize(bytes: Buffer, context: SerializerContext): T | Promise<T>
 }
 

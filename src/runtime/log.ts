@@ -5,9 +5,13 @@
 export type LogFields = Readonly<Record<string, string | number | boolean | bigint | null | undefined>>
 
 export interface Log {
+  /** Details for a diagnosis, which the default level omits. */
   debug(event: string, fields?: LogFields): void
+  /** A normal change of state. */
   info(event: string, fields?: LogFields): void
+  /** A problem that the process can continue with. */
   warn(event: string, fields?: LogFields): void
+  /** A failure that needs an operator. */
   error(event: string, fields?: LogFields): void
   /** A log that adds `fields` to every line. */
   child(fields: LogFields): Log

@@ -42,6 +42,7 @@ async function resolveRecord(
   return { id, schema, message, codec: schema.codec(message), payload }
 }
 
+/** Decodes a framed key or value of any format, and also returns its schema and codec. */
 export async function decodeRecord(
   registry: RegistryClient,
   bytes: Buffer,

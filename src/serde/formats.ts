@@ -1,6 +1,7 @@
 /** Loads the parser of a schema format, and with it the format's libraries, on first use. */
 import { InvalidSchemaError, SCHEMA_TYPES, type SchemaParser, type SchemaType } from './schema.ts'
 
+/** Loads a format's library on first use, and returns its schema parser. */
 export async function loadParser(type: SchemaType): Promise<SchemaParser> {
   switch (type) {
     case 'AVRO':

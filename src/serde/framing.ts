@@ -13,6 +13,7 @@ export interface Frame {
   readonly payload: Buffer
 }
 
+/** Prefixes the payload with Confluent's magic byte and the schema id. */
 export function writeFrame(id: number, payload: Uint8Array): Buffer {
   const bytes = Buffer.allocUnsafe(ID_FRAME_BYTES + payload.length)
   bytes[0] = MAGIC_ID
@@ -29,6 +30,7 @@ export function isFramed(bytes: Buffer): boolean {
   )
 }
 
+/** Splits bytes into the schema's id or guid and the payload, which is not copied. Throws a `SerdeError` if they have no frame. */
 export function readFrame(bytes: Buffer): Frame {
   if (!isFramed(bytes))
     throw new SerdeError(

@@ -52,10 +52,13 @@ export interface EncodeOptions {
 export interface Codec {
   /** The full name of the Protobuf message that it encodes. */
   readonly message?: string
+  /** Returns the payload, without the magic byte and the schema id. */
   encode(value: unknown, options?: EncodeOptions): Buffer
+  /** Decodes a payload, such as that of `readFrame`. */
   decode(payload: Buffer): unknown
   /** Encodes JSON text in the readable form, which is the same for all formats: `{"amount": 9.90, "coupon": "WINTER"}`. */
   encodeReadable(text: string): Buffer
+  /** Returns JSON text in the readable form, which `encodeReadable` accepts. */
   decodeReadable(payload: Buffer): string
   /** What `encodeReadable` expects of each field, for input without types, such as CSV. */
   rowType?(): RowType
@@ -63,6 +66,7 @@ export interface Codec {
   sample?(nowMs: number): string
   /** Parses the format's own JSON encoding, without rounding numbers. `onWarning` reports a likely mistake. */
   fromJson(text: string, onWarning?: (message: string) => void): unknown
+  /** Prints a value in the format's own JSON encoding, which `fromJson` parses. */
   toJson(value: unknown): string
 }
 

@@ -17,7 +17,9 @@ export interface SerdeContext {
 
 /** `typescriptTypes` generates both `T`, which is decoded, and the wider `Input`. */
 export interface SchemaSerializer<T, Input = NoInfer<T>> {
+  /** Returns the framed bytes. The subject follows from `context` and the subject name strategy. */
   serialize(value: Input, context: SerdeContext): Promise<Buffer>
+  /** Decodes with the schema that the frame names, resolved against `readerSchema` if there is one. */
   deserialize(bytes: Buffer, context: SerdeContext): Promise<T>
 }
 
@@ -55,6 +57,7 @@ const schemaRule: OptionRule = {
     rule.string.accepts(value) || (rule.object.accepts(value) && !(value instanceof Uint8Array)),
 }
 
+/** Reads and writes Avro in Confluent's wire format. It refuses a schema of another format. */
 export function avroSerializer<T = Value, Input = NoInfer<T>>(
   registry: RegistryClient,
   options: SerializerOptions = {},
@@ -62,6 +65,7 @@ export function avroSerializer<T = Value, Input = NoInfer<T>>(
   return new RegistrySerializer(registry, 'AVRO', options)
 }
 
+/** Reads and writes JSON with a JSON Schema in Confluent's wire format. It refuses a schema of another format. */
 export function jsonSchemaSerializer<T = Value, Input = NoInfer<T>>(
   registry: RegistryClient,
   options: Omit<SerializerOptions, 'readerSchema'> = {},
@@ -69,6 +73,7 @@ export function jsonSchemaSerializer<T = Value, Input = NoInfer<T>>(
   return new RegistrySerializer(registry, 'JSON', options)
 }
 
+/** Reads and writes Protobuf in Confluent's wire format. It refuses a schema of another format. */
 export function protobufSerializer<T = Value, Input = NoInfer<T>>(
   registry: RegistryClient,
   options: SerializerOptions = {},

@@ -79,12 +79,14 @@ export class Decimal {
     return Number(`${this.unscaled}e${-this.scale}`)
   }
 
+  /** Plain notation with every digit of the scale, such as `9.90`. */
   toString(): string {
     if (this.scale <= 0) return String(this.withScale(0).unscaled)
     const digits = String(this.unscaled < 0n ? -this.unscaled : this.unscaled).padStart(this.scale + 1, '0')
     return `${this.unscaled < 0n ? '-' : ''}${digits.slice(0, -this.scale)}.${digits.slice(-this.scale)}`
   }
 
+  /** A string, because a JSON number would lose digits in most parsers. */
   toJSON(): string {
     return this.toString()
   }
@@ -138,6 +140,7 @@ export class Timestamp {
     return `${date.toISOString().slice(0, -4)}${fraction}Z`
   }
 
+  /** The ISO 8601 text of `toString`. */
   toJSON(): string {
     return this.toString()
   }

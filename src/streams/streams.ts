@@ -116,6 +116,7 @@ export class Streams implements AsyncDisposable {
     })
   }
 
+  /** Returns the current state and counters of this instance only. */
   metrics(): StreamsMetrics {
     const { processed, failed, dropped } = this.#counts
     return {
@@ -138,6 +139,7 @@ export class Streams implements AsyncDisposable {
     if (this.#running !== null) await reportedElsewhere(this.#running)
   }
 
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }

@@ -129,6 +129,7 @@ export class TestDriver {
     return runNow(this.#read(topic))
   }
 
+  /** Like `read`, for a topic whose serializers are asynchronous. */
   readAsync<Key, Value>(topic: Topic<Key, Value>): Promise<StreamRecord<Key | null, Value | null>[]> {
     return runLater(this.#read(topic))
   }
@@ -146,12 +147,14 @@ export class TestDriver {
     runNow(this.#drain())
   }
 
+  /** Returns a state store of the topology, by its definition or its name. */
   store<Store>(definition: StoreDefinition<Store>): Store
   store<Store = KeyValueStore<unknown, unknown>>(name: string): Store
   store(store: string | StoreDefinition): unknown {
     return this.#processor.store(this.#topology.requireStore(store))
   }
 
+  /** Closes the topology's processors. */
   close(): void {
     this.#processor.close()
   }

@@ -67,6 +67,7 @@ export class Admin extends GroupAdmin {
     )
   }
 
+  /** Returns each partition's leader, replicas and ISR. `includeElr` adds the eligible leader replicas (KIP-966). */
   describeTopics(
     names: readonly string[],
     options: BatchOptions & { readonly includeElr?: boolean } = {},
@@ -76,6 +77,7 @@ export class Admin extends GroupAdmin {
     )
   }
 
+  /** Omitted counts take the broker's defaults. With `ifNotExists`, an existing topic is not an error. */
   createTopics(
     newTopics: readonly topics.NewTopic[],
     options: topics.CreateTopicsOptions = {},
@@ -97,6 +99,7 @@ export class Admin extends GroupAdmin {
     )
   }
 
+  /** Deletes the topics, and waits for the cluster's metadata to drop them. */
   deleteTopics(names: readonly string[], options: BatchOptions = {}): Promise<void> {
     return this.#runner.call('deleteTopics', options, BATCH, async (cluster) => {
       await topics.deleteTopics(cluster, checkValue('the topic names', names, texts), options)
@@ -104,6 +107,7 @@ export class Admin extends GroupAdmin {
     })
   }
 
+  /** `count` is the new total, not the number to add. Waits for the cluster's metadata to show the new partitions. */
   createPartitions(totals: readonly topics.NewPartitions[], options: ChangeOptions = {}): Promise<void> {
     return this.#runner.call('createPartitions', options, CHANGE, async (cluster) => {
       await topics.createPartitions(cluster, checkItems('topic', totals, shapes.newPartitions), options)
@@ -112,6 +116,7 @@ export class Admin extends GroupAdmin {
     })
   }
 
+  /** Finds each partition's offset at `'earliest'`, `'latest'`, `'maxTimestamp'` or a time. */
   listOffsets(
     partitions: readonly PartitionSelector[],
     at: offsets.OffsetSpec,
@@ -135,6 +140,7 @@ export class Admin extends GroupAdmin {
     )
   }
 
+  /** Returns the configs of topics, brokers or groups. */
   describeConfigs(
     resources: readonly configs.ConfigResource[],
     options: BatchOptions = {},
@@ -151,6 +157,7 @@ export class Admin extends GroupAdmin {
     )
   }
 
+  /** Lists the resources of these types that `describeConfigs` can describe. */
   listConfigResources(
     types: readonly configs.ResourceKind[],
     options: BatchOptions = {},
@@ -160,6 +167,7 @@ export class Admin extends GroupAdmin {
     )
   }
 
+  /** Lists the transactional ids of all coordinators. `durationMs` keeps only transactions that have run for longer. */
   listTransactions(
     options: BatchOptions & transactions.TransactionFilter = {},
   ): Promise<transactions.TransactionListing[]> {
@@ -174,6 +182,7 @@ export class Admin extends GroupAdmin {
     )
   }
 
+  /** Returns the state, producer and partitions of each transactional id. */
   describeTransactions(
     transactionalIds: readonly string[],
     options: BatchOptions = {},
@@ -228,6 +237,7 @@ export class Admin extends GroupAdmin {
     )
   }
 
+  /** An absent part of the filter matches everything, so the default returns all ACLs. */
   describeAcls(filter: AclFilter = {}, options: BatchOptions = {}): Promise<Acl[]> {
     return this.#runner.retried('describeAcls', options, async (cluster) =>
       (await acls.listAcls(cluster, wireFilterOf(checkItem('the filter', filter, shapes.aclFilter)))).map(
@@ -236,6 +246,7 @@ export class Admin extends GroupAdmin {
     )
   }
 
+  /** Creates the ACLs. The cluster must have an authorizer. */
   createAcls(newAcls: readonly NewAcl[], options: BatchOptions = {}): Promise<void> {
     return this.#runner.call('createAcls', options, BATCH, (cluster) =>
       acls.createBindings(cluster, checkItems('ACL', newAcls, shapes.acl), bindingOf, options),
@@ -272,6 +283,7 @@ export class Admin extends GroupAdmin {
     )
   }
 
+  /** Deletes each user's SCRAM credential for one mechanism. */
   deleteCredentials(
     credentials: readonly users.ScramCredential[],
     options: BatchOptions = {},
@@ -339,6 +351,7 @@ export class Admin extends GroupAdmin {
     )
   }
 
+  /** Changes only the quotas that are named. A null value removes one. */
   alterQuotas(alterations: readonly quotas.QuotaAlteration[], options: ChangeOptions = {}): Promise<void> {
     return this.#runner.call('alterQuotas', options, CHANGE, (cluster) => {
       for (const { entity } of checkItems('alteration', alterations, shapes.quotaAlteration))
@@ -347,6 +360,7 @@ export class Admin extends GroupAdmin {
     })
   }
 
+  /** Reports traffic and storage by topic and principal. Apache Kafka does not have this API. */
   describeUsage(period: usage.UsagePeriod, options: BatchOptions = {}): Promise<usage.UsageReport> {
     return this.#runner.retried('describeUsage', options, (cluster) => usage.describeUsage(cluster, period))
   }
@@ -365,6 +379,7 @@ export class Admin extends GroupAdmin {
     )
   }
 
+  /** Returns the reassignments that are in progress. */
   listReassignments(options: CallOptions = {}): Promise<details.OngoingReassignment[]> {
     return this.#runner.call('listReassignments', options, CALL, details.ongoingReassignments)
   }
@@ -379,6 +394,7 @@ export class Admin extends GroupAdmin {
     )
   }
 
+  /** Returns these brokers' log directories, with the size of each replica. */
   describeLogDirs(brokerIds: readonly number[], options: BatchOptions = {}): Promise<logDirs.LogDir[]> {
     return this.#runner.call('describeLogDirs', options, BATCH, (cluster) =>
       logDirs.describeLogDirs(cluster, checkValue('the broker ids', brokerIds, rule.arrayOf(id)), options),
@@ -392,20 +408,24 @@ export class Admin extends GroupAdmin {
     )
   }
 
+  /** Returns each feature's finalized level and supported range. */
   describeFeatures(options: CallOptions = {}): Promise<details.FeatureDetails[]> {
     return this.#runner.call('describeFeatures', options, CALL, details.featureDetails)
   }
 
+  /** Finalizes feature levels. A lower level needs `allowDowngrade`. */
   updateFeatures(updates: readonly features.FeatureUpdate[], options: ChangeOptions = {}): Promise<void> {
     return this.#runner.call('updateFeatures', options, CHANGE, (cluster) =>
       features.updateFeatures(cluster, checkItems('update', updates, shapes.featureUpdate), options),
     )
   }
 
+  /** Returns the cluster's id and its brokers. */
   describeCluster(options: CallOptions = {}): Promise<details.ClusterDetails> {
     return this.#runner.call('describeCluster', options, CALL, details.clusterDetails)
   }
 
+  /** Returns the leader, voters and observers of the metadata quorum. */
   describeQuorum(options: CallOptions = {}): Promise<details.QuorumDetails> {
     return this.#runner.call('describeQuorum', options, CALL, details.quorumDetails)
   }
@@ -417,6 +437,7 @@ export class Admin extends GroupAdmin {
     )
   }
 
+  /** Removes a voter from the quorum. `describeQuorum` returns its `directoryId`. */
   removeVoter(
     voter: Pick<controller.NewVoter, 'id' | 'directoryId'>,
     options: BatchOptions = {},

@@ -131,6 +131,7 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
     return batches as ConsumerBatch<Key, Value>[]
   }
 
+  /** The same as `records()`. */
   [Symbol.asyncIterator](): AsyncIterableIterator<ConsumerRecord<Key, Value>> {
     return this.records()
   }
@@ -209,6 +210,7 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
     this.#setPaused(partitions, true)
   }
 
+  /** Undoes `pause`, by default for the whole assignment. */
   resume(partitions: readonly TopicPartition[] = this.assignment): void {
     this.#setPaused(partitions, false)
   }
@@ -315,6 +317,7 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
     return this.#closing
   }
 
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }

@@ -226,6 +226,7 @@ export class Producer {
     return abortable(closing, options?.signal).catch(() => this.#sender.close(closedError()))
   }
 
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }

@@ -61,6 +61,7 @@ export class ShareConsumer<Key = Buffer, Value = Buffer> implements AsyncIterabl
     return []
   }
 
+  /** The same as `records()`. */
   [Symbol.asyncIterator](): AsyncIterableIterator<ShareRecord<Key, Value>> {
     return this.records()
   }
@@ -89,6 +90,7 @@ export class ShareConsumer<Key = Buffer, Value = Buffer> implements AsyncIterabl
     return this.#closing
   }
 
+  /** Calls `close`, for `await using`. */
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }

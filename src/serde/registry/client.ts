@@ -72,6 +72,7 @@ export class RegistryClient {
     )
   }
 
+  /** Returns the parsed schema with this guid, and caches it. */
   resolveGuid(guid: string): Promise<ParsedSchema> {
     return this.#byId.get(guid, () =>
       this.getByGuid(guid)
@@ -80,6 +81,7 @@ export class RegistryClient {
     )
   }
 
+  /** Returns a version's id and parsed schema. Unlike `getVersion`, it uses the cache. */
   resolveVersion(subject: string, version: VersionSelector = 'latest'): Promise<ResolvedSchema> {
     return this.#resolved.get(`${version} ${subject}`, async () => {
       const stored = await this.getVersion(subject, version)
@@ -122,6 +124,7 @@ export class RegistryClient {
     return (await loadParser(schemaType))(schema, dependencies, options)
   }
 
+  /** `deleted` includes the soft-deleted subjects. */
   listSubjects({
     prefix,
     deleted,
@@ -129,6 +132,7 @@ export class RegistryClient {
     return this.#transport.request('GET', '/subjects', { subjectPrefix: prefix, deleted })
   }
 
+  /** Returns a subject's version numbers. `deleted` includes the soft-deleted ones. */
   async listVersions(subject: string, { deleted }: Deleted = {}): Promise<number[]> {
     return this.#transport.request('GET', `/subjects/${segment(subject)}/versions`, { deleted })
   }
@@ -153,14 +157,17 @@ export class RegistryClient {
     }
   }
 
+  /** Returns the names of the schema contexts. The default one is `.`. */
   listContexts(): Promise<string[]> {
     return this.#transport.request('GET', '/contexts')
   }
 
+  /** Returns the formats that the registry supports. */
   listSchemaTypes(): Promise<SchemaType[]> {
     return this.#transport.request('GET', '/schemas/types')
   }
 
+  /** Fetches a version as the registry stores it, by default the latest. */
   async getVersion(
     subject: string,
     version: VersionSelector = 'latest',
@@ -174,6 +181,7 @@ export class RegistryClient {
     )
   }
 
+  /** Fetches a schema's text and references. `subject` selects the context of the id. */
   async getById(
     id: number,
     { subject, format }: Formatted & { readonly subject?: string | undefined } = {},
@@ -183,12 +191,14 @@ export class RegistryClient {
     )
   }
 
+  /** Like `getById`, for a guid, which needs no context. */
   async getByGuid(guid: string, { format }: Formatted = {}): Promise<StoredSchema> {
     return withDefaults(
       await this.#transport.request<StoredSchema>('GET', `/schemas/guids/${segment(guid)}`, { format }),
     )
   }
 
+  /** Returns the subjects and versions under which a schema is registered. */
   async versionsOfId(
     id: number,
     { deleted, subject }: Deleted & { readonly subject?: string | undefined } = {},
@@ -252,6 +262,7 @@ export class RegistryClient {
     return this.#delete(`/subjects/${segment(subject)}`, permanent)
   }
 
+  /** Soft-deletes a version, so its id still resolves, unless `permanent` is set. */
   async deleteVersion(
     subject: string,
     version: VersionSelector,
@@ -272,6 +283,7 @@ export class RegistryClient {
       .catch(nullIfUnset)
   }
 
+  /** Sets a subject's config, or the global one without a subject. */
   async setConfig(
     { compatibilityLevel: compatibility, ...others }: RegistryConfig,
     subject?: string,
@@ -279,6 +291,7 @@ export class RegistryClient {
     await this.#transport.request('PUT', scoped('/config', subject), {}, { compatibility, ...others })
   }
 
+  /** Removes a subject's own config, so the global one applies. Without a subject, it resets the global one. */
   async deleteConfig(subject?: string): Promise<void> {
     await this.#transport.request('DELETE', scoped('/config', subject))
   }
@@ -296,6 +309,7 @@ export class RegistryClient {
     await this.#transport.request('PUT', scoped('/mode', subject), { force }, { mode })
   }
 
+  /** Removes a subject's own mode, so the global one applies. */
   async deleteMode(subject?: string): Promise<void> {
     await this.#transport.request('DELETE', scoped('/mode', subject))
   }

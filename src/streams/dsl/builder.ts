@@ -41,6 +41,7 @@ export class StreamsBuilder {
     return { store }
   }
 
+  /** Returns the topology, for `Streams` or a `TestDriver`. */
   build(): Topology {
     return new Topology(this.#graph)
   }

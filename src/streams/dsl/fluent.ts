@@ -52,12 +52,14 @@ export class KStream<in out Key, Value> {
     this.plan = plan
   }
 
+  /** Keeps the records that match. A type guard narrows the type of the values. */
   filter<Kept extends Value>(predicate: (key: Key, value: Value) => value is Kept): KStream<Key, Kept>
   filter(predicate: (key: Key, value: Value) => boolean): KStream<Key, Value>
   filter(predicate: Callback): KStream<Key, Value> {
     return new KStream(steps.filter(this.plan, untyped('filter', predicate)))
   }
 
+  /** Drops the records that match. */
   filterNot(predicate: (key: Key, value: Value) => boolean): KStream<Key, Value> {
     const matches = untyped('filterNot', predicate)
     return this.filter((key, value) => !matches(key, value))
@@ -68,22 +70,27 @@ export class KStream<in out Key, Value> {
     return new KStream(steps.filter(this.plan, (key, value) => key !== null && value !== null))
   }
 
+  /** Returns `[key, value]` for each record. A later stateful operator repartitions, which `mapValues` avoids. */
   map<K, V>(mapper: (key: Key, value: Value) => readonly [K, V]): KStream<K, V> {
     return new KStream(steps.map(this.plan, untyped('map', mapper)))
   }
 
+  /** Like `map`, with any number of results for each record. */
   flatMap<K, V>(mapper: (key: Key, value: Value) => Iterable<readonly [K, V]>): KStream<K, V> {
     return new KStream(steps.flatMap(this.plan, untyped('flatMap', mapper)))
   }
 
+  /** Replaces the key. A later stateful operator repartitions. */
   selectKey<K>(selector: (key: Key, value: Value) => K): KStream<K, Value> {
     return new KStream(steps.selectKey(this.plan, untyped('selectKey', selector)))
   }
 
+  /** Keeps the key, and so the partitioning. Unlike in `map`, the value is the first argument. */
   mapValues<V>(mapper: (value: Value, key: Key) => V): KStream<Key, V> {
     return new KStream(steps.mapValues(this.plan, untyped('mapValues', mapper)))
   }
 
+  /** Like `mapValues`, with any number of results for each record. */
   flatMapValues<V>(mapper: (value: Value, key: Key) => Iterable<V>): KStream<Key, V> {
     return new KStream(steps.flatMapValues(this.plan, untyped('flatMapValues', mapper)))
   }
@@ -96,6 +103,7 @@ export class KStream<in out Key, Value> {
     return this.flatMapValuesAsync<V>(async (value, key) => [await mapper(value, key)], options)
   }
 
+  /** Like `mapValuesAsync`, with any number of results for each record. */
   flatMapValuesAsync<V>(
     mapper: (value: Value, key: Key) => Promise<Iterable<V>>,
     options: AsyncOptions = {},
@@ -105,10 +113,12 @@ export class KStream<in out Key, Value> {
     )
   }
 
+  /** Calls `action` and passes the record on. After a failure, it may be called again for a record. */
   peek(action: (key: Key, value: Value) => void): KStream<Key, Value> {
     return new KStream(steps.peek(this.plan, untyped('peek', action)))
   }
 
+  /** Like `peek`, at the end of a stream. It does not await a promise: use `mapValuesAsync` for I/O. */
   forEach(action: (key: Key, value: Value) => void): void {
     this.peek(action)
   }
@@ -128,6 +138,7 @@ export class KStream<in out Key, Value> {
     return Object.fromEntries(entries)
   }
 
+  /** Interleaves two streams. Only the records of the same input keep their order. */
   merge<V>(other: KStream<Key, V>): KStream<Key, Value | V> {
     return new KStream(merge([this.plan, other.plan]))
   }
@@ -159,6 +170,7 @@ export class KStream<in out Key, Value> {
     )
   }
 
+  /** Writes to a topic, or to the topic that a function chooses for each record. */
   to(
     topic: Topic<N<Key>, N<Value>>,
     options?: { readonly partitioner?: (key: Key, value: Value, partitionCount: number) => number },
@@ -179,10 +191,12 @@ export class KStream<in out Key, Value> {
     return new KTable(toTable(partitioned(this.plan, { key, value }), options as TableOptions))
   }
 
+  /** Groups for an aggregate. It repartitions only if the key has changed. */
   groupByKey(options: RepartitionOptions<N<Key>, N<Value>> = {}): KGroupedStream<N<Key>, Value> {
     return new KGroupedStream(this.plan, options as RepartitionOptions, null)
   }
 
+  /** Groups by a new key, through a repartition topic. */
   groupBy<K>(
     selector: (key: Key, value: Value) => K,
     options: RepartitionOptions<N<K>, N<Value>> = {},
@@ -190,6 +204,7 @@ export class KStream<in out Key, Value> {
     return this.selectKey(selector).groupByKey(options)
   }
 
+  /** Joins each record with its key's row in a table, or with a stream's records of the same key within `window`. */
   join<V, R>(table: KTable<N<Key>, V>, joiner: (value: N<Value>, row: V, key: Key) => R): KStream<N<Key>, R>
   join<V, R>(
     stream: Joinable<Key, V>,
@@ -200,6 +215,7 @@ export class KStream<in out Key, Value> {
     return this.#join('inner', other, joiner, window)
   }
 
+  /** Like `join`, but a record without a match is joined with null. With a stream, that happens when its window closes. */
   leftJoin<V, R>(
     table: KTable<N<Key>, V>,
     joiner: (value: N<Value>, row: V | null, key: Key) => R,
@@ -213,6 +229,7 @@ export class KStream<in out Key, Value> {
     return this.#join('left', other, joiner, window)
   }
 
+  /** Like `leftJoin` with a stream, for the unmatched records of both sides. */
   outerJoin<V, R>(
     stream: Joinable<Key, V>,
     joiner: (left: Value | null, right: V | null, key: Key | null) => R,
@@ -221,6 +238,7 @@ export class KStream<in out Key, Value> {
     return this.#join('outer', stream, joiner, window) as KStream<Key | null, R>
   }
 
+  /** Joins each record with the row that `keyOf` names, without repartitioning. A record without a row is dropped. */
   joinGlobal<K, V, R>(
     table: GlobalKTable<K, V>,
     keyOf: (key: Key, value: N<Value>) => NoInfer<K> | null,
@@ -229,6 +247,7 @@ export class KStream<in out Key, Value> {
     return this.#joinGlobal('inner', table, keyOf, joiner)
   }
 
+  /** Like `joinGlobal`, but a record without a row is joined with null. */
   leftJoinGlobal<K, V, R>(
     table: GlobalKTable<K, V>,
     keyOf: (key: Key, value: N<Value>) => NoInfer<K> | null,
@@ -272,14 +291,17 @@ export class KGroupedStream<in out Key, Value, W extends Windows | null = null> 
     this.#windows = windows
   }
 
+  /** Keeps one aggregate per key and window. The result's keys are `Windowed`. */
   windowedBy<Chosen extends Windows>(windows: Chosen): KGroupedStream<Key, Value, Chosen> {
     return new KGroupedStream(this.#stream, this.#grouping, windows)
   }
 
+  /** Counts the records of each key, or of each key and window. */
   count(options?: AggregateOptions<Key, number, W>): KTable<KeyIn<Key, W>, number> {
     return new KTable(aggregate('count', [this.input(counting.add)], this.#windows, counting, options))
   }
 
+  /** A key's first value is its first aggregate. Returning null deletes the row. */
   reduce(
     reducer: (aggregate: N<Value>, value: N<Value>) => N<Value> | null,
     options?: AggregateOptions<Key, N<Value>, W>,
@@ -318,6 +340,7 @@ export class CogroupedStream<in out Key, A, W extends Windows | null = null> {
     this.#windows = windows
   }
 
+  /** Adds another stream, with its own function for the shared aggregate. */
   cogroup<V>(
     other: KGroupedStream<Key, V>,
     add: (key: Key, value: V, aggregate: A) => A | null,
@@ -325,10 +348,12 @@ export class CogroupedStream<in out Key, A, W extends Windows | null = null> {
     return new CogroupedStream([...this.#inputs, other.input(add)], this.#windows)
   }
 
+  /** Keeps one aggregate per key and window. */
   windowedBy<Chosen extends Windows>(windows: Chosen): CogroupedStream<Key, A, Chosen> {
     return new CogroupedStream(this.#inputs, windows)
   }
 
+  /** Aggregates all the streams into one table. Session windows need `options.merge`. */
   aggregate(
     initial: () => A,
     options?: AggregateOptions<Key, N<A>, W> & Merging<Key, A>,
@@ -359,6 +384,7 @@ export class KTable<in out Key, Value> {
     return new KTable(filterTable(this.plan, untyped('filter', predicate), options as TableOptions))
   }
 
+  /** A row that starts to match is deleted. */
   filterNot(
     predicate: (key: Key, value: Value) => boolean,
     options?: TableOptions<Key, Value>,
@@ -376,6 +402,7 @@ export class KTable<in out Key, Value> {
     return new KTable(mapTableValues(this.plan, (key, value) => map(value, key), options as TableOptions))
   }
 
+  /** Holds updates back, and emits only each key's latest one when `suppression` allows it. */
   suppress(suppression: Suppression & Pick<Materialized, 'name' | 'storage'>): KTable<Key, Value> {
     return new KTable(suppress(this.plan, suppression, suppression))
   }
@@ -385,6 +412,7 @@ export class KTable<in out Key, Value> {
     return new KStream(toStream(this.plan))
   }
 
+  /** Regroups the rows by the `[key, value]` that `selector` returns, through a repartition topic. */
   groupBy<K, V>(
     selector: (key: Key, value: Value) => readonly [K, V],
     options: RepartitionOptions<N<K>, N<V>> = {},
@@ -396,6 +424,7 @@ export class KTable<in out Key, Value> {
     return new KGroupedTable(regroup(this.plan, select, options as RepartitionOptions))
   }
 
+  /** Has a row for each key that is in both tables. A change on either side updates it. */
   join<V, R>(
     other: KTable<Key, V>,
     joiner: (left: Value, right: V, key: Key) => R,
@@ -404,6 +433,7 @@ export class KTable<in out Key, Value> {
     return this.#join('inner', other.plan, joiner, options)
   }
 
+  /** Has a row for each key of this table. A missing row of `other` is null. */
   leftJoin<V, R>(
     other: KTable<Key, V>,
     joiner: (left: Value, right: V | null, key: Key) => R,
@@ -412,6 +442,7 @@ export class KTable<in out Key, Value> {
     return this.#join('left', other.plan, joiner, options)
   }
 
+  /** Has a row for each key of either table. The missing side is null. */
   outerJoin<V, R>(
     other: KTable<Key, V>,
     joiner: (left: Value | null, right: V | null, key: Key) => R,
@@ -420,6 +451,7 @@ export class KTable<in out Key, Value> {
     return this.#join('outer', other.plan, joiner, options)
   }
 
+  /** Joins each row with the row of `other` that `foreignKey` names. The result keeps this table's keys, and follows both sides. */
   joinOnForeignKey<K, V, R>(
     other: KTable<K, V>,
     foreignKey: (value: Value, key: Key) => NoInfer<K> | null,
@@ -429,6 +461,7 @@ export class KTable<in out Key, Value> {
     return this.#joinOnForeignKey('inner', other.plan, [foreignKey, joiner], options)
   }
 
+  /** Like `joinOnForeignKey`, but a row without a match is joined with null. */
   leftJoinOnForeignKey<K, V, R>(
     other: KTable<K, V>,
     foreignKey: (value: Value, key: Key) => NoInfer<K> | null,
@@ -474,6 +507,7 @@ export class KGroupedTable<in out Key, Value> {
     return new KTable(aggregateTable(this.#changes, 'count', counting, options as TableOptions))
   }
 
+  /** `subtract` removes a row's old value from its group, and `add` adds the new one. */
   reduce(
     add: (aggregate: Value, value: Value) => Value | null,
     subtract: typeof add,
@@ -486,6 +520,7 @@ export class KGroupedTable<in out Key, Value> {
     return new KTable(aggregateTable(this.#changes, 'reduce', functions, options as TableOptions))
   }
 
+  /** Like `reduce`, for an aggregate of another type that starts as `initial()`. */
   aggregate<A>(
     initial: () => A,
     add: (key: Key, value: Value, aggregate: A) => NoInfer<A> | null,

@@ -28,7 +28,9 @@ export interface ProcessorContext<Key, Value> {
 }
 
 export interface Processor<Key, Value> {
+  /** Handles one record, synchronously. It emits results with the context's `forward`. */
   process(record: StreamRecord<Key, Value>): void
+  /** Called when the task closes. */
   close?(): void
 }
 

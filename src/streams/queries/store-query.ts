@@ -63,6 +63,7 @@ export class StoreQuery<Key, Value> {
     return row?.value ?? null
   }
 
+  /** Like `get`, with the timestamp of the row. */
   async getTimestamped(key: Key, options: QueryOptions = {}): Promise<Timestamped<Value> | null> {
     const [row] = await this.#run<Key>(false, key, {}, options)
     return row === undefined ? null : { value: row.value, timestampMs: row.timestampMs }

@@ -39,10 +39,12 @@ export class KeyValueStore<Key, Value> {
           })
   }
 
+  /** Null if the key is absent or has expired. */
   get(key: Key): Value | null {
     return this.getTimestamped(key)?.value ?? null
   }
 
+  /** Like `get`, with the timestamp of the row. */
   getTimestamped(key: Key): Timestamped<Value> | null {
     this.#expiry?.advance(this.#recordTimeMs())
     const stored = this.#store.get(keyspace.data + this.#codecs.key.encode(key))
@@ -59,6 +61,7 @@ export class KeyValueStore<Key, Value> {
     if (isLive && this.#expiry !== null) this.#store.put(this.#expiry.prefixOf(timestampMs) + encodedKey, '')
   }
 
+  /** The same as `put` with null. */
   delete(key: Key): void {
     this.put(key, null)
   }

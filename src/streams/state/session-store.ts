@@ -26,6 +26,7 @@ export class SessionStore<Key, Value> {
     this.#segments = new Segments(store, keyspace.data, Math.max(1, retentionMs))
   }
 
+  /** Returns the session with exactly these bounds, or null if it is absent or has expired. Its timestamp is its end. */
   get(session: Windowed<Key>): Timestamped<Value> | null {
     const stored = session.endMs < this.#segments.liveFromMs ? null : this.#store.get(this.#keyOf(session))
     return stored === null ? null : { value: this.#codecs.value.decode(stored), timestampMs: session.endMs }

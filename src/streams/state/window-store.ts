@@ -49,6 +49,7 @@ export class WindowStore<Key, Value> {
     this.#sequence = layout.keepsDuplicates ? store.mark('sequence') : null
   }
 
+  /** Returns the window that starts exactly at `startMs`, or null if it is absent or has expired. */
   get(key: Key, startMs: number): Timestamped<Value> | null {
     const stored = startMs < this.#segments.liveFromMs ? null : this.#store.get(this.#keyOf(key, startMs))
     return stored === null ? null : decodeTimestamped(this.#codecs.value, stored)

@@ -17,6 +17,7 @@ export class GroupAdmin {
     this.#runner = runner
   }
 
+  /** Lists the groups of every type, or of one `type`. */
   listGroups(
     options: BatchOptions & { readonly type?: (typeof GROUP_TYPES)[number] } = {},
   ): Promise<groups.GroupListing[]> {
@@ -36,6 +37,7 @@ export class GroupAdmin {
     )
   }
 
+  /** Deletes groups of any type, with their offsets. A group must have no members. */
   deleteGroups(groupIds: readonly string[], options: BatchOptions = {}): Promise<void> {
     return this.#runner.call('deleteGroups', options, BATCH, (cluster) =>
       groups.deleteGroups(cluster, checkValue('the group ids', groupIds, texts), options),
@@ -110,6 +112,7 @@ export class GroupAdmin {
     )
   }
 
+  /** Returns each share group's members and their assignments. `listShareGroupOffsets` has the lag. */
   describeShareGroups(
     groupIds: readonly string[],
     options: BatchOptions = {},
@@ -158,6 +161,7 @@ export class GroupAdmin {
     )
   }
 
+  /** Returns the subtopologies, members and tasks of groups that use the streams protocol (KIP-1071). */
   describeStreamsGroups(
     groupIds: readonly string[],
     options: BatchOptions = {},

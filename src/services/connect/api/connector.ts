@@ -61,6 +61,7 @@ export interface ConnectorContext extends PluginContext, OffsetReader {
 export interface ConnectorInstance {
   /** For each task, the properties to add to the connector's. They are stored, so they must not contain secrets. */
   taskConfigs(maxTasks: number): Awaitable<readonly Properties[]>
+  /** Releases what the instance holds. Each task has its own `stop`. */
   stop?(): Awaitable<void>
 }
 
@@ -138,7 +139,9 @@ export interface SinkTaskContext extends TaskContext {
   handleFailure(record: Pick<SinkRecord, 'original'>, error: Error): 'skipped' | 'halted'
   /** Consumes an assigned partition from `offset`, for a sink that keeps its own offsets. Usually called in `open`. */
   seek(position: PartitionOffset): void
+  /** Stops the delivery of these partitions to `put`, until `resume`. */
   pause(partitions: readonly TopicPartition[]): void
+  /** Undoes `pause`. */
   resume(partitions: readonly TopicPartition[]): void
   /** Commits after the current `put`, without waiting for `offset.flush.interval.ms`. */
   requestCommit(): void
@@ -195,6 +198,7 @@ interface ConnectorBase<Config> extends Plugin<Config> {
 
 export interface SourceConnector<Config = unknown> extends ConnectorBase<Config> {
   readonly type: 'source'
+  /** Starts one task, with the parsed config. The task reads its stored offsets from `context`. */
   startTask(config: Config, context: SourceTaskContext): Awaitable<SourceTask>
   /** True if a task resumes exactly after a stored offset. */
   supportsExactlyOnce?(config: Config): boolean
@@ -204,15 +208,18 @@ export interface SourceConnector<Config = unknown> extends ConnectorBase<Config>
 
 export interface SinkConnector<Config = unknown> extends ConnectorBase<Config> {
   readonly type: 'sink'
+  /** Starts one task, with the parsed config. Its partitions arrive later, in `open`. */
   startTask(config: Config, context: SinkTaskContext): Awaitable<SinkTask>
 }
 
 export type Connector<Config = unknown> = SourceConnector<Config> | SinkConnector<Config>
 
+/** Declares a source connector, and infers the type of its config from the definition. */
 export function defineSource<Config>(source: Omit<SourceConnector<Config>, 'type'>): SourceConnector<Config> {
   return { ...source, type: 'source' }
 }
 
+/** Declares a sink connector, and infers the type of its config from the definition. */
 export function defineSink<Config>(sink: Omit<SinkConnector<Config>, 'type'>): SinkConnector<Config> {
   return { ...sink, type: 'sink' }
 }

@@ -70,6 +70,7 @@ export interface SinkHarness extends Harness {
   ): Promise<void>
   /** Returns the offsets that the worker would commit. */
   commit(isClosing?: boolean): Promise<readonly PartitionOffset[]>
+  /** Takes the partitions from the task, as a rebalance does. */
   close(partitions: readonly TopicPartition[]): Promise<void>
   /** Closes the topic's partitions as after its deletion, and forgets their offsets. */
   deleteTopic(name: string): Promise<void>
@@ -131,6 +132,7 @@ async function prepare<Config>(
   return { config: parseConfig(connector.config, merged, () => true), context: contextOf(merged), lifecycle }
 }
 
+/** Starts one task of a source connector without a worker or a cluster, for a test. */
 export async function testSource<Config>(
   connector: SourceConnector<Config>,
   properties: Properties,
@@ -229,6 +231,7 @@ class SinkEffects {
   }
 }
 
+/** Starts one task of a sink connector without a worker or a cluster, for a test. */
 export async function testSink<Config>(
   connector: SinkConnector<Config>,
   properties: Properties,

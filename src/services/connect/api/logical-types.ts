@@ -15,6 +15,7 @@ for (const kind of ['time', 'timestamp'] as const)
   for (const unit of ['millis', 'micros', 'nanos'] as const)
     TEMPORAL.set(LOGICAL_NAMES[kind][unit], { kind, unit })
 
+/** Recognizes a decimal or a temporal type by the schema's name. Null for any other schema. */
 export function logicalTypeOf(schema: Schema | null | undefined): LogicalType | null {
   if (schema?.name === undefined) return null
   if (schema.name !== LOGICAL_NAMES.decimal) return TEMPORAL.get(schema.name) ?? null
