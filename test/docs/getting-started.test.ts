@@ -1,24 +1,22 @@
-/** Runs the commands of docs/start/getting-started.md against a real cluster, on other ports, and compares the documented output. */
+/**
+ * Follows docs/start/getting-started.md and then docs/start/sql-tutorial.md on one real cluster, on other ports, and compares the
+ * documented output.
+ */
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import {
-  existsSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs'
+import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { dirname, join, resolve } from 'node:path'
+import { dirname, join } from 'node:path'
 import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
+import { Client } from '../../src/client/index.ts'
 import { freePortWith } from '../cluster/support/free-port.ts'
+import { ROOT, read } from './pages.ts'
+import { sqlTutorialSteps } from './sql-tutorial.ts'
 
-const ROOT = resolve(import.meta.dirname, '../..')
 const PROGRAM = join(ROOT, 'bin/sluice.js')
-const PAGE = readFileSync(join(ROOT, 'docs/start/getting-started.md'), 'utf8')
+const PAGE = read('docs/start/getting-started.md')
+const WAIT = { timeout: 60_000, interval: 200 }
 
 function codeBlocks(markdown: string, language: string): string[] {
   return [...markdown.matchAll(/```(\w+)\n(.*?)```/gs)].flatMap(([, tag, code = '']) =>
@@ -26,10 +24,27 @@ function codeBlocks(markdown: string, language: string): string[] {
   )
 }
 
-test('the getting-started commands work as documented', async () => {
-  const cwd = mkdtempSync(join(tmpdir(), 'sluice-docs-'))
-  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }))
-  const port = await freePortWith([0, 1, 2, 1_000, 1_001, 1_002])
+/** Runs the `npm start` command of a page. */
+function startAsIn(markdown: string, cwd: string, port: number) {
+  const options =
+    /npm start -- ([^`\n]*)/.exec(markdown)?.[1]?.split(' ') ?? expect.unreachable('no start command')
+  const overrides = ['--listen', `127.0.0.1:${port}`, '--set', 'log.retention.check.interval.ms=500']
+  const child = spawn(process.execPath, [PROGRAM, 'start', ...options, ...overrides], {
+    cwd,
+    env: { ...process.env, KSQL_LISTENERS: '127.0.0.1:0', KSQL_KSQL_STREAMS_STATE_DIR: join(cwd, 'state') },
+  })
+  const cluster = {
+    output: '',
+    async stop() {
+      if (child.kill()) await once(child, 'exit')
+    },
+  }
+  onTestFinished(cluster.stop)
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (cluster.output += chunk))
+  return cluster
+}
+
+async function followGettingStarted(cwd: string, port: number): Promise<void> {
   symlinkSync(join(ROOT, 'node_modules'), join(cwd, 'node_modules'))
   symlinkSync(PROGRAM, join(cwd, 'sluice'))
   const [app = ''] = codeBlocks(PAGE, 'js')
@@ -38,16 +53,8 @@ test('the getting-started commands work as documented', async () => {
     app.replace(/localhost:909(\d)/g, (_, digit) => `127.0.0.1:${port + Number(digit) - 2}`),
   )
 
-  const options = /npm start -- (.*)/.exec(PAGE)?.[1]?.split(' ') ?? expect.unreachable('no start command')
-  const cluster = spawn(process.execPath, [PROGRAM, 'start', ...options, '--listen', `127.0.0.1:${port}`], {
-    cwd,
-  })
-  onTestFinished(async () => {
-    if (cluster.kill()) await once(cluster, 'exit')
-  })
-  let output = ''
-  for (const stream of [cluster.stdout, cluster.stderr]) stream.on('data', (chunk) => (output += chunk))
-  await expect.poll(() => output.match(/node \d listening on/g)?.length, { timeout: 30_000 }).toBe(3)
+  const cluster = startAsIn(PAGE, cwd, port)
+  await expect.poll(() => cluster.output.match(/node \d listening on/g)?.length, WAIT).toBe(3)
 
   const env = {
     ...process.env,
@@ -66,29 +73,60 @@ test('the getting-started commands work as documented', async () => {
   const [healthy = '', degraded = ''] = PAGE.split('## Kill a node')
   await run(healthy)
   process.kill(Number.parseInt(readFileSync(join(cwd, 'data/3/.lock'), 'utf8'), 10), 'SIGKILL')
-  await expect.poll(() => output, { timeout: 30_000 }).toContain('Restart it with')
+  await expect.poll(() => cluster.output, WAIT).toContain('Restart it with')
   await run(degraded)
-}, 120_000)
+  await cluster.stop()
+}
 
-test('links between the pages lead to existing files and headings', () => {
-  const pages = [
-    ...readdirSync(ROOT),
-    ...readdirSync(join(ROOT, 'docs'), { recursive: true }).map((name) => `docs/${name}`),
-  ].filter((name) => name.endsWith('.md'))
-  const anchorsOf = (path: string): string[] =>
-    [...readFileSync(path, 'utf8').matchAll(/^#+ (.*)/gm)].map(([, title = '']) =>
-      title
-        .toLowerCase()
-        .replace(/[^\w -]/g, '')
-        .replaceAll(' ', '-'),
-    )
-  const broken = pages.flatMap((page) =>
-    [...readFileSync(join(ROOT, page), 'utf8').matchAll(/\]\((?!http)([^)#]*)(?:#([^)]*))?\)/g)]
-      .filter(([, file, anchor]) => {
-        const path = file ? join(ROOT, dirname(page), file) : join(ROOT, page)
-        return !existsSync(path) || (anchor !== undefined && !anchorsOf(path).includes(anchor))
-      })
-      .map(([link]) => `${page}: ${link}`),
-  )
-  expect(broken).toEqual([])
-})
+/** Writes an expired record to a partition that each broker leads, and waits until all are deleted. */
+async function awaitRetentionCheck(port: number): Promise<void> {
+  await using client = new Client({ bootstrap: `127.0.0.1:${port}` })
+  const name = 'expired'
+  await client.admin.createTopics([{ name, replicas: [[1], [2], [3]] }])
+  const records = [0, 1, 2].map((partition) => ({ partition, value: 'old', timestampMs: 1 }))
+  await client.producer().send(name, records)
+  const starts = async () =>
+    (await client.admin.listOffsets([name], 'earliest')).map(({ offset }) => Number(offset))
+  await expect.poll(starts, WAIT).toEqual([1, 1, 1])
+}
+
+async function followSqlTutorial(cwd: string, port: number): Promise<void> {
+  const cluster = startAsIn(read('docs/start/sql-tutorial.md'), cwd, port)
+  const listening = /^sql listening on (.+)/m
+  await expect.poll(() => cluster.output, WAIT).toMatch(listening)
+  const server = `http://${listening.exec(cluster.output)?.[1]}`
+
+  const run = async (input: string): Promise<string> => {
+    // A push query whose rows were deleted would never end.
+    const shell = promisify(execFile)(process.execPath, [PROGRAM, 'sql', '--server', server], {
+      timeout: WAIT.timeout,
+    })
+    shell.child.stdin?.end(input)
+    return (await shell).stdout
+  }
+  const steps = sqlTutorialSteps()
+  // The last section drops a table, so the queries before it are repeated first.
+  const cleanUp = steps.splice(steps.findIndex(({ input }) => input.includes('DROP TABLE')))
+  const follow = async (some: typeof steps): Promise<void> => {
+    expect(some.length).toBeGreaterThan(0)
+    for (const { input, out } of some) {
+      if (out === undefined) await run(input)
+      else await expect.poll(() => run(input), WAIT).toBe(out)
+    }
+  }
+
+  await follow(steps)
+  await awaitRetentionCheck(port)
+  await follow(steps.filter(({ out }) => out !== undefined))
+  await follow(cleanUp)
+  await cluster.stop()
+}
+
+test('the tutorials work one after the other on one cluster, also after a retention check', async () => {
+  const cwd = mkdtempSync(join(tmpdir(), 'sluice-docs-'))
+  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }))
+  const port = await freePortWith([0, 1, 2, 1_000, 1_001, 1_002])
+
+  await followGettingStarted(cwd, port)
+  await followSqlTutorial(cwd, port)
+}, 300_000)
