@@ -47,9 +47,12 @@ export class Declarations {
       const text = readFileSync(file, 'utf8')
       const { program, comments, errors } = parseSync(file, text)
       if (errors.length > 0) throw new Error(`Cannot parse ${file}: ${errors[0].message}`)
-      
+
       // The comment that starts a source file describes the file, but tsc may print it right above the first declaration.
-      const sourceFile = resolve(this.#sourceDirectory, relative(this.#directory, file)).replace(/\.d\.ts$/, '.ts')
+      const sourceFile = resolve(this.#sourceDirectory, relative(this.#directory, file)).replace(
+        /\.d\.ts$/,
+        '.ts',
+      )
       const source = readFileSync(sourceFile, 'utf8')
       const docs = comments.filter(({ start, end }) => !source.startsWith(text.slice(start, end)))
       module = { file, text, body: program.body, comments: docs }
