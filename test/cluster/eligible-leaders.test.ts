@@ -69,7 +69,8 @@ describe('three nodes, killed at once', () => {
       const topic = `cut-${min}-${order.join('')}`
       await createTopic(topic, min)
       const kafka = kafkaOf(cluster)
-      const producer = kafka.producer()
+      // On a busy machine a write times out and is retried.
+      const producer = kafka.producer({ idempotent: true, maxInFlightRequests: 1 })
       await producer.connect()
       const messages = Array.from({ length: 60 }, (_, n) => ({ partition: n % 3, value: `${topic}-${n}` }))
       for (const message of messages) await producer.send({ topic, acks: -1, messages: [message] })

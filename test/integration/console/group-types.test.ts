@@ -41,7 +41,7 @@ it('shows, resets and deletes a share group, and shows the tasks of a streams gr
   await visit.see('also if it was accepted')
   expect(await visit.violations()).toEqual([])
   await consumer.close()
-  await eventually(() => visit.cells('Preview')).toEqual([['jobs-0', '1', '0', '5', 'Repeats 1']])
+  await eventually(() => visit.cells('Preview')).toEqual([['jobs', '0', '1', '0', '5', 'Repeats 1']])
   await visit.submit('Reset offsets', 'Reset 1 offset')
   expect(await client.admin.listShareGroupOffsets('workers')).toMatchObject([{ startOffset: 0, lag: 5 }])
   await visit.click('Delete group')
