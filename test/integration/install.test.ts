@@ -341,7 +341,8 @@ describe.each([
       shell.write('trading/package.json', '{ "type": "module" }')
       const signals = '14:32 buy ACME at 103\n14:34 sell ACME at 99\n14:36 buy ACME at 102'
       expect(await shell.run('node trading/trading.js memory')).toBe(signals)
-      const onRocksDb = shell.run('node trading/trading.js')
+      expect(await shell.run('node trading/trading.js')).toBe(signals)
+      const onRocksDb = shell.run('node trading/trading.js rocksdb')
       if (nodeBin === oldestNodeBin)
         await expect(onRocksDb).rejects.toThrow(/Node\.js 22\.18.*storage: 'memory'/)
       else expect(await onRocksDb).toBe(signals)
