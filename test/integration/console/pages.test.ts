@@ -396,7 +396,7 @@ describe('access', () => {
     await other.click('orders')
     await other.see('100 records')
     await other.click('Produce')
-    await other.click('Produce')
+    await other.dialog.getByRole('button', { name: 'Produce' }).click()
     await other.dialog
       .getByRole('alert')
       .getByText(/authoriz/i)

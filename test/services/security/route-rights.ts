@@ -127,7 +127,13 @@ const sql = [
 const topic = { topic: '$' }
 const group = { group: '$' }
 const webConsole = [
-  [/\/(features|cluster|cluster\/charts)$/, []],
+  [/\/(features|cluster|cluster\/(charts|trouble))$/, []],
+  [/\/cluster\/outage$/, INSPECT, { lists: '"isKnown":true' }],
+  [/\/topic\/retention$/, ['DESCRIBE_CONFIGS topic $'], { input: topic, lists: 'cleanupPolicy' }],
+  [/\/topic\/schemas$/, [READ], { input: topic, lists: '$-value' }],
+  [/\/topic\/empty$/, ['DELETE topic $'], { input: topic }],
+  [/\/schema$/, [READ], { takesId: true }],
+  [/\/connector\/keys$/, ALTER, { input: { config: { 'connector.class': 'FileStreamSink' } } }],
   [/\/cluster\/placement$/, [DESCRIBE], { input: { search: '$' }, lists: '"$"' }],
   [/\/(cluster\/quorum|balancer|users|acls)$/, INSPECT],
   [/\/balancer\//, ALTER],

@@ -73,7 +73,7 @@ async function check(service: string, route: string, needs: string[], options) {
   const fixture = { ...(await createFixture(service, options)), ...(options.name && { name: options.name }) }
   const fill = (template: string) => template.replaceAll('$', fixture.topic)
   const [method, pattern] = route.split(' ')
-  const { input, lists, fails = [] } = options
+  const { input = options.takesId && { id: fixture.id }, lists, fails = [] } = options
   const hasBody = method !== 'GET' || pattern.includes('{instance}')
   const query = fill(new URLSearchParams(hasBody ? options.query : input).toString().replaceAll('%24', '$'))
   const url = `${platform.urls[service]}${pattern.replace(/\{(\w+)\}/g, (_, key) => fixture[key] ?? 'none')}?${query}`

@@ -10,7 +10,7 @@ import { navigate, urlWith } from '../../lib/location.ts'
 import { Button, type Option, SelectField, TextField } from '../../ui/controls.tsx'
 import { Dialog, FormDialog, type FormValues } from '../../ui/dialogs.tsx'
 import { Editor } from '../../ui/editor.tsx'
-import { Loaded, Notice } from '../../ui/states.tsx'
+import { Loaded, Loading, Notice } from '../../ui/states.tsx'
 import { partitionOptions } from './scan-form.tsx'
 import { onRecordsWritten } from './use-scan.ts'
 
@@ -199,7 +199,12 @@ export function ProduceDialog({ topic }: { readonly topic: TopicView }) {
     { topic: topic.name },
     { refreshMs: false, enabled: hasRegistry },
   )
-  if (features.isPending || (hasRegistry && !isFetchedAfterMount)) return null
+  if (features.isPending || (hasRegistry && !isFetchedAfterMount))
+    return (
+      <Dialog title={`Produce to ${topic.name}`}>
+        <Loading />
+      </Dialog>
+    )
 
   const start: Start = {
     key: sampleOf(data?.key),
