@@ -19,6 +19,9 @@ const ELSEWHERE = ['name', 'connector.class']
 /** Most first connectors fail without them, although they have defaults. */
 const ALWAYS_SHOWN = ['key.converter', 'value.converter']
 
+/** A browser would otherwise fill in the user's own login. */
+const PASSWORD_INPUT = { type: 'password', autoComplete: 'new-password' }
+
 function undeclaredKey(name: string): PluginKey {
   return {
     name,
@@ -62,12 +65,7 @@ function KeyField({
   // An input would drop the line breaks.
   if (value.includes('\n')) return <TextArea {...props} />
   return (
-    <TextField
-      {...props}
-      isCode
-      type={type === 'PASSWORD' ? 'password' : 'text'}
-      placeholder={preset ?? ''}
-    />
+    <TextField {...props} isCode {...(type === 'PASSWORD' && PASSWORD_INPUT)} placeholder={preset ?? ''} />
   )
 }
 

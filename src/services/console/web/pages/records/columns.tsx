@@ -108,7 +108,7 @@ export function recordColumns(
     { title: 'Details', kind: 'actions', width: 40, cell: toggle },
     {
       title: 'Time',
-      width: 195,
+      width: 205,
       isOptional: true,
       cell: ({ timestampMs }) => <time>{localTime(timestampMs)}</time>,
     },
