@@ -83,7 +83,7 @@ export function changedTopicCases(servers) {
 
     await worker.call('PUT /connectors/changing/pause')
     await worker.tasksAre('changing', 'PAUSED')
-    await admin.createPartitions([{ name: 'changing', count: 2 }])
+    await admin.createPartitions([{ topic: 'changing', count: 2 }])
     await send('changing', range(0, 300), 2)
     await worker.call('PUT /connectors/changing/resume')
     await indexHas('changing', { 2: 300 })
