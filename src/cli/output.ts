@@ -7,8 +7,8 @@ export { escapeControls }
 export type OutputFormat = 'table' | 'json' | 'jsonl'
 
 export type Cell = string | number | boolean | null
-/** A table shows only the fields that its columns name. JSON has all fields. */
-export type Row = Readonly<Record<string, Cell | object>>
+/** A table shows only the fields that its columns name. JSON has all that are not undefined. */
+export type Row = Readonly<Record<string, Cell | object | undefined>>
 
 export function countOf(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`

@@ -171,9 +171,15 @@ export function addGroupCommands(program: Command, context: CliContext): void {
           state,
           protocolType,
           type,
-          service: serviceOfGroup({ groupId, protocolType }),
+          service: serviceOfGroup({ groupId, protocolType }) ?? undefined,
         }))
-        const shown = shownRows(context.terminal, flags, 'group', rows, ({ service }) => service !== null)
+        const shown = shownRows(
+          context.terminal,
+          flags,
+          'group',
+          rows,
+          ({ service }) => service !== undefined,
+        )
         await printRows(context.terminal, flags.output, shown, ['group', 'state', 'protocolType', 'type'])
       }),
     )

@@ -94,10 +94,10 @@ function addList(topic: Command, context: CliContext): void {
             topic: info.name,
             partitions: info.partitions.length,
             replicas: info.partitions[0]?.replicaNodes.length ?? 0,
-            service: serviceOfTopic(info.name ?? ''),
+            service: serviceOfTopic(info.name ?? '') ?? undefined,
           }))
         const isHidden = (row: (typeof rows)[number]): boolean =>
-          row.service !== null && !patterns.includes(row.topic ?? '')
+          row.service !== undefined && !patterns.includes(row.topic ?? '')
         const shown = shownRows(context.terminal, flags, 'topic', rows, isHidden)
         await printRows(context.terminal, flags.output, shown, ['topic', 'partitions', 'replicas'])
       }),

@@ -176,6 +176,7 @@ describe('the OpenAPI document', () => {
     const queries = {
       'group/reset-plan': { to: 'earliest', at: 'NaN' },
       plugin: { name: 'FileStreamSource' },
+      schema: { id: 1 },
       usage: { from: '2025-01-01', to: '2025-01-01', by: 'both' },
       'usage/export': { from: '2025-01-01', to: '2025-01-01', by: 'both' },
       'records/export': { from: 'oldest', format: 'csv' },
