@@ -14,10 +14,10 @@ import { spawnService } from '../test/services/support.ts'
 import { cpuSeconds } from './process-usage.ts'
 
 const ROUNDS = 5
-const BATCHES = 4_000
+const BATCHES = 1_500
 const RECORDS_PER_BATCH = 250
 const CONNECTIONS = 20
-const REQUESTS_PER_CONNECTION = 3_000
+const REQUESTS_PER_CONNECTION = 750
 const SCHEMA = { schema: '"bytes"' }
 
 async function launch(settings = {}) {
