@@ -50,6 +50,7 @@ function addRoutes(
 ): void {
   const asUser = router.requiring('kafka')
   const scans = { registry, masks, slots, log }
+  const connectors = connect && new Connectors(connect)
   const guard = registry && new SubjectGuard(registry, world.clock)
 
   addClusterRoutes(asUser, [
@@ -57,7 +58,7 @@ function addRoutes(
     ...(connect ? (['connect'] as const) : []),
     ...(sql ? (['sql'] as const) : []),
   ])
-  addTroubleRoute(router, { registry, connectors: connect && new Connectors(connect), sql, hint })
+  addTroubleRoute(router, { registry, connectors, sql, hint })
   addTopicRoutes(asUser, masks)
   addRecordRoutes(asUser, scans, guard)
   addScanRoutes(asUser, scans)
@@ -69,7 +70,7 @@ function addRoutes(
     addSchemaRoutes(router, registry, guard)
     addTopicSchemaRoutes(router, registry, guard)
   }
-  if (connect !== null) addConnectRoutes(router, connect)
+  if (connect && connectors) addConnectRoutes(router, connect, connectors)
   if (sql !== null) addSqlRoutes(router, sql, scans)
 }
 

@@ -2,11 +2,10 @@
 import { connectorPath } from '../../../formats/connect-client.ts'
 import { printExactJson } from '../../connect/console-entry.ts'
 import type { CallConnect } from '../connect/connect-client.ts'
-import { Connectors } from '../connect/connectors.ts'
+import type { Connectors } from '../connect/connectors.ts'
 import type { Router } from './router.ts'
 
-export function addConnectRoutes(router: Router, call: CallConnect): void {
-  const connectors = new Connectors(call)
+export function addConnectRoutes(router: Router, call: CallConnect, connectors: Connectors): void {
   const read = router.requiring('cluster:DESCRIBE_CONFIGS')
   const manage = router.requiring('cluster:ALTER')
   const send = async (method: Parameters<CallConnect>[0], name: string, part?: string): Promise<void> =>
