@@ -1,4 +1,4 @@
-/** Who has sent a request. It is known before the body is read. */
+/** The caller of a request, which is known before the body is read. */
 
 import type { FastifyReply, FastifyRequest } from 'fastify'
 import type { Client } from '../../../client/index.ts'

@@ -51,7 +51,7 @@ export class Rights {
     this.#cluster = cluster
   }
 
-  /** Whoever has ALTER could grant themselves the rest, so it counts as every operation. */
+  /** A user with ALTER could grant themselves any ACL, so ALTER counts as every operation. */
   async hasOnCluster(operation: Operation): Promise<boolean> {
     return (await this.#permitted([CLUSTER], [operation, 'ALTER'])).size > 0
   }

@@ -3,7 +3,7 @@ import { type QueryDescription, readOverview, type SqlClient } from '../../sql/c
 import type { SqlOverview } from '../api/sql.ts'
 
 export const WITHHELD =
-  'The details can quote records. They need ALTER on the cluster, and a console without masks.'
+  'The details can quote records. To see them, you need ALTER on the cluster, and the console must have no masks.'
 
 export async function fetchOverview(client: SqlClient, maySeeRecords: boolean): Promise<SqlOverview> {
   const overview = await readOverview(client)
