@@ -3,6 +3,7 @@
 import { afterAll, beforeAll, describe, it } from 'vitest'
 import { Authority } from '../../cluster/support/certificates.ts'
 import { changedTopicCases } from './changed-topics.ts'
+import { changeEventCases } from './jdbc-changes.ts'
 import { jdbcCases } from './jdbc-suite.ts'
 import { mysqlCases, postgresCases, tableCases } from './jdbc-tables.ts'
 import { valueCases } from './jdbc-values.ts'
@@ -63,6 +64,7 @@ describe.each([
   })
   valueCases(() => servers[name], 'mysql')
   tableCases(() => servers[name])
+  changeEventCases(() => servers[name], 'mysql')
   mysqlCases(() => servers[name], authorities.right.certificate)
 })
 
@@ -80,6 +82,7 @@ describe('JDBC on PostgreSQL', () => {
   })
   valueCases(() => servers.postgres, 'postgresql')
   tableCases(() => servers.postgres)
+  changeEventCases(() => servers.postgres, 'postgresql')
   postgresCases(() => servers.postgres)
 })
 

@@ -18,7 +18,7 @@ import {
   TIME,
   TIMESTAMP,
 } from '../types/sql-types.ts'
-import { mapShape, type Shape } from './shape.ts'
+import { DEBEZIUM_TYPES, mapShape, type Shape } from './shape.ts'
 
 export const AVRO_NAMESPACE = 'io.confluent.ksql.avro_schemas'
 
@@ -87,6 +87,7 @@ function leafShape(type: Exclude<AvroType, { kind: 'union' | 'array' | 'map' | '
     kind: 'leaf',
     type: name === 'date' ? DATE : name === 'time-millis' ? TIME : LEAVES[type.kind],
     isFloat32: type.kind === 'float',
+    inferredType: DEBEZIUM_TYPES.get(type.properties['connect.name']),
   }
 }
 

@@ -17,7 +17,7 @@ import {
   TIME,
   TIMESTAMP,
 } from '../types/sql-types.ts'
-import { mapShape, type Shape } from './shape.ts'
+import { DEBEZIUM_TYPES, mapShape, type Shape } from './shape.ts'
 
 interface Schema {
   readonly $ref?: string
@@ -39,6 +39,7 @@ const TITLES: ReadonlyMap<unknown, SqlType> = new Map([
   [`${LOGICAL}Date`, DATE],
   [`${LOGICAL}Time`, TIME],
   [`${LOGICAL}Timestamp`, TIMESTAMP],
+  ...DEBEZIUM_TYPES,
 ])
 
 function leafType(schema: Schema, type: string | undefined): SqlType {

@@ -8,6 +8,7 @@ import { assignmentOf } from '../types/casts.ts'
 import type { Spelling } from '../types/json-writers.ts'
 import {
   arrayType,
+  DATE,
   type Field,
   mapType,
   printType,
@@ -16,6 +17,8 @@ import {
   type SqlValue,
   type Struct,
   structType,
+  TIME,
+  TIMESTAMP,
 } from '../types/sql-types.ts'
 
 type Fields = Record<string, unknown>
@@ -29,12 +32,25 @@ export interface ShapeField {
 
 /** `decode` and `encode` convert from and to what the codec uses, if that differs. They never receive null. */
 export type Shape = { decode?(value: never): unknown; encode?(value: never): unknown } & (
-  | { readonly kind: 'leaf'; readonly type: SqlType; readonly isFloat32?: boolean }
+  | {
+      readonly kind: 'leaf'
+      readonly type: SqlType
+      readonly isFloat32?: boolean
+      /** The type of an inferred column, if it is not `type`. */
+      readonly inferredType?: SqlType | undefined
+    }
   /** With `isMap`, its items are structs with a key and a value. */
   | { readonly kind: 'array'; readonly item: Shape; readonly isMap?: boolean }
   /** A function, because a schema may be recursive. */
   | { readonly kind: 'struct'; fields(): readonly ShapeField[] }
 )
+
+/** By the name of their Connect schema. Avro and JSON Schema have them as plain integers. */
+export const DEBEZIUM_TYPES: ReadonlyMap<unknown, SqlType> = new Map([
+  ['io.debezium.time.Date', DATE],
+  ['io.debezium.time.Time', TIME],
+  ['io.debezium.time.Timestamp', TIMESTAMP],
+])
 
 /** For a map that the codec has as an object. */
 export function mapShape(key: Shape, value: Shape): Shape {
@@ -60,7 +76,7 @@ export function inferType(root: Shape, keepsCase: boolean): SqlType {
       throw new SqlError(
         'The schema is recursive or too large to infer columns from. Declare the columns that you need.',
       )
-    if (shape.kind === 'leaf') return shape.type
+    if (shape.kind === 'leaf') return shape.inferredType ?? shape.type
     if (shape.kind === 'struct')
       return structType(
         shape.fields().map((field) => ({

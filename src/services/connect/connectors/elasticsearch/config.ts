@@ -1,5 +1,7 @@
 /** The configs of the Elasticsearch sink. */
+
 import { splitList } from '../../api/config.ts'
+import { placeholderKey } from '../../api/debezium.ts'
 import { type ConfigKey, type ConfigOf, defineConfig, key } from '../../api/index.ts'
 
 export const TLS_PREFIX = 'elastic.https.'
@@ -58,6 +60,11 @@ export const elasticsearchConfig = defineConfig(
       doc: 'Write a map with string keys as an object, and not as a list of entries.',
       default: true,
     }),
+    'debezium.types.enabled': key.boolean({
+      doc: "Index Debezium's dates, timestamps and variable decimals as such, and not as they are stored.",
+      default: false,
+    }),
+    'unavailable.value.placeholder': placeholderKey,
     'write.method': key.choice(['insert', 'upsert'], {
       doc: 'insert replaces a document. upsert merges fields into it.',
       default: 'insert',

@@ -1,4 +1,5 @@
 /** The Elasticsearch and OpenSearch sink. `put` returns when the server has responded for every record. */
+
 import { partitionName } from '../../../../client/internal.ts'
 import {
   defineSink,
@@ -14,6 +15,7 @@ import { BatchFailures } from '../common/batch-failures.ts'
 import { Routing } from '../common/routing.ts'
 import { type Action, actionOf, ignoresKey, indexOf, isIgnored, withVersion } from './actions.ts'
 import { requestsOf, sendWithRetries } from './bulk-writer.ts'
+import { ChangeEvents } from './change-events.ts'
 import { type ElasticsearchConfig, elasticsearchConfig } from './config.ts'
 import { Conflicts } from './conflicts.ts'
 import { mappingOf } from './documents.ts'
@@ -34,6 +36,7 @@ class ElasticsearchTask implements SinkTask {
   readonly #routing: Routing
   readonly #owners: TopicOwners
   readonly #conflicts: Conflicts
+  readonly #events: ChangeEvents
   readonly #mappedIndices = new Set<string>()
   /** The partitions that wait for an index, by name. `resumeMs` is null once they are consumed again. */
   readonly #deferred = new Map<string, PartitionOffset & { resumeMs: number | null }>()
@@ -46,6 +49,7 @@ class ElasticsearchTask implements SinkTask {
     this.#routing = new Routing(context)
     this.#owners = new TopicOwners(client, context)
     this.#conflicts = new Conflicts(context)
+    this.#events = new ChangeEvents(config)
   }
 
   async put(records: readonly SinkRecord[]): Promise<void> {
@@ -96,8 +100,10 @@ class ElasticsearchTask implements SinkTask {
       try {
         const index = indexOf(record.topic, config)
         const id = ignoresKey(record, config) ? this.#positionIdOf(record, index) : null
-        const action = actionOf(record, index, id instanceof Promise ? await id : id, config)
-        if (this.#needsMapping(action)) await this.#ensureMapping(action)
+        const typed = this.#events.withConnectTypes(record)
+        const row = id === null ? this.#events.withoutUnchanged(typed) : typed
+        const action = actionOf(row, index, id instanceof Promise ? await id : id, config)
+        if (this.#needsMapping(action)) await this.#ensureMapping({ ...action, record: typed })
         actions.push(action)
       } catch (error) {
         if (isRetriable(error)) throw error

@@ -1,8 +1,10 @@
 /** Prepares the tables of a batch, and divides its records into statements. */
+
 import { DataError, type SinkRecord, type SinkTaskContext } from '../../../api/index.ts'
 import type { BatchFailures } from '../../common/batch-failures.ts'
 import type { Database } from '../database/database.ts'
 import { type Session, type TableColumn, tableLabel } from '../database/dialect.ts'
+import { ChangeEvents, type RowRecord } from './change-events.ts'
 import { columnEncoder } from './column-encoder.ts'
 import type { SinkConfig } from './config.ts'
 import { type Column, hasSameLayout, type Layout, layoutOf } from './layout.ts'
@@ -27,10 +29,10 @@ interface Binding {
   rowOf(record: SinkRecord): Row
 }
 
-type Run = [SinkRecord, ...SinkRecord[]]
+type Run = [RowRecord, ...RowRecord[]]
 
 /** Consecutive records only, because the order of the writes matters. */
-function runsOf(records: readonly SinkRecord[]): Run[] {
+function runsOf(records: readonly RowRecord[]): Run[] {
   const runs: Run[] = []
   for (const record of records) {
     const run = runs.at(-1)
@@ -51,18 +53,20 @@ export class BatchPlanner {
   readonly #config: SinkConfig
   readonly #catalog: TableCatalog
   readonly #topicKeys: TopicKeys
+  readonly #events: ChangeEvents
 
   constructor(database: Database, config: SinkConfig, context: SinkTaskContext) {
     this.#database = database
     this.#config = config
     this.#catalog = new TableCatalog(database, config, context)
     this.#topicKeys = new TopicKeys(database, this.#catalog, context)
+    this.#events = new ChangeEvents(config)
   }
 
   /** Must run outside a transaction. */
   async plan(session: Session, records: readonly SinkRecord[], failures: BatchFailures): Promise<Chunk[]> {
     const chunks: Chunk[] = []
-    for (const run of runsOf(records)) {
+    for (const run of runsOf(this.#rowsOf(records, failures))) {
       if (!run.some((record) => failures.allows(record))) continue
       const binding = await this.#prepare(session, run[0]).catch((error: unknown) => {
         for (const record of run) failures.add(record, error)
@@ -78,22 +82,35 @@ export class BatchPlanner {
     this.#catalog.expire()
   }
 
+  #rowsOf(records: readonly SinkRecord[], failures: BatchFailures): RowRecord[] {
+    const rows: RowRecord[] = []
+    for (const record of records) {
+      try {
+        rows.push(this.#events.rowOf(record))
+      } catch (error) {
+        failures.add(record, error)
+      }
+    }
+    return rows
+  }
+
   /** Null for a delete from a table that does not exist. */
-  async #prepare(session: Session, first: SinkRecord): Promise<Binding | null> {
+  async #prepare(session: Session, first: RowRecord): Promise<Binding | null> {
     const layout = layoutOf(first, this.#config, this.#database)
     const columns = await this.#catalog.ensure(session, layout)
     if (columns.size === 0) return null
-    if (this.#config['pk.mode'] !== 'kafka') return this.#bind(layout, columns)
+    if (this.#config['pk.mode'] !== 'kafka') return this.#bind(layout, columns, first)
 
     const topicKey = await this.#topicKeys.keyOf(session, layout, first)
     const keys = layout.keys.with(0, { ...(layout.keys[0] as Column), read: () => topicKey })
-    return this.#bind({ ...layout, keys }, columns)
+    return this.#bind({ ...layout, keys }, columns, first)
   }
 
-  #bind(layout: Layout, columns: TableColumns): Binding {
-    const usesDefaults = this.#config['replace.null.with.default']
+  #bind(layout: Layout, columns: TableColumns, first: RowRecord): Binding {
+    const usesDefaults = this.#config['replace.null.with.default'] && !first.isFromEnvelope
     const table = tableLabel(layout.table)
-    const options = { table, zone: this.#database.zone, allowsRounding: this.#config['rounding.allowed'] }
+    const { zone, url } = this.#database
+    const options = { table, zone, dialect: url.dialect, allowsRounding: this.#config['rounding.allowed'] }
     const bound = [...layout.keys, ...layout.others].map(({ name, schema, read }, index) => {
       const column = columns.get(this.#database.columnKey(name)) as TableColumn
       const encoder = columnEncoder(schema, column, options)

@@ -100,7 +100,24 @@ export class BatchWriter {
 
   async #execute(session: Session, { layout, entries }: Statement): Promise<void> {
     const rows = entries.map(({ row }) => row)
+    if (layout.unchanged !== undefined) await this.#warnIfMissing(session, { layout, entries })
     const { sql, values } = statementFor(this.#database.dialect, layout, rows)
     await session.query(sql, values)
+  }
+
+  /** It is no error, because an update that is delivered again may find its row deleted by a later record. */
+  async #warnIfMissing(session: Session, { layout, entries }: Statement): Promise<void> {
+    for (const { record, row } of entries) {
+      const { sql, values } = statementFor(this.#database.dialect, { ...layout, others: [] }, [row])
+      const { rows } = await session.query(sql, values)
+      if (rows.length > 0) continue
+
+      const { topic, partition, offset } = record.original
+      const table = tableLabel(layout.table)
+      this.#context.setWarning(
+        `rows of table ${table}`,
+        `Table ${table} has no row for the update at offset ${offset} of ${topic}-${partition}, which lacks the value of ${layout.unchanged?.join(', ')}. Unless the row was deleted later, take a snapshot of the source table`,
+      )
+    }
   }
 }

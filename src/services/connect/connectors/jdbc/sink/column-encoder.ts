@@ -1,26 +1,13 @@
 /** Converts the values of a field for the column that the table has, exactly or not at all. */
+
 import { javaFloat } from '../../../../../common/java-number.ts'
 import { type TimeZone, UTC } from '../../../../../common/time-zone.ts'
-import {
-  type Data,
-  DataError,
-  fromPrimitive,
-  logicalTypeOf,
-  type Schema,
-  schemas,
-  Timestamp,
-  toPrimitive,
-} from '../../../api/index.ts'
+import { type Data, DataError, logicalTypeOf, type Schema, schemas, toPrimitive } from '../../../api/index.ts'
 import type { DeclaredType } from '../database/declared-type.ts'
 import type { SqlValue, TableColumn } from '../database/dialect.ts'
+import { type Conversion, type DialectName, debeziumConversion } from './debezium-columns.ts'
 import { roundingCheckOf } from './rounding.ts'
 import { arrayText, toSqlValue } from './sql-values.ts'
-
-/** A field's values as the column takes them. */
-interface Conversion {
-  readonly schema: Schema
-  convert(value: Data): Data
-}
 
 export interface ColumnEncoder {
   /** The schema of what is sent, which differs from the field's if the column needs a conversion. */
@@ -33,24 +20,8 @@ export interface EncoderOptions {
   readonly table: string
   /** That of `db.timezone`. */
   readonly zone: TimeZone
+  readonly dialect: DialectName
   readonly allowsRounding: boolean
-}
-
-/** Debezium's times that arrive as plain numbers, because Connect has logical types of its own for them. */
-const DEBEZIUM_COUNTS = new Map([
-  ['io.debezium.time.Date', schemas.date()],
-  ['io.debezium.time.Time', schemas.time()],
-  ['io.debezium.time.Timestamp', schemas.timestamp()],
-])
-const DEBEZIUM_ZONED = 'io.debezium.time.ZonedTimestamp'
-
-/** Debezium also sends `infinity`, which PostgreSQL reads itself. */
-function parseZoned(value: Data): Data {
-  try {
-    return Timestamp.from(value as string)
-  } catch {
-    return value
-  }
 }
 
 function conversionOf(schema: Schema, { kind }: DeclaredType): Conversion {
@@ -63,15 +34,15 @@ function conversionOf(schema: Schema, { kind }: DeclaredType): Conversion {
     // The float 0.1 is 0.10000000149011612 as a double.
     if (schema.type === 'float32' && kind === 'number')
       return { schema, convert: (value) => (typeof value === 'number' ? Number(javaFloat(value)) : value) }
-  } else if (kind !== 'varchar' && kind !== 'other') {
-    const meant = DEBEZIUM_COUNTS.get(schema.name ?? '')
-    if (meant !== undefined) return { schema: meant, convert: (value) => fromPrimitive(meant, value) }
-    if (schema.name === DEBEZIUM_ZONED) return { schema: schemas.timestamp('nanos'), convert: parseZoned }
   }
   return { schema, convert: (value) => value }
 }
 
-export function columnEncoder(field: Schema, column: TableColumn, options: EncoderOptions): ColumnEncoder {
+export function columnEncoder(
+  field: Schema,
+  column: Pick<TableColumn, 'name' | 'type' | 'declaration'>,
+  options: EncoderOptions,
+): ColumnEncoder {
   if (field.type === 'array') {
     const items = columnEncoder(field.items, column, options)
     const encode = (value: Data): SqlValue =>
@@ -81,7 +52,7 @@ export function columnEncoder(field: Schema, column: TableColumn, options: Encod
 
   const { type, declaration } = column
   const place = `column ${column.name} of table ${options.table}`
-  const { schema, convert } = conversionOf(field, type)
+  const { schema, convert } = debeziumConversion(field, column, options.dialect) ?? conversionOf(field, type)
   // MySQL would read 10:11:12 as a day in 2010.
   if (logicalTypeOf(schema)?.kind === 'time' && /^(date|datetime|instant)$/.test(type.kind))
     throw new Error(`Cannot write a time of day to ${place}, which is ${declaration}; make it a TIME`)

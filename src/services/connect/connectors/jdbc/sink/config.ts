@@ -1,4 +1,5 @@
 /** The configs of the JDBC sink. */
+import { placeholderKey } from '../../../api/debezium.ts'
 import { type ConfigOf, defineConfig, key } from '../../../api/index.ts'
 import { ACCEPTED_CONNECTION_KEYS, checkConnection, connectionConfig } from '../database/config.ts'
 
@@ -36,6 +37,7 @@ export const sinkConfig = defineConfig(
       doc: 'Let the database round a number or time that is finer than its column.',
       default: false,
     }),
+    'unavailable.value.placeholder': placeholderKey,
     'batch.size': key.int({ doc: 'The most rows in one statement.', default: 3000, min: 0 }),
   },
   {

@@ -3,6 +3,7 @@
  *
  * A config or table that does not suit a schema would refuse all its records, so that is never a DataError.
  */
+
 import {
   type Data,
   DataError,
@@ -15,6 +16,7 @@ import {
 } from '../../../api/index.ts'
 import type { Database } from '../database/database.ts'
 import type { TableId } from '../database/dialect.ts'
+import type { RowRecord } from './change-events.ts'
 import type { SinkConfig } from './config.ts'
 
 export interface Column {
@@ -29,6 +31,8 @@ export interface Layout {
   readonly operation: SinkConfig['insert.mode'] | 'delete'
   readonly keys: readonly Column[]
   readonly others: readonly Column[]
+  /** The records lack these columns' values, so they can only update a row that exists. */
+  readonly unchanged?: readonly string[]
 }
 
 const KAFKA_COLUMNS = ['__connect_topic', '__connect_partition', '__connect_offset']
@@ -77,7 +81,7 @@ function tableOf(topic: string, config: SinkConfig, database: Database): TableId
   return { schema: parts.at(-2) ?? null, name: parts.at(-1) as string }
 }
 
-export function layoutOf(record: SinkRecord, config: SinkConfig, database: Database): Layout {
+export function layoutOf(record: RowRecord, config: SinkConfig, database: Database): Layout {
   const { value, valueSchema } = record
   const table = tableOf(record.topic, config, database)
   const fold = (column: Column): Column => ({ ...column, name: database.fold(column.name) })
@@ -100,14 +104,21 @@ export function layoutOf(record: SinkRecord, config: SinkConfig, database: Datab
     throw new Error('The value has no field to write')
   if (new Set(others.map(({ name }) => database.columnKey(name))).size < others.length)
     throw new Error('Two fields differ only in case, and so name the same column')
-  return { table, operation, keys: keys.map(fold), others: others.map(fold) }
+
+  const { unchanged } = record
+  if (unchanged === undefined) return { table, operation, keys: keys.map(fold), others: others.map(fold) }
+  // An upsert without a NOT NULL column fails even if the row exists.
+  const changed = others.filter(({ name }) => !unchanged.includes(name))
+  return { table, operation: 'update', keys: keys.map(fold), others: changed.map(fold), unchanged }
 }
 
-export function hasSameLayout(a: SinkRecord, b: SinkRecord): boolean {
+export function hasSameLayout(a: RowRecord, b: RowRecord): boolean {
   return (
     a.topic === b.topic &&
     a.original.topic === b.original.topic &&
     a.topicId === b.topicId &&
+    a.isFromEnvelope === b.isFromEnvelope &&
+    a.unchanged?.join() === b.unchanged?.join() &&
     a.keySchema === b.keySchema &&
     a.valueSchema === b.valueSchema &&
     (a.key === null) === (b.key === null) &&

@@ -27,6 +27,7 @@ function lastPerKey(rows: readonly Row[], keyCount: number): Row[] {
   return [...new Map(rows.map((row) => [JSON.stringify(row.slice(0, keyCount)), row])).values()]
 }
 
+/** An update without columns only selects its row. */
 export function statementFor(dialect: Dialect, layout: Layout, rows: readonly Row[]): Statement {
   const { operation, keys, others } = layout
   const table = quoteTable(dialect, layout.table)
@@ -40,6 +41,7 @@ export function statementFor(dialect: Dialect, layout: Layout, rows: readonly Ro
   const quoted = (columns: readonly Column[]): string[] => columns.map(({ name }) => dialect.quote(name))
   if (operation === 'update') {
     const [row = []] = rows
+    if (others.length === 0) return { sql: `SELECT 1 FROM ${table} WHERE ${matches(row)}`, values }
     const assignments = quoted(others).map((name, index) => `${name} = ${bind(row[keys.length + index])}`)
     return { sql: `UPDATE ${table} SET ${assignments.join(', ')} WHERE ${matches(row)}`, values }
   }

@@ -1,8 +1,19 @@
 /** Knows the columns of the sink's tables, and creates what is missing. */
-import { isRetriable, type TaskContext } from '../../../api/index.ts'
+
+import { isRetriable, type Schema, type TaskContext } from '../../../api/index.ts'
 import type { Database } from '../database/database.ts'
-import { quoteTable, type Session, type TableColumn, type TableId, tableLabel } from '../database/dialect.ts'
+import { parseDeclaredType } from '../database/declared-type.ts'
+import {
+  quoteTable,
+  type Session,
+  type SqlValue,
+  type TableColumn,
+  type TableId,
+  tableLabel,
+} from '../database/dialect.ts'
+import { columnEncoder } from './column-encoder.ts'
 import type { SinkConfig } from './config.ts'
+import { debeziumColumnType } from './debezium-columns.ts'
 import type { Column, Layout } from './layout.ts'
 import { toSqlValue } from './sql-values.ts'
 
@@ -39,9 +50,8 @@ export class TableCatalog {
     layout: Layout,
     mayCreate = this.#config['auto.create'],
   ): Promise<TableColumns> {
-    const { dialect } = this.#database
     for (const { name, schema } of [...layout.keys, ...layout.others])
-      if (dialect.columnTypeFor(schema, false) === null)
+      if (this.#columnTypeFor(schema, false) === null)
         throw new Error(
           `Field ${name} is a nested ${schema.type}; use the Flatten transform or fields.whitelist`,
         )
@@ -126,11 +136,13 @@ export class TableCatalog {
   }
 
   async #createTable(session: Session, { table, keys, others }: Layout): Promise<string> {
-    const { dialect } = this.#database
+    const { dialect, url } = this.#database
     const collation = await dialect.keyCollationClause(session)
+    const isText = ({ schema }: Column): boolean =>
+      schema.type === 'string' && debeziumColumnType(schema, url.dialect) === undefined
     const parts = [
-      ...keys.map((one) => this.#define(one, true, one.schema.type === 'string' ? collation : '')),
-      ...others.map((one) => this.#define(one, false)),
+      ...keys.map((one) => this.#define(table, one, true, isText(one) ? collation : '')),
+      ...others.map((one) => this.#define(table, one, false)),
     ]
     if (keys.length > 0) parts.push(`PRIMARY KEY (${keys.map(({ name }) => dialect.quote(name)).join(', ')})`)
     return `CREATE TABLE ${quoteTable(dialect, table)} (${parts.join(', ')})${dialect.tableOptions}`
@@ -142,16 +154,35 @@ export class TableCatalog {
       if (keys.includes(column)) throw new Error(`${problem}, which is part of the primary key`)
       if (!this.#config['auto.evolve']) throw new Error(`${problem}; add it or set auto.evolve=true`)
       // The existing rows have no value for it.
-      return `ADD ${this.#define({ ...column, schema: { ...column.schema, optional: true } }, false)}`
+      return `ADD ${this.#define(table, { ...column, schema: { ...column.schema, optional: true } }, false)}`
     })
     return `ALTER TABLE ${quoteTable(this.#database.dialect, table)} ${additions.join(', ')}`
   }
 
-  #define({ name, schema }: Column, isKey: boolean, collation = ''): string {
-    const { dialect, zone } = this.#database
-    const fallback = toSqlValue(schema, schema.defaultValue ?? null, zone)
+  #columnTypeFor(schema: Schema, isKey: boolean): string | null {
+    const { dialect, url } = this.#database
+    const declaration = debeziumColumnType(schema, url.dialect)
+    // PostgreSQL cannot index json.
+    if (isKey && declaration === 'json') return 'jsonb'
+    return declaration ?? dialect.columnTypeFor(schema, isKey)
+  }
+
+  #defaultOf(table: TableId, name: string, schema: Schema): SqlValue {
+    const { url, zone } = this.#database
+    const value = schema.defaultValue ?? null
+    const declaration = debeziumColumnType(schema, url.dialect)
+    if (declaration === undefined) return toSqlValue(schema, value, zone)
+
+    const column = { name, declaration, type: parseDeclaredType(declaration) }
+    const options = { table: tableLabel(table), zone, dialect: url.dialect, allowsRounding: false }
+    return columnEncoder(schema, column, options).encode(value)
+  }
+
+  #define(table: TableId, { name, schema }: Column, isKey: boolean, collation = ''): string {
+    const { dialect } = this.#database
+    const fallback = this.#defaultOf(table, name, schema)
     return [
-      `${dialect.quote(name)} ${dialect.columnTypeFor(schema, isKey)}${collation}`,
+      `${dialect.quote(name)} ${this.#columnTypeFor(schema, isKey)}${collation}`,
       ...(isKey || !schema.optional ? ['NOT NULL'] : []),
       ...(fallback === null ? [] : [`DEFAULT ${dialect.literal(fallback)}`]),
     ].join(' ')

@@ -1,10 +1,12 @@
 /** Maps Connect's schemas to Parquet's, and its values to what the Parquet writer takes. */
 
 import type { SchemaElement } from 'hyparquet-writer'
+import { connectTypeOf, readVariableDecimal, VARIABLE_DECIMAL } from '../../../api/debezium.ts'
 import {
   type Data,
   DataError,
   Decimal,
+  fromPrimitive,
   getField,
   isStruct,
   type LogicalType,
@@ -68,7 +70,9 @@ function logicalType(logical: LogicalType): Type {
 /** The schema's tree in pre-order, as Parquet stores it. */
 export function elementsOf(name: string, schema: Schema): SchemaElement[] {
   const head = { name, repetition_type: schema.optional ? 'OPTIONAL' : 'REQUIRED' } as const
-  const logical = logicalTypeOf(schema)
+  // A column has one scale, so only text holds every value.
+  if (schema.name === VARIABLE_DECIMAL) return [{ ...head, ...PRIMITIVES.string }]
+  const logical = logicalTypeOf(connectTypeOf(schema) ?? schema)
   if (logical !== null) return [{ ...head, ...logicalType(logical) }]
   switch (schema.type) {
     case 'struct':
@@ -111,6 +115,10 @@ export function toRow(schema: StructSchema, value: Data): unknown[] {
 function toParquet(schema: Schema, given: Data): unknown {
   const present = given ?? resolveNull(schema, false)
   if (present === null) return null
+  if (schema.name === VARIABLE_DECIMAL) return String(readVariableDecimal(present))
+  const meant = connectTypeOf(schema)
+  if (meant !== undefined) return toParquet(meant, fromPrimitive(meant, present))
+
   const logical = logicalTypeOf(schema)
   if (logical?.kind === 'decimal' && present instanceof Decimal) {
     const { precision, scale } = portableDecimal(logical, DEFAULT_PRECISION)

@@ -1,0 +1,118 @@
+/** The columns that the sink creates for Debezium's logical types, and the values that it sends to them. */
+import {
+  connectTypeOf,
+  readVariableDecimal,
+  VARIABLE_DECIMAL,
+  ZONED_TIMESTAMP,
+} from '../../../api/debezium.ts'
+import { type Data, fromPrimitive, type Schema, type Struct, schemas, Timestamp } from '../../../api/index.ts'
+import { LOGICAL_NAMES } from '../../../api/schema.ts'
+import type { Database } from '../database/database.ts'
+import type { TableColumn } from '../database/dialect.ts'
+
+/** A field's values as the column takes them. */
+export interface Conversion {
+  readonly schema: Schema
+  convert(value: Data): Data
+}
+
+export type DialectName = Database['url']['dialect']
+
+const BITS = 'io.debezium.data.Bits'
+const DURATION = 'io.debezium.time.MicroDuration'
+const POINT = 'io.debezium.data.geometry.Point'
+
+/** Spelled as the catalogs print them. MySQL's JSON is absent because it rounds numbers. */
+const COLUMN_TYPES = new Map<string, Partial<Record<DialectName, string>>>([
+  ['io.debezium.time.Date', { postgresql: 'date', mysql: 'date' }],
+  ['io.debezium.time.Time', { postgresql: 'time without time zone', mysql: 'time(3)' }],
+  ['io.debezium.time.Timestamp', { postgresql: 'timestamp without time zone', mysql: 'datetime(3)' }],
+  [ZONED_TIMESTAMP, { postgresql: 'timestamp with time zone', mysql: 'datetime(6)' }],
+  ['io.debezium.time.ZonedTime', { postgresql: 'time with time zone' }],
+  [DURATION, { postgresql: 'interval' }],
+  [VARIABLE_DECIMAL, { postgresql: 'numeric', mysql: 'decimal(65,30)' }],
+  ['io.debezium.data.Json', { postgresql: 'json' }],
+  ['io.debezium.data.Uuid', { postgresql: 'uuid' }],
+  ['io.debezium.data.Tsvector', { postgresql: 'tsvector' }],
+  [BITS, { postgresql: 'bit varying' }],
+  [POINT, { postgresql: 'point', mysql: 'geometry' }],
+])
+
+/** Undefined if the schema's primitive type decides. */
+export function debeziumColumnType(schema: Schema, dialect: DialectName): string | undefined {
+  if (schema.type !== 'array') return COLUMN_TYPES.get(schema.name ?? '')?.[dialect]
+  const items = dialect === 'postgresql' ? debeziumColumnType(schema.items, dialect) : undefined
+  return items && `${items}[]`
+}
+
+/** Debezium sends `infinity` as a count near the end of an int64, where no database has a date. */
+const INFINITE_COUNT = 9_200_000_000_000_000_000n
+
+function infinityOf(count: bigint): string | undefined {
+  if (count >= INFINITE_COUNT) return 'infinity'
+  return count <= -INFINITE_COUNT ? '-infinity' : undefined
+}
+
+/** Debezium also sends `infinity`, which PostgreSQL reads itself. */
+function parseZoned(value: Data): Data {
+  try {
+    return Timestamp.from(value as string)
+  } catch {
+    return value
+  }
+}
+
+function temporalConversion(schema: Schema): Conversion | undefined {
+  if (schema.name === ZONED_TIMESTAMP) return { schema: schemas.timestamp('nanos'), convert: parseZoned }
+  if (schema.name === LOGICAL_NAMES.timestamp.micros)
+    return {
+      schema,
+      convert: (value) => (value instanceof Timestamp && infinityOf(value.epochNanos / 1000n)) || value,
+    }
+
+  const meant = connectTypeOf(schema)
+  if (meant === undefined) return undefined
+  return {
+    schema: meant,
+    convert: (value) => (typeof value === 'bigint' && infinityOf(value)) || fromPrimitive(meant, value),
+  }
+}
+
+/** Debezium's bytes are little-endian. PostgreSQL takes digits, and MySQL big-endian bytes. */
+function bitsConversion(schema: Schema, dialect: DialectName): Conversion {
+  const bigEndian = (value: Data): Buffer => Buffer.from(value as Buffer).reverse()
+  if (dialect === 'mysql') return { schema, convert: bigEndian }
+
+  // A `bit varying` without a limit has the length 2^31 - 1.
+  const length = Number(schema.parameters?.length ?? 0)
+  const width = length < 2 ** 31 - 1 ? length : 0
+  const digits = (value: Data): string => BigInt(`0x0${bigEndian(value).toString('hex')}`).toString(2)
+  return { schema: schemas.string(), convert: (value) => digits(value).padStart(width, '0') }
+}
+
+/** MySQL stores a geometry as its SRID, followed by its well-known binary form. */
+function mysqlPoint({ x, y, srid }: Struct): Buffer {
+  const bytes = Buffer.alloc(25)
+  bytes.writeUInt32LE(Number(srid ?? 0))
+  bytes.write('0101000000', 4, 'hex')
+  bytes.writeDoubleLE(Number(x), 9)
+  bytes.writeDoubleLE(Number(y), 17)
+  return bytes
+}
+
+/** Undefined if the column takes the value as it is. */
+export function debeziumConversion(
+  schema: Schema,
+  { type, declaration }: Pick<TableColumn, 'type' | 'declaration'>,
+  dialect: DialectName,
+): Conversion | undefined {
+  if (/^(date|time|datetime|instant)$/.test(type.kind)) return temporalConversion(schema)
+  if (schema.name === VARIABLE_DECIMAL) return { schema: schemas.decimal(30), convert: readVariableDecimal }
+  if (schema.name === DURATION && declaration.startsWith('interval'))
+    return { schema: schemas.string(), convert: (value) => `${value} microseconds` }
+  if (schema.name === BITS && declaration.startsWith('bit')) return bitsConversion(schema, dialect)
+  if (schema.name !== POINT) return undefined
+
+  if (dialect === 'mysql') return { schema: schemas.bytes(), convert: (value) => mysqlPoint(value as Struct) }
+  return { schema: schemas.string(), convert: (value) => `(${(value as Struct).x},${(value as Struct).y})` }
+}
