@@ -2,8 +2,10 @@ import com.fasterxml.jackson.databind.*;
 import java.nio.charset.StandardCharsets;
 import java.util.*;
 import org.apache.kafka.common.record.TimestampType;
+import org.apache.kafka.connect.connector.ConnectRecord;
 import org.apache.kafka.connect.json.JsonConverter;
 import org.apache.kafka.connect.sink.SinkRecord;
+import org.apache.kafka.connect.source.SourceRecord;
 import org.apache.kafka.connect.storage.*;
 import org.apache.kafka.connect.transforms.Transformation;
 import org.apache.kafka.connect.transforms.predicates.Predicate;
@@ -18,6 +20,7 @@ public class Transforms {
   }
 
   static Object create(JsonNode stage) throws Exception {
+    if (stage.get(0).asText().startsWith("io.debezium.")) return Class.forName(stage.get(0).asText()).getConstructor().newInstance();
     for (var place : List.of("transforms", "transforms.predicates", "converters", "storage", "json"))
       try {
         return Class.forName("org.apache.kafka.connect." + place + "." + stage.get(0).asText()).getConstructor().newInstance();
@@ -39,14 +42,19 @@ public class Transforms {
 
   static Object apply(JsonNode test) throws Exception {
     var data = converter(test.get("reader")).toConnectData("t", test.get("input").binaryValue());
-    var record = new SinkRecord("shop.orders", 3, null, null, data.schema(), data.value(), 42, 1700000000123L, TimestampType.CREATE_TIME);
+    ConnectRecord<?> record = new SinkRecord("shop.orders", 3, null, null, data.schema(), data.value(), 42, 1700000000123L, TimestampType.CREATE_TIME);
+    // A change event comes from a source, with a key and without a partition.
+    if (test.has("key")) {
+      var key = converter(test.get("reader")).toConnectData("t", test.get("key").asText().getBytes(StandardCharsets.UTF_8));
+      record = new SourceRecord(null, null, "shop.orders", null, key.schema(), key.value(), data.schema(), data.value(), 1700000000123L);
+    }
     for (JsonNode stage : test.get("chain")) {
       var plugin = create(stage);
       if (plugin instanceof Predicate<?> predicate) {
         predicate.configure(configOf(stage));
-        return String.valueOf(((Predicate<SinkRecord>) predicate).test(record));
+        return String.valueOf(((Predicate) predicate).test(record));
       }
-      var transform = (Transformation<SinkRecord>) plugin;
+      var transform = (Transformation) plugin;
       transform.configure(configOf(stage));
       if ((record = transform.apply(record)) == null) return "dropped";
     }
@@ -58,7 +66,7 @@ public class Transforms {
     json.configure(Map.of(), true);
     var key = json.fromConnectData("t", record.keySchema(), record.key());
     var value = converter(test.get("writer")).fromConnectData("t", record.valueSchema(), record.value());
-    return Arrays.asList(record.topic(), key, value, headers);
+    return Arrays.asList(record.topic(), key, value, headers, record.kafkaPartition(), record.timestamp());
   }
 
   public static void main(String[] arguments) throws Exception {

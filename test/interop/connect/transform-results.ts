@@ -2,14 +2,16 @@
  * Runs the transform cases in Sluice, and prints results in the notation of `transforms.snapshot.txt`:
  *
  *   [READER |] TRANSFORMS [| WRITER]
- *     INPUT => [topic NAME] [key KEY] [headers HEADERS] VALUE
+ *     INPUT => [topic NAME] [partition N] [timestamp MS] [key KEY] [headers HEADERS] VALUE
  *
  * An envelope of JsonConverter is printed as `SCHEMA PAYLOAD`, or as `plain PAYLOAD`. `?` marks an optional schema.
  */
+
 import { isUtf8 } from 'node:buffer'
 import { isStruct, parseConfig } from '../../../src/services/connect/api/index.ts'
 import { parseExactJson, printExactJson } from '../../../src/services/connect/converters/exact-json.ts'
 import { Plugins } from '../../../src/services/connect/plugins/plugins.ts'
+import { DEBEZIUM_GROUPS } from './debezium-cases.ts'
 import { GROUPS } from './transform-cases.ts'
 
 export const SNAPSHOT = new URL('../../services/connect/transforms.snapshot.txt', import.meta.url)
@@ -17,7 +19,11 @@ export const SNAPSHOT = new URL('../../services/connect/transforms.snapshot.txt'
 export const JAVA = '  # Java: '
 
 const TOPIC = 'shop.orders'
+const TIMESTAMP_MS = 1700000000123
 const plugins = new Plugins()
+
+/** Only change events have a key. They come from a source, without a partition. */
+const partitionOf = (key) => (key ? null : 3)
 
 function printSchema({ type, optional, name, fields, items, keys, values, field: _, ...more }) {
   const members =
@@ -52,13 +58,15 @@ function printBytes(given) {
 }
 
 /** A value that is the same as in `input` is left out. */
-export function printResult(result, { input, chain }) {
+export function printResult(result, { input, chain, key: givenKey = null }) {
   if (typeof result === 'string') return result
-  const [topic, key, value, headers] = result
+  const [topic, key, value, headers, partition, timestampMs] = result
   const text = printBytes(value)
   return [
     topic !== TOPIC && `topic ${topic}`,
-    key !== null && `key ${printBytes(key)}`,
+    partition !== partitionOf(givenKey) && `partition ${partition}`,
+    timestampMs !== TIMESTAMP_MS && `timestamp ${timestampMs}`,
+    printBytes(key) !== printBytes(givenKey) && `key ${printBytes(key)}`,
     headers.length > 0 && `headers ${headers.join(' ')}`,
     chain.length > 0 && text === printBytes(input) ? 'unchanged' : text,
   ]
@@ -73,7 +81,7 @@ function titleOf({ reader, chain, writer }) {
   return chain.length > 0 ? title.replace(/^JsonConverter \| | \| JsonConverter$/g, '') : title
 }
 
-export const CASES = GROUPS.flatMap(({ inputs, ...group }) =>
+export const CASES = [...GROUPS, ...DEBEZIUM_GROUPS].flatMap(({ inputs, ...group }) =>
   Object.entries(inputs).map(([name, input]) => ({
     ...group,
     title: titleOf(group),
@@ -97,13 +105,16 @@ async function create(kind, [name, properties]) {
   return plugin.create(parseConfig(plugin.config, properties), { isKey: false, properties, clock: CLOCK })
 }
 
-async function apply({ reader, input, chain, writer }) {
+async function apply({ reader, input, chain, writer, key: keyText }) {
+  const given = keyText && (await create('converter', reader)).deserialize('t', Buffer.from(keyText))
   const data = (await create('converter', reader)).deserialize('t', input)
   let record = {
     topic: TOPIC,
-    partition: 3,
+    partition: partitionOf(keyText),
     offset: 42,
-    timestampMs: 1700000000123,
+    timestampMs: TIMESTAMP_MS,
+    key: given?.value,
+    keySchema: given?.schema,
     value: data.value,
     valueSchema: data.schema,
   }
@@ -120,6 +131,8 @@ async function apply({ reader, input, chain, writer }) {
     (await create('converter', ['Json', {}])).serialize('t', keySchema, key),
     (await create('converter', writer)).serialize('t', valueSchema, value),
     headers.map((header) => `${header.key}=${simple.serialize('t', header.schema ?? null, header.value)}`),
+    record.partition ?? null,
+    record.timestampMs ?? null,
   ]
 }
 

@@ -1,13 +1,15 @@
 /**
- * Compares Kafka's converters, transforms and predicates with Sluice's, and with the snapshot that `npm test` replays.
+ * Compares Kafka's converters, transforms and predicates, and Debezium's transforms, with Sluice's, and with the snapshot that `npm test` replays.
  *
  *   node test/interop/connect/transforms.ts [--record]
  *
  * It needs Java and Maven. It exits with 1 for a difference that is not listed here, and otherwise `--record` rewrites the snapshot.
  */
+
 import { execFileSync } from 'node:child_process'
-import { readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, readFileSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { delimiter, join } from 'node:path'
 import { kafkaClasspath } from './java-worker.ts'
 import { CASES, JAVA, printResult, printSnapshot, resultsInSluice, SNAPSHOT } from './transform-results.ts'
 
@@ -30,20 +32,47 @@ const KNOWN_DIFFERENCES = [
   /TimestampConverter.*: int64\?\(default=86400001\) null => int/,
   // Kafka 4 ignores the older name of `exclude`.
   /ReplaceField\$Value \{"blacklist"/,
+  // An outbox that is truncated has no message to send.
+  /EventRouter.*: truncate => !/,
+  // Debezium leaves an array of mixed numbers as text, rounds a long fraction, and merges unlike items in the order of hashes.
+  /EventRouter.*: \{"(a":\[1,(3000000000|2\.5)\]|fine"|a":\[\{"x":1\},\{"y")/,
   // Before version 19, Java prints some floats with more digits than they need.
   /=> (float -?2\.14748365E9|'1\.17549435E-38')$/,
 ]
+
+function debeziumClasspath(): string {
+  const directory = join(tmpdir(), 'sluice-interop/debezium-transforms')
+  const plugin = join(directory, 'debezium-connector-postgres')
+  if (!existsSync(plugin)) {
+    const artifact = 'io.debezium:debezium-connector-postgres:3.7.1.Final:tar.gz:plugin'
+    execFileSync('mvn', [
+      '-q',
+      '-B',
+      'dependency:copy',
+      `-Dartifact=${artifact}`,
+      `-DoutputDirectory=${directory}`,
+    ])
+    execFileSync('tar', ['xzf', `${plugin}-3.7.1.Final-plugin.tar.gz`, '-C', directory])
+  }
+  return join(plugin, '*')
+}
 
 function resultsInJava(): string[] {
   const input = JSON.stringify(
     CASES.map((test) => ({ ...test, input: test.input?.toString('base64') ?? null })),
   )
   const program = join(import.meta.dirname, 'Transforms.java')
-  const output = execFileSync('java', ['-Duser.language=en', '-cp', kafkaClasspath(), program], { input })
+  const classpath = [kafkaClasspath(), debeziumClasspath()].join(delimiter)
+  const output = execFileSync('java', ['-Duser.language=en', '-cp', classpath, program], {
+    input,
+    maxBuffer: 2 ** 26,
+  })
   const decode = (base64) => (base64 === null ? null : Buffer.from(base64, 'base64'))
   return JSON.parse(String(output)).map((result, index) =>
     printResult(
-      typeof result === 'string' ? result : [result[0], decode(result[1]), decode(result[2]), result[3]],
+      typeof result === 'string'
+        ? result
+        : [result[0], decode(result[1]), decode(result[2]), ...result.slice(3)],
       CASES[index],
     ),
   )

@@ -7,6 +7,9 @@ import { jsonConverter } from '../converters/json.ts'
 import { bytesConverter, headerConverter, numberConverters, stringConverter } from '../converters/simple.ts'
 import { COMMUNITY_TRANSFORMS } from '../transforms/community.ts'
 import { CONFLUENT_TRANSFORMS } from '../transforms/confluent.ts'
+import { eventRouter } from '../transforms/debezium/event-router.ts'
+import { NEW_RECORD_STATE_TRANSFORMS } from '../transforms/debezium/new-record-state.ts'
+import { tableRouter } from '../transforms/debezium/table-router.ts'
 import { FIELD_TRANSFORMS } from '../transforms/fields.ts'
 import { PREDICATES, RECORD_TRANSFORMS } from '../transforms/records.ts'
 import { VALUE_TRANSFORMS } from '../transforms/values.ts'
@@ -60,6 +63,9 @@ const BUILT_IN: readonly PluginEntry[] = [
     ...RECORD_TRANSFORMS,
     ...CONFLUENT_TRANSFORMS,
     ...COMMUNITY_TRANSFORMS,
+    ...NEW_RECORD_STATE_TRANSFORMS,
+    eventRouter,
+    tableRouter,
     ...PREDICATES,
   ].map(entryOf),
 ]
