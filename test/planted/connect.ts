@@ -136,4 +136,25 @@ export const bugs = [
     to: "config['schema.filename']",
     tests: [`${TESTS}/connectors/datagen.test.ts`],
   },
+  {
+    name: 'the HTTP sink commits records that the server has not accepted',
+    file: `${SOURCE}/connectors/http/connector.ts`,
+    from: 'Math.min(unsent, consumed.offset)',
+    to: 'consumed.offset',
+    tests: [`${TESTS}/connectors/http.test.ts`],
+  },
+  {
+    name: "a record's text changes the path of the HTTP sink's URL",
+    file: `${SOURCE}/connectors/http/templates.ts`,
+    from: 'return encodeURIComponent(text)',
+    to: 'return text',
+    tests: [`${TESTS}/connectors/http.test.ts`],
+  },
+  {
+    name: 'an unchanged large value is overwritten by its placeholder in bytes',
+    file: `${SOURCE}/api/debezium.ts`,
+    from: 'return value.equals(this.#bytes)',
+    to: 'return false',
+    tests: [`${TESTS}/connectors/change-events.test.ts`],
+  },
 ]

@@ -36,6 +36,8 @@ export interface PluginContext extends PluginWorld {
   readonly client: Client
   /** Returns the real path of a file that a config names. Rejects if it is outside the worker's allowed directories, or protected. */
   resolvePath(path: string, use?: 'data' | 'key-store'): Promise<string>
+  /** Throws if the host of a URL that a config names is not among the worker's `http.sink.allowed.hosts`. */
+  checkHost(url: string): void
 }
 
 export interface OffsetReader {

@@ -103,6 +103,7 @@ async function prepare<Config>(
       return options.client
     },
     resolvePath: async (path) => resolve(path),
+    checkHost() {},
     setGauge() {},
     setWarning: (subject, message) =>
       void (message === null ? warnings.delete(subject) : warnings.set(subject, message)),

@@ -1,7 +1,9 @@
 /** The worker's configs, under Kafka Connect's names. */
+
 import { messageOf } from '../../../common/errors.ts'
 import type { ServiceConfig } from '../../common/config.ts'
 import { type ConfigDefinition, type Properties, parseConfig } from '../api/index.ts'
+import { ALLOWED_HOSTS_KEY } from './allowed-hosts.ts'
 import { CONSUMER_CONFIG, PRODUCER_CONFIG } from './client-configs.ts'
 
 export const CONVERTER_ROLES = ['key', 'value', 'header'] as const
@@ -86,6 +88,7 @@ export function workerConfigOf(config: ServiceConfig) {
     consumer: clientProperties(config, 'consumer.', CONSUMER_CONFIG),
     pluginPath: config.list('plugin.path'),
     allowedDirectories: config.list('allowed.directories'),
+    allowedHosts: config.list(ALLOWED_HOSTS_KEY),
     advertisedHost: config.text('rest.advertised.host.name'),
     advertisedPort: config.integer('rest.advertised.port', 0, 0),
   }

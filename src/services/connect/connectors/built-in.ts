@@ -43,6 +43,11 @@ export const BUILT_IN_CONNECTORS: readonly BuiltInConnector[] = [
     load: async () => (await import('./s3/connector.ts')).s3Sink,
   },
   {
+    type: 'sink',
+    names: ['io.confluent.connect.http.HttpSinkConnector'],
+    load: async () => (await import('./http/connector.ts')).httpSink,
+  },
+  {
     type: 'source',
     names: ['io.confluent.kafka.connect.datagen.DatagenConnector'],
     load: async () => (await import('./datagen/connector.ts')).datagenSource,

@@ -5,6 +5,7 @@ import { closeQuietly } from '../../../common/resources.ts'
 import type { KafkaConnection } from '../../common/service.ts'
 import type { OffsetReader, PluginContext, Properties } from '../api/index.ts'
 import { resolveAllowedPath } from '../config/allowed-directories.ts'
+import { checkAllowedHost } from '../config/allowed-hosts.ts'
 import {
   type ConnectorConfig,
   type Inspection,
@@ -57,6 +58,7 @@ export async function withPluginContext<Result>(
       signal,
       client,
       resolvePath: async (path, use = 'data') => resolveAllowedPath(path, use, worker.files),
+      checkHost: (url) => checkAllowedHost(url, worker.config.allowedHosts),
       async readOffset(partition) {
         await worker.offsetLog.catchUp(signal)
         return worker.offsets.get(common.name, partition)

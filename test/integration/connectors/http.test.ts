@@ -1,0 +1,50 @@
+/** The HTTP sink in a worker, against a server on loopback. */
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import { expect, it, onTestFinished } from 'vitest'
+import { startCluster } from '../../../src/embedded/testing.ts'
+import { eventually, startWorker } from '../../services/connect/support.ts'
+
+it('continues in order after a restart during an outage, and repeats nothing that it committed', async () => {
+  const accepted = []
+  let refusals = 0
+  let isDown = true
+  const server = createServer(async (request, response) => {
+    const body = String(Buffer.concat(await request.toArray()))
+    const isRefused = isDown && body === 'b'
+    if (isRefused) refusals++
+    else accepted.push(`${request.url} ${request.headers['x-topic']} ${body}`)
+    response.writeHead(isRefused ? 503 : 204).end()
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => server.close().closeAllConnections())
+  const host = `127.0.0.1:${server.address().port}`
+
+  await using cluster = await startCluster({ records: { lines: ['a', 'b', 'c'] } })
+  const worker = await startWorker(cluster, { 'http.sink.allowed.hosts': host })
+  try {
+    await worker.create('out', {
+      'connector.class': 'io.confluent.connect.http.HttpSinkConnector',
+      topics: 'lines',
+      'value.converter': 'StringConverter',
+      'http.api.url': `http://${host}/\${offset}`,
+      headers: `X-Topic:\${topic}`,
+      'retry.backoff.ms': '1',
+    })
+    await eventually(() => refusals >= 2)
+    await eventually(async () => {
+      const { body } = await worker.call('GET /connectors/out/offsets')
+      return body.offsets.some(({ offset }) => offset.kafka_offset === 1)
+    })
+
+    await worker.call('POST /connectors/out/tasks/0/restart')
+    const before = refusals
+    await eventually(() => refusals > before + 1)
+    isDown = false
+    await eventually(() => accepted.length >= 3)
+    expect(accepted).toEqual(['/0 lines a', '/1 lines b', '/2 lines c'])
+    await worker.tasksAre('out')
+  } finally {
+    await worker.close()
+  }
+}, 120_000)
