@@ -25,6 +25,11 @@ export const BUILT_IN_CONNECTORS: readonly BuiltInConnector[] = [
     load: async () => (await import('./jdbc/source/connector.ts')).jdbcSource,
   },
   {
+    type: 'source',
+    names: ['io.debezium.connector.postgresql.PostgresConnector'],
+    load: async () => (await import('./cdc/postgres/connector.ts')).postgresSource,
+  },
+  {
     type: 'sink',
     names: ['io.confluent.connect.jdbc.JdbcSinkConnector'],
     load: async () => (await import('./jdbc/sink/connector.ts')).jdbcSink,

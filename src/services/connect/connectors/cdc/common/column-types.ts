@@ -26,6 +26,11 @@ export type TimePrecision = 'adaptive' | 'adaptive_time_microseconds' | 'connect
 
 const DATETIME = /^(\d{4,})-(\d\d)-(\d\d)(?: (\d\d):(\d\d):(\d\d)(?:\.(\d{1,6}))?)?(?:\+00)?( BC)?$/
 const TIME = /^(-?)(\d+):(\d\d):(\d\d)(?:\.(\d{1,6}))?$/
+const SPECIAL_DECIMALS = new Map([
+  ['NaN', 'NAN'],
+  ['Infinity', 'POSITIVE_INFINITY'],
+  ['-Infinity', 'NEGATIVE_INFINITY'],
+])
 const INT64_MAX = 2n ** 63n - 1n
 const VARIABLE_SCALE_DECIMAL = schemas.struct(
   [
@@ -76,16 +81,14 @@ export function decimalType(
 ): ColumnType {
   if (mode === 'double') return { schema: schemas.float64(), decode: Number }
   if (mode === 'string') {
-    const special: Record<string, string> = { NaN: 'NAN', Infinity: 'POSITIVE_INFINITY' }
-    special['-Infinity'] = 'NEGATIVE_INFINITY'
-    return { schema: schemas.string(), decode: (text) => special[text] ?? text }
+    return { schema: schemas.string(), decode: (text) => SPECIAL_DECIMALS.get(text) ?? text }
   }
   if (size !== null) {
     const { scale, ...precision } = size
     return { schema: schemas.decimal(scale, precision), decode: parseDecimal }
   }
   const decode = (text: string): Data => {
-    const decimal = parseDecimal(text)
+    const decimal = parseDecimal(text.includes('.') ? text.replace(/\.?0+$/, '') : text)
     return { scale: decimal.scale, value: decimal.toBytes() }
   }
   return { schema: VARIABLE_SCALE_DECIMAL, decode }
@@ -111,11 +114,9 @@ export function parseMicros(text: string): bigint {
   return sign === '-' ? -micros : micros
 }
 
+/** Drops digits only with `time.precision.mode=connect`, which is the request to do so. */
 function toMillis(micros: bigint): bigint {
-  if (micros % 1000n === 0n) return micros / 1000n
-  throw new DataError(
-    'it has microseconds, which time.precision.mode=connect cannot hold; remove that config',
-  )
+  return micros / 1000n - (micros % 1000n < 0n ? 1n : 0n)
 }
 
 export function checkInt64(value: bigint): bigint {
@@ -142,7 +143,8 @@ export function timestampType(precision: TimePrecision, digits: number): ColumnT
     const { day, micros } = parseDatetime(text)
     return BigInt(day) * 86_400_000_000n + BigInt(micros)
   }
-  if (precision !== 'connect' && digits > 3) return storedType(schemas.timestamp('micros'), read)
+  if (precision !== 'connect' && digits > 3)
+    return storedType(schemas.timestamp('micros'), (text) => checkInt64(read(text)))
   const schema = precision === 'connect' ? schemas.timestamp() : debeziumSchema('int64', 'time.Timestamp')
   return storedType(schema, (text) => toMillis(read(text)))
 }

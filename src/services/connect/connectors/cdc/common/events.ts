@@ -48,6 +48,7 @@ const TRANSACTION_VALUE = commonStruct('TransactionMetadataValue', {
   event_count: OPTIONAL_INT64,
   data_collections: schemas.array(
     schemas.struct(fieldsOf({ data_collection: STRING, event_count: schemas.int64() }), {
+      optional: true,
       name: 'event.collection',
       version: 1,
     }),
@@ -177,9 +178,16 @@ export class EventBuilder {
         keySchema: HEARTBEAT_KEY,
         value: { ts_ms: BigInt(Math.floor(clock.wallMs())) },
         valueSchema: HEARTBEAT_VALUE,
-        headers: this.headers,
       },
     ]
+  }
+
+  /** Numbers an event of the open transaction, and returns its `transaction` block. */
+  count(table: string, id: string): Struct | null {
+    if (this.#transaction === null) return null
+    const order = (this.#transaction.counts.get(table) ?? 0n) + 1n
+    this.#transaction.counts.set(table, order)
+    return { id, total_order: ++this.#transaction.total, data_collection_order: order }
   }
 
   #boundary(value: Struct & { readonly id: string }): SourceRecord {
@@ -189,7 +197,6 @@ export class EventBuilder {
       keySchema: TRANSACTION_KEY,
       value,
       valueSchema: TRANSACTION_VALUE,
-      headers: this.headers,
     }
   }
 
@@ -212,7 +219,7 @@ export class EventBuilder {
         before: before && table.rowValueOf(before),
         after: after && table.rowValueOf(after),
         source,
-        transaction: this.#count(table.name, transactionId),
+        transaction: this.count(table.name, transactionId),
         op,
         ts_ms: nowMs,
         ts_us: nowMs * 1000n,
@@ -221,12 +228,5 @@ export class EventBuilder {
       valueSchema: table.envelopeSchema,
       headers,
     }
-  }
-
-  #count(table: string, id: string): Struct | null {
-    if (this.#transaction === null) return null
-    const order = (this.#transaction.counts.get(table) ?? 0n) + 1n
-    this.#transaction.counts.set(table, order)
-    return { id, total_order: ++this.#transaction.total, data_collection_order: order }
   }
 }

@@ -17,7 +17,8 @@ export interface Mask {
 type Matcher = (name: string) => boolean
 
 export const MASK_KEY = /^column\.(mask\.with|truncate\.to)\.(\d{1,6})\.chars$/
-const LIST_KEY = /^(table|column|schema|database)\.(in|ex)clude\.list$|^snapshot\.include\.collection\.list$/
+const LIST_KEY =
+  /^(table|column|schema|database|message\.prefix)\.(in|ex)clude\.list$|^snapshot\.include\.collection\.list$/
 
 export const qualifiedName = ({ namespace, name }: TableId): string => `${namespace}.${name}`
 
@@ -35,7 +36,7 @@ export function matcherOf(patterns: readonly string[]): Matcher {
   return (name) => compiled.some((pattern) => pattern.matches(name))
 }
 
-function selectorOf(included = '', excluded = ''): Matcher {
+export function selectorOf(included = '', excluded = ''): Matcher {
   const isIncluded = included.trim() === '' ? () => true : matcherOf(splitPatterns(included))
   const isExcluded = matcherOf(splitPatterns(excluded))
   return (name) => isIncluded(name) && !isExcluded(name)

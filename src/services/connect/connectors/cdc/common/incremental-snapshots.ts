@@ -47,6 +47,13 @@ function identityOf<Raw>({ columns, primaryKey }: TableDescription<Raw>, row: Ro
 const signalMatcherOf = (patterns: readonly string[]) =>
   matcherOf(patterns.map((one) => one.replaceAll('"', '')))
 
+const requestsIn = (offset: SourceOffset | null): ChunkRequest[] =>
+  JSON.parse(String(offset?.[OFFSET_FIELD] ?? '[]'))
+
+export function isRequestedIn(offset: SourceOffset | null, table: TableId): boolean {
+  return requestsIn(offset).some((request) => qualifiedName(request) === qualifiedName(table))
+}
+
 export class IncrementalSnapshots<Raw> {
   readonly #context: TaskContext
   #requests: readonly ChunkRequest[] = []
@@ -55,7 +62,7 @@ export class IncrementalSnapshots<Raw> {
 
   constructor(context: TaskContext, offset: SourceOffset | null) {
     this.#context = context
-    this.#setRequests(JSON.parse(String(offset?.[OFFSET_FIELD] ?? '[]')))
+    this.#setRequests(requestsIn(offset))
     if (offset?.incremental_snapshot_collections)
       context.setWarning(
         SIGNAL_WARNING,
@@ -84,6 +91,12 @@ export class IncrementalSnapshots<Raw> {
       const reason = error instanceof SyntaxError ? 'its data is not JSON' : messageOf(error)
       this.#context.setWarning(SIGNAL_WARNING, `A signal was ignored: ${reason}. Insert a corrected one`)
     }
+  }
+
+  /** Requests a snapshot of a table, unless one is pending. */
+  request({ namespace, name }: TableId): void {
+    if (!isRequestedIn(this.#offsetFields, { namespace, name }))
+      this.#setRequests([...this.#requests, { namespace, name }])
   }
 
   /** Gives up the `next` table, such as one without a primary key. */

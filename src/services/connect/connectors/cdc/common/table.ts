@@ -39,6 +39,8 @@ interface Cell<Raw> extends Field {
   readonly index: number
   readonly column: string
   readonly type: ColumnType<Raw>
+  /** Replaces every value, also null. */
+  readonly mask?: string
 }
 
 export const TRANSACTION_BLOCK = schemas.struct(
@@ -78,15 +80,14 @@ function zeroOf(schema: Schema): Data {
 function masked<Raw>(cell: Cell<Raw>, mask: Mask | undefined): Cell<Raw> {
   const { schema, type } = cell
   if (mask === undefined || schema.type !== 'string') return cell
-  const { kind, length } = mask
-  const parameter = kind === 'mask' ? { masked: 'true' } : { truncateLength: String(length) }
-  const decode = (raw: Raw): string =>
-    kind === 'mask' ? '*'.repeat(length) : String(type.decode(raw)).slice(0, length)
-  return {
-    ...cell,
-    schema: { ...schema, parameters: { ...schema.parameters, ...parameter } },
-    type: { ...type, decode },
-  }
+  const marked = (parameter: Record<string, string>): Schema => ({
+    ...schema,
+    parameters: { ...schema.parameters, ...parameter },
+  })
+  if (mask.kind === 'mask')
+    return { ...cell, schema: marked({ masked: 'true' }), mask: '*'.repeat(mask.length) }
+  const decode = (raw: Raw): string => String(type.decode(raw)).slice(0, mask.length)
+  return { ...cell, schema: marked({ truncateLength: String(mask.length) }), type: { ...type, decode } }
 }
 
 function cellsOf<Raw>({ columns }: TableDescription<Raw>, config: CommonConfig): Cell<Raw>[] {
@@ -143,7 +144,12 @@ export class CapturedTable<Raw> {
   }
 
   keyOf(row: Row<Raw>): Struct | null {
-    return this.keySchema === null ? null : this.#convert(this.#keyCells, row)
+    if (this.keySchema === null) return null
+    const absent = this.#keyCells.find(({ index }) => row[index] === undefined || row[index] === UNCHANGED)
+    if (absent === undefined) return this.#convert(this.#keyCells, row)
+    throw new DataError(
+      `The log lacks the key column ${absent.column} of ${this.name}. Log whole rows, or change message.key.columns`,
+    )
   }
 
   rowValueOf(row: Row<Raw>): Struct {
@@ -152,10 +158,11 @@ export class CapturedTable<Raw> {
 
   /** False also if `before` lacks the key. */
   hasKeyChanged(before: Row<Raw>, after: Row<Raw>): boolean {
+    if (this.#keyCells.some(({ index }) => before[index] === undefined)) return false
     return this.#keyCells.some(({ index }) => {
       const old = before[index]
       const current = after[index]
-      if (old === undefined || old === current) return false
+      if (old === current) return false
       return !(Buffer.isBuffer(old) && Buffer.isBuffer(current) && old.equals(current))
     })
   }
@@ -178,10 +185,13 @@ export class CapturedTable<Raw> {
   }
 }
 
-function decodeCell<Raw>({ schema, type }: Cell<Raw>, raw: Row<Raw>[number]): Data {
+function decodeCell<Raw>({ schema, type, mask }: Cell<Raw>, raw: Row<Raw>[number]): Data {
+  if (mask !== undefined) return mask
   if (raw === null) return null
   if (raw === undefined) return schema.optional ? null : (schema.defaultValue ?? zeroOf(schema))
   if (raw !== UNCHANGED) return type.decode(raw)
   if (type.placeholder !== undefined) return type.placeholder
-  throw new DataError('the log omits its unchanged value, and its type has no placeholder')
+  throw new DataError(
+    'the log omits its unchanged value, and its type has no placeholder; add it to column.exclude.list',
+  )
 }

@@ -99,7 +99,7 @@ export class Database {
 
   async #connect(): Promise<Session> {
     const { user = '', password = '' } = this.url
-    const tls = await this.#loadTls()
+    const tls = await loadTlsPolicy(this.url, this.#context)
     this.#closing = new AbortController()
     const { signal } = this.#closing
     // A broken connection stays in place until a call fails on it, so that the caller learns that its cursor is gone.
@@ -136,37 +136,38 @@ export class Database {
         start().then(resolve, reject)
       })
     } catch (error) {
-      throw this.#translate(toError(error))
+      throw translateError(toError(error), this.dialect, this.label, this.url.password)
     } finally {
       this.#rejectPending = null
       timer?.cancel()
       this.#deadline.observe(startMs, clock.monotonicMs())
     }
   }
+}
 
-  /** The driver's error is not kept as the cause, because it carries the statement and its values. */
-  #translate(error: Error): Error {
-    const { password } = this.url
-    const failure = this.dialect.classify(error)
-    const reason = failure?.message ?? (error.message || String((error as NodeJS.ErrnoException).code))
-    const message = `${this.label}: ${password ? reason.replaceAll(password, '[hidden]') : reason}`
-    if (failure?.blame === 'record') return new RefusedRowError(message, failure.nullColumn)
-    const isTransient = failure
-      ? failure.blame === 'transient'
-      : isRetriable(error) || CONNECTION_LOST.test(reason)
-    return isTransient ? new RetriableError(message) : new Error(message)
-  }
+/** The driver's error is not kept as the cause, because it carries the statement and its values. */
+export function translateError(error: Error, dialect: Dialect, label: string, password = ''): Error {
+  const failure = dialect.classify(error)
+  const reason = failure?.message ?? (error.message || String((error as NodeJS.ErrnoException).code))
+  const message = `${label}: ${password ? reason.replaceAll(password, '[hidden]') : reason}`
+  if (failure?.blame === 'record') return new RefusedRowError(message, failure.nullColumn)
+  const isTransient = failure
+    ? failure.blame === 'transient'
+    : isRetriable(error) || CONNECTION_LOST.test(reason)
+  return isTransient ? new RetriableError(message) : new Error(message)
+}
 
-  async #loadTls(): Promise<TlsPolicy> {
-    const { tlsMode: mode, tlsStores, tlsIdentity } = this.url
-    const options = Object.keys(tlsStores).length === 0 ? {} : await loadTls(tlsStores, this.#context)
-    if (tlsIdentity === null) return { mode, options }
-    const read = async (path: string): Promise<string> =>
-      readFile(await this.#context.resolvePath(path, 'key-store'), 'utf8')
-    const cert = await read(tlsIdentity.cert)
-    const key = await read(tlsIdentity.key)
-    return { mode, options: { ...options, ...tlsIdentity, cert, key } }
-  }
+export async function loadTlsPolicy(
+  { tlsMode: mode, tlsStores, tlsIdentity }: Pick<JdbcUrl, 'tlsMode' | 'tlsStores' | 'tlsIdentity'>,
+  context: PluginContext,
+): Promise<TlsPolicy> {
+  const options = Object.keys(tlsStores).length === 0 ? {} : await loadTls(tlsStores, context)
+  if (tlsIdentity === null) return { mode, options }
+  const read = async (path: string): Promise<string> =>
+    readFile(await context.resolvePath(path, 'key-store'), 'utf8')
+  const cert = await read(tlsIdentity.cert)
+  const key = await read(tlsIdentity.key)
+  return { mode, options: { ...options, ...tlsIdentity, cert, key } }
 }
 
 export async function validateLogin(

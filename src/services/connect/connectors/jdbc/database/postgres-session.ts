@@ -76,12 +76,14 @@ function sessionOf(client: pg.Client): Session {
   }
 }
 
-export async function connectPostgres(
-  address: Address,
+/** Logs in. `options` override the client's. */
+export async function openPostgresClient(
+  address: Omit<Address, 'searchPath' | 'allowsPublicKeyRetrieval'>,
   tls: TlsPolicy,
   events: ConnectionEvents,
-): Promise<Session> {
-  const { host, port, database, user, searchPath } = address
+  options: pg.ClientConfig & { readonly replication?: 'database' } = {},
+): Promise<pg.Client> {
+  const { host, port, database, user } = address
   const client = new pg.Client({
     ...{ host, port, database: database || user, user },
     // Given an empty string, pg would send the worker's own PGPASSWORD or .pgpass.
@@ -96,23 +98,33 @@ export async function connectPostgres(
     keepAlive: true,
     keepAliveInitialDelayMillis: 30_000,
     types: { getTypeParser: (oid: number) => PARSERS.get(oid) ?? String },
+    ...options,
   })
 
   // Until the login has succeeded, the pending call reports the same error.
-  const session = sessionOf(client.on('error', () => {}))
+  client.on('error', () => {})
   const close = (): void => void closeQuietly({ close: () => client.end() })
   events.signal.addEventListener('abort', close)
   try {
     events.signal.throwIfAborted()
     await client.connect()
     await client.query(SESSION_SETUP)
-    if (searchPath) await session.query("SELECT set_config('search_path', $1, false)", [searchPath])
   } catch (error) {
     events.signal.removeEventListener('abort', close)
     close()
     if (tls.mode !== 'preferred' || !/does not support SSL/.test(messageOf(error))) throw error
-    return await connectPostgres(address, { ...tls, mode: 'disabled' }, events)
+    return await openPostgresClient(address, { ...tls, mode: 'disabled' }, events, options)
   }
-  client.on('error', events.onLost)
+  return client.on('error', events.onLost)
+}
+
+export async function connectPostgres(
+  address: Address,
+  tls: TlsPolicy,
+  events: ConnectionEvents,
+): Promise<Session> {
+  const { searchPath } = address
+  const session = sessionOf(await openPostgresClient(address, tls, events))
+  if (searchPath) await session.query("SELECT set_config('search_path', $1, false)", [searchPath])
   return session
 }

@@ -1,0 +1,76 @@
+/** Change data capture from PostgreSQL, with the events of Debezium's connector. */
+
+import { messageOf } from '../../../../../common/errors.ts'
+import {
+  type ConfigProblems,
+  defineSource,
+  type PluginContext,
+  type SourceTask,
+  type SourceTaskContext,
+} from '../../../api/index.ts'
+import { AdaptiveDeadline } from '../../jdbc/database/deadline.ts'
+import { EventBuilder } from '../common/events.ts'
+import { Filters } from '../common/filters.ts'
+import { startCapture } from '../common/task.ts'
+import { capture, captureSnapshotOnly } from './capture.ts'
+import { type PostgresConfig, postgresConfig } from './config.ts'
+import { type Connection, connect } from './connection.ts'
+import { parseOffset } from './offsets.ts'
+import { SOURCE_FIELDS } from './session.ts'
+import { findProblems } from './validation.ts'
+
+async function validate(config: PostgresConfig, context: PluginContext): Promise<ConfigProblems> {
+  let sql: Connection | undefined
+  try {
+    sql = await connect(config, context, new AdaptiveDeadline(), 'sql')
+    return await findProblems(sql, config, new Filters(context.properties, 'schema'))
+  } catch (error) {
+    return { 'database.hostname': messageOf(error) }
+  } finally {
+    sql?.close()
+  }
+}
+
+function startTask(config: PostgresConfig, context: SourceTaskContext): Promise<SourceTask> {
+  const filters = new Filters(context.properties, 'schema')
+  const deadline = new AdaptiveDeadline()
+  return startCapture(config, context, async (offset, queue, isRetry) => {
+    const events = new EventBuilder(config, context, filters, 'postgresql', SOURCE_FIELDS)
+    const ending = new AbortController()
+    const open = async (kind: 'sql' | 'replication'): Promise<Connection> => {
+      const connection = await connect(config, context, deadline, kind)
+      ending.signal.addEventListener('abort', () => connection.close())
+      return connection
+    }
+
+    try {
+      const session = {
+        config,
+        context,
+        filters,
+        events,
+        queue,
+        sql: await open('sql'),
+        signal: ending.signal,
+      }
+      if (config['snapshot.mode'] === 'initial_only') await captureSnapshotOnly(session, offset)
+      else await capture(session, await open('replication'), offset, isRetry)
+    } finally {
+      ending.abort()
+    }
+  })
+}
+
+export const postgresSource = defineSource<PostgresConfig>({
+  name: 'io.debezium.connector.postgresql.PostgresConnector',
+  config: postgresConfig,
+  validate,
+  startTask,
+  supportsExactlyOnce: () => true,
+  checkOffset(config, partition, offset) {
+    if (offset === null) return
+    if (partition.server !== config['topic.prefix'])
+      throw new Error(`The partition must be {"server":"${config['topic.prefix']}"}`)
+    parseOffset(offset)
+  },
+})

@@ -1,0 +1,128 @@
+/** Reads the existing rows: all tables in one transaction, or one chunk of an incremental snapshot. */
+
+import { RetriableError } from '../../../api/index.ts'
+import { snapshotQueryOf } from '../common/config.ts'
+import { qualifiedName } from '../common/filters.ts'
+import type { Chunk, ChunkRequest } from '../common/incremental-snapshots.ts'
+import { SnapshotWriter } from '../common/snapshot-writer.ts'
+import type { CapturedTable } from '../common/table.ts'
+import { type CatalogTable, fetchTables, quoteTable } from './catalog.ts'
+import { literal, quote, select, type TextRow } from './connection.ts'
+import { type SnapshotProgress, snapshotOffset, streamOffset } from './offsets.ts'
+import { listNames } from './publication.ts'
+import { describeTable, type Session, sourceOf } from './session.ts'
+
+export interface SnapshotPlan {
+  /** Where the stream starts afterwards. */
+  readonly lsn: bigint
+  /** The exported view of the database at `lsn`. Without it, the view is newer, and the stream replays some of what it shows. */
+  readonly snapshotName: string | null
+  readonly progress: SnapshotProgress | null
+}
+
+interface Scan {
+  readonly listed: CatalogTable
+  readonly table: CapturedTable<string>
+}
+
+function selectRows({ listed, table }: Scan, after: readonly string[] | undefined, filter = 'true'): string {
+  const { columns, primaryKey } = table.description
+  const key = primaryKey.map(quote).join()
+  const source = `${listed.isPartitioned ? '' : 'ONLY '}${quoteTable(listed)}`
+  const start = after === undefined ? '' : `AND (${key}) > (${after.map(literal).join()})`
+  const order = key === '' ? '' : `ORDER BY ${key}`
+  return `SELECT ${columns.map(({ name }) => quote(name)).join()} FROM ${source} WHERE (${filter}) ${start} ${order}`
+}
+
+/** Returns a function that extracts a row's primary key. */
+function keyReaderOf({ description }: CapturedTable<string>): (row: TextRow) => Record<string, string> {
+  const cells = description.primaryKey.map(
+    (key) => [key, description.columns.findIndex(({ name }) => name === key)] as const,
+  )
+  return (row) => Object.fromEntries(cells.map(([name, index]) => [name, String(row[index])]))
+}
+
+/** A table that TRUNCATE or ALTER TABLE rewrites after the snapshot's start would look empty. */
+async function lockTables({ sql }: Session, tables: readonly CatalogTable[]): Promise<void> {
+  if (tables.length === 0) return
+  await sql.query(`LOCK TABLE ${tables.map(quoteTable).join()} IN ACCESS SHARE MODE`)
+  const rewritten = await select<{ id: number }>(
+    sql,
+    'SELECT oid::int8 AS id FROM pg_class WHERE relfilenode <> 0 AND relfilenode <> pg_relation_filenode(oid)',
+  )
+  const changed = tables.filter((table) => rewritten.some(({ id }) => id === table.id))
+  if (changed.length > 0)
+    throw new RetriableError(`${listNames(changed)} was rewritten as the snapshot began`)
+}
+
+async function readTable(
+  session: Session,
+  scan: Scan,
+  plan: SnapshotPlan,
+  writer: SnapshotWriter<string>,
+): Promise<void> {
+  const { sql, config, context, queue } = session
+  const { table } = scan
+  const { columns, primaryKey } = table.description
+  const override = snapshotQueryOf(config, context.properties, table.name)
+  const isOrdered = override === null && primaryKey.length > 0
+  const lastKey = plan.progress?.table === table.name ? plan.progress.key : null
+  const after = primaryKey.flatMap((name) => lastKey?.[name] ?? [])
+  const canResume = isOrdered && after.length === primaryKey.length
+  await sql.query(
+    `DECLARE sluice NO SCROLL CURSOR FOR ${override ?? selectRows(scan, canResume ? after : undefined)}`,
+  )
+
+  const readKey = keyReaderOf(table)
+  for (let hasMore = true; hasMore; ) {
+    const result = await sql.query(`FETCH ${config['snapshot.fetch.size']} FROM sluice`)
+    const indexes = columns.map(({ name }) => result.columns.indexOf(name))
+    for (const cells of result.rows) {
+      const row = override === null ? cells : indexes.map((index) => cells[index])
+      const offset = snapshotOffset(plan.lsn, { table: table.name, key: isOrdered ? readKey(cells) : null })
+      writer.add({ table, row, offset, bytes: cells.reduce((sum, cell) => sum + (cell?.length ?? 0), 0) })
+      if (queue.isFull) await queue.room()
+    }
+    hasMore = result.rows.length === config['snapshot.fetch.size']
+  }
+  await sql.query('CLOSE sluice')
+}
+
+export async function readSnapshot(session: Session, plan: SnapshotPlan): Promise<void> {
+  const { sql, config, context, filters, events, queue } = session
+  const view = plan.snapshotName === null ? '' : `SET TRANSACTION SNAPSHOT '${plan.snapshotName}'`
+  await sql.query(`BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; ${view}`)
+  const tables = (await fetchTables(sql, config))
+    .filter((table) => filters.isInSnapshot(table) && qualifiedName(table) >= (plan.progress?.table ?? ''))
+    .sort((a, b) => (qualifiedName(a) < qualifiedName(b) ? -1 : 1))
+  await lockTables(session, tables)
+
+  const { rows } = await sql.query('SELECT pg_snapshot_xmax(pg_current_snapshot())')
+  const timeUs = BigInt(Math.floor(context.clock.wallMs())) * 1000n
+  const place = { lsn: plan.lsn, previousCommit: null, xid: BigInt(String(rows[0]?.[0])), timeUs }
+  const writer = new SnapshotWriter<string>(events, queue, (table, marker) =>
+    sourceOf(config, table.description, place, marker),
+  )
+  for (const listed of tables) {
+    context.log.info(`Reading the snapshot of ${qualifiedName(listed)}`)
+    await readTable(session, { listed, table: await describeTable(session, listed) }, plan, writer)
+  }
+
+  await sql.query('COMMIT')
+  writer.finish(streamOffset(plan.lsn, null))
+}
+
+export async function readChunk(
+  { sql, config }: Session,
+  scan: Scan,
+  request: ChunkRequest,
+): Promise<Chunk<string>> {
+  const { table } = scan
+  const { primaryKey } = table.description
+  const size = config['incremental.snapshot.chunk.size']
+  if (primaryKey.length === 0) throw new Error('it has no primary key')
+  const rows = await sql.queryReadOnly(`${selectRows(scan, request.after, request.filter)} LIMIT ${size}`)
+  const last = rows.length === size ? rows.at(-1) : undefined
+  const key = last && keyReaderOf(table)(last)
+  return { table, rows, lastKey: key ? primaryKey.map((name) => String(key[name])) : null }
+}

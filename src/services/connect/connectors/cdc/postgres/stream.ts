@@ -1,0 +1,264 @@
+/** Turns the slot's messages into events and offsets. */
+
+import { messageOf } from '../../../../../common/errors.ts'
+import type { SourceOffset, SourceRecord, Struct } from '../../../api/index.ts'
+import type { TableId } from '../common/filters.ts'
+import { Backfill } from './backfill.ts'
+import { type Connection, quote } from './connection.ts'
+import { Feedback } from './feedback.ts'
+import { messageBuilderOf } from './logical-messages.ts'
+import { isDelivered, type MessageType, type Progress, parseOffset, streamOffset } from './offsets.ts'
+import {
+  decodeMessage,
+  formatLsn,
+  type LogicalMessage,
+  lsnOf,
+  type Message,
+  type RowMessage,
+} from './pgoutput.ts'
+import { Relations } from './relations.ts'
+import { type Place, type Session, sourceOf } from './session.ts'
+
+const MESSAGE_TYPES = { c: 'INSERT', u: 'UPDATE', d: 'DELETE' } as const
+const NO_TABLE: TableId = { namespace: '', name: '' }
+
+interface Transaction {
+  readonly xid: bigint
+  readonly timeUs: bigint
+  origin?: Place['origin']
+  /** The last message. */
+  progress: Progress
+  hasRecords: boolean
+}
+
+export class ChangeStream {
+  readonly #session: Session
+  readonly #replication: Connection
+  readonly #feedback: Feedback
+  readonly #relations: Relations
+  readonly #backfill: Backfill
+  readonly #buildMessage: ReturnType<typeof messageBuilderOf>
+  /** Every transaction that committed before it has been queued. */
+  #lsn: bigint
+  #previousCommit: bigint | null
+  /** The part of the next transaction that an earlier attempt has queued. */
+  #delivered: Progress | null
+  #transaction: Transaction | null = null
+  #nextCheckMs = 0
+
+  /** `offset` is null unless the stream continues from it. */
+  constructor(session: Session, replication: Connection, lsn: bigint, offset: SourceOffset | null) {
+    const position = offset && parseOffset(offset)
+    this.#session = session
+    this.#replication = replication
+    this.#feedback = new Feedback(session, replication)
+    this.#relations = new Relations(session)
+    this.#backfill = new Backfill(session, offset)
+    this.#buildMessage = messageBuilderOf(session)
+    this.#lsn = lsn
+    this.#previousCommit = position?.commitLsn ?? null
+    this.#delivered = position?.progress ?? null
+  }
+
+  /** Runs until the session ends. */
+  async run(): Promise<void> {
+    const { 'slot.name': slot, 'publication.name': publication } = this.#session.config
+    const options = `proto_version '1', publication_names '${quote(publication).replaceAll("'", "''")}', messages 'true'`
+    this.#replication.startCopy(
+      `START_REPLICATION SLOT ${quote(slot)} LOGICAL ${formatLsn(this.#lsn)} (${options})`,
+    )
+
+    // The server takes feedback only once it has started to copy.
+    const first = await this.#replication.receive()
+    this.#feedback.receivedLsn = this.#lsn
+    await Promise.race([this.#feedback.run(this.#lsn), this.#read(first)])
+  }
+
+  async #read(first: Buffer[]): Promise<void> {
+    const { queue } = this.#session
+    for (let messages = first; ; messages = await this.#replication.receive())
+      for (const bytes of messages) {
+        const pending = this.#handle(decodeMessage(bytes), lsnOf(bytes), bytes.length)
+        if (pending !== undefined) await pending
+        if (this.#transaction === null) await this.#betweenTransactions()
+        if (queue.isFull) await queue.room()
+      }
+  }
+
+  /** Returns a promise only if it must query the database. */
+  #handle(message: Message, lsn: bigint, size: number): Promise<void> | undefined {
+    switch (message.type) {
+      case 'row':
+        return this.#onRow(message, lsn, size)
+      case 'relation':
+        return this.#relations.add(message.relation)
+      case 'begin':
+        this.#onBegin(message.xid, message.timeUs, lsn)
+        break
+      case 'commit':
+        this.#onCommit(lsn)
+        break
+      case 'truncate':
+        this.#onTruncate(message.relationIds, lsn)
+        break
+      case 'message':
+        this.#onMessage(message, lsn, size)
+        break
+      case 'origin':
+        this.#open.origin = message
+        break
+      case 'keepalive':
+        if (this.#transaction === null) this.#advance(lsn)
+        if (message.needsReply) this.#feedback.send(false)
+        break
+    }
+    return undefined
+  }
+
+  get #open(): Transaction {
+    if (this.#transaction === null) throw new Error('pgoutput has sent a change outside a transaction')
+    return this.#transaction
+  }
+
+  #onBegin(id: number, timeUs: bigint, lsn: bigint): void {
+    const xid = BigInt(id)
+    this.#transaction = { xid, timeUs, progress: { xid, lsn, type: 'BEGIN', rowCount: 0 }, hasRecords: false }
+    this.#backfill.onTransaction(id)
+    this.#emit(this.#session.events.begin(this.#transactionId(lsn), timeUs / 1000n), 0)
+  }
+
+  #onRow(message: RowMessage, lsn: bigint, size: number): Promise<void> | undefined {
+    const isNew = this.#step(MESSAGE_TYPES[message.op], lsn)
+    const change = this.#relations.changeOf(message)
+    let records: SourceRecord[] = []
+    if (change !== null) {
+      const { table, before, after } = change
+      const source = this.#sourceOf(table.description, lsn)
+      records = this.#session.events.change(
+        { table, op: message.op, before, after, source },
+        this.#transactionId(lsn),
+      )
+      this.#backfill.snapshots.onChange(table, before, after)
+    }
+
+    // The offset that passes a signal must hold the snapshots that it requests.
+    if (isNew && message.after !== null && this.#relations.isSignal(message))
+      return this.#backfill.onSignal(message.after).then(() => this.#emit(records, size))
+    this.#emit(records, size)
+    return undefined
+  }
+
+  #onTruncate(relationIds: readonly number[], lsn: bigint): void {
+    this.#step('TRUNCATE', lsn)
+    const tables = relationIds.flatMap((id) => this.#relations.tableOf(id) ?? [])
+    const records = tables.flatMap((table) => {
+      const source = this.#sourceOf(table.description, lsn)
+      this.#backfill.snapshots.onChange(table, null, null)
+      return this.#session.events.change(
+        { table, op: 't', before: null, after: null, source },
+        this.#transactionId(lsn),
+      )
+    })
+    this.#emit(records, 0)
+  }
+
+  #onMessage(message: LogicalMessage, lsn: bigint, size: number): void {
+    if (this.#transaction === null) {
+      this.#previousCommit = lsn
+      this.#advance(lsn)
+      this.#push(this.#buildMessage(message, this.#sourceOf(NO_TABLE, lsn), ''), this.#delivered, size)
+      return
+    }
+    this.#step('MESSAGE', lsn)
+    this.#emit(this.#buildMessage(message, this.#sourceOf(NO_TABLE, lsn), this.#transactionId(lsn)), size)
+  }
+
+  #onCommit(lsn: bigint): void {
+    const { timeUs, hasRecords } = this.#open
+    const records = this.#session.events.end(this.#transactionId(lsn), timeUs / 1000n)
+    this.#transaction = null
+    this.#delivered = null
+    this.#previousCommit = lsn
+    this.#advance(lsn)
+    if (hasRecords || records.length > 0) this.#push(records, null, 0)
+  }
+
+  async #betweenTransactions(): Promise<void> {
+    const { config, context, events } = this.#session
+    const chunk = this.#backfill.closeChunk(this.#lsn)
+    if (chunk !== null) {
+      const { table, rows } = chunk
+      const source = sourceOf(config, table.description, this.#placeOf(this.#lsn), 'incremental')
+      const records = rows.flatMap((after) => events.change({ table, op: 'r', before: null, after, source }))
+      this.#push(records, this.#delivered, 0)
+    }
+
+    if (context.clock.monotonicMs() >= this.#nextCheckMs) {
+      this.#nextCheckMs = context.clock.monotonicMs() + config['status.update.interval.ms']
+      await this.#backfill.publishNewTables(this.#feedback.stored)
+      // This lets the slot advance while the captured tables are quiet.
+      this.#push([], this.#delivered, 0)
+    }
+
+    const heartbeat = events.heartbeat()
+    if (heartbeat.length > 0) await this.#beat(heartbeat)
+
+    const request = this.#backfill.next
+    if (request === undefined) return
+    await this.#backfill.openChunk(request)
+    this.#feedback.send(true)
+  }
+
+  async #beat(records: readonly SourceRecord[]): Promise<void> {
+    const { config, context, sql } = this.#session
+    this.#push(records, this.#delivered, 0)
+    if (config['heartbeat.action.query'] === '') return
+    const failure = await sql.query(config['heartbeat.action.query']).then(() => null, messageOf)
+    context.setWarning('heartbeats', failure && `heartbeat.action.query has failed: ${failure}`)
+  }
+
+  #advance(lsn: bigint): void {
+    if (lsn <= this.#lsn) return
+    this.#lsn = lsn
+    this.#feedback.receivedLsn = lsn
+  }
+
+  /** Moves to the transaction's next message. Returns false if an earlier attempt has queued it. */
+  #step(type: MessageType, lsn: bigint): boolean {
+    const { xid, progress } = this.#open
+    const earlierRows = progress.lsn === lsn ? progress.rowCount : 0
+    this.#open.progress = { xid, lsn, type, rowCount: type === 'MESSAGE' ? 0 : earlierRows + 1 }
+    return this.#isNew
+  }
+
+  get #isNew(): boolean {
+    return this.#delivered === null || !isDelivered(this.#open.progress, this.#delivered)
+  }
+
+  /** Queues the records of the transaction's current message. */
+  #emit(records: readonly SourceRecord[], size: number): void {
+    if (records.length === 0 || !this.#isNew) return
+    this.#open.hasRecords = true
+    this.#push(records, this.#open.progress, size)
+  }
+
+  #push(records: readonly SourceRecord[], progress: Progress | null, size: number): void {
+    const offset = Object.assign(streamOffset(this.#lsn, progress), this.#backfill.snapshots.offsetFields)
+    this.#session.queue.push(records, offset, size)
+  }
+
+  #transactionId(lsn: bigint): string {
+    return this.#session.config['provide.transaction.metadata'] ? `${this.#open.xid}:${lsn}` : ''
+  }
+
+  #placeOf(lsn: bigint): Place {
+    const { xid = null, origin } = this.#transaction ?? {}
+    const timeUs =
+      this.#transaction?.timeUs ?? BigInt(Math.floor(this.#session.context.clock.wallMs())) * 1000n
+    return { lsn, previousCommit: this.#previousCommit, xid, timeUs, origin }
+  }
+
+  #sourceOf(table: TableId, lsn: bigint): Struct {
+    return sourceOf(this.#session.config, table, this.#placeOf(lsn), 'false')
+  }
+}
