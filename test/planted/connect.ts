@@ -157,4 +157,25 @@ export const bugs = [
     to: 'return false',
     tests: [`${TESTS}/connectors/change-events.test.ts`],
   },
+  {
+    name: 'a capture of MySQL repeats the rows of a transaction that it continues',
+    file: `${SOURCE}/connectors/cdc/mysql/transactions.ts`,
+    from: 'if (this.#isWritten(index)) continue',
+    to: '',
+    tests: [`${TESTS}/connectors/cdc-mysql.test.ts`],
+  },
+  {
+    name: 'a binlog event with a wrong checksum is read',
+    file: `${SOURCE}/connectors/cdc/mysql/binlog/events.ts`,
+    from: 'crc32(content) !== bytes.readUInt32LE(end)',
+    to: 'false',
+    tests: [`${TESTS}/connectors/cdc-mysql.test.ts`],
+  },
+  {
+    name: "a gap in MySQL's GTIDs counts as captured",
+    file: `${SOURCE}/connectors/cdc/mysql/binlog/gtids.ts`,
+    from: 'interval[0] > previous[1] + 1n',
+    to: 'interval[0] > previous[1] + 2n',
+    tests: [`${TESTS}/connectors/cdc-mysql.test.ts`],
+  },
 ]

@@ -87,19 +87,31 @@ async function printedRows(program: string, words: string[], env): Promise<strin
  * `tls` holds the paths of the server's `cert` and `key`. `sql` returns rows as arrays, with numbers and times as text. `print`
  * runs a statement in the database's own client, and `load` a script.
  */
-export async function startMysql(tls?) {
+export async function startMysql(tls?, options = ['--skip-log-bin']) {
   const directory = newDirectory('mysql')
-  const mysqld = [installed('bin/mysqld'), ...mysqlOptions(directory), '--skip-log-bin']
-  await run(mysqld[0], [...mysqld.slice(1), '--initialize-insecure'])
-  return await serveMysql('mysql', [...mysqld, '--mysqlx=OFF'], installed('bin/mysql'), directory, tls)
+  const mysqld = [installed('bin/mysqld'), ...mysqlOptions(directory)]
+  await run(mysqld[0], [...mysqld.slice(1), '--skip-log-bin', '--initialize-insecure'])
+  return await serveMysql(
+    'mysql',
+    [...mysqld, ...options, '--mysqlx=OFF'],
+    installed('bin/mysql'),
+    directory,
+    tls,
+  )
 }
 
 /** `.ci/mariadb` installs it. */
-export async function startMariadb(tls?) {
+export async function startMariadb(tls?, serverOptions = []) {
   const directory = newDirectory('mariadb')
   const options = [...mysqlOptions(directory), '--innodb-log-file-size=16M']
   await run('mariadb-install-db', [...options, '--auth-root-authentication-method=normal', '--skip-test-db'])
-  return await serveMysql('mariadb', ['/usr/sbin/mariadbd', ...options], 'mariadb', directory, tls)
+  return await serveMysql(
+    'mariadb',
+    ['/usr/sbin/mariadbd', ...options, ...serverOptions],
+    'mariadb',
+    directory,
+    tls,
+  )
 }
 
 async function serveMysql(scheme: string, mysqld: string[], client: string, directory: string, tls) {
@@ -139,6 +151,7 @@ async function serveMysql(scheme: string, mysqld: string[], client: string, dire
     port,
     connect,
     sql,
+    asRoot,
     print,
     load,
     config: login(`jdbc:${scheme}://127.0.0.1:${port}/shop`),

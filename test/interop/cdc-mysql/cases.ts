@@ -79,7 +79,11 @@ const DOCUMENTS = [
     `'"text"'`,
     `'[18446744073709551615, {}, [], 1e21]'`,
   ],
-  ['JSON', "JSON_ARRAY(1.50, DATE '2024-02-29', TIMESTAMP '2024-02-29 01:02:03.5', TIME '01:02:03')", "'null'"],
+  [
+    'JSON',
+    "JSON_ARRAY(1.50, DATE '2024-02-29', TIMESTAMP '2024-02-29 01:02:03.5', TIME '01:02:03')",
+    "'null'",
+  ],
   ['POINT', 'POINT(1.5, -2)', "ST_GeomFromText('POINT(1 2)', 3857)"],
   ['GEOMETRY', "ST_GeomFromText('LINESTRING(0 0, 1 1)', 3857)", 'POINT(0, 0)'],
   ['POLYGON', "ST_GeomFromText('POLYGON((0 0, 1 0, 1 1, 0 0))')"],
@@ -100,6 +104,12 @@ const DEFAULTS = [
   ['DATETIME NOT NULL DEFAULT CURRENT_TIMESTAMP', "'2000-01-01'"],
   ['TIMESTAMP NOT NULL DEFAULT CURRENT_TIMESTAMP', "'2000-01-01'"],
   ['TIMESTAMP(3) NULL DEFAULT CURRENT_TIMESTAMP(3)', "'2000-01-01'"],
+  ['DATETIME DEFAULT CURRENT_TIMESTAMP', "'2000-01-01'"],
+  ["TIMESTAMP(3) NULL DEFAULT '2024-02-29 01:02:03.5'", "'2000-01-01'"],
+  ['TIMESTAMP(3) NOT NULL DEFAULT CURRENT_TIMESTAMP(3)', "'2000-01-01'"],
+  ["DATETIME NOT NULL DEFAULT '0000-00-00 00:00:00'", "'2000-01-01'"],
+  ["BIT(10) DEFAULT b'1000000001'", '0'],
+  ["VARBINARY(4) DEFAULT 'ab'", "'c'"],
   ['YEAR DEFAULT 2020', '2000'],
   ['INT DEFAULT (1 + 1)', '5'],
 ]
@@ -112,7 +122,27 @@ const ZERO_DATES = [
   ['TIMESTAMP NULL', "'0000-00-00 00:00:00'"],
 ]
 
-const TABLES = {
+/** A table map lists signs and character sets only for certain types, so a wrong list shifts those of the later columns. */
+const MIXED = [
+  ['YEAR', '2000'],
+  ['BIT(3)', '5'],
+  ['POINT', 'POINT(1, 2)'],
+  ['JSON', "'1'"],
+  ['TINYINT UNSIGNED', '200'],
+  ['TINYINT', '-1'],
+  ['VARCHAR(5) CHARACTER SET latin1', "'é'"],
+  ["ENUM('é', 'b') CHARACTER SET latin1", "'é'"],
+  ["SET('é', 'b')", "'é'"],
+  ['VARBINARY(5)', "X'FF'"],
+  ['VARCHAR(5)', "'é'"],
+]
+
+const OWN_TYPES = {
+  mysql: [['VECTOR(2)', "STRING_TO_VECTOR('[1.1, -2]')"]],
+  mariadb: [['UUID', "'123e4567-e89b-12d3-a456-426655440000'", "'f47ac10b-58cc-4372-a567-0e02b2c3d479'"]],
+}
+
+const tablesOf = (flavor: string): Record<string, string[][]> => ({
   integers: INTEGERS,
   fractions: FRACTIONS,
   times: TIMES,
@@ -121,7 +151,8 @@ const TABLES = {
   documents: DOCUMENTS,
   defaults: DEFAULTS,
   zero_dates: ZERO_DATES,
-}
+  mixed: [...OWN_TYPES[flavor], ...MIXED],
+})
 
 /** A column with fewer values than the longest is NULL in the last rows. */
 function insertRows(table: string, columns: string[][], firstId: number): string {
@@ -134,11 +165,11 @@ function insertRows(table: string, columns: string[][], firstId: number): string
 
 const SESSION = ["SET NAMES utf8mb4, time_zone = '+00:00', sql_mode = 'STRICT_ALL_TABLES'"]
 
-export const BEFORE_SNAPSHOT = [
+export const beforeSnapshot = (flavor: string) => [
   ...SESSION,
   'CREATE DATABASE cdc CHARACTER SET utf8mb4',
   'USE cdc',
-  ...Object.entries(TABLES).flatMap(([table, columns]) => [
+  ...Object.entries(tablesOf(flavor)).flatMap(([table, columns]) => [
     `CREATE TABLE ${table} (id INT PRIMARY KEY, ${columns.map(([type], index) => `c${index} ${type}`).join(', ')})`,
     insertRows(table, columns, 1),
   ]),
@@ -148,13 +179,17 @@ export const BEFORE_SNAPSHOT = [
   "INSERT INTO keyless VALUES ('first')",
   'CREATE TABLE unique_key (id INT NOT NULL, note VARCHAR(20), UNIQUE (id))',
   "INSERT INTO unique_key VALUES (1, 'first')",
+  'CREATE TABLE nullable_key (id INT, note VARCHAR(20), UNIQUE (id))',
+  "INSERT INTO nullable_key VALUES (1, 'first')",
 ]
 
+export const LAST_REGION = 'zz'
+
 /** The last statement writes the row that ends a comparison. */
-export const AFTER_SNAPSHOT = [
+export const afterSnapshot = (flavor: string) => [
   ...SESSION,
   'USE cdc',
-  ...Object.entries(TABLES).map(([table, columns]) => insertRows(table, columns, 11)),
+  ...Object.entries(tablesOf(flavor)).map(([table, columns]) => insertRows(table, columns, 11)),
   'BEGIN',
   "INSERT INTO orders VALUES ('eu', 2, 'second', 'b'), ('us', 3, NULL, NULL)",
   "UPDATE orders SET note = 'changed' WHERE id < 3",
@@ -164,21 +199,22 @@ export const AFTER_SNAPSHOT = [
   'DELETE FROM orders WHERE id = 1',
   'DELETE FROM keyless',
   "UPDATE unique_key SET note = 'changed'",
+  "UPDATE nullable_key SET note = 'changed'",
   'ALTER TABLE orders ADD total DECIMAL(6, 2) NOT NULL DEFAULT 0 AFTER id, DROP note',
   "INSERT INTO orders VALUES ('eu', 5, 9.90, 'c')",
   'TRUNCATE TABLE keyless',
   'CREATE TABLE added (id BIGINT PRIMARY KEY, flag BOOLEAN)',
   'INSERT INTO added VALUES (1, TRUE)',
-  "INSERT INTO orders VALUES ('zz', 99, 0, NULL)",
+  `INSERT INTO orders VALUES ('${LAST_REGION}', 99, 0, NULL)`,
 ]
 
 const only = (...tables: string[]) => ({ 'table.include.list': tables.map((name) => `cdc.${name}`).join() })
 
-/** By `topic.prefix`. */
+/** By the end of `topic.prefix`. */
 export const CONFIGS = {
-  plain: {},
+  plain: { 'database.zeroDateTimeBehavior': 'CONVERT_TO_NULL' },
   text: {
-    ...only('integers', 'fractions', 'times', 'texts', 'orders'),
+    ...only('fractions', 'integers', 'orders', 'texts', 'times'),
     'decimal.handling.mode': 'string',
     'binary.handling.mode': 'base64',
     'time.precision.mode': 'connect',
@@ -187,7 +223,7 @@ export const CONFIGS = {
     'tombstones.on.delete': false,
   },
   transactions: {
-    ...only('fractions', 'orders', 'keyless'),
+    ...only('fractions', 'keyless', 'orders'),
     'decimal.handling.mode': 'double',
     'provide.transaction.metadata': true,
     'skipped.operations': 'none',

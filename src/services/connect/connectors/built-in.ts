@@ -30,6 +30,16 @@ export const BUILT_IN_CONNECTORS: readonly BuiltInConnector[] = [
     load: async () => (await import('./cdc/postgres/connector.ts')).postgresSource,
   },
   {
+    type: 'source',
+    names: ['io.debezium.connector.mysql.MySqlConnector'],
+    load: async () => (await import('./cdc/mysql/connector.ts')).mysqlSource,
+  },
+  {
+    type: 'source',
+    names: ['io.debezium.connector.mariadb.MariaDbConnector'],
+    load: async () => (await import('./cdc/mysql/connector.ts')).mariadbSource,
+  },
+  {
     type: 'sink',
     names: ['io.confluent.connect.jdbc.JdbcSinkConnector'],
     load: async () => (await import('./jdbc/sink/connector.ts')).jdbcSink,

@@ -33,7 +33,8 @@ export class SnapshotWriter<Raw> {
   add(next: SnapshotRow<Raw>): void {
     if (this.#held !== null) {
       const isNewTable = this.#held.table !== next.table
-      this.#push(this.#held, isNewTable ? 'last_in_data_collection' : this.#marker)
+      const endsTable = isNewTable && this.#marker !== 'first'
+      this.#push(this.#held, endsTable ? 'last_in_data_collection' : this.#marker)
       this.#marker = isNewTable ? 'first_in_data_collection' : 'true'
     }
     this.#held = next

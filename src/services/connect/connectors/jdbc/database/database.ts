@@ -114,10 +114,12 @@ export class Database {
     const driver = await call(() =>
       this.dialect.connect({ ...this.url, user, password }, tls, { onLost, signal }),
     )
+    const readBinlog = driver.readBinlog?.bind(driver)
     return {
       query: (sql, values) => call(() => driver.query(sql, values)),
       openCursor: (sql, values) => call(() => driver.openCursor(sql, values)),
       fetch: (count) => call(() => driver.fetch(count)),
+      ...(readBinlog && { readBinlog: (request) => call(() => readBinlog(request)) }),
     }
   }
 

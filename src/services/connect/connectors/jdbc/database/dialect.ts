@@ -69,6 +69,8 @@ export interface Session {
   /** Starts a query whose rows `fetch` returns. No other call is allowed until `fetch` has returned fewer rows than requested. */
   openCursor(sql: string, values: readonly SqlValue[]): Promise<void>
   fetch(count: number): Promise<Result>
+  /** Only in MySQL. The first call sends the dump request. Each returns the next events, and no other call is allowed after it. */
+  readBinlog?(request: Buffer): Promise<Buffer[]>
 }
 
 export interface Failure {

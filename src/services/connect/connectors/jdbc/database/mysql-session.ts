@@ -13,6 +13,7 @@ import type {
   SqlValue,
   TlsPolicy,
 } from './dialect.ts'
+import { BinlogDump } from './mysql-binlog-dump.ts'
 
 const { Types } = mysql
 const UNSIGNED_FLAG = 32
@@ -98,6 +99,7 @@ class MysqlSession implements Session {
   readonly #socket: Socket
   readonly #connection: Connection
   #cursor: { readonly rows: AsyncIterator<SqlValue[]>; fields?: FieldPacket[] } | undefined
+  #dump: BinlogDump | undefined
   #packetBytesMax = Number.POSITIVE_INFINITY
 
   constructor(socket: Socket, connection: Connection) {
@@ -140,6 +142,11 @@ class MysqlSession implements Session {
       rows.push(next.value)
     }
     return { columns: columnsOf(this.#cursor?.fields), rows }
+  }
+
+  readBinlog(request: Buffer): Promise<Buffer[]> {
+    this.#dump ??= new BinlogDump(this.#connection, request)
+    return this.#dump.read()
   }
 
   close(): void {

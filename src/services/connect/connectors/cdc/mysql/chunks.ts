@@ -1,0 +1,71 @@
+/** Reads the chunks of incremental snapshots, and queues each when the stream has caught up with it. */
+
+import { messageOf } from '../../../../../common/errors.ts'
+import { isRetriable, type SourceRecord } from '../../../api/index.ts'
+import type { ChunkRequest, IncrementalSnapshots } from '../common/incremental-snapshots.ts'
+import type { Cell, Cells } from './binlog/rows.ts'
+import type { Capture } from './capture.ts'
+import { describeTable } from './catalog.ts'
+import { KeyRange } from './key-range.ts'
+import { type Coordinates, isBefore, type Position } from './position.ts'
+import { bytesOf } from './snapshot.ts'
+
+export class ChunkReader {
+  readonly #capture: Capture
+  readonly #snapshots: IncrementalSnapshots<Cell>
+  /** The end of the binlog after the last chunk was read. */
+  #end: Coordinates | null = null
+
+  constructor(capture: Capture, snapshots: IncrementalSnapshots<Cell>) {
+    this.#capture = capture
+    this.#snapshots = snapshots
+  }
+
+  /** Called between transactions. Returns the records of a chunk that is now current, or null if there is none. */
+  async advance(position: Position): Promise<{ records: SourceRecord[]; bytes: number } | null> {
+    const { events } = this.#capture
+    const request = this.#snapshots.next
+    if (request) await this.#open(request, position)
+    if (this.#end === null || isBefore(position, this.#end)) return null
+
+    this.#end = null
+    const chunk = this.#snapshots.close()
+    if (chunk === null) return null
+    const { table, rows } = chunk
+    const source = events.source(events.queryOrigin(position), table.description, 'incremental')
+    return {
+      records: rows.flatMap((after) => events.change({ table, op: 'r', before: null, after, source })),
+      bytes: rows.reduce((sum, row) => sum + bytesOf(row as Cells), 0),
+    }
+  }
+
+  async #open(request: ChunkRequest, position: Position): Promise<void> {
+    const { server, tables, config } = this.#capture
+    // The binlog has a transaction before queries see it. An older row must not follow that transaction's event.
+    const needsLock = !server.isMariadb && position.gtids === null
+    if (!needsLock && !(await server.hasCommitted(position))) return
+
+    try {
+      const definition = await describeTable(server, request)
+      const range = KeyRange.of(definition)
+      if (range === null) throw new Error('it needs a primary key without SET, BIT or spatial columns')
+
+      const size = config['incremental.snapshot.chunk.size']
+      const { sql, values } = range.select(request.after, request.filter)
+      const rows = (await server.query(
+        `${sql} LIMIT ${size}${needsLock ? ' FOR SHARE' : ''}`,
+        values,
+      )) as Cells[]
+      const last = rows[size - 1]
+      this.#end = await server.fetchStatus()
+      this.#snapshots.open({
+        table: tables.build(definition, true),
+        rows,
+        lastKey: last ? range.keyOf(last) : null,
+      })
+    } catch (error) {
+      if (isRetriable(error)) throw error
+      this.#snapshots.abandon(messageOf(error))
+    }
+  }
+}
