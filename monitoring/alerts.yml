@@ -78,6 +78,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "The event loop of {{ $labels.instance }} is over 90 % busy. Add a broker."
+      - alert: SluiceBackupOverdue
+        expr: max by (job) (sluice_backup_overdue) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "There is no recent restore point. `sluice backup status` says why."
       - alert: SluiceUsageNotWritten
         expr: sluice_usage_unwritten_pages > 0
         for: 30m

@@ -72,6 +72,8 @@ await runProgram({
   startBroker,
   startService,
   recover: recoverQuorum,
+  openBucket: async (options, keyFile) =>
+    (await import('./launch/bucket.ts')).openHostBucket(options, keyFile),
   security,
   mirror,
   sql,

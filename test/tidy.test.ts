@@ -47,6 +47,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
 const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   node: [
     'handlers',
+    'remote',
     'health',
     'monitoring',
     'usage',
@@ -65,6 +66,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
     'config',
   ],
   handlers: [
+    'remote',
     'monitoring',
     'usage',
     'explain',
@@ -84,6 +86,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   health: ['controller', 'requests', 'network', 'partitions', 'quorum', 'config'],
   explain: ['coordinators', 'partitions'],
   monitoring: ['coordinators', 'controller', 'partitions', 'config'],
+  remote: ['coordinators', 'controller', 'partitions', 'quorum', 'config'],
   usage: ['coordinators', 'partitions', 'config'],
   schemas: ['share', 'coordinators', 'partitions', 'config'],
   share: ['coordinators', 'partitions', 'config'],

@@ -13,6 +13,9 @@ import { addProfileCommands } from './access/profile-list.ts'
 import { addQuotaCommands } from './access/quota.ts'
 import { addTokenCommands } from './access/token.ts'
 import { addUserCommands } from './access/user.ts'
+import { addBackupCommands } from './backup/backup.ts'
+import type { OpenBucket } from './backup/bucket.ts'
+import { addRestoreCommand } from './backup/restore.ts'
 import { addClusterCommands } from './cluster/cluster.ts'
 import { addConfigCommands } from './cluster/config.ts'
 import { addHealthCommand } from './cluster/health.ts'
@@ -77,6 +80,7 @@ export interface ProgramHost extends CliContext {
   readonly startBroker: StartBroker
   readonly startService: StartService
   readonly recover: Recover
+  readonly openBucket: OpenBucket
   readonly security: SecurityHost
   readonly mirror: MirrorHost
   readonly sql: SqlHost
@@ -117,6 +121,8 @@ export async function runProgram(host: ProgramHost): Promise<void> {
   addExplainCommands(program, context)
   addNodeCommands(program, context)
   addUsageCommand(program, context)
+  addBackupCommands(program, context, host.openBucket)
+  addRestoreCommand(program, context, host.openBucket)
   addRecoverCommand(program, context, host.recover)
   addSecurityCommands(program, context, host.security)
   addLogCommands(program, context)

@@ -4,6 +4,16 @@ export { abortable, sharedAbortController } from './abort.ts'
 export { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from './admin/acl-names.ts'
 export { createBindings, deleteBindings, listAcls, readAuthorizerConfigs } from './admin/acls.ts'
 export { Admin } from './admin/admin.ts'
+export {
+  awaitTopicRestore,
+  beginTopicRestore,
+  createRestorePoint,
+  fetchBackupStatus,
+  listRestorePoints,
+  type PointChoice,
+  type RestorePointListing,
+  verifyRestorePoint,
+} from './admin/backups.ts'
 export { callBalancer } from './admin/balancer.ts'
 export { byTopicAndPartition, existingOnly, numberOrNull, ONCE } from './admin/batch.ts'
 export {
@@ -27,6 +37,7 @@ export type { Explanation, Finding } from './admin/explain/explanation.ts'
 export { explainGroup } from './admin/explain/group.ts'
 export { explainTopic } from './admin/explain/partitions.ts'
 export { describeFeatures, updateFeatures } from './admin/features.ts'
+export { alterGroupOffsets } from './admin/group-offsets.ts'
 export { GROUP_TYPES } from './admin/group-types/group-details.ts'
 export { alterPositions, type GroupPosition, lagOf, listPositions } from './admin/group-types/positions.ts'
 export { describeGroup, fetchGroupType, type GroupDescription, listAllGroups } from './admin/groups.ts'

@@ -1,11 +1,13 @@
 /** The error response that a fault injects, for each API that the broker serves. A test fails if a handler has no entry. */
 
+import { backupError } from '../broker/handlers/backup.ts'
 import { errorResponses } from '../broker/handlers/common/error-responses.ts'
 import { describeHealthError } from '../broker/handlers/describe-health.ts'
 import { explainError } from '../broker/handlers/explain.ts'
 import { usageError } from '../broker/handlers/usage.ts'
 import { describeAclsError } from '../coordination/acls/describe-acls.ts'
 import { describeScramError } from '../coordination/scram/describe-credentials.ts'
+import { backup, backupStep } from '../protocol/extensions/backup.ts'
 import { balance } from '../protocol/extensions/balance.ts'
 import { describeHealth } from '../protocol/extensions/describe-health.ts'
 import { explain } from '../protocol/extensions/explain.ts'
@@ -144,6 +146,8 @@ export const errorResponders = {
   Balance: commandResponder(balance),
   DescribeHealth: responder(describeHealth, describeHealthError),
   Usage: responder(usage, usageError),
+  Backup: responder(backup, backupError),
+  BackupStep: responder(backupStep, backupError),
   Explain: responder(explain, explainError),
   CreateAcls: commandResponder(createAcls),
   DeleteAcls: commandResponder(deleteAcls),

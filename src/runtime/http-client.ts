@@ -53,6 +53,8 @@ export interface HttpClient {
 }
 
 export interface StreamingHttpClient extends HttpClient {
+  /** Like `request`, for a body that is not text. */
+  requestBytes(request: HttpRequest): Promise<HttpResponse<Buffer>>
   /** Resolves when the headers have arrived. The caller reads the body to its end, leaves the loop, or aborts the signal. */
   open(request: StreamRequest): Promise<HttpResponse<AsyncIterable<Buffer>>>
 }

@@ -10,6 +10,7 @@ import type { HttpClient } from './http-client.ts'
 import type { Log, LogThreshold } from './log.ts'
 import type { MetricsExporter } from './metrics.ts'
 import type { Network } from './network.ts'
+import type { ObjectStores } from './objects/object-store.ts'
 import type { PeerNetwork } from './peers.ts'
 import type { Random } from './random.ts'
 import type { Tls } from './tls.ts'
@@ -33,6 +34,8 @@ export interface World {
   readonly http?: HttpClient
   /** Unset in the simulator. */
   readonly metricsExporter?: MetricsExporter
+  /** Unset in a world without object stores. */
+  readonly objects?: ObjectStores
   readonly peers: PeerNetwork
   readonly random: Random
   readonly log: Log

@@ -7,10 +7,12 @@
 
 import { loadConfig } from '../broker/config/load-config.ts'
 import { type Broker, type BrokerOptions, createBroker } from '../broker/node/broker.ts'
+import type { ObjectStores } from '../runtime/objects/object-store.ts'
 import { withoutFaults } from './without-faults.ts'
-// The quorum imports this module lazily. That takes real time, which virtual time cannot wait for, so load it
+// The broker imports these modules lazily. That takes real time, which virtual time cannot wait for, so load them
 // up front.
 import '../broker/quorum/transport/peer-codec.ts'
+import '../broker/remote/backups.ts'
 import type { Clock } from '../runtime/clock.ts'
 import { joinPath } from '../runtime/disk.ts'
 import type { Log } from '../runtime/log.ts'
@@ -45,6 +47,10 @@ export interface SimulationHooks {
   readonly tapPeers?: (peers: PeerNetwork) => PeerNetwork
   /** Builds an incarnation's clocks on top of the machine's clock. */
   readonly wrapClocks?: (machine: Clock) => IncarnationClocks
+  /** The object stores as an incarnation with that clock sees them. */
+  readonly objects?: (clock: Clock) => ObjectStores
+  /** Reads the files that configs name. */
+  readonly readFile?: (path: string) => Buffer | null
 }
 
 export interface IncarnationClocks {
@@ -134,6 +140,7 @@ export class SimulatedNode {
       random: this.#random.stream(`life-${this.#incarnations}`),
       log: logOf(this.host),
       descriptorsMax: DESCRIPTORS,
+      ...(hooks.objects && { objects: hooks.objects(clocks.clock) }),
     }
 
     const broker = createBroker(this.#config(), world, hooks.brokerOptions?.(this.id))
@@ -267,6 +274,7 @@ export class SimulatedNode {
     const loaded = loadConfig({
       file: null,
       environment: {},
+      readFile: this.#machines.hooks.readFile ?? (() => null),
       overrides: Object.entries({
         'node.id': String(this.id),
         'log.dirs': DATA,

@@ -21,19 +21,17 @@ export async function* streamOf(...chunks: (string | Buffer)[]): AsyncGenerator<
   for (const chunk of chunks) yield Buffer.from(chunk)
 }
 
-/** `words` is split at spaces, unless it is a list. `input` is standard input. */
-export async function sluiceIn(
-  world: SimulatedCluster,
+/** `words` is split at spaces, unless it is a list. */
+export function capturingTerminal(
   words: string | readonly string[],
-  input: AsyncIterable<Buffer> = emptyInput(),
+  environment,
   overrides: Partial<Terminal> = {},
-  readFile: (path: string) => Buffer | null = () => null,
-): Promise<CommandResult> {
+) {
   const written: Buffer[] = []
   const result = { errors: '', exitCode: 0 }
   const terminal: Terminal = {
     arguments: typeof words === 'string' ? words.split(' ') : words,
-    environment: { SLUICE_BOOTSTRAP: world.nodes.map((id) => `node-${id}:9092`).join(',') },
+    environment,
     workingDirectory: '/',
     outputIsTerminal: false,
     errorIsTerminal: false,
@@ -45,7 +43,7 @@ export async function sluiceIn(
     writeError: (text) => {
       result.errors += text
     },
-    readInput: () => input,
+    readInput: () => emptyInput(),
     readFile: () => emptyInput(),
     onSignal() {},
     stayAlive() {},
@@ -57,6 +55,25 @@ export async function sluiceIn(
     },
     ...overrides,
   }
+  return {
+    terminal,
+    result(): CommandResult {
+      const bytes = Buffer.concat(written)
+      return { ...result, output: bytes.toString(), bytes }
+    },
+  }
+}
+
+/** `input` is standard input. */
+export async function sluiceIn(
+  world: SimulatedCluster,
+  words: string | readonly string[],
+  input: AsyncIterable<Buffer> = emptyInput(),
+  overrides: Partial<Terminal> = {},
+  readFile: (path: string) => Buffer | null = () => null,
+): Promise<CommandResult> {
+  const environment = { SLUICE_BOOTSTRAP: world.nodes.map((id) => `node-${id}:9092`).join(',') }
+  const { terminal, result } = capturingTerminal(words, environment, { readInput: () => input, ...overrides })
   const client = world.client().world
   // `advance` moves the cluster's wall clock further than a simulated client's.
   const clock: Clock = {
@@ -74,6 +91,5 @@ export async function sluiceIn(
       security: { files: nodePrivateFiles, shellCommand, quote },
     }),
   )
-  const bytes = Buffer.concat(written)
-  return { ...result, output: bytes.toString(), bytes }
+  return result()
 }

@@ -1,4 +1,5 @@
 /** A node's static configuration. Configs that can change at run time are resolved over `statics` by `Settings`. */
+import type { ObjectStoreOptions } from '../../runtime/objects/object-store.ts'
 import type { SecurityProtocol } from '../../security/security-protocol.ts'
 import type { Endpoint } from './endpoints.ts'
 import type { QuorumConfig } from './quorum-config.ts'
@@ -24,6 +25,9 @@ export interface BrokerConfig {
   readonly clusterId: string | null
   /** The endpoint of the metrics and health checks, or null if disabled. */
   readonly observability: Endpoint | null
+  /** Null without `object.store.url`. */
+  readonly objectStore: ObjectStoreOptions | null
+  readonly backupKey: Buffer | null
   /** Every static config, by Kafka's name. */
   readonly statics: ReadonlyMap<string, string>
 }

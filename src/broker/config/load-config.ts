@@ -1,4 +1,5 @@
 /** Builds and validates a node's static configuration. Every config is applied, refused, or reported as having no effect. */
+
 import { normalizePath } from '../../common/paths.ts'
 import { staticConfigProblems } from '../../coordination/configs/broker-rules.ts'
 import {
@@ -14,6 +15,7 @@ import { isContainerImage, withContainerDefaults } from './container-defaults.ts
 import { dockerDesktopGateways } from './docker-desktop.ts'
 import { DEFAULT_LISTENER, type Endpoint, endpointsOf } from './endpoints.ts'
 import { listenerConfig } from './listener-config.ts'
+import { objectStoreConfig } from './object-store-config.ts'
 import { quorumConfig } from './quorum-config.ts'
 import { SecurityProtocols } from './security-protocols.ts'
 import { storageConfig } from './storage-config.ts'
@@ -80,6 +82,7 @@ function buildConfig(
     quorum,
     ...listeners,
     ...storageConfig(entries, quorum, readFile, diagnostics),
+    ...objectStoreConfig(statics, readFile, problems),
     hostGateways: isContainerImage(environment) ? dockerDesktopGateways(readFile) : [],
     observability: observabilityOf(statics, problems),
     // Tools read node.id through DescribeConfigs, even when it is the default.

@@ -3,6 +3,7 @@
  *
  * It asks no other node, so it answers at once, also without a quorum. The metadata may then be stale.
  */
+
 import { type Impairment, type Impairments, impairmentsOf } from '../../coordination/health/impairments.ts'
 import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
 import {
@@ -15,6 +16,7 @@ import {
   type LeaderRebalancing,
 } from '../../coordination/metadata/partitions/leader-imbalance.ts'
 import { isCordoned } from '../../coordination/metadata/partitions/placement.ts'
+import { backupStatus, backupWarnings } from '../../coordination/remote/backup-status.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { World } from '../../runtime/world.ts'
@@ -38,6 +40,8 @@ export interface HealthReport {
   readonly nodes: readonly NodeHealth[]
   readonly partitions: PartitionHealth['unhealthy']
   readonly warnings: readonly string[]
+  /** -1 if backups are off, or there is no restore point. */
+  readonly newestRestorePointAgeMs: number
 }
 
 export interface LocalFacts {
@@ -121,7 +125,15 @@ export class ClusterHealth {
         impairments: (impairments.get(nodeId) ?? []).filter((one) => !isWarning(one)),
       }
     })
-    return { quorumProblem, nodes, partitions: unhealthy, warnings: this.#warnings(image, impairments) }
+
+    const backup = backupStatus(image, this.#node, this.#world.clock.wallMs())
+    return {
+      quorumProblem,
+      nodes,
+      partitions: unhealthy,
+      warnings: [...this.#warnings(image, impairments), ...backupWarnings(image, backup)],
+      newestRestorePointAgeMs: (backup.isEnabled ? backup.newestPointAgeMs : null) ?? -1,
+    }
   }
 
   #warnings(image: MetadataImage, impairments: Impairments): string[] {

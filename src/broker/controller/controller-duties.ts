@@ -5,6 +5,7 @@
  * It runs only while this node leads the quorum. `broker-sessions.ts` decides which brokers to fence. A
  * closed connection only triggers a probe of the broker's listener.
  */
+
 import {
   type BrokerIncarnation,
   BrokerSessions,
@@ -13,8 +14,9 @@ import {
 import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
 import { decideElectLeaders } from '../../coordination/metadata/decide/elect-leaders.ts'
 import { decideFenceBroker } from '../../coordination/metadata/decide/fence-broker.ts'
-import { decideGrowInternalTopics } from '../../coordination/metadata/decide/grow-internal-topics.ts'
+import { decideGrowTopics, replicaTargetOf } from '../../coordination/metadata/decide/grow-topics.ts'
 import type { PartitionChange } from '../../coordination/metadata/image/delta.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { hasDisplacedLeader } from '../../coordination/metadata/partitions/leader-imbalance.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import type { UserScramCredentialRecord } from '../../protocol/stored/metadata/config-records.ts'
@@ -55,10 +57,11 @@ export interface ControllerDutiesConfig {
 
 type DutyWorld = Pick<World, 'clock' | 'network' | 'log'>
 
-/** Whether a reassignment that added replicas to an internal topic has completed. */
-function isInternalReassignmentDone({ topicName, before, after }: PartitionChange): boolean {
+/** Whether a reassignment that added replicas to an internal or restored topic has completed. */
+function hasGrown(image: MetadataImage, { topicName, topicId, before, after }: PartitionChange): boolean {
   if (before === undefined || after === undefined || after.addingReplicas.length > 0) return false
-  return isInternalTopic(topicName) && before.addingReplicas.some((id) => after.replicas.includes(id))
+  const mayGrow = isInternalTopic(topicName) || replicaTargetOf(image, topicId) > 0
+  return mayGrow && before.addingReplicas.some((id) => after.replicas.includes(id))
 }
 
 export class ControllerDuties {
@@ -95,8 +98,8 @@ export class ControllerDuties {
       }
       const hasNewBroker = delta.brokersChanged.some(({ after }) => after?.fenced === false)
       // A partition that was being reassigned could not grow onto the brokers that joined meanwhile.
-      if (hasNewBroker || delta.partitionsChanged.some(isInternalReassignmentDone))
-        void this.#growInternalTopics()
+      if (hasNewBroker || delta.partitionsChanged.some((change) => hasGrown(quorum.image, change)))
+        void this.#growTopics()
     })
     quorum.onLeadership({ lead: () => this.#onElected(), resign: () => this.#onResigned() })
   }
@@ -146,7 +149,7 @@ export class ControllerDuties {
       this.#receive({ type: 'probe-refused', incarnation: this.#deadLeader.incarnation })
     for (const { id } of active) if (id !== this.#node.nodeId) this.onDisconnected(id)
     this.#scheduleRebalance()
-    void this.#growInternalTopics()
+    void this.#growTopics()
   }
 
   #onResigned(): void {
@@ -232,16 +235,18 @@ export class ControllerDuties {
     }
   }
 
-  async #growInternalTopics(): Promise<void> {
+  async #growTopics(): Promise<void> {
     if (!this.#quorum.isActive) return
     try {
-      const { partitions } = await this.#quorum.submit((image) => decideGrowInternalTopics(image, this.#node))
+      const { partitions } = await this.#quorum.submit((image) => decideGrowTopics(image, this.#node))
       if (partitions > 0)
-        this.#world.log.info(`Adding replicas to ${partitions} partitions of internal topics`, { partitions })
+        this.#world.log.info(`Adding replicas to ${partitions} partitions of internal or restored topics`, {
+          partitions,
+        })
     } catch (error) {
       logFailedDuty(
         this.#world.log,
-        'Failed to add replicas to internal topics; retrying when a broker next joins',
+        'Failed to add replicas to internal or restored topics; retrying when a broker next joins',
         error,
       )
     }

@@ -6,6 +6,7 @@ import { alterConfigsHandler } from './alter-configs.ts'
 import { alterPartitionReassignmentsHandler } from './alter-partition-reassignments.ts'
 import { alterReplicaLogDirsHandler } from './alter-replica-log-dirs.ts'
 import { apiVersionsHandler } from './api-versions.ts'
+import { backupHandler, backupStepHandler } from './backup.ts'
 import { balanceHandler } from './balance.ts'
 import type { Handler } from './common/handler.ts'
 import { createPartitionsHandler } from './create-partitions.ts'
@@ -110,6 +111,8 @@ export const handlers: readonly Handler[] = [
   describeHealthHandler,
   explainHandler,
   usageHandler,
+  backupHandler,
+  backupStepHandler,
   ...saslHandlers,
   ...scramHandlers,
   ...aclHandlers,

@@ -109,6 +109,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     suspectedLeaders,
     fetchSessions: createFetchSessions(context),
     usage: createMetering(context, partitions, () => services),
+    backups: null,
     traffic: new TopicTraffic(metrics, () => quorum.image),
     rejectedBatches: new RateLimitedWarning(world.clock, world.log, 'Rejected a record batch'),
   }

@@ -57,7 +57,7 @@ export interface BrokerStorage {
 }
 
 /** The topic id that the metadata log has in every cluster. */
-const METADATA_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ'
+export const METADATA_TOPIC_ID = 'AAAAAAAAAAAAAAAAAAAAAQ'
 
 /** No config applies to the metadata log: it is always synced, and only snapshots shorten it. */
 export const metadataLogConfig: LogConfig = {
@@ -241,7 +241,7 @@ function bindDirectories(manager: LogManager, history: ClusterHistory): void {
   updateProperties(manager, { history: encodeHistory(history), nodeDirectoryIds })
 }
 
-function updateProperties(manager: LogManager, changes: Partial<MetaProperties>): void {
+export function updateProperties(manager: LogManager, changes: Partial<MetaProperties>): void {
   for (const directory of manager.allDirectories)
     if (!directory.isOffline && directory.properties !== null)
       directory.updateProperties({ ...directory.properties, ...changes })

@@ -5,7 +5,7 @@
  * that the node had data, the node refuses to start instead of guessing.
  */
 import { type ClusterHistory, continues, decodeHistory } from '../../coordination/cluster-history.ts'
-import { type Disk, DiskError } from '../../runtime/disk.ts'
+import { type Disk, DiskError, joinPath } from '../../runtime/disk.ts'
 import {
   type DirectoryContents,
   inspectDirectory,
@@ -13,6 +13,9 @@ import {
 } from '../../storage/directories/directory-inspection.ts'
 import type { MetaProperties } from '../../storage/directories/meta-properties.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
+
+/** A directory has this file until `sluice restore` has written all of it. */
+export const RESTORE_MARKER_FILE = 'restore-in-progress'
 
 /** What the directories agree on. */
 export interface StoredNode {
@@ -50,7 +53,12 @@ export function checkDirectories(disk: Disk, config: CheckedConfig): StoredNode 
   const failures: string[] = []
   for (const path of [...config.logDirectories, separateMetadataDirectory(config)]) {
     try {
-      if (path !== null) directories.push(inspectDirectory(disk, path))
+      if (path === null) continue
+      if (disk.status(joinPath(path, RESTORE_MARKER_FILE)) !== null)
+        throw new Error(
+          `The restore into ${path} is not complete. Repeat \`sluice restore\`, or empty the directory.`,
+        )
+      directories.push(inspectDirectory(disk, path))
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       failures.push(`${path} cannot be used: ${error.message}`)

@@ -48,6 +48,7 @@ import { checkDirectories } from './directory-check.ts'
 import { openNodeQuorum } from './node-quorum.ts'
 import { type NodeSecurity, openSecurity } from './node-security.ts'
 import { serveObservability } from './observability.ts'
+import { openBackups } from './open-backups.ts'
 import { checkRejoin } from './rejoin-check.ts'
 
 /** How long a shutdown waits for requests in flight. */
@@ -355,6 +356,12 @@ export class Node {
     security: NodeSecurity,
   ): Promise<void> {
     const { services } = parts
+    if (this.#config.objectStore !== null) {
+      const identity = { clusterId: storage.clusterId, historyId: quorum.history?.id ?? '' }
+      services.backups = this.#resources.add(await openBackups(services, identity))
+      this.#throwIfStopped()
+    }
+
     const listeners = createListeners(
       services,
       this.#options.handlers ?? handlers,
@@ -393,6 +400,7 @@ export class Node {
     )
     this.#throwIfStopped()
     services.usage.start()
+    services.backups?.start()
     listeners.admit()
   }
 

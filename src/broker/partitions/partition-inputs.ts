@@ -19,6 +19,8 @@ export interface PartitionOptions<Self> {
   readonly setAside?: (partition: Self) => void
   /** The impairments in the current metadata. */
   readonly impairments?: () => Impairments
+  /** Whether the topic is being filled from a restore point. */
+  readonly isRestoring?: () => boolean
 }
 
 /** The position that a follower reported in one fetch. */

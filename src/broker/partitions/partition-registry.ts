@@ -5,6 +5,7 @@
  * Only the registry opens and deletes logs, and starts and stops replica fetching. Request handlers only look
  * partitions up. The registry also passes clock ticks and broker changes to the partition leaders.
  */
+
 import { impairmentsOf, NO_IMPAIRMENTS } from '../../coordination/health/impairments.ts'
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import {
@@ -12,6 +13,7 @@ import {
   type PartitionImage,
   topicByName,
 } from '../../coordination/metadata/image/image.ts'
+import { backupStateOf, NO_BACKUP } from '../../coordination/remote/backup-state.ts'
 import { type LeaderSettings, mayBeElected } from '../../coordination/replication/partition-leader.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { FetchRequest } from '../../protocol/messages/fetch.ts'
@@ -96,6 +98,7 @@ export class PartitionRegistry {
   #placementRetryMs = 0
   #image: MetadataImage | null = null
   #impairments = NO_IMPAIRMENTS
+  #restores = NO_BACKUP.restores
   /** The epochs of brokers that are neither fenced nor in controlled shutdown. */
   #brokerEpochs: ReadonlyMap<number, bigint> = new Map()
   /** Partitions with more than one replica. Only these need ticks. */
@@ -216,6 +219,7 @@ export class PartitionRegistry {
     const isStart = this.#image === null
     this.#image = image
     this.#impairments = impairmentsOf(image)
+    this.#restores = backupStateOf(image).restores
     this.replication.leaderThrottle.applyConfigs(image)
     if (isStart || delta.brokersChanged.length > 0) this.#updateBrokerEpochs(image)
     for (const topic of delta.topicsDeleted) this.#deleteTopic(topic.name)
@@ -360,6 +364,7 @@ export class PartitionRegistry {
         : null,
       setAside: (replaced) => this.#setAside(replaced),
       impairments: () => this.#impairments,
+      isRestoring: () => this.#restores.some((restore) => restore.topicId === topicId),
     })
 
     this.#getOrAddTopic(topicName, topicId).partitions.set(index, partition)

@@ -50,6 +50,7 @@ export class Partition implements LogListener {
   #unverified: UnverifiedLog | null
   readonly #setAside: PartitionOptions<Partition>['setAside']
   readonly #impairments: () => Impairments
+  readonly #isRestoring: (() => boolean) | undefined
   #follower: FollowerListener | null = null
   readonly #followerLogStarts = new FollowerLogStarts()
   readonly #writtenAcks = new PendingAcks()
@@ -71,6 +72,7 @@ export class Partition implements LogListener {
     this.#unverified = options.unverified ?? null
     this.#setAside = options.setAside
     this.#impairments = options.impairments ?? (() => NO_IMPAIRMENTS)
+    this.#isRestoring = options.isRestoring
     log.setListener(this)
     this.#maybeBecomeLeader(options.nowMs)
     if (this.#leader === null) this.#persistAll()
@@ -142,11 +144,16 @@ export class Partition implements LogListener {
     // Leadership may have changed since the caller checked.
     if (this.#leader === null)
       return appendFailure(errorCode.NOT_LEADER_OR_FOLLOWER, 'this broker does not lead the partition')
-    const refusal =
-      options.origin === 'client' ? fullReplicaRefusal(this.#impairments(), this.#assigned) : null
+    const refusal = this.#refusalOf(options.origin)
     if (refusal === null) return this.#log.append(records, { ...options, leaderEpoch: this.leaderEpoch })
     options.released?.()
     return appendFailure(errorCode.KAFKA_STORAGE_ERROR, refusal)
+  }
+
+  #refusalOf(origin: AppendOptions['origin']): string | null {
+    // Any other write would take an offset of the restored records.
+    if (this.#isRestoring?.()) return 'the topic is being restored from a backup'
+    return origin === 'client' ? fullReplicaRefusal(this.#impairments(), this.#assigned) : null
   }
 
   /**

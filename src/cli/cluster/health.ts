@@ -49,6 +49,9 @@ function healthText(health: DescribeHealthResponse, problems: readonly string[])
     problems.length === 0 ? 'Healthy' : 'Unhealthy',
     ...problems.map((problem) => `- ${escapeControls(problem)}`),
     ...health.warnings.map((warning) => `Warning: ${escapeControls(warning)}`),
+    ...(health.newestRestorePointAgeMs < 0
+      ? []
+      : [`Newest restore point: ${Math.round(health.newestRestorePointAgeMs / 1_000)} s ago`]),
     ...(health.quorumProblem === null
       ? []
       : [`The metadata of node ${health.reportingNodeId} may be stale.`]),
@@ -71,7 +74,13 @@ export function addHealthCommand(parent: Command, context: CliContext, name = 'h
       const health = await clusterHealth(cluster, TIMEOUT_MS)
       const problems = healthProblems(health)
       const { throttleTimeMs: _, errorCode: __, errorMessage: ___, ...fields } = health
-      const json = { isHealthy: problems.length === 0, problems, ...fields }
+      const ageMs = health.newestRestorePointAgeMs
+      const json = {
+        isHealthy: problems.length === 0,
+        problems,
+        ...fields,
+        newestRestorePointAgeMs: ageMs < 0 ? null : ageMs,
+      }
       await terminal.write(
         flags.output === 'table' ? healthText(health, problems) : `${jsonText(json, flags.output)}\n`,
       )

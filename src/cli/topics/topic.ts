@@ -17,9 +17,10 @@ import {
   replicationFactorPlan,
   type TopicLayout,
 } from '../../client/internal.ts'
+import { nameMatcher } from '../../common/name-patterns.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
-import { nameMatcher } from '../../formats/name-patterns.ts'
 import { serviceOfTopic } from '../../formats/service-state.ts'
+import { addTopicRestoreCommand } from '../backup/topic-restore.ts'
 import {
   alterConfigs,
   type ChangeFlags,
@@ -372,6 +373,7 @@ export function addTopicCommands(program: Command, context: CliContext): void {
   addDelete(topic, context)
   addAlter(topic, context)
   addGrow(topic, context)
+  addTopicRestoreCommand(topic, context)
   // Where rpk has them.
   addProduceCommand(topic, context)
   addConsumeCommand(topic, context)

@@ -179,6 +179,12 @@ const ownDefaults: Readonly<Record<string, string>> = {
 
 /** Broker configs that Kafka does not have. `brokerLayers` supplies other defaults for the balancer and metering. */
 const ownConfigs: Readonly<Record<string, RawDefinition>> = {
+  'backup.enable': { type: 'BOOLEAN', default: 'false' },
+  'backup.exclude.topics': { type: 'LIST', default: '' },
+  'backup.interval.ms': { type: 'INT', default: '60000', valid: '[1000,...]' },
+  'backup.key.file': { type: 'STRING', update: 'read-only' },
+  'backup.retention.ms': { type: 'LONG', default: '604800000', valid: '[1000,...]' },
+  'backup.throttle.bytes.per.second': { type: 'LONG', default: '104857600', valid: '[131072,...]' },
   'balancer.broker.lost.ms': { type: 'LONG', default: '1800000', valid: '[-1,...]' },
   'balancer.disk.max.percent': { type: 'INT', default: '90', valid: '[20,...,100]' },
   'balancer.enable': { type: 'BOOLEAN', default: 'false' },
@@ -186,6 +192,12 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'balancer.throttle.bytes.per.second': { type: 'LONG', default: '52428800', valid: '[1,...]' },
   'disk.reserve.bytes': { type: 'LONG', default: '-1', valid: '[-1,...]' },
   'disk.stall.timeout.ms': { type: 'INT', default: '5000', valid: '[1000,...]' },
+  'object.store.access.key.id': { type: 'STRING', update: 'read-only' },
+  'object.store.endpoint': { type: 'STRING', update: 'read-only' },
+  'object.store.path.style.access': { type: 'BOOLEAN', update: 'read-only' },
+  'object.store.region': { type: 'STRING', update: 'read-only' },
+  'object.store.secret.access.key': { type: 'PASSWORD', sensitive: true, update: 'read-only' },
+  'object.store.url': { type: 'STRING', update: 'read-only' },
   'observability.names.enable': { type: 'BOOLEAN', default: 'true' },
   'observability.series.max': { type: 'INT', default: '10000', valid: '[1,...,100000]' },
   'schema.registry.topic': { type: 'STRING', default: '_schemas', valid: 'non-empty string', internal: true },

@@ -12,6 +12,13 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'advertised.listeners': 'Addresses returned to clients, by listener name.',
   'auto.create.topics.enable': 'Creates a topic when a client first requests its metadata.',
   'auto.leader.rebalance.enable': 'Periodically moves leadership back to preferred replicas.',
+  'backup.enable': 'Uploads records continuously, and writes [restore points](../operate/backup.md).',
+  'backup.exclude.topics': 'Topics that are restored without their records. `*` stands for any text.',
+  'backup.interval.ms': 'Time between restore points, and thus what the loss of all disks can lose.',
+  'backup.key.file':
+    'File with 32 bytes in base64 that encrypt the backup. Without it, users and tokens are left out.',
+  'backup.retention.ms': 'Age at which a restore point is deleted. The newest one is always kept.',
+  'backup.throttle.bytes.per.second': 'Rate at which a broker uploads.',
   'balancer.broker.lost.ms':
     'Absence after which the replicas of a broker are re-created elsewhere; -1 means never.',
   'balancer.disk.max.percent': 'Disk usage above which replicas move away from a broker.',
@@ -84,6 +91,14 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'node.id': 'Id of this node, unique in the cluster.',
   'num.partitions': 'Partition count of topics created without one.',
   'num.replica.fetchers': 'Parallel fetchers from a follower to each leader.',
+  'object.store.access.key.id':
+    "Access key for S3. The default is `AWS_ACCESS_KEY_ID`, and then AWS's provider chain.",
+  'object.store.endpoint': 'URL of an S3-compatible server. The default is `AWS_ENDPOINT_URL`, and then AWS.',
+  'object.store.path.style.access':
+    "Puts the bucket's name in the path. That is the default with an endpoint.",
+  'object.store.region': 'Region of the bucket. The default is `AWS_REGION`, and then `us-east-1`.',
+  'object.store.secret.access.key': 'Secret of `object.store.access.key.id`.',
+  'object.store.url': '`s3://BUCKET/PREFIX`, or `file:///DIR` for a directory that all brokers share.',
   'observability.listener': '`HOST:PORT` that serves `/metrics` and the health checks.',
   'observability.names.enable': 'Exports the series that name topics and groups.',
   'observability.series.max': 'Most series of topics, partitions or groups that a node exports per metric.',

@@ -39,6 +39,8 @@ const BUILT_IN_SELECTOR = /^$|(^|\.)RackAwareReplicaSelector$/
 /** Configs whose misspelling would start a node on other data, in another cluster, or unprotected. */
 const CRITICAL: readonly string[] = [
   'authorizer.class.name',
+  'backup.enable',
+  'backup.key.file',
   'cluster.id',
   'controller.quorum.bootstrap.servers',
   'controller.quorum.voters',

@@ -9,12 +9,14 @@ export interface FeatureLevel {
 
 /** The level of `SLUICE_BROKER_MARKER` from which a broker knows impairments. */
 export const IMPAIRMENTS_LEVEL = 2
+/** The level from which a broker takes part in backups. */
+export const BACKUP_LEVEL = 3
 
 /**
  * Brokers after Sluice 0.1.0 add this range to their registration. It is never finalized. Kafka and Sluice
  * 0.1.0 store it and ignore it.
  */
-export const SLUICE_BROKER_MARKER: FeatureRange = { name: 'sluice.broker', min: 0, max: IMPAIRMENTS_LEVEL }
+export const SLUICE_BROKER_MARKER: FeatureRange = { name: 'sluice.broker', min: 0, max: BACKUP_LEVEL }
 
 /** A node supports only level 0 of a feature that it does not list. */
 export function rangeOf(ranges: readonly FeatureRange[], name: string): FeatureRange {
@@ -56,10 +58,11 @@ export function areLevelsInUse(image: MetadataImage): boolean {
 export function unsupportedLevelProblem(
   image: MetadataImage,
   ranges: readonly FeatureRange[] = supportedFeatures,
+  areInUse = areLevelsInUse(image),
 ): string | null {
   for (const { name, level } of finalizedLevels(image)) {
     const { min, max } = rangeOf(ranges, name)
-    const isTooNew = level > max && areLevelsInUse(image)
+    const isTooNew = level > max && areInUse
     if (!isTooNew && level >= min) continue
     const remedy = isTooNew
       ? 'Run the version of Sluice that finalized it, or a later one.'

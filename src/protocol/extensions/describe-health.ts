@@ -1,11 +1,11 @@
 /** DescribeHealth (1002): the health of the cluster as the broker sees it, also without a quorum. */
-import { array, bool, int16, int32, string, struct, type Value } from '../schema/field.ts'
+import { array, bool, float64, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const describeHealth = api({
   key: 1_002,
   name: 'DescribeHealth',
-  versions: [0, 1],
+  versions: [0, 2],
   flexibleSince: 0,
   listeners: ['broker', 'controller'],
   request: {},
@@ -45,6 +45,8 @@ export const describeHealth = api({
     ),
     /** What needs attention, but does not make the cluster unhealthy. */
     warnings: array(string(), { since: 1, default: [] }),
+    /** -1 if backups are off, or there is no restore point. */
+    newestRestorePointAgeMs: float64({ since: 2, default: -1, ignorable: true }),
   },
 })
 

@@ -5,6 +5,7 @@
 
 import type { UnknownTaggedField } from '../schema/field.ts'
 import type { Api } from '../schema/message.ts'
+import { backup, backupStep, updateBackup } from './backup.ts'
 import { balance } from './balance.ts'
 import { describeHealth } from './describe-health.ts'
 import { explain } from './explain.ts'
@@ -17,6 +18,9 @@ export const extensionApis = [
   describeHealth,
   explain,
   usage,
+  backup,
+  backupStep,
+  updateBackup,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'

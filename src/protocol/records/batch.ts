@@ -27,7 +27,14 @@ const BASE_SEQUENCE = 53
 const RECORD_COUNT = 57
 
 /** The positions of the header fields that the log rewrites. */
-export const BatchField = { LENGTH, ATTRIBUTES, BASE_TIMESTAMP, MAX_TIMESTAMP, RECORD_COUNT } as const
+export const BatchField = {
+  LENGTH,
+  ATTRIBUTES,
+  BASE_TIMESTAMP,
+  MAX_TIMESTAMP,
+  PRODUCER_ID,
+  RECORD_COUNT,
+} as const
 
 /** The bits of a batch's attributes. */
 export const COMPRESSION_MASK = 0x07

@@ -10,6 +10,7 @@ import { createNodeDisk } from './disk.ts'
 import { nodeHttpClient } from './http/client.ts'
 import { nodeMetricsExporter } from './metrics/exporter.ts'
 import { nodeNetwork } from './network.ts'
+import { nodeObjectStores } from './objects/stores.ts'
 import { nodeRandom } from './random.ts'
 import { nodeTls } from './tls.ts'
 
@@ -25,6 +26,7 @@ export function createNodeWorld(log: Log, peers: PeerNetwork): World {
     tls: nodeTls,
     peers,
     http: nodeHttpClient,
+    objects: nodeObjectStores(clock),
     metricsExporter: nodeMetricsExporter,
     random: nodeRandom,
     log,

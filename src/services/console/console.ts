@@ -19,6 +19,7 @@ import { consoleLimits } from './limits.ts'
 import { sum } from './monitoring/partial.ts'
 import { ScanSlots } from './records/scan-slots.ts'
 import { addAdministrationRoutes } from './routes/administration.ts'
+import { addBackupRoutes } from './routes/backups.ts'
 import { addClusterRoutes } from './routes/cluster.ts'
 import { addConnectRoutes } from './routes/connect.ts'
 import { addGroupRoutes } from './routes/groups.ts'
@@ -65,6 +66,7 @@ function addRoutes(
   addGroupRoutes(asUser)
   addAdministrationRoutes(asUser)
   addUsageRoutes(asUser, prices)
+  addBackupRoutes(asUser)
 
   if (registry && guard) {
     addSchemaRoutes(router, registry, guard)

@@ -43,6 +43,7 @@ export class LogCleanup {
   readonly #owner: CleanupOwner
   /** The offset of a batch with malformed records, or -1. Compaction is suspended while that batch exists. */
   #malformedOffset = -1
+  #pauseCount = 0
 
   constructor(log: CleanedLog, owner: CleanupOwner) {
     this.#log = log
@@ -70,6 +71,12 @@ export class LogCleanup {
     return this.#tryRun(() => inheritPurgeMark(state, sourceOffset)) !== null
   }
 
+  /** See `PartitionLog.pauseCompaction`. */
+  pauseCompaction(): () => void {
+    this.#pauseCount++
+    return () => void this.#pauseCount--
+  }
+
   /** Returns the number of bytes freed. */
   applyRetention(nowMs: number, isFollower = false): number {
     const { state } = this.#log
@@ -83,7 +90,7 @@ export class LogCleanup {
   planCleaning(cleanedOffset: number | null): CleaningPlan | null {
     const { state, corruption, lastStableOffset, durableOffset } = this.#log
     if (!state.config.compacts || corruption !== null || state.environment.volume.isStalled) return null
-    if (this.#malformedOffset >= state.segments.first.baseOffset) return null
+    if (this.#pauseCount > 0 || this.#malformedOffset >= state.segments.first.baseOffset) return null
     return this.#tryRun(() =>
       planCleaning({
         nowMs: state.environment.clock.wallMs(),

@@ -365,6 +365,10 @@ export class Log implements PartitionLog {
     return this.cleanup.inheritPurgeMark(sourceOffset)
   }
 
+  pauseCompaction(): () => void {
+    return this.cleanup.pauseCompaction()
+  }
+
   read(fromOffset: number, options: ReadOptions, done: (outcome: ReadOutcome) => void): void {
     this.#reader.read(fromOffset, options, done)
   }

@@ -102,6 +102,9 @@ export interface PartitionLog {
    */
   inheritPurgeMark(sourceOffset: number): boolean
 
+  /** No compaction is planned until the result is called, once. One that is planned already stays below the high watermark. */
+  pauseCompaction(): () => void
+
   /** Clamped to [logStartOffset, logEndOffset]. */
   setHighWatermark(offset: number): void
   /** Records the start of a new leader's epoch. Call before the first append in that epoch. */

@@ -14,7 +14,7 @@ import { decideCreateTopics } from '../../../src/coordination/metadata/decide/cr
 import { decideDeleteTopics } from '../../../src/coordination/metadata/decide/delete-topics.ts'
 import { decideElectLeaders } from '../../../src/coordination/metadata/decide/elect-leaders.ts'
 import { decideFenceBroker } from '../../../src/coordination/metadata/decide/fence-broker.ts'
-import { decideGrowInternalTopics } from '../../../src/coordination/metadata/decide/grow-internal-topics.ts'
+import { decideGrowTopics } from '../../../src/coordination/metadata/decide/grow-topics.ts'
 import { decideIncrementalAlterConfigs } from '../../../src/coordination/metadata/decide/incremental-alter-configs.ts'
 import { decideRegisterBroker } from '../../../src/coordination/metadata/decide/register-broker.ts'
 import { decideUnregisterBroker } from '../../../src/coordination/metadata/decide/unregister-broker.ts'
@@ -118,7 +118,7 @@ export class Administration {
       [2, () => this.#forget(this.#broker())],
       [4, () => this.#leave(this.#broker())],
       [3, () => this.#cordon(this.#broker())],
-      [3, () => this.#commit('grow internal topics', decideGrowInternalTopics(this.image, node))],
+      [3, () => this.#commit('grow internal topics', decideGrowTopics(this.image, node))],
     ]
   }
 

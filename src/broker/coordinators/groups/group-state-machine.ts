@@ -16,7 +16,14 @@ import { type GroupRecord, storedValueVersion } from '../../../coordination/grou
 import { emptyGroups, type GroupsState } from '../../../coordination/groups/state.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { decodeGroupRecord, encodeGroupRecord } from '../../../protocol/stored/groups.ts'
-import type { Effect, LoadedRecord, ReplayResult, StateMachine } from '../runtime/state-machine.ts'
+import type {
+  Effect,
+  EncodedRecord,
+  LoadedRecord,
+  Replayer,
+  ReplayResult,
+  StateMachine,
+} from '../runtime/state-machine.ts'
 
 export interface GroupTypes {
   readonly state: GroupsState
@@ -40,6 +47,16 @@ function replay(
   return { ok: true, state: applyRecord(state, record.value, { offset, producerId }), skipped: null }
 }
 
+export const groupReplayer: Replayer<GroupsState> = {
+  emptyState: emptyGroups,
+  replay,
+  replayTransactionEnd: applyTransactionEnd,
+}
+
+export function encodeStoredRecord(record: GroupRecord): EncodedRecord {
+  return encodeGroupRecord(record, storedValueVersion(record))
+}
+
 /**
  * MEMBER_ID_REQUIRED writes nothing, so send it without waiting for the commit. A client that timed out would request a
  * second id, and the next rebalance would wait for both.
@@ -55,12 +72,10 @@ export function groupStateMachine(
 ): StateMachine<GroupTypes> {
   return {
     name: 'group',
-    emptyState: emptyGroups,
+    ...groupReplayer,
     decide: (state, command) => decide(state, command, context(command)),
     apply: applyDecision,
-    encode: (record) => encodeGroupRecord(record, storedValueVersion(record)),
-    replay,
-    replayTransactionEnd: applyTransactionEnd,
+    encode: encodeStoredRecord,
     timersAfterLoad: (state) => timersAfterLoad(state, context()),
     errorReply: errorReply,
     repliesImmediately: assignsMemberId,

@@ -4,6 +4,7 @@
  * They run at every level of `transaction.version`, so that transactions left open by Kafka are resolved. At level 0 no
  * new transaction can begin.
  */
+
 import { TRANSACTION_FEATURE } from '../../../coordination/metadata/features.ts'
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import {
@@ -34,6 +35,7 @@ import {
   TRANSACTIONS_TOPIC,
   topicResults,
 } from './add-partitions.ts'
+import { CommitHold } from './commit-hold.ts'
 import { MarkerSender, type MarkerSenderServices } from './marker-sender.ts'
 import { PartitionVerifier } from './partition-verifier.ts'
 import { registerTransactionMetrics, type TransactionMetricsServices } from './transaction-metrics.ts'
@@ -51,6 +53,7 @@ type ClientFields<Command> = Omit<Command, 'token' | 'newProducerId'>
 
 export class TransactionCoordinators extends CoordinatorRegistry<TransactionTypes> {
   readonly verifier: PartitionVerifier
+  readonly commitHold = new CommitHold(() => this.all())
   readonly #services: () => Services
   readonly #markers: MarkerSender
   #disabledWarningMs = Number.NEGATIVE_INFINITY
@@ -61,7 +64,10 @@ export class TransactionCoordinators extends CoordinatorRegistry<TransactionType
       topic: TRANSACTIONS_TOPIC,
       machine: transactionStateMachine(
         (command) => transactionsContext(services(), command?.type === 'expire-ids'),
-        (effect, host) => markers.send(effect, host),
+        (effect, host) => {
+          if (effect.committed) this.commitHold.commitCount++
+          markers.send(effect, host)
+        },
       ),
       commitTimeoutMs: () => limits.transactionCommitTimeoutMs,
       periodic: {
@@ -101,6 +107,8 @@ export class TransactionCoordinators extends CoordinatorRegistry<TransactionType
       const outcome = await this.#services().producerIds.next()
       if ('producerId' in outcome) newProducerId = outcome.producerId
     }
+    const isCommit = command.type === 'end-transaction' && command.committed
+    while (isCommit && this.commitHold.released !== null) await this.commitHold.released
     return new Promise((resolve) =>
       coordinator.request((token) => ({ ...command, token, newProducerId }), resolve),
     )

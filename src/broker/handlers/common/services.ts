@@ -21,6 +21,7 @@ import type { LogDirectoryMoves } from '../../partitions/log-directory-moves.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
 import type { ClusterClock } from '../../quorum/cluster-clock.ts'
 import type { MetadataQuorum } from '../../quorum/metadata-quorum.ts'
+import type { Backups } from '../../remote/backups.ts'
 import type { SuspectedLeaders } from '../../replication/suspected-leaders.ts'
 import type { SupportedApi } from '../../requests/call.ts'
 import type { SchemaValidation } from '../../schemas/schema-validation.ts'
@@ -58,6 +59,8 @@ export interface BrokerServices {
   readonly shareSessions: ShareSessions
   readonly schemas: SchemaValidation
   readonly usage: UsageMetering
+  /** Null without an object store. Set before the listeners open. */
+  backups: Backups | null
   readonly traffic: TopicTraffic
   readonly rejectedBatches: RateLimitedWarning
   readonly fetchSessions: FetchSessions

@@ -6,20 +6,30 @@ import { createNodeClock } from '../clock.ts'
 type Open = StreamingHttpClient['open']
 
 export function createHttpClient(clock: Clock, open: Open): StreamingHttpClient {
+  const requestBytes: StreamingHttpClient['requestBytes'] = async ({
+    timeoutMs,
+    responseBytesMax,
+    ...message
+  }) => {
+    const deadline = new AbortController()
+    const timer = clock.schedule(timeoutMs, () => deadline.abort())
+
+    try {
+      const response = await open({ ...message, signal: deadline.signal })
+      return { ...response, body: await readBytes(response.body, responseBytesMax) }
+    } catch (error) {
+      throw deadline.signal.aborted ? new Error(`no response within ${timeoutMs} ms`) : error
+    } finally {
+      timer.cancel()
+    }
+  }
+
   return {
     open,
-    async request({ timeoutMs, responseBytesMax, ...message }) {
-      const deadline = new AbortController()
-      const timer = clock.schedule(timeoutMs, () => deadline.abort())
-
-      try {
-        const response = await open({ ...message, signal: deadline.signal })
-        return { ...response, body: await readText(response.body, responseBytesMax) }
-      } catch (error) {
-        throw deadline.signal.aborted ? new Error(`no response within ${timeoutMs} ms`) : error
-      } finally {
-        timer.cancel()
-      }
+    requestBytes,
+    async request(request) {
+      const response = await requestBytes(request)
+      return { ...response, body: response.body.toString() }
     },
   }
 }
@@ -28,7 +38,7 @@ export const nodeHttpClient: StreamingHttpClient = createHttpClient(createNodeCl
   (await import('./exchange.ts')).openExchange(request),
 )
 
-async function readText(body: AsyncIterable<Uint8Array>, bytesMax: number): Promise<string> {
+async function readBytes(body: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Buffer> {
   const chunks: Uint8Array[] = []
   let sizeBytes = 0
   for await (const chunk of body) {
@@ -36,5 +46,5 @@ async function readText(body: AsyncIterable<Uint8Array>, bytesMax: number): Prom
     if (sizeBytes > bytesMax) throw new Error(`the response is larger than ${bytesMax} bytes`)
     chunks.push(chunk)
   }
-  return Buffer.concat(chunks).toString()
+  return Buffer.concat(chunks)
 }

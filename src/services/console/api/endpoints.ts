@@ -233,6 +233,9 @@ export const ENDPOINTS = {
   'quota/alter': command('Set or remove quotas', views.quota.fields),
   transactions: query('List the open transactions', {}, s.array(views.transactionView)),
   'transaction/abort': command('Abort a transaction and fence its producer', { transactionalId: name }),
+  backup: query('Show whether backups keep up', {}, views.backupView),
+  'backup/points': query('List the restore points, newest first', {}, views.restorePointsView),
+  'backup/create': command('Create a restore point', {}, s.object({ id: s.string })),
   usage: query('Report usage and cost', usageInput, views.usageView),
   'usage/export': {
     ...query('Download usage and cost as CSV', usageInput, s.string),

@@ -21,7 +21,16 @@ export const sessionView = s.named(
 export type SessionView = s.Infer<typeof sessionView>
 
 /** What the cluster and the console's configs offer, whatever the user's rights. */
-export const feature = s.choice(['health', 'balancer', 'explain', 'usage', 'registry', 'connect', 'sql'])
+export const feature = s.choice([
+  'health',
+  'balancer',
+  'explain',
+  'usage',
+  'backup',
+  'registry',
+  'connect',
+  'sql',
+])
 export type Feature = s.Infer<typeof feature>
 
 const topicPartition = s.named('TopicPartition', s.object({ topic: name, partition: s.natural }))
@@ -332,6 +341,33 @@ export const transactionView = s.object({
   partitions: s.array(topicPartition),
 })
 export type TransactionView = s.Infer<typeof transactionView>
+
+export const backupView = s.object({
+  isEnabled: s.boolean,
+  isEncrypted: s.boolean,
+  url: stringOrNull,
+  intervalMs: s.number,
+  retentionMs: s.number,
+  newestPointAgeMs: s.nullable(s.number),
+  isOverdue: s.boolean,
+  storedBytes: s.number,
+  pendingBytes: s.number,
+  problem: stringOrNull,
+  restores: s.array(
+    s.object({ topic: s.string, sizeBytes: s.number, restoredBytes: s.number, failure: stringOrNull }),
+  ),
+})
+export type BackupView = s.Infer<typeof backupView>
+
+const restorePointView = s.object({
+  id: s.string,
+  timeMs: s.number,
+  isRequested: s.boolean,
+  topicCount: s.integer,
+  sizeBytes: s.number,
+})
+export type RestorePointView = s.Infer<typeof restorePointView>
+export const restorePointsView = s.object({ points: s.array(restorePointView), warnings: strings })
 
 const usageRow = s.object({
   topic: stringOrNull,

@@ -1,5 +1,5 @@
 /** Hides configured fields of records. Every page, filter and export gets its contents through a mask. */
-import { nameMatcher } from '../../../formats/name-patterns.ts'
+import { nameMatcher } from '../../../common/name-patterns.ts'
 import { serviceOfTopic } from '../../../formats/service-state.ts'
 import type { ServiceConfig } from '../../common/config.ts'
 import type { Payload } from '../api/records.ts'

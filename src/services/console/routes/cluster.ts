@@ -2,6 +2,7 @@
 
 import { ClientError, type QuorumReplica } from '../../../client/index.ts'
 import { type Cluster, callBalancer, clusterHealth, healthProblems } from '../../../client/internal.ts'
+import { backup } from '../../../protocol/extensions/backup.ts'
 import { type BalanceResponse, balance } from '../../../protocol/extensions/balance.ts'
 import { describeHealth } from '../../../protocol/extensions/describe-health.ts'
 import { explain } from '../../../protocol/extensions/explain.ts'
@@ -22,7 +23,7 @@ import { sum } from '../monitoring/partial.ts'
 import { isUserTopic, type TopicsSnapshot } from '../monitoring/topics.ts'
 import type { AddEndpoint, Call } from './router.ts'
 
-const EXTENSIONS = { health: describeHealth, balancer: balance, explain, usage } as const
+const EXTENSIONS = { health: describeHealth, balancer: balance, explain, usage, backup } as const
 const QUORUM_TIMEOUT_MS = 5_000
 const PLACEMENT_TOPICS_MAX = 40
 const PLACEMENT_PARTITIONS_MAX = 64

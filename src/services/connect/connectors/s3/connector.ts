@@ -2,6 +2,8 @@
 
 import { partitionName } from '../../../../client/internal.ts'
 import { messageOf } from '../../../../common/errors.ts'
+import { Bucket } from '../../../../runtime/node/objects/bucket.ts'
+import { findCredentials } from '../../../../runtime/node/objects/credentials.ts'
 import {
   defineSink,
   type PartitionOffset,
@@ -10,9 +12,7 @@ import {
   type SinkTask,
   type TopicPartition,
 } from '../../api/index.ts'
-import { Bucket } from './bucket.ts'
 import { type S3Config, s3Config } from './config.ts'
-import { findCredentials } from './credentials.ts'
 import type { Format } from './formats/format.ts'
 import { bytesFormat, jsonFormat } from './formats/lines.ts'
 import { PartitionWriter, type WriterEnvironment } from './partition-writer.ts'
@@ -37,13 +37,18 @@ async function loadFormat(config: S3Config): Promise<Format> {
 
 async function openBucket(config: S3Config, { clock, http, signal }: PluginContext): Promise<Bucket> {
   const { 's3.ssea.name': encryption, 's3.sse.kms.key.id': kmsKey, 's3.acl.canned': acl } = config
+  const { 'aws.access.key.id': accessKeyId, 'aws.secret.access.key': secretAccessKey } = config
+  const keys = accessKeyId ? { accessKeyId, secretAccessKey } : undefined
   return new Bucket(clock, http, {
     name: config['s3.bucket.name'],
     region: config['s3.region'],
     endpoint: config['store.url'] || undefined,
     usesPathStyle: config['s3.path.style.access.enabled'] ?? undefined,
-    credentials: await findCredentials(config),
-    partBytes: config['s3.part.size'],
+    credentials: await findCredentials(
+      keys,
+      config['s3.region'],
+      'Set aws.access.key.id and aws.secret.access.key',
+    ),
     objectHeaders: {
       ...(encryption && { 'x-amz-server-side-encryption': encryption }),
       ...(kmsKey && { 'x-amz-server-side-encryption-aws-kms-key-id': kmsKey }),

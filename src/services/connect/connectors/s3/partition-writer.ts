@@ -13,8 +13,8 @@
  */
 import { partitionName } from '../../../../client/internal.ts'
 import { toError } from '../../../../common/errors.ts'
+import { type Bucket, S3Error } from '../../../../runtime/node/objects/bucket.ts'
 import type { PartitionOffset, SinkRecord, SinkTaskContext, TopicPartition } from '../../api/index.ts'
-import { type Bucket, S3Error } from './bucket.ts'
 import type { S3Config } from './config.ts'
 import type { Format } from './formats/format.ts'
 import type { Partitioner } from './partitioner.ts'
@@ -195,7 +195,10 @@ export class PartitionWriter {
     for (const object of segment.objects.values()) {
       const file = encoder.toFile(segment.blocksOf(object))
       try {
-        await bucket.upload(this.#keyOf(object), file, { ifAbsent: object.name !== 'ours' })
+        await bucket.upload(this.#keyOf(object), file, {
+          partBytes: this.#env.config['s3.part.size'],
+          ifAbsent: object.name !== 'ours',
+        })
       } catch (error) {
         if (object.name === 'ours' || !(error instanceof S3Error) || error.blame === 'transient') throw error
         return await giveUp(error.status === 412 ? this.#takenError(object) : error)

@@ -1,7 +1,9 @@
 /** The pages. This list alone decides the navigation and the routes. */
+
 import {
   Cable,
   ChartColumn,
+  DatabaseBackup,
   FileBraces,
   Gauge,
   GitCommitHorizontal,
@@ -19,6 +21,7 @@ import {
 import type { ComponentType } from 'react'
 import type { Feature } from '../../api/views.ts'
 import { AclsPage } from '../pages/admin/acls.tsx'
+import { BackupsPage } from '../pages/admin/backups.tsx'
 import { QuotasPage } from '../pages/admin/quotas.tsx'
 import { TransactionsPage } from '../pages/admin/transactions.tsx'
 import { UsagePage } from '../pages/admin/usage.tsx'
@@ -92,6 +95,7 @@ export const PAGES: Readonly<Record<string, readonly PageDefinition[]>> = {
     { id: 'acls', title: 'ACLs', icon: ShieldCheck, Index: AclsPage },
     { id: 'quotas', title: 'Quotas', icon: Gauge, Index: QuotasPage },
     { id: 'transactions', title: 'Transactions', icon: GitCommitHorizontal, Index: TransactionsPage },
+    { id: 'backups', title: 'Backups', icon: DatabaseBackup, feature: 'backup', Index: BackupsPage },
     { id: 'usage', title: 'Usage', icon: ChartColumn, feature: 'usage', Index: UsagePage },
   ],
 }

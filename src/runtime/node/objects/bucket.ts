@@ -1,13 +1,14 @@
-/** A client for one bucket of S3 or a compatible store. It knows nothing of Connect. */
+/** A client for one bucket of S3 or a compatible store. The object store and the S3 sink share it. */
 
-import { createHash } from 'node:crypto'
+import { createHash, subtle } from 'node:crypto'
 import { AwsV4Signer } from 'aws4fetch'
-import { backoffMs } from '../../../../common/backoff.ts'
-import { bestEffort, messageOf } from '../../../../common/errors.ts'
-import type { Blame } from '../../../../common/failures.ts'
-import type { Clock } from '../../../../runtime/clock.ts'
-import type { HttpClient, HttpRequest, HttpResponse } from '../../../../runtime/http-client.ts'
-import { pause } from '../../../../runtime/waiting.ts'
+import { backoffMs } from '../../../common/backoff.ts'
+import { bestEffort, messageOf } from '../../../common/errors.ts'
+import type { Blame } from '../../../common/failures.ts'
+import type { Clock } from '../../clock.ts'
+import type { HttpRequest, HttpResponse, StreamingHttpClient } from '../../http-client.ts'
+import type { ByteRange } from '../../objects/object-store.ts'
+import { pause } from '../../waiting.ts'
 
 const RETRIES_MAX = 4
 const BACKOFF = { initialMs: 200, maxMs: 2_000 }
@@ -15,7 +16,8 @@ const SILENCE_MS_MAX = 30_000
 /** A request that keeps moving may take this long, and a millisecond more for each `BYTES_PER_MS_MIN` that it sends. */
 const TIMEOUT_MS = 60_000
 const BYTES_PER_MS_MIN = 32
-const RESPONSE_BYTES_MAX = 1024 * 1024
+const RESPONSE_BYTES_MAX = 4 * 1024 * 1024
+const OBJECT_BYTES_MAX = 1024 * 1024 * 1024
 
 const TRANSIENT_CODES = new Set([
   'BadDigest',
@@ -45,22 +47,30 @@ export interface BucketOptions {
   readonly usesPathStyle?: boolean | undefined
   /** Called for each request, because the keys of a role expire. */
   credentials(): Promise<Credentials>
-  /** An upload holds one part in memory at a time. */
-  readonly partBytes: number
   /** For every new object, such as its encryption or ACL. */
   readonly objectHeaders?: Headers
   /** Ends the retries. */
   readonly signal?: AbortSignal
 }
 
-interface Call {
+interface Call<Result = string> {
   readonly method: HttpRequest['method']
   readonly key: string
   readonly query?: string
   readonly headers?: Headers
   readonly body?: Buffer
+  /** Sends the signature's SHA-256 as the checksum that Object Lock requires, instead of computing an MD5 as well. */
+  readonly skipsMd5?: boolean
+  /** The largest size of the object that the response carries. Its bytes are not searched for an error. */
+  readonly objectBytesMax?: number
   /** Returns what only S3 would respond with, such as an ETag. A proxy's page with status 200 lacks it. */
-  proof(response: HttpResponse<string>): string | undefined
+  proof(response: HttpResponse<string>, bytes: Buffer): Result | undefined
+}
+
+export interface UploadOptions {
+  /** An upload holds one part in memory at a time. */
+  readonly partBytes: number
+  readonly ifAbsent?: boolean
 }
 
 export class S3Error extends Error {
@@ -81,6 +91,13 @@ export class S3Error extends Error {
 
 const elementOf = (xml: string, name: string): string | undefined =>
   new RegExp(`<${name}(?: [^>]{0,200})?>([^<]{0,2000})<`).exec(xml)?.[1]
+
+const XML_ENTITIES: Readonly<Record<string, string>> = { amp: '&', lt: '<', gt: '>', quot: '"', apos: "'" }
+
+const unescapeXml = (text: string): string =>
+  text.replace(/&(?:#(\d{1,5})|(\w{2,4}));/g, (entity, code, name) =>
+    code === undefined ? (XML_ENTITIES[name] ?? entity) : String.fromCodePoint(Number(code)),
+  )
 
 const etagOf = ({ headers, body }: HttpResponse<string>): string | undefined =>
   typeof headers.etag === 'string' && body.trim() === '' ? headers.etag : undefined
@@ -115,11 +132,12 @@ async function* partsOf(
   yield { body: Buffer.concat(pending), isLast: true }
 }
 
-function proofOf(call: Call, response: HttpResponse<string>, failure: string): string {
-  const { status, body } = response
+function proofOf<Result>(call: Call<Result>, response: HttpResponse<Buffer>, failure: string): Result {
+  const { status } = response
+  const body = status < 300 && call.objectBytesMax !== undefined ? '' : response.body.toString()
   // Completing an upload can fail after the status 200 was sent.
   if (status < 300 && !body.includes('<Error>')) {
-    const proof = call.proof(response)
+    const proof = call.proof({ ...response, body }, response.body)
     if (proof !== undefined) return proof
     throw new S3Error(`${failure}: the response is not from S3; check the URL and any proxy`, 'setup', status)
   }
@@ -132,12 +150,12 @@ function proofOf(call: Call, response: HttpResponse<string>, failure: string): s
 
 export class Bucket {
   readonly #clock: Clock
-  readonly #http: HttpClient
+  readonly #http: StreamingHttpClient
   readonly #options: BucketOptions
   readonly #url: string
   readonly #signingKeys = new Map<string, ArrayBuffer>()
 
-  constructor(clock: Clock, http: HttpClient, options: BucketOptions) {
+  constructor(clock: Clock, http: StreamingHttpClient, options: BucketOptions) {
     this.#clock = clock
     this.#http = http
     this.#options = options
@@ -169,13 +187,17 @@ export class Bucket {
    * The object appears whole or not at all. With `ifAbsent`, an existing one causes an error with status 412, even if an attempt
    * whose response was lost has stored it. Some stores ignore that condition.
    */
-  async upload(key: string, chunks: AsyncIterable<Uint8Array>, { ifAbsent = false } = {}): Promise<void> {
+  async upload(
+    key: string,
+    chunks: AsyncIterable<Uint8Array>,
+    { partBytes, ifAbsent }: UploadOptions,
+  ): Promise<void> {
     const condition: Headers = ifAbsent ? { 'if-none-match': '*' } : {}
     const parts: string[] = []
     let upload: string | undefined
 
     try {
-      for await (const { body, isLast } of partsOf(chunks, this.#options.partBytes)) {
+      for await (const { body, isLast } of partsOf(chunks, partBytes)) {
         if (isLast && upload === undefined) {
           const headers = { ...this.#options.objectHeaders, ...condition }
           await this.#sendWithRetries({ method: 'PUT', key, headers, body, proof: etagOf })
@@ -204,6 +226,57 @@ export class Bucket {
     }
   }
 
+  /** Writes a small object in one request. */
+  async put(key: string, body: Buffer): Promise<void> {
+    await this.#sendWithRetries({ method: 'PUT', key, body, skipsMd5: true, proof: etagOf })
+  }
+
+  /** Null if the object does not exist. The result is shorter than `range` if the object ends before it. */
+  async get(key: string, range?: ByteRange): Promise<Buffer | null> {
+    const call: Call<Buffer> = {
+      method: 'GET',
+      key,
+      ...(range && { headers: { range: `bytes=${range.position}-${range.position + range.sizeBytes - 1}` } }),
+      objectBytesMax: range === undefined ? OBJECT_BYTES_MAX : Math.max(range.sizeBytes, RESPONSE_BYTES_MAX),
+      proof: (response, bytes) =>
+        etagOf(response) !== undefined && response.status === (range === undefined ? 200 : 206)
+          ? bytes
+          : undefined,
+    }
+    return await this.#sendWithRetries(call).catch((error: unknown) => {
+      if (error instanceof S3Error && error.code === 'NoSuchKey') return null
+      if (error instanceof S3Error && error.status === 416) return Buffer.alloc(0)
+      throw error
+    })
+  }
+
+  async list(prefix: string): Promise<string[]> {
+    const keys: string[] = []
+    let token: string | undefined
+    do {
+      const page = token === undefined ? '' : `&continuation-token=${encodeURIComponent(token)}`
+      const xml = await this.#sendWithRetries({
+        method: 'GET',
+        key: '',
+        query: `list-type=2&prefix=${encodeURIComponent(prefix)}${page}`,
+        proof: ({ body }) => (body.includes('</ListBucketResult>') ? body : undefined),
+      })
+      for (const [, key = ''] of xml.matchAll(/<Key>([^<]*)</g)) keys.push(unescapeXml(key))
+
+      const isTruncated = elementOf(xml, 'IsTruncated') === 'true'
+      token = isTruncated ? unescapeXml(elementOf(xml, 'NextContinuationToken') ?? '') : undefined
+      if (token === '') throw new S3Error(`${this.#url} does not support ListObjectsV2`, 'setup')
+    } while (token !== undefined)
+    return keys
+  }
+
+  async delete(key: string): Promise<void> {
+    const proof: Call['proof'] = ({ body }) => (body.trim() === '' ? '' : undefined)
+    await this.#sendWithRetries({ method: 'DELETE', key, proof }).catch((error: unknown) => {
+      if (!(error instanceof S3Error && error.code === 'NoSuchKey')) throw error
+    })
+  }
+
   /** Returns the query that addresses the upload. */
   async #startUpload(key: string): Promise<string> {
     const id = await this.#sendWithRetries({
@@ -216,7 +289,7 @@ export class Bucket {
     return `uploadId=${encodeURIComponent(id)}`
   }
 
-  async #sendWithRetries(call: Call): Promise<string> {
+  async #sendWithRetries<Result>(call: Call<Result>): Promise<Result> {
     const { signal } = this.#options
     for (let retries = 0; ; retries++) {
       try {
@@ -231,20 +304,20 @@ export class Bucket {
     }
   }
 
-  async #send(call: Call): Promise<string> {
-    const { method, key, body } = call
+  async #send<Result>(call: Call<Result>): Promise<Result> {
+    const { method, key, body, objectBytesMax } = call
     const { url, headers } = await this.#sign(call)
     const failure = `${method} ${this.#url}/${key} failed`
 
     const response = await this.#http
-      .request({
+      .requestBytes({
         url: url.href,
         method,
         headers: Object.fromEntries(headers),
         body,
         silenceMs: SILENCE_MS_MAX,
-        timeoutMs: TIMEOUT_MS + Math.ceil((body?.length ?? 0) / BYTES_PER_MS_MIN),
-        responseBytesMax: RESPONSE_BYTES_MAX,
+        timeoutMs: TIMEOUT_MS + Math.ceil((body?.length ?? objectBytesMax ?? 0) / BYTES_PER_MS_MIN),
+        responseBytesMax: objectBytesMax ?? RESPONSE_BYTES_MAX,
       })
       .catch((error: unknown) => {
         const reason = messageOf(error)
@@ -259,16 +332,18 @@ export class Bucket {
     query,
     headers,
     body,
-  }: Call): Promise<{ url: URL; headers: globalThis.Headers }> {
+    skipsMd5,
+  }: Call<unknown>): Promise<{ url: URL; headers: globalThis.Headers }> {
     const { credentials, region } = this.#options
     const path = key.split('/').map(encodeURIComponent).join('/')
-    const digests = {
-      'x-amz-content-sha256': createHash('sha256')
-        .update(body ?? '')
-        .digest('hex'),
-      // A bucket with Object Lock refuses data without it.
-      ...(body && { 'content-md5': createHash('md5').update(body).digest('base64') }),
-    }
+    // This hash is computed off the event loop.
+    const sha256 = Buffer.from(
+      await subtle.digest('SHA-256', (body ?? Buffer.alloc(0)) as Uint8Array<ArrayBuffer>),
+    )
+    const digests: Record<string, string> = { 'x-amz-content-sha256': sha256.toString('hex') }
+    // A bucket with Object Lock refuses data without a checksum.
+    if (skipsMd5) digests['x-amz-checksum-sha256'] = sha256.toString('base64')
+    else if (body !== undefined) digests['content-md5'] = createHash('md5').update(body).digest('base64')
 
     if (this.#signingKeys.size > 16) this.#signingKeys.clear()
     return await new AwsV4Signer({

@@ -1,7 +1,7 @@
 /**
- * Raises the replication factor of internal topics to the configured value as brokers join.
+ * Raises the replication factor of internal and restored topics as brokers join.
  *
- * A single node creates these topics with one replica per partition. This adds replicas, preferring unused
+ * A single node creates internal topics with one replica per partition, and a restore all topics. This adds replicas, preferring unused
  * racks and lightly loaded brokers. It never removes a replica, and skips partitions that are being
  * reassigned.
  */
@@ -10,7 +10,13 @@ import { numberValue } from '../../configs/typed-value.ts'
 import type { NodeFacts } from '../config-layers.ts'
 import { brokerConfig } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
-import { type MetadataImage, type TopicImage, topicByName } from '../image/image.ts'
+import {
+  configsOf,
+  type MetadataImage,
+  type PartitionImage,
+  type TopicImage,
+  topicByName,
+} from '../image/image.ts'
 import { automaticElection, topicElection } from '../partitions/election-rules.ts'
 import { isActive } from '../partitions/new-partition.ts'
 import { changePartition } from '../partitions/partition-change.ts'
@@ -27,8 +33,25 @@ const INTERNAL_TOPICS: readonly (readonly [string, string])[] = [
   [USAGE_TOPIC, 'offsets.topic.replication.factor'],
 ]
 
+/** A private resource type. The resource with the empty name maps the ids of restored topics to their replication factors. */
+const TARGETS = { type: 103, name: '' }
+
+/** Null removes the target. */
+export function replicaTargetRecord(topicId: string, replicationFactor: number | null): MetadataRecord {
+  const value = replicationFactor === null ? null : String(replicationFactor)
+  return {
+    type: 'ConfigRecord',
+    value: { resourceType: TARGETS.type, resourceName: TARGETS.name, name: topicId, value },
+  }
+}
+
+/** The replication factor that a restored topic has yet to reach, or 0. */
+export function replicaTargetOf(image: MetadataImage, topicId: string): number {
+  return Number(configsOf(image, TARGETS).get(topicId) ?? 0)
+}
+
 /** The response counts the partitions that get more replicas. */
-export function decideGrowInternalTopics(
+export function decideGrowTopics(
   image: MetadataImage,
   node: NodeFacts,
 ): MetadataDecision<{ readonly partitions: number }> {
@@ -36,10 +59,20 @@ export function decideGrowInternalTopics(
   const added = new Map<number, number>()
   for (const [name, configName] of INTERNAL_TOPICS) {
     const topic = topicByName(image, name)
-    if (topic !== undefined)
+    if (topic !== undefined && replicaTargetOf(image, topic.id) === 0)
       grow(image, node, topic, numberValue(brokerConfig(image, node, configName)), added, records)
   }
-  return { records, reply: { partitions: records.length } }
+
+  const reached: MetadataRecord[] = []
+  for (const [topicId, target] of configsOf(image, TARGETS)) {
+    const topic = image.topics.get(topicId)
+    const isReached = (one: PartitionImage): boolean =>
+      !isReassigning(one) && one.replicas.length >= Number(target)
+    if (topic === undefined || [...topic.partitions.values()].every(isReached))
+      reached.push(replicaTargetRecord(topicId, null))
+    else grow(image, node, topic, Number(target), added, records)
+  }
+  return { records: [...records, ...reached], reply: { partitions: records.length } }
 }
 
 function grow(
@@ -52,6 +85,7 @@ function grow(
 ): void {
   const rules = topicElection(image, node, topic.name)
   const facts = { ...rules, election: automaticElection(rules) }
+  const isRestored = replicaTargetOf(image, topic.id) > 0
   for (const [index, partition] of topic.partitions) {
     if (isReassigning(partition) || partition.replicas.length >= replicationFactor) continue
     const replicas = [...partition.replicas]
@@ -62,6 +96,8 @@ function grow(
       added.set(next, (added.get(next) ?? 0) + 1)
     }
     if (replicas.length === partition.replicas.length) continue
+    // The restored node would otherwise stay the preferred leader of every partition.
+    if (isRestored) replicas.push(...replicas.splice(0, (records.length + 1) % replicas.length))
     const reassignment = planReassignment(partition, replicas, rules.insyncReplicasMin)
     const record = changePartition(topic.id, index, partition, reassignment, facts)
     if (record !== null) records.push(record)

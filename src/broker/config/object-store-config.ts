@@ -1,0 +1,60 @@
+/** The object store of a node, and the key of its backups. */
+import { messageOf } from '../../common/errors.ts'
+import { type ObjectStoreOptions, parseStoreUrl } from '../../runtime/objects/object-store.ts'
+import type { BrokerConfig } from './broker-config.ts'
+
+type ReadFile = (path: string) => Buffer | null
+
+/** Throws an error that never quotes the file. */
+export function readBackupKey(path: string, readFile: ReadFile): Buffer {
+  const text = readFile(path)?.toString().trim()
+  if (text === undefined) throw new Error(`${path} does not exist`)
+  if (!/^[A-Za-z0-9+/]{43}=?$/.test(text))
+    throw new Error(`${path} must hold 32 bytes in base64, as \`openssl rand -base64 32\` prints them`)
+  return Buffer.from(text, 'base64')
+}
+
+export function checkEndpoint(endpoint: string): void {
+  const url = URL.canParse(endpoint) ? new URL(endpoint) : null
+  if (url === null || !/^https?:$/.test(url.protocol) || url.username !== '' || url.password !== '')
+    throw new Error('expected an http or https URL without a login')
+}
+
+export function objectStoreConfig(
+  statics: ReadonlyMap<string, string>,
+  readFile: ReadFile,
+  problems: string[],
+): Pick<BrokerConfig, 'objectStore' | 'backupKey'> {
+  const text = (name: string): string | undefined => statics.get(name)?.trim() || undefined
+  const checked = <T>(name: string, parse: (value: string) => T): T | null => {
+    const value = text(name)
+    try {
+      return value === undefined ? null : parse(value)
+    } catch (error) {
+      problems.push(`${name}: ${messageOf(error)}`)
+      return null
+    }
+  }
+  checked('object.store.url', parseStoreUrl)
+  checked('object.store.endpoint', checkEndpoint)
+  const backupKey = checked('backup.key.file', (path) => readBackupKey(path, readFile))
+
+  const url = text('object.store.url')
+  const accessKeyId = text('object.store.access.key.id')
+  const secretAccessKey = text('object.store.secret.access.key')
+  if (url === undefined && text('backup.enable')?.toLowerCase() === 'true')
+    problems.push('backup.enable=true needs object.store.url, such as s3://BUCKET/PREFIX')
+  if ((accessKeyId === undefined) !== (secretAccessKey === undefined))
+    problems.push('object.store.access.key.id and object.store.secret.access.key must be set together')
+  if (url === undefined) return { objectStore: null, backupKey }
+
+  const pathStyle = text('object.store.path.style.access')
+  const objectStore: ObjectStoreOptions = {
+    url,
+    endpoint: text('object.store.endpoint'),
+    region: text('object.store.region'),
+    usesPathStyle: pathStyle === undefined ? undefined : pathStyle.toLowerCase() === 'true',
+    keys: accessKeyId && secretAccessKey ? { accessKeyId, secretAccessKey } : undefined,
+  }
+  return { objectStore, backupKey }
+}

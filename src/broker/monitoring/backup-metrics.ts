@@ -1,0 +1,32 @@
+/** The metrics of backups that every broker reports from the metadata, so that they outlive the backup leader. */
+import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
+import { backupStateOf } from '../../coordination/remote/backup-state.ts'
+import { type BackupStatus, backupStatus } from '../../coordination/remote/backup-status.ts'
+import type { Clock } from '../../runtime/clock.ts'
+import type { MetricsRegistry } from '../../runtime/metrics.ts'
+
+export function registerBackupMetrics(
+  metrics: MetricsRegistry,
+  image: () => MetadataImage,
+  node: NodeFacts,
+  clock: Clock,
+): void {
+  const status = (): BackupStatus => backupStatus(image(), node, clock.wallMs())
+  metrics.gauge(
+    'sluice_backup_newest_point_age_seconds',
+    'Age of the newest restore point, or -1 if there is none.',
+    () => {
+      const ageMs = status().newestPointAgeMs
+      return ageMs === null ? -1 : ageMs / 1_000
+    },
+  )
+  metrics.gauge('sluice_backup_overdue', '1 if backups are enabled and no recent restore point exists.', () =>
+    Number(status().isOverdue),
+  )
+  metrics.gauge(
+    'sluice_backup_stored_bytes',
+    'Record bytes that the restore points keep in the object store.',
+    () => backupStateOf(image()).storedBytes,
+  )
+}

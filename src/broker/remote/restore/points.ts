@@ -1,0 +1,136 @@
+/** Finds, opens and verifies the restore points in a bucket. It needs no cluster, and writes nothing. */
+import { unsupportedLevelProblem } from '../../../coordination/metadata/feature-support.ts'
+import { supportedFeatures } from '../../../coordination/metadata/features.ts'
+import { apply } from '../../../coordination/metadata/image/apply.ts'
+import { emptyImage, type MetadataImage } from '../../../coordination/metadata/image/image.ts'
+import { partitionKey } from '../../../coordination/remote/cut.ts'
+import { isComplete } from '../../../coordination/remote/upload-plan.ts'
+import { errorCode } from '../../../protocol/errors.ts'
+import type { Catalog, Manifest, RestorePoint } from '../../../protocol/stored/backup.ts'
+import { type BackupStore, backupKeys } from '../../../storage/remote/backup-store.ts'
+import { UnreadableObject } from '../../../storage/remote/blocks.ts'
+import { checkBatches, ExtentReader } from '../../../storage/remote/extent-reader.ts'
+import { metadataRecordOf } from '../../quorum/log/metadata-batches.ts'
+import { BackupError } from '../backup-error.ts'
+
+/** A live cluster may replace its catalog between the listing and the read. */
+const LISTINGS_MAX = 3
+const STEP_BYTES = 64 * 1024 * 1024
+const STEP_EXTENTS_MAX = 1_000
+
+export interface ListedPoint extends RestorePoint, Pick<Catalog, 'clusterId' | 'startedMs'> {
+  readonly backupId: string
+}
+
+export interface PointListing {
+  /** Oldest first. */
+  readonly points: readonly ListedPoint[]
+  /** Why backups in the bucket cannot be read. */
+  readonly warnings: readonly string[]
+}
+
+/** Without either, the newest point is meant. */
+export interface PointChoice {
+  readonly pointId?: string | undefined
+  readonly atMs?: number | undefined
+}
+
+export interface OpenedPoint {
+  readonly point: ListedPoint
+  readonly manifest: Manifest
+  readonly image: MetadataImage
+}
+
+const notFound = (message: string): Error => new BackupError(errorCode.RESOURCE_NOT_FOUND, message)
+
+/** With `backupIds`, other backups in the bucket are ignored. */
+export async function listPoints(store: BackupStore, backupIds?: readonly string[]): Promise<PointListing> {
+  for (let listings = 1; ; listings++) {
+    const points: ListedPoint[] = []
+    const warnings: string[] = []
+    for (const [backupId, key] of await store.findCatalogs()) {
+      if (backupIds?.includes(backupId) === false) continue
+      try {
+        const { clusterId, startedMs, points: own } = await store.readCatalog(key)
+        points.push(...own.map((point) => ({ ...point, backupId, clusterId, startedMs })))
+      } catch (error) {
+        if (!(error instanceof UnreadableObject)) throw error
+        warnings.push(error.message)
+      }
+    }
+    // A clock may have been set back, so the sequence decides within a backup.
+    points.sort((a, b) => a.startedMs - b.startedMs || a.sequence - b.sequence)
+    if (warnings.length === 0 || listings === LISTINGS_MAX) return { points, warnings }
+  }
+}
+
+/** The points that the choice allows, newest first. There is at least one. */
+export function candidatePoints(
+  { points, warnings }: PointListing,
+  { pointId, atMs }: PointChoice,
+): ListedPoint[] {
+  const chosen = points.filter(({ id, timeMs }) => (pointId ?? id) === id && timeMs <= (atMs ?? timeMs))
+  if (chosen.length > 0) return chosen.reverse()
+  if (warnings[0] !== undefined) throw new BackupError(errorCode.CORRUPT_MESSAGE, warnings[0])
+
+  const [oldest] = points
+  if (oldest === undefined) throw notFound('The bucket has no restore point under that prefix')
+  if (pointId !== undefined)
+    throw notFound(`There is no restore point ${pointId}. \`sluice backup list\` shows them`)
+  throw notFound(`No restore point is that old. The oldest is from ${new Date(oldest.timeMs).toISOString()}`)
+}
+
+/** Refuses to guess if another backup in the bucket may be the one that the operator means. */
+export function choosePoint(listing: PointListing, choice: PointChoice): ListedPoint {
+  const candidates = candidatePoints(listing, choice)
+  const point = candidates[0] as ListedPoint
+  if (choice.pointId !== undefined) return point
+
+  const remedy = 'Choose a point with --point. `sluice backup list --from URL` shows them'
+  if (listing.warnings[0] !== undefined)
+    throw new Error(
+      `${listing.warnings[0]}, and its backup may have a newer point than ${point.id}. ${remedy}`,
+    )
+  if (candidates.some(({ backupId, timeMs }) => backupId !== point.backupId && timeMs > point.startedMs))
+    throw new Error(`Two clusters have written to this bucket at the same time. ${remedy}`)
+  return point
+}
+
+/** Reads the manifest, and checks that it accounts for every offset of every partition. */
+export async function openPoint(store: BackupStore, point: ListedPoint): Promise<OpenedPoint> {
+  const manifest = await store.readManifest(point.backupId, point.manifestId)
+  const malformed = (reason: string): Error =>
+    new UnreadableObject(backupKeys.manifest(point.backupId, point.manifestId), `is malformed: ${reason}`)
+  const applied = apply(emptyImage, manifest.metadata.map(metadataRecordOf))
+  if (!applied.ok) throw malformed(applied.problem.reason)
+  const { image } = applied
+  const unsupported = unsupportedLevelProblem(image, supportedFeatures, true)
+  if (unsupported !== null) throw new BackupError(errorCode.UNSUPPORTED_VERSION, unsupported)
+
+  const copies = new Map(manifest.partitions.map((copy) => [partitionKey(copy), copy]))
+  for (const { id: topicId, name, partitions } of image.topics.values())
+    for (const partition of partitions.keys()) {
+      const copy = copies.get(partitionKey({ topicId, partition }))
+      if (copy === undefined || !isComplete(copy.extents, copy.startOffset, copy.endOffset))
+        throw malformed(`it lacks records of ${name}-${partition}`)
+    }
+  return { point, manifest, image }
+}
+
+/** Reads a bounded part of the point's extents from the index `cursor` on. `nextCursor` is -1 after the last. */
+export async function verifyExtents(
+  store: BackupStore,
+  { point, manifest }: OpenedPoint,
+  cursor: number,
+): Promise<{ readonly nextCursor: number; readonly verifiedBytes: number }> {
+  const all = manifest.partitions.flatMap(({ extents }) => extents)
+  let nextCursor = cursor
+  let verifiedBytes = 0
+  while (nextCursor < Math.min(all.length, cursor + STEP_EXTENTS_MAX) && verifiedBytes < STEP_BYTES)
+    verifiedBytes += all[nextCursor++]?.sizeBytes ?? 0
+
+  const extents = all.slice(cursor, nextCursor)
+  const reader = new ExtentReader(store, point.backupId, extents)
+  for (const extent of extents) checkBatches(point.backupId, extent, await reader.next())
+  return { nextCursor: nextCursor < all.length ? nextCursor : -1, verifiedBytes }
+}

@@ -1,0 +1,34 @@
+/** What backups use of the broker. */
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
+import type { World } from '../../runtime/world.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import type { Settings } from '../config/settings.ts'
+import type { Controller } from '../controller/controller.ts'
+import type { ChannelServices } from '../coordinators/transactions/broker-channel.ts'
+import type { TransactionCoordinators } from '../coordinators/transactions/transaction-coordinators.ts'
+import type { Partition } from '../partitions/partition.ts'
+import type { PartitionRegistry } from '../partitions/partition-registry.ts'
+
+export interface BackupServices extends ChannelServices {
+  readonly world: World
+  readonly config: BrokerConfig
+  readonly settings: Settings
+  readonly controller: Controller
+  readonly partitions: Pick<PartitionRegistry, 'byTopicId' | 'brokerEpochs'>
+  readonly transactions: Pick<TransactionCoordinators, 'commitHold'>
+}
+
+/** Null unless this broker leads the partition, and its high watermark covers what earlier leaders committed. */
+export function readyLeader(
+  { partitions }: BackupServices,
+  topicId: string,
+  index: number,
+): Partition | null {
+  const partition = partitions.byTopicId(topicId, index)
+  if (typeof partition === 'number' || partition.leaderError(-1) !== 0) return null
+  return partition.isHighWatermarkBehind ? null : partition
+}
+
+export function unfencedBrokerIds({ brokers }: MetadataImage): number[] {
+  return [...brokers.values()].filter(({ fenced }) => !fenced).map(({ id }) => id)
+}

@@ -1,0 +1,193 @@
+/** `sluice backup`: creates, lists and verifies restore points, and shows whether backups keep up. */
+import { type Command, InvalidArgumentError, Option } from 'commander'
+import {
+  type Cluster,
+  createRestorePoint,
+  fetchBackupStatus,
+  listRestorePoints,
+  type RestorePointListing,
+  verifyRestorePoint,
+} from '../../client/internal.ts'
+import type { BackupResponse } from '../../protocol/extensions/backup.ts'
+import { type CliContext, type ClusterFlags, durationMs, withCluster, withClusterFlags } from '../context.ts'
+import { countOf, printResult, printRows, sizeText, warn } from '../output.ts'
+import { withProgress } from '../progress.ts'
+import {
+  type Bucket,
+  type BucketFlags,
+  bucketOf,
+  choiceOf,
+  type OpenBucket,
+  type PointFlags,
+  pointRow,
+  withBucketFlags,
+  withJsonFlag,
+  withPointFlags,
+} from './bucket.ts'
+
+type Points = Pick<Bucket, 'list' | 'verify'>
+
+const CREATE_TIMEOUT_MS = 600_000
+
+function parseDuration(text: string): number {
+  const ms = durationMs(text)
+  if (ms === null) throw new InvalidArgumentError('expected a duration such as 90s or 1h.')
+  return ms
+}
+
+function describePoint({ id, topicCount, sizeBytes }: RestorePointListing): string {
+  return `${id}: ${countOf(topicCount, 'topic')}, ${sizeText(sizeBytes)}`
+}
+
+function pointsOf(cluster: Cluster): Points {
+  return {
+    list: () => listRestorePoints(cluster),
+    verify: (choice, onProgress) => verifyRestorePoint(cluster, choice, onProgress),
+  }
+}
+
+function statusLines(status: BackupResponse): string[] {
+  const { url, isEncrypted, intervalMs, newestPointMs, newestPointAgeMs, pendingBytes, problem } = status
+  if (!status.isEnabled)
+    return ['Backups are off. To start them, set object.store.url and backup.enable=true on every broker.']
+  const newest = `${new Date(newestPointMs).toISOString()}, ${Math.round(newestPointAgeMs / 1_000)} s ago`
+  return [
+    `Store: ${url ?? 'none'} (${isEncrypted ? 'encrypted' : 'not encrypted, without users and tokens'})`,
+    `Newest point: ${newestPointMs < 0 ? 'none' : newest}${status.isOverdue ? ' (overdue)' : ''}`,
+    `Interval: ${intervalMs / 1_000} s`,
+    `Stored: ${sizeText(status.storedBytes)}`,
+    ...(pendingBytes > 0 ? [`To upload: about ${sizeText(pendingBytes)}`] : []),
+    ...(problem === null ? [] : [`Problem: ${problem}`]),
+    ...status.restores.map(({ topic, restoredBytes, sizeBytes, failure }) =>
+      failure === null
+        ? `Restoring ${topic}: ${sizeText(restoredBytes)} of ${sizeText(sizeBytes)}`
+        : `The restore of ${topic} failed. ${failure}. Delete the topic.`,
+    ),
+  ]
+}
+
+async function printStatus(
+  { terminal }: CliContext,
+  cluster: Cluster,
+  { output }: ClusterFlags,
+): Promise<void> {
+  const status = await fetchBackupStatus(cluster)
+  const { isEnabled, url, isEncrypted, leaderId, intervalMs, retentionMs, isOverdue, problem } = status
+  const hasPoint = status.newestPointMs >= 0
+  await printResult(terminal, output, statusLines(status), {
+    ...{ isEnabled, url, isEncrypted, leaderId, intervalMs, retentionMs, isOverdue, problem },
+    newestPointTime: hasPoint ? new Date(status.newestPointMs).toISOString() : null,
+    newestPointAgeMs: hasPoint ? status.newestPointAgeMs : null,
+    storedBytes: status.storedBytes,
+    pendingBytes: Math.round(status.pendingBytes),
+    restores: status.restores,
+  })
+  if (isOverdue || problem !== null) terminal.setExitCode(1)
+}
+
+async function create(
+  context: CliContext,
+  cluster: Cluster,
+  flags: ClusterFlags & { timeout: number },
+): Promise<void> {
+  const { terminal, world } = context
+  const deadlineMs = world.clock.monotonicMs() + flags.timeout
+  let pendingBytes = 0
+  let reported: string | null = null
+  const onStatus = (status: BackupResponse): void => {
+    pendingBytes = status.pendingBytes
+    if (status.problem !== null && status.problem !== reported)
+      warn(terminal, `${status.problem}. Still waiting.`)
+    reported = status.problem
+    if (world.clock.monotonicMs() > deadlineMs)
+      throw new Error(
+        'No restore point was completed in time. The cluster keeps trying; see `sluice backup status`.',
+      )
+  }
+
+  const point = await withProgress(
+    context,
+    () => `Creating a restore point${pendingBytes > 0 ? `, about ${sizeText(pendingBytes)} to upload` : ''}`,
+    () => createRestorePoint(cluster, onStatus),
+  )
+  await printResult(
+    terminal,
+    flags.output,
+    `Created the restore point ${describePoint(point)}`,
+    pointRow(point),
+  )
+}
+
+async function list({ terminal }: CliContext, source: Points, { output }: ClusterFlags): Promise<void> {
+  const { points, warnings } = await source.list()
+  if (points.length === 0 && warnings[0] !== undefined) throw new Error(warnings[0])
+  for (const warning of warnings) warn(terminal, warning)
+
+  const rows = points.map((point) => ({
+    ...pointRow(point),
+    ...(output === 'table' && { topics: point.topicCount, size: sizeText(point.sizeBytes) }),
+  }))
+  const hasSeveralBackups = points.some(({ backupId }) => backupId !== points[0]?.backupId)
+  await printRows(terminal, output, rows, [
+    'id',
+    'time',
+    'topics',
+    'size',
+    ...(hasSeveralBackups ? ['backupId'] : []),
+  ])
+}
+
+async function verify(context: CliContext, source: Points, flags: ClusterFlags & PointFlags): Promise<void> {
+  let status = 'Reading the restore point'
+  let verifiedBytes = 0
+  const onProgress = ({ id, sizeBytes }: RestorePointListing, addedBytes: number): void => {
+    verifiedBytes += addedBytes
+    status = `Verifying ${id}: ${sizeText(verifiedBytes)} of ${sizeText(sizeBytes)}`
+  }
+
+  const point = await withProgress(
+    context,
+    () => status,
+    () => source.verify(choiceOf(context, flags), onProgress),
+  )
+  const fields = { ...pointRow(point), verifiedBytes }
+  await printResult(
+    context.terminal,
+    flags.output,
+    `Verified the restore point ${describePoint(point)}`,
+    fields,
+  )
+}
+
+export function addBackupCommands(program: Command, context: CliContext, open: OpenBucket): void {
+  const backup = program.command('backup').description('manage the restore points in the object store')
+  const add = (name: string, description: string): Command =>
+    withJsonFlag(withClusterFlags(backup.command(name).description(description), context))
+  const addReader = <Flags extends ClusterFlags>(
+    command: Command,
+    work: (context: CliContext, source: Points, flags: Flags) => Promise<void>,
+  ): Command =>
+    withBucketFlags(
+      command,
+      new Option('--from <url>', 'read this bucket directly, without a cluster'),
+    ).action(async (flags: Flags & BucketFlags) => {
+      if (flags.from !== undefined)
+        return await work(context, await bucketOf(context, open, flags.from, flags), flags)
+      if (flags.keyFile ?? flags.endpoint ?? flags.region)
+        throw new Error('--key-file, --endpoint and --region need --from')
+      await withCluster(context, flags, (cluster) => work(context, pointsOf(cluster), flags))
+    })
+
+  add('create', 'write a restore point now, and wait until it is complete')
+    .addOption(
+      new Option('--timeout <duration>', 'how long to wait')
+        .argParser(parseDuration)
+        .default(CREATE_TIMEOUT_MS, '10m'),
+    )
+    .action((flags) => withCluster(context, flags, (cluster) => create(context, cluster, flags)))
+  addReader(add('list', 'list the restore points, oldest first'), list)
+  add('status', 'show the age of the newest point; exits with 1 if backups are overdue or failing').action(
+    (flags) => withCluster(context, flags, (cluster) => printStatus(context, cluster, flags)),
+  )
+  addReader(withPointFlags(add('verify', 'read a restore point back and check every byte')), verify)
+}

@@ -1,0 +1,150 @@
+/** Admin operations on Sluice's backups. */
+import { errorCode } from '../../protocol/errors.ts'
+import {
+  type BackupRequest,
+  type BackupResponse,
+  backup,
+  backupAction,
+} from '../../protocol/extensions/backup.ts'
+import { brokerError, ClientError } from '../client-error.ts'
+import type { Cluster } from '../cluster.ts'
+
+export type RestorePointListing = BackupResponse['points'][number]
+
+/** Without either, the newest point is meant. */
+export interface PointChoice {
+  readonly pointId?: string | undefined
+  readonly atMs?: number | undefined
+}
+
+export interface TopicRestoreRequest extends PointChoice {
+  readonly topic: string
+  readonly newName: string
+  /** They replace the topic's saved configs of these names. */
+  readonly configs: Readonly<Record<string, string>>
+}
+
+/** Longer than the broker's retries of a request to the object store. */
+const STORE_TIMEOUT_MS = 300_000
+const POLL_MS = 200
+/** Long enough for another broker to take over. */
+const FAILOVER_MS = 30_000
+
+function call(
+  cluster: Cluster,
+  action: keyof typeof backupAction,
+  fields: Partial<BackupRequest> = {},
+): Promise<BackupResponse> {
+  let nodeId: number | null = null
+  const attempt = async (): Promise<BackupResponse> => {
+    const target = nodeId
+    nodeId = null
+    const options = action === 'status' ? {} : { timeoutMs: STORE_TIMEOUT_MS }
+    const response = await cluster.request(
+      target,
+      backup,
+      { ...fields, action: backupAction[action] },
+      options,
+    )
+    if (response.errorCode === errorCode.NONE) return response
+
+    const { code, message } = brokerError(response.errorCode, 'the backup', response.errorMessage)
+    const isMisdirected = response.errorCode === errorCode.NOT_LEADER_OR_FOLLOWER
+    if (isMisdirected && response.leaderId >= 0) nodeId = response.leaderId
+    if (target === null && nodeId !== null) return await attempt()
+    // The broker has already retried what the object store failed.
+    throw new ClientError(code, message, isMisdirected)
+  }
+  return cluster.retrying(attempt)
+}
+
+/** The connection may be lost while the work continues on another broker. */
+function poll(cluster: Cluster, action: 'status' | 'create', cursor = 0): Promise<BackupResponse> {
+  return cluster.retrying(() => call(cluster, action, { cursor }), FAILOVER_MS)
+}
+
+export function fetchBackupStatus(cluster: Cluster): Promise<BackupResponse> {
+  return call(cluster, 'status')
+}
+
+/** The status, with the points from oldest to newest. */
+export function listRestorePoints(cluster: Cluster): Promise<BackupResponse> {
+  return call(cluster, 'list')
+}
+
+/** Resolves with a complete point that has everything committed before the call. `onStatus` may throw to stop waiting. */
+export async function createRestorePoint(
+  cluster: Cluster,
+  onStatus: (status: BackupResponse) => void,
+): Promise<RestorePointListing> {
+  for (
+    let status = await call(cluster, 'create');
+    ;
+    status = await poll(cluster, 'create', status.nextCursor)
+  ) {
+    const [point] = status.points
+    if (point !== undefined) return point
+    onStatus(status)
+    await cluster.pause(POLL_MS)
+  }
+}
+
+/** Has a broker read the whole point from the bucket. */
+export async function verifyRestorePoint(
+  cluster: Cluster,
+  choice: PointChoice,
+  onProgress: (point: RestorePointListing, addedBytes: number) => void,
+): Promise<RestorePointListing> {
+  let fields: Partial<BackupRequest> = { pointId: choice.pointId ?? null, atMs: choice.atMs ?? -1 }
+  for (;;) {
+    const { points, nextCursor, verifiedBytes } = await call(cluster, 'verify', fields)
+    const point = points[0] as RestorePointListing
+    onProgress(point, verifiedBytes)
+    if (nextCursor < 0) return point
+    fields = { pointId: point.id, cursor: nextCursor }
+  }
+}
+
+/** Resolves when the topic exists. The cluster then fills it by itself. */
+export function beginTopicRestore(
+  cluster: Cluster,
+  { topic, newName, configs, pointId, atMs }: TopicRestoreRequest,
+): Promise<BackupResponse> {
+  return call(cluster, 'restoreTopic', {
+    topic,
+    newName,
+    pointId: pointId ?? null,
+    atMs: atMs ?? -1,
+    configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
+  })
+}
+
+/** Resolves when the topic has all its records and accepts writes. */
+export async function awaitTopicRestore(
+  cluster: Cluster,
+  topic: string,
+  onProgress: (restore: BackupResponse['restores'][number]) => void,
+): Promise<void> {
+  for (;;) {
+    // Another broker may not know of the restore yet, so only the backup leader's word counts.
+    const { leaderId } = await poll(cluster, 'status')
+    const status = await cluster
+      .retrying(() => cluster.request(leaderId, backup, { action: backupAction.status }))
+      .catch((error: unknown) =>
+        error instanceof ClientError && error.retriable ? null : Promise.reject(error),
+      )
+    if (status !== null && status.errorCode !== errorCode.NONE)
+      throw brokerError(status.errorCode, 'the backup', status.errorMessage)
+    const restore = status?.restores.find((one) => one.topic === topic)
+    if (status !== null && restore === undefined) return
+
+    if (restore?.failure)
+      throw new ClientError(
+        'CORRUPT_MESSAGE',
+        `The restore of ${topic} failed. ${restore.failure}. Delete the topic, and restore another point`,
+        false,
+      )
+    if (restore !== undefined) onProgress(restore)
+    await cluster.pause(POLL_MS)
+  }
+}

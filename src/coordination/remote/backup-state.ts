@@ -1,0 +1,131 @@
+/**
+ * What the metadata holds about backups. It is stored as a config of a private resource type, which Kafka and earlier
+ * versions keep and ignore.
+ *
+ * Only the backup leader changes the state, and each change names the revision that it replaces. That fences a deposed
+ * leader, so the object store needs no conditional writes.
+ */
+import { errorCode } from '../../protocol/errors.ts'
+import type { UpdateBackupRequest } from '../../protocol/extensions/backup.ts'
+import { type CreateTopicsContext, decideCreateTopics } from '../metadata/decide/create-topics.ts'
+import type { MetadataDecision } from '../metadata/decision.ts'
+import { BACKUP_LEVEL, rangeOf, registeredRanges, SLUICE_BROKER_MARKER } from '../metadata/feature-support.ts'
+import { configsOf, type MetadataImage } from '../metadata/image/image.ts'
+import { isActive } from '../metadata/partitions/new-partition.ts'
+import type { MetadataRecord } from '../metadata/record.ts'
+
+export const BACKUP_RESOURCE_TYPE = 102
+const STATE_RESOURCE = { type: BACKUP_RESOURCE_TYPE, name: '' }
+
+/** A topic that is being filled from a restore point. It accepts no other writes meanwhile. */
+export interface TopicRestore {
+  readonly topicId: string
+  readonly pointId: string
+  readonly backupId: string
+  readonly manifestId: string
+  readonly sourceTopicId: string
+  readonly partitionCount: number
+  readonly sizeBytes: number
+  readonly restoredBytes: number
+  /** Why it cannot complete. */
+  readonly failure: string | null
+}
+
+export interface BackupState {
+  readonly revision: number
+  /** Raised by each new backup leader. */
+  readonly epoch: number
+  readonly backupId: string | null
+  /** The metadata history and the key that `backupId` is for. */
+  readonly identity: string
+  /** The backups that this cluster wrote earlier, or was restored from. */
+  readonly earlierIds: readonly string[]
+  readonly hasCatalog: boolean
+  readonly newestPointMs: number | null
+  /** When backups were last started, for the age of a point that is still missing. */
+  readonly sinceMs: number | null
+  readonly storedBytes: number
+  readonly pendingBytes: number
+  /** Why the last attempt failed. It names no topic, because health reports show it. */
+  readonly problem: string | null
+  readonly restores: readonly TopicRestore[]
+}
+
+export const NO_BACKUP: BackupState = {
+  revision: 0,
+  epoch: 0,
+  backupId: null,
+  identity: '',
+  earlierIds: [],
+  hasCatalog: false,
+  newestPointMs: null,
+  sinceMs: null,
+  storedBytes: 0,
+  pendingBytes: 0,
+  problem: null,
+  restores: [],
+}
+
+const parsed = new WeakMap<object, BackupState>()
+
+export function backupStateOf(image: MetadataImage): BackupState {
+  const values = configsOf(image, STATE_RESOURCE)
+  const text = values.get('state')
+  if (text === undefined) return NO_BACKUP
+
+  const state: BackupState = parsed.get(values) ?? JSON.parse(text)
+  parsed.set(values, state)
+  return state
+}
+
+export function backupStateRecord(state: string): MetadataRecord {
+  return {
+    type: 'ConfigRecord',
+    value: { resourceType: BACKUP_RESOURCE_TYPE, resourceName: '', name: 'state', value: state },
+  }
+}
+
+/** The active broker with the lowest id, or -1. Nodes may disagree for a moment. */
+export function backupLeaderOf(image: MetadataImage): number {
+  for (const broker of image.brokers.values()) if (isActive(broker)) return broker.id
+  return -1
+}
+
+/** The brokers that would neither hold commits for a point, nor protect a topic that is being restored. */
+export function brokersWithoutBackups(image: MetadataImage): number[] {
+  return [...image.brokers.values()]
+    .filter((broker) => rangeOf(registeredRanges(broker), SLUICE_BROKER_MARKER.name).max < BACKUP_LEVEL)
+    .map(({ id }) => id)
+}
+
+interface Outcome {
+  readonly throttleTimeMs: number
+  readonly errorCode: number
+  readonly errorMessage: string | null
+}
+
+/** A new topic commits with the state that marks it as being restored, so no client can write to it first. */
+export function decideUpdateBackup(
+  image: MetadataImage,
+  { expectedRevision, state, topics }: UpdateBackupRequest,
+  context: Omit<CreateTopicsContext, 'topicIds'>,
+): MetadataDecision<Outcome> {
+  const refusal = (code: number, errorMessage: string | null): MetadataDecision<Outcome> => ({
+    records: [],
+    reply: { throttleTimeMs: 0, errorCode: code, errorMessage },
+  })
+  if (backupStateOf(image).revision !== expectedRevision)
+    return refusal(errorCode.INVALID_UPDATE_VERSION, 'Another broker has become the backup leader')
+
+  const creation = decideCreateTopics(
+    image,
+    { topics: topics.map((topic) => ({ ...topic, assignments: [] })), timeoutMs: 0, validateOnly: false },
+    { ...context, topicIds: topics.map(({ id }) => id) },
+  )
+  const refused = creation.reply.topics.find((topic) => topic.errorCode !== errorCode.NONE)
+  if (refused !== undefined) return refusal(refused.errorCode, refused.errorMessage ?? null)
+  return {
+    records: [backupStateRecord(state), ...creation.records],
+    reply: { throttleTimeMs: 0, errorCode: errorCode.NONE, errorMessage: null },
+  }
+}

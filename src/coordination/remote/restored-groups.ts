@@ -1,0 +1,26 @@
+/** Removes the members from the groups of a restored cluster. */
+import type { GroupRecord } from '../groups/record.ts'
+import type { GroupsState } from '../groups/state.ts'
+import { tombstonesOf } from '../groups/tombstones.ts'
+
+/**
+ * A consumer of the old cluster has read beyond the point. As a member it could commit that position, and its group would skip
+ * the records that get those offsets next. These records make it join again, and start from the restored offsets.
+ *
+ * Share groups stay as they are. Their members commit no offsets, and a new leader knows none of their acquired records.
+ */
+export function* memberRemovals(state: GroupsState, nowMs: number): Generator<GroupRecord> {
+  for (const [group, { stored }] of state.groups) {
+    if (!stored) continue
+    // The group also counts as empty only from now on, so that its offsets do not expire at the first start.
+    const empty = { members: [], leader: null, protocol: null, currentStateTimestamp: BigInt(nowMs) }
+    yield {
+      type: 'GroupMetadata',
+      key: { group },
+      value: { ...stored, ...empty, generation: stored.generation + 1 },
+    }
+  }
+
+  for (const groupId of [...state.consumerGroups.keys(), ...state.streamsGroups.keys()])
+    for (const record of tombstonesOf(state, groupId)) if (record.type !== 'OffsetCommit') yield record
+}

@@ -1,0 +1,86 @@
+/**
+ * Plans what to upload of a partition.
+ *
+ * There is one operation: upload the log from an offset on, and replace the extents from there. It appends, merges small
+ * extents, replaces what compaction has shrunk, and starts again after the log has diverged.
+ */
+import type { PartitionReport, UploadRequest } from '../../protocol/extensions/backup.ts'
+import type { Extent } from '../../protocol/stored/backup.ts'
+
+/** A pack is uploaded when it reaches this size. */
+export const PACK_BYTES = 8 * 1024 * 1024
+const MERGED_EXTENTS_MIN = 8
+/** An extent is merged only into one that is this much larger, which bounds how often a byte is uploaded. */
+const MERGE_GROWTH_MIN = 5
+/** A compacted log is uploaded again when its copy has twice its size, and this much more. */
+const COMPACTION_SLACK_BYTES = 64 * 1024
+
+export function sizeOf(extents: readonly { readonly sizeBytes: number }[]): number {
+  return extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+}
+
+/**
+ * Where the extents that are worth uploading again begin: a run of small ones, or one that keeps a mostly unused pack alive.
+ * Only the last `PACK_BYTES` are considered. Without such extents, it is the end of the copy.
+ */
+export function mergeOffset(extents: readonly Extent[], sparsePackIds: ReadonlySet<string>): number {
+  let offset = extents.at(-1)?.endOffset ?? 0
+  let runBytes = 0
+  for (let index = extents.length - 1; index >= 0; index--) {
+    const extent = extents[index] as Extent
+    runBytes += extent.sizeBytes
+    if (runBytes > PACK_BYTES) break
+    const isSmall =
+      extents.length - index >= MERGED_EXTENTS_MIN && runBytes >= MERGE_GROWTH_MIN * extent.sizeBytes
+    if (isSmall || sparsePackIds.has(extent.packId)) offset = extent.baseOffset
+  }
+  return offset
+}
+
+export interface LogFacts {
+  readonly logStartOffset: number
+  /** The upload ends here. */
+  readonly boundOffset: number
+  readonly sizeBytes: number
+  readonly compacts: boolean
+  readonly purgedOffset: number
+  /** Changes whenever compaction purges tombstones or markers. */
+  readonly purgeStamp: string
+  leaderEpochOf(offset: number): number
+}
+
+/** The offset from which to upload. At the log start offset, the upload replaces the whole copy. */
+export function uploadOffset(copy: UploadRequest, log: LogFacts): number {
+  const { logStartOffset } = log
+  if (copy.endOffset <= logStartOffset) return logStartOffset
+
+  // After an unclean election, the log may be shorter than the copy or have other records at its offsets.
+  const isPrefix =
+    copy.endOffset <= log.boundOffset && log.leaderEpochOf(copy.endOffset - 1) === copy.leaderEpoch
+  // The copy has a key, and the log has lost its tombstone. See `storage/cleanup/purge-mark.ts`.
+  const missedPurge = copy.endOffset < log.purgedOffset && copy.purgeStamp !== log.purgeStamp
+  const hasShrunk = log.compacts && copy.sizeBytes > 2 * log.sizeBytes + COMPACTION_SLACK_BYTES
+  if (!isPrefix || missedPurge || hasShrunk) return logStartOffset
+
+  if (copy.mergeOffset <= logStartOffset) return logStartOffset
+  return copy.mergeOffset >= log.purgedOffset ? copy.mergeOffset : copy.endOffset
+}
+
+/** Applies an upload, and drops the extents that retention has deleted from the log. */
+export function extentsAfter(
+  before: readonly Extent[],
+  { startOffset, fromOffset, extents }: Pick<PartitionReport, 'startOffset' | 'fromOffset' | 'extents'>,
+): Extent[] {
+  const kept = before.filter(({ endOffset }) => endOffset > startOffset && endOffset <= fromOffset)
+  return [...kept, ...extents]
+}
+
+/** Whether the extents account for every offset of [startOffset, endOffset), and for none above it. */
+export function isComplete(extents: readonly Extent[], startOffset: number, endOffset: number): boolean {
+  let nextOffset = Math.min(startOffset, extents[0]?.baseOffset ?? startOffset)
+  for (const extent of extents) {
+    if (extent.baseOffset !== nextOffset) return false
+    nextOffset = extent.endOffset
+  }
+  return nextOffset === endOffset
+}

@@ -1,0 +1,76 @@
+/** The catalog and the manifest of a backup. docs/reference/backup-format.md describes how they fit together. */
+import { array, bool, bytes, float64, int32, string, struct, uuid, type Value } from '../schema/field.ts'
+import { message } from '../schema/message.ts'
+
+/** Consecutive record batches of one partition, in a range of a pack. It accounts for the offsets [baseOffset, endOffset). */
+export const extentFields = {
+  packId: uuid(),
+  position: int32(),
+  sizeBytes: int32(),
+  baseOffset: float64(),
+  endOffset: float64(),
+  // Of the offset before `endOffset`. A log with the same epoch there has the same records up to it (KIP-101).
+  leaderEpoch: int32(),
+}
+
+export const restorePointFields = {
+  id: string(),
+  timeMs: float64(),
+  sequence: float64(),
+  manifestId: uuid(),
+  // An operator asked for it, so it is not thinned out.
+  isRequested: bool(),
+  topicCount: int32(),
+  sizeBytes: float64(),
+}
+
+export const backupCatalog = message({
+  name: 'BackupCatalog',
+  versions: [0, 0],
+  flexibleSince: 0,
+  fields: {
+    clusterId: string(),
+    startedMs: float64(),
+    sequence: float64(),
+    // The uploads continue from this manifest, which need not be that of a point.
+    manifestId: uuid(),
+    points: array(struct(restorePointFields)),
+    packs: array(
+      struct({
+        id: uuid(),
+        sizeBytes: int32(),
+        // The manifests of [firstSequence, endSequence) refer to the pack.
+        firstSequence: float64(),
+        endSequence: float64(),
+      }),
+    ),
+  },
+})
+
+export const backupManifest = message({
+  name: 'BackupManifest',
+  versions: [0, 0],
+  flexibleSince: 0,
+  fields: {
+    // KRaft's records. Empty unless the manifest is that of a point.
+    metadata: array(bytes()),
+    omitsCredentials: bool(),
+    partitions: array(
+      struct({
+        topicId: uuid(),
+        partition: int32(),
+        startOffset: float64(),
+        endOffset: float64(),
+        isExcluded: bool(),
+        extents: array(struct(extentFields)),
+      }),
+    ),
+  },
+})
+
+export type Catalog = Value<typeof backupCatalog>
+export type RestorePoint = Catalog['points'][number]
+export type Pack = Catalog['packs'][number]
+export type Manifest = Value<typeof backupManifest>
+export type PartitionCopy = Manifest['partitions'][number]
+export type Extent = PartitionCopy['extents'][number]

@@ -1,0 +1,124 @@
+/**
+ * An `ObjectStore` in a directory, such as a network mount that all nodes share.
+ *
+ * The directory must exist. Otherwise a missing mount would put the objects on the disk that they are meant to outlive.
+ */
+import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
+import { dirname, join, relative } from 'node:path'
+import type { Clock } from '../../clock.ts'
+import type { ByteRange, ObjectStore } from '../../objects/object-store.ts'
+
+const TIMEOUT_MS = 60_000
+/** Calls that may hang in the thread pool at once. The logs need its other threads. */
+const CALLS_MAX = 2
+/** A crash may leave such a file. Listings show it, so that it is swept like any unreferenced object. */
+const PARTIAL_SUFFIX = '.partial'
+
+const isMissing = (error: unknown): boolean => (error as NodeJS.ErrnoException).code === 'ENOENT'
+
+async function syncDirectory(path: string): Promise<void> {
+  const directory = await open(path, 'r')
+  await directory.sync().finally(() => directory.close())
+}
+
+export class DirectoryStore implements ObjectStore {
+  readonly url: string
+  readonly #clock: Clock
+  readonly #root: string
+  readonly #waiting = new Set<() => void>()
+  #callCount = 0
+
+  constructor(clock: Clock, root: string) {
+    this.url = `file://${root}`
+    this.#clock = clock
+    this.#root = root
+  }
+
+  put(key: string, body: Buffer): Promise<void> {
+    return this.#call(async () => {
+      const path = join(this.#root, key)
+      const created = await mkdir(dirname(path), { recursive: true })
+      const file = await open(path + PARTIAL_SUFFIX, 'w', 0o640)
+      try {
+        await file.writeFile(body)
+        await file.datasync()
+      } catch (error) {
+        await rm(path + PARTIAL_SUFFIX, { force: true })
+        throw error
+      } finally {
+        await file.close()
+      }
+
+      await rename(path + PARTIAL_SUFFIX, path)
+      const outermost = dirname(created ?? path)
+      for (let parent = dirname(path); parent.length > outermost.length; parent = dirname(parent))
+        await syncDirectory(parent)
+      await syncDirectory(outermost)
+    })
+  }
+
+  get(key: string, range?: ByteRange): Promise<Buffer | null> {
+    return this.#call(async () => {
+      const file = await open(join(this.#root, key), 'r').catch((error) =>
+        isMissing(error) ? null : Promise.reject(error),
+      )
+      if (file === null) return null
+      try {
+        if (range === undefined) return await file.readFile()
+        const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(range.sizeBytes), {
+          position: range.position,
+        })
+        return buffer.subarray(0, bytesRead)
+      } finally {
+        await file.close()
+      }
+    })
+  }
+
+  list(prefix: string): Promise<string[]> {
+    return this.#call(async () => {
+      const entries = await readdir(join(this.#root, prefix), { recursive: true, withFileTypes: true }).catch(
+        (error) => (isMissing(error) ? [] : Promise.reject(error)),
+      )
+      return entries
+        .filter((entry) => entry.isFile())
+        .map((entry) => relative(this.#root, join(entry.parentPath, entry.name)))
+    })
+  }
+
+  delete(key: string): Promise<void> {
+    return this.#call(() => rm(join(this.#root, key), { force: true }))
+  }
+
+  #call<T>(work: () => Promise<T>): Promise<T> {
+    return new Promise((resolve, reject) => {
+      const timer = this.#clock.schedule(TIMEOUT_MS, () => {
+        this.#waiting.delete(start)
+        reject(new Error(`${this.url} did not respond within ${TIMEOUT_MS} ms`))
+      })
+      const start = (): void => {
+        this.#waiting.delete(start)
+        this.#callCount++
+        void this.#checkRoot()
+          .then(work)
+          .then(resolve, reject)
+          .finally(() => {
+            timer.cancel()
+            this.#callCount--
+            this.#waiting.values().next().value?.()
+          })
+      }
+
+      if (this.#callCount < CALLS_MAX) start()
+      else this.#waiting.add(start)
+    })
+  }
+
+  async #checkRoot(): Promise<void> {
+    await stat(this.#root).catch((error) => {
+      throw isMissing(error)
+        ? new Error(`The directory ${this.#root} does not exist. Create or mount it.`)
+        : error
+    })
+  }
+}

@@ -1,0 +1,110 @@
+/**
+ * The envelope of every stored object: a sequence of blocks, each of which can be checked by itself after a ranged read.
+ *
+ *     magic "SLOB" | version: int8 | isEncrypted: int8 | key id: 4 bytes | payload size: uint32 | payload | CRC-32C: uint32
+ *
+ * The checksum also covers the object's key and the block's position, so a block that was moved or an object that was renamed
+ * is corrupt. Stores do not reliably check the checksums that they are given.
+ */
+import { crc32c } from '../../protocol/records/crc32c.ts'
+
+const FORMAT_VERSION = 1
+const MAGIC = 0x534c4f42
+const VERSION_AT = 4
+const IS_ENCRYPTED_AT = 5
+const KEY_ID_AT = 6
+const SIZE_AT = 10
+const HEADER_BYTES = 14
+const CHECKSUM_BYTES = 4
+
+export interface BlockCipher {
+  readonly keyId: Buffer
+  encrypt(objectKey: string, context: Buffer, parts: readonly Buffer[]): Buffer[]
+  decrypt(objectKey: string, context: Buffer, sealed: Buffer): Buffer | null
+}
+
+/** An object is missing, corrupt, or cannot be decrypted. Repeating the read will not help. */
+export class UnreadableObject extends Error {
+  override readonly name = 'UnreadableObject'
+
+  constructor(objectKey: string, reason: string) {
+    super(`The object ${objectKey} ${reason}`)
+  }
+}
+
+function contextOf(objectKey: string, position: number): Buffer {
+  return Buffer.from(`${objectKey}@${position}`)
+}
+
+function checksumOf(block: Buffer, context: Buffer): number {
+  return (crc32c(block, 0, block.length - CHECKSUM_BYTES) ^ crc32c(context, 0, context.length)) >>> 0
+}
+
+/** Copies `parts` into the block that will be at `position` of the object. */
+export function sealBlock(
+  cipher: BlockCipher | null,
+  objectKey: string,
+  position: number,
+  parts: readonly Buffer[],
+): Buffer {
+  const context = contextOf(objectKey, position)
+  const payload = cipher?.encrypt(objectKey, context, parts) ?? parts
+  const block = Buffer.concat([Buffer.alloc(HEADER_BYTES), ...payload, Buffer.alloc(CHECKSUM_BYTES)])
+
+  block.writeUInt32BE(MAGIC, 0)
+  block.writeInt8(FORMAT_VERSION, VERSION_AT)
+  block.writeInt8(Number(cipher !== null), IS_ENCRYPTED_AT)
+  cipher?.keyId.copy(block, KEY_ID_AT)
+  block.writeUInt32BE(block.length - HEADER_BYTES - CHECKSUM_BYTES, SIZE_AT)
+  block.writeUInt32BE(checksumOf(block, context), block.length - CHECKSUM_BYTES)
+  return block
+}
+
+/** Yields the content of each block in `bytes`, which were read from `position` of the object. Throws `UnreadableObject`. */
+export function* openBlocks(
+  cipher: BlockCipher | null,
+  objectKey: string,
+  position: number,
+  bytes: Buffer,
+): Generator<Buffer> {
+  let at = 0
+  do {
+    const block = checkedBlock(objectKey, position + at, bytes.subarray(at))
+    yield contentOf(cipher, objectKey, position + at, block)
+    at += block.length
+  } while (at < bytes.length)
+}
+
+function checkedBlock(objectKey: string, position: number, rest: Buffer): Buffer {
+  const unreadable = (reason: string): Error => new UnreadableObject(objectKey, reason)
+  if (rest.length < HEADER_BYTES) throw unreadable(`is truncated at byte ${position + rest.length}`)
+  if (rest.readUInt32BE(0) !== MAGIC) throw unreadable(`is corrupt at byte ${position}, or is not Sluice's`)
+  const version = rest.readInt8(VERSION_AT)
+  if (version !== FORMAT_VERSION)
+    throw unreadable(`has format ${version}, and this version of Sluice reads only format ${FORMAT_VERSION}`)
+
+  const sizeBytes = HEADER_BYTES + rest.readUInt32BE(SIZE_AT) + CHECKSUM_BYTES
+  if (sizeBytes > rest.length) throw unreadable(`is truncated or corrupt at byte ${position}`)
+  const block = rest.subarray(0, sizeBytes)
+  if (block.readUInt32BE(sizeBytes - CHECKSUM_BYTES) !== checksumOf(block, contextOf(objectKey, position)))
+    throw unreadable(`is corrupt: the checksum of the block at byte ${position} differs`)
+  return block
+}
+
+function contentOf(cipher: BlockCipher | null, objectKey: string, position: number, block: Buffer): Buffer {
+  const unreadable = (reason: string): Error => new UnreadableObject(objectKey, reason)
+  const payload = block.subarray(HEADER_BYTES, -CHECKSUM_BYTES)
+  const isEncrypted = block.readInt8(IS_ENCRYPTED_AT) !== 0
+  if (cipher === null) {
+    if (isEncrypted) throw unreadable('is encrypted, and no key was given')
+    return payload
+  }
+
+  // Anyone who can write to the store could forge an object that is not encrypted.
+  if (!isEncrypted) throw unreadable('is not encrypted, but a key was given')
+  if (!block.subarray(KEY_ID_AT, SIZE_AT).equals(cipher.keyId))
+    throw unreadable('is encrypted with another key')
+  const content = cipher.decrypt(objectKey, contextOf(objectKey, position), payload)
+  if (content === null) throw unreadable(`was altered in the block at byte ${position}`)
+  return content
+}

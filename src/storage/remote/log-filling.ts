@@ -1,0 +1,68 @@
+/** Writes restored batches to a log at their original offsets. */
+import { NO_TIMESTAMP } from '../../protocol/records/batch.ts'
+import { buildBatch, rebuildBatch } from '../../protocol/records/builder.ts'
+import { encodeControlRecord } from '../../protocol/records/control.ts'
+import type { PartitionLog } from '../log/partition-log.ts'
+
+/** Well within what a batch's offset delta and a segment's index can hold. */
+const FILLER_OFFSETS_MAX = 2 ** 30
+
+/** Batches without records, as compaction leaves them, that take up the offsets [fromOffset, toOffset). */
+export function fillerBatches(fromOffset: number, toOffset: number, leaderEpoch: number): Buffer[] {
+  const batches: Buffer[] = []
+  for (let offset = fromOffset; offset < toOffset; offset += FILLER_OFFSETS_MAX) {
+    const header = {
+      baseOffset: BigInt(offset),
+      partitionLeaderEpoch: leaderEpoch,
+      attributes: 0,
+      lastOffsetDelta: Math.min(FILLER_OFFSETS_MAX, toOffset - offset) - 1,
+      baseTimestamp: BigInt(NO_TIMESTAMP),
+      maxTimestamp: BigInt(NO_TIMESTAMP),
+      producerId: -1n,
+      producerEpoch: -1,
+      baseSequence: -1,
+    }
+    batches.push(rebuildBatch(header, []))
+  }
+  return batches
+}
+
+/** The markers that abort the log's open transactions. No coordinator knows of these, so none would ever end them. */
+export function abortBatches(log: PartitionLog, leaderEpoch: number, nowMs: number): Buffer[] {
+  const open = log
+    .activeProducers()
+    .filter(({ currentTransactionStartOffset }) => currentTransactionStartOffset >= 0)
+  return open.map(({ producerId, producerEpoch, coordinatorEpoch }, index) => {
+    const marker = encodeControlRecord({
+      type: 'abort',
+      value: { coordinatorEpoch: Math.max(0, coordinatorEpoch) },
+    })
+    return buildBatch([{ ...marker, timestampMs: nowMs }], {
+      baseOffset: log.logEndOffset + index,
+      leaderEpoch,
+      isControl: true,
+      isTransactional: true,
+      producerId,
+      producerEpoch,
+    })
+  })
+}
+
+/** Appends as a follower does, and resolves when the batches are written. `leaderEpoch` is at least that of each batch. */
+export async function appendCopied(
+  log: PartitionLog,
+  batches: readonly Buffer[],
+  leaderEpoch: number,
+  nowMs: number,
+): Promise<void> {
+  const [first] = batches
+  if (first === undefined) return
+  const { promise: written, resolve: released } = Promise.withResolvers<void>()
+  const records = batches.length === 1 ? first : Buffer.concat(batches)
+  const outcome = log.append(records, { origin: 'replica', leaderEpoch, nowMs, released })
+  if (!outcome.ok) throw new Error(`Cannot write to ${log.directoryPath}: ${outcome.message}`)
+
+  await written
+  if (log.logEndOffset <= outcome.lastOffset)
+    throw new Error(`Cannot write to ${log.directoryPath}: the disk is full or has failed`)
+}
