@@ -96,3 +96,23 @@ groups:
         labels: { severity: info }
         annotations:
           summary: "{{ $labels.instance }} omits {{ $value }} series. Raise observability.series.max."
+  # These need the Connect workers to be scraped too.
+  - name: sluice-connect
+    rules:
+      - alert: SluiceSlotRetainsWal
+        expr: |
+          sluice_connect_cdc_retained_wal_bytes > 4 * 2^30
+          or sluice_connect_cdc_retained_wal_bytes > sluice_connect_cdc_safe_wal_bytes
+        for: 10m
+        labels: { severity: critical }
+        annotations:
+          summary: "The slot {{ $labels.slot }} retains {{ $value | humanize1024 }}B of WAL. See the status of {{ $labels.connector }}."
+      - alert: SluiceSlotUnread
+        # Aggregated first, because a task moves between workers.
+        expr: |
+          max by (job, connector, slot) (max_over_time(sluice_connect_cdc_retained_wal_bytes[1d]))
+          unless on (job, connector, slot) sluice_connect_cdc_retained_wal_bytes
+        for: 15m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.connector }} no longer reads the slot {{ $labels.slot }}, which retains WAL. Resume the connector, or drop the slot."

@@ -178,4 +178,32 @@ export const bugs = [
     to: 'interval[0] > previous[1] + 2n',
     tests: [`${TESTS}/connectors/cdc-mysql.test.ts`],
   },
+  {
+    name: 'the slot advances to what was only read',
+    file: `${SOURCE}/connectors/cdc/postgres/feedback.ts`,
+    from: 'this.send(false, lsn)',
+    to: 'this.send(false, this.receivedLsn)',
+    tests: [`${TESTS}/connectors/cdc-postgres.test.ts`],
+  },
+  {
+    name: 'a restart skips the rest of a COPY record',
+    file: `${SOURCE}/connectors/cdc/postgres/offsets.ts`,
+    from: 'rankOf(change) <= rankOf(delivered)',
+    to: 'true',
+    tests: [`${TESTS}/connectors/cdc-postgres.test.ts`],
+  },
+  {
+    name: 'a slot past the stored offset is accepted',
+    file: `${SOURCE}/connectors/cdc/postgres/slot.ts`,
+    from: "parseLsn(slot.confirmedLsn ?? '0/0') > position.lsn",
+    to: 'false',
+    tests: [`${TESTS}/connectors/cdc-postgres.test.ts`],
+  },
+  {
+    name: 'an incremental snapshot sends a row after its delete',
+    file: `${SOURCE}/connectors/cdc/common/incremental-snapshots.ts`,
+    from: 'if (before !== null) rows.delete(identityOf(table.description, before))',
+    to: '',
+    tests: [`${TESTS}/connectors/cdc-common.test.ts`],
+  },
 ]

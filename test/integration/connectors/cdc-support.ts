@@ -15,11 +15,9 @@ export const captureConfig = (postgres, name: string, more = {}) => ({
   ...more,
 })
 
-/** The committed records of the topics that start with `prefix`, by topic. Each topic has one partition. */
-export async function readTopics(client, prefix: string) {
-  const topics = (await client.admin.listTopics())
-    .map((one) => one.name ?? one)
-    .filter((name) => name.startsWith(prefix))
+/** The committed records of the topics that match, by topic. Each topic has one partition. */
+export async function readTopics(client, pattern: RegExp) {
+  const topics = (await client.admin.listTopics()).filter((name) => pattern.test(name))
   const records = Object.fromEntries(topics.sort().map((topic) => [topic, []]))
   if (topics.length === 0) return records
 

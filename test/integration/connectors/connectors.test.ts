@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, describe, it } from 'vitest'
 import { Authority } from '../../cluster/support/certificates.ts'
+import { postgresCaptureCases } from './cdc-postgres.ts'
 import { changedTopicCases } from './changed-topics.ts'
 import { changeEventCases } from './jdbc-changes.ts'
 import { jdbcCases } from './jdbc-suite.ts'
@@ -84,6 +85,11 @@ describe('JDBC on PostgreSQL', () => {
   tableCases(() => servers.postgres)
   changeEventCases(() => servers.postgres, 'postgresql')
   postgresCases(() => servers.postgres)
+})
+
+describe('change data capture from PostgreSQL', () => {
+  needs('postgres')
+  postgresCaptureCases(() => servers.postgres)
 })
 
 describe('the Elasticsearch sink', () => {

@@ -176,7 +176,7 @@ export async function startPostgres(tls?) {
   }
   const sql = (...query) => runOnce(connect(), ...query)
   const words = `-D data -h 127.0.0.1 -p ${port} -k ${directory} -c TimeZone=Asia/Tokyo`.split(' ')
-  words.push('--wal_level=logical')
+  words.push('--wal_level=logical', '--max_replication_slots=40', '--max_wal_senders=40')
   if (tls) words.push('--ssl=on', `--ssl_cert_file=${directory}/cert`, `--ssl_key_file=${directory}/key`)
   // SIGQUIT is PostgreSQL's own crash: every backend exits at once, and the next start replays the WAL.
   const options = { ...UNPRIVILEGED, crashSignal: 'SIGQUIT' }

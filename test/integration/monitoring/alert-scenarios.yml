@@ -77,3 +77,20 @@ tests:
       - expr: count by (alertname) (ALERTS{alertstate="firing"})
         eval_time: 40m
         exp_samples: []
+  - name: replication slots
+    interval: 1m
+    input_series:
+      - { series: 'sluice_connect_cdc_retained_wal_bytes{job="c",instance="a",connector="large",slot="s"}', values: 5e9x60 }
+      - { series: 'sluice_connect_cdc_retained_wal_bytes{job="c",instance="a",connector="near",slot="s"}', values: 60x60 }
+      - { series: 'sluice_connect_cdc_safe_wal_bytes{job="c",instance="a",connector="near",slot="s"}', values: 40x60 }
+      - { series: 'sluice_connect_cdc_retained_wal_bytes{job="c",instance="a",connector="failed",slot="s"}', values: 9x5 stale }
+      - { series: 'sluice_connect_cdc_retained_wal_bytes{job="c",instance="a",connector="moved",slot="s"}', values: 9x5 stale }
+      - { series: 'sluice_connect_cdc_retained_wal_bytes{job="c",instance="b",connector="moved",slot="s"}', values: _x7 9x50 }
+      - { series: 'sluice_connect_cdc_safe_wal_bytes{job="c",instance="b",connector="moved",slot="s"}', values: _x7 90x50 }
+    promql_expr_test:
+      - expr: count by (alertname, connector) (ALERTS{alertstate="firing"})
+        eval_time: 40m
+        exp_samples:
+          - { labels: '{alertname="SluiceSlotRetainsWal",connector="large"}', value: 1 }
+          - { labels: '{alertname="SluiceSlotRetainsWal",connector="near"}', value: 1 }
+          - { labels: '{alertname="SluiceSlotUnread",connector="failed"}', value: 1 }

@@ -33,7 +33,8 @@ test('every query of the dashboard returns data', async () => {
 })
 
 test('every metric that an alert uses exists, and Prometheus evaluates the rules', async () => {
-  const rules = async () => (await scraped.api('rules')).groups[0].rules
+  // This cluster has no Connect worker, whose metrics the other group uses.
+  const rules = async () => (await scraped.api('rules')).groups.find(({ name }) => name === 'sluice').rules
   await expect
     .poll(async () => (await rules()).filter(({ health }) => health !== 'ok'), { timeout: 10_000 })
     .toEqual([])

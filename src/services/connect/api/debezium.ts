@@ -44,7 +44,7 @@ export const placeholderKey = key.string({
 })
 
 /** Java's `UUID.nameUUIDFromBytes`. */
-function nameUuid(bytes: Buffer): string {
+export function nameUuid(bytes: Buffer): string {
   const hash = createHash('md5').update(bytes).digest()
   hash.writeUInt8((hash.readUInt8(6) & 0x0f) | 0x30, 6)
   hash.writeUInt8((hash.readUInt8(8) & 0x3f) | 0x80, 8)

@@ -19,6 +19,8 @@ export interface ColumnType<Raw = string> {
   decode(raw: Raw): Data
   /** Stands for a value that the log omits because it has not changed. */
   readonly placeholder?: Data | undefined
+  /** For a required column that a delete lacks, if that is not the schema's empty value. */
+  readonly zero?: Data | undefined
 }
 
 /** `time.precision.mode`. */
@@ -81,7 +83,9 @@ export function decimalType(
 ): ColumnType {
   if (mode === 'double') return { schema: schemas.float64(), decode: Number }
   if (mode === 'string') {
-    return { schema: schemas.string(), decode: (text) => SPECIAL_DECIMALS.get(text) ?? text }
+    const decode = (text: string): string =>
+      SPECIAL_DECIMALS.get(text) ?? (size === null ? text : String(parseDecimal(text).withScale(size.scale)))
+    return { schema: schemas.string(), decode, zero: decode('0') }
   }
   if (size !== null) {
     const { scale, ...precision } = size
@@ -91,7 +95,7 @@ export function decimalType(
     const decimal = parseDecimal(text.includes('.') ? text.replace(/\.?0+$/, '') : text)
     return { scale: decimal.scale, value: decimal.toBytes() }
   }
-  return { schema: VARIABLE_SCALE_DECIMAL, decode }
+  return { schema: VARIABLE_SCALE_DECIMAL, decode, zero: decode('0') }
 }
 
 const fractionMicros = (fraction = ''): number => Number(fraction.padEnd(6, '0'))

@@ -69,6 +69,7 @@ export function filterProblems(properties: Properties): ConfigProblems {
 export class Filters {
   readonly #hasNamespace: Matcher
   readonly #hasTable: Matcher
+  readonly #included: readonly Matcher[]
   readonly #hasColumn: Matcher
   readonly #isInSnapshot: Matcher
   readonly #keyRules: { readonly isTable: Matcher; readonly columns: Matcher[] }[]
@@ -80,6 +81,9 @@ export class Filters {
       selectorOf(properties[`${kind}.include.list`], properties[`${kind}.exclude.list`])
     this.#hasNamespace = selector(namespace)
     this.#hasTable = selector('table')
+    this.#included = splitPatterns(properties['table.include.list'] ?? '').map((pattern) =>
+      matcherOf([pattern]),
+    )
     this.#hasColumn = selector('column')
     this.#isInSnapshot = selectorOf(properties['snapshot.include.collection.list'])
     this.#keyRules = keyRulesOf(properties).map(({ table, columns }) => ({
@@ -106,6 +110,12 @@ export class Filters {
 
   isInSnapshot(id: TableId): boolean {
     return this.hasTable(id) && this.#isInSnapshot(qualifiedName(id))
+  }
+
+  /** Orders qualified names for a snapshot: as `table.include.list` does, and then alphabetically. */
+  compareTables(a: string, b: string): number {
+    const rankOf = (name: string): number => this.#included.findIndex((matches) => matches(name))
+    return rankOf(a) - rankOf(b) || Number(a > b) - Number(a < b)
   }
 
   hasColumn(id: TableId, column: string): boolean {

@@ -188,7 +188,7 @@ export class CapturedTable<Raw> {
 function decodeCell<Raw>({ schema, type, mask }: Cell<Raw>, raw: Row<Raw>[number]): Data {
   if (mask !== undefined) return mask
   if (raw === null) return null
-  if (raw === undefined) return schema.optional ? null : (schema.defaultValue ?? zeroOf(schema))
+  if (raw === undefined) return schema.optional ? null : (schema.defaultValue ?? type.zero ?? zeroOf(schema))
   if (raw !== UNCHANGED) return type.decode(raw)
   if (type.placeholder !== undefined) return type.placeholder
   throw new DataError(

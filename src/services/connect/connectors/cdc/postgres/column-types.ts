@@ -1,6 +1,7 @@
 /** Debezium's type for each of PostgreSQL's. Snapshot and stream both deliver text. */
 
 import { floorModulo } from '../../../../../common/time-zone.ts'
+import { nameUuid } from '../../../api/debezium.ts'
 import { type Data, DataError, Decimal, type Schema, schemas, toPrimitive } from '../../../api/index.ts'
 import {
   binaryType,
@@ -48,13 +49,21 @@ const digitsOf = (modifier: number): number => (modifier < 0 ? 6 : modifier)
 const unquote = (text: string): string => text.replace(/\\(.)/gs, '$1')
 
 function viaText<Raw>(type: ColumnType<Raw>, parse: (text: string) => Raw): ColumnType {
-  return { schema: type.schema, decode: (text) => type.decode(parse(text)) }
+  return { ...type, decode: (text) => type.decode(parse(text)) }
 }
 
 /** `positive` and `negative` store the two infinities. */
 function withInfinities({ schema, decode }: ColumnType, positive: Data, negative: Data): ColumnType {
   const infinite = storedType<string>(schema, (text) => (text[0] === '-' ? negative : positive))
   return { schema, decode: (text) => (text.endsWith('y') ? infinite.decode(text) : decode(text)) }
+}
+
+function localTimestampType(config: PostgresConfig, modifier: number): ColumnType {
+  const type = timestampType(config['time.precision.mode'], digitsOf(modifier))
+  // In milliseconds, Debezium has the constants of PostgreSQL's JDBC driver.
+  return type.schema.name === schemas.timestamp('micros').name
+    ? withInfinities(type, 2n ** 63n - 1n, -(2n ** 63n))
+    : withInfinities(type, 9_223_372_036_825_200_000n, -9_223_372_036_832_400_000n)
 }
 
 function numericType({ 'decimal.handling.mode': mode }: PostgresConfig, modifier: number): ColumnType {
@@ -91,11 +100,13 @@ function parseInterval(text: string): string[] {
 }
 
 function intervalType(config: PostgresConfig): ColumnType {
-  if (config['interval.handling.mode'] === 'string')
-    return storedType(debeziumSchema('string', 'time.Interval'), (text) => {
+  if (config['interval.handling.mode'] === 'string') {
+    const decode = (text: string): string => {
       const [years, months, days, hours, minutes, seconds] = parseInterval(text)
       return `P${years}Y${months}M${days}DT${hours}H${minutes}M${seconds}S`
-    })
+    }
+    return { schema: debeziumSchema('string', 'time.Interval'), decode, zero: decode('PT0S') }
+  }
   return storedType(debeziumSchema('int64', 'time.MicroDuration'), (text) => {
     const parts = parseInterval(text)
     const whole = [12n * MONTH_SECONDS, MONTH_SECONDS, 86_400n, 3600n, 60n]
@@ -135,7 +146,12 @@ function hstoreType(config: PostgresConfig): ColumnType {
     return { schema, decode: (text) => new Map(parse(text)) }
   }
   const print = (pair: (string | null)[]): string => pair.map((one) => JSON.stringify(one)).join(':')
-  return viaText(textType('data.Json'), (text) => `{${parse(text).map(print).join()}}`)
+  const placeholder = config['unavailable.value.placeholder']
+  return {
+    ...textType('data.Json'),
+    placeholder: `{${print([placeholder, placeholder])}}`,
+    decode: (text) => `{${parse(text).map(print).join()}}`,
+  }
 }
 
 function arrayType(item: ColumnType, hasNulls: boolean): ColumnType {
@@ -169,12 +185,7 @@ const BUILDERS = new Map<string, Builder>(
     date: (config) => dateType(config['time.precision.mode']),
     time: (config, modifier) => timeType(config['time.precision.mode'], digitsOf(modifier)),
     timetz: () => storedType(debeziumSchema('string', 'time.ZonedTime'), toUtcTime),
-    timestamp: (config, modifier) =>
-      withInfinities(
-        timestampType(config['time.precision.mode'], digitsOf(modifier)),
-        2n ** 63n - 1n,
-        -(2n ** 63n),
-      ),
+    timestamp: localTimestampType,
     timestamptz: (_, modifier) =>
       withInfinities(zonedTimestampType(digitsOf(modifier)), 'infinity', '-infinity'),
     interval: intervalType,
@@ -201,6 +212,7 @@ function knownTypeOf(config: PostgresConfig, type: CatalogType, modifier: number
 
 /** Only large values are omitted, so types of a fixed size need no placeholder. */
 function placeholderOf(schema: Schema, text: string): Data | undefined {
+  if (schema.name === 'io.debezium.data.Uuid') return nameUuid(Buffer.from(text))
   if (schema.type === 'string') return text
   if (schema.type === 'bytes') return schema.parameters?.scale === undefined ? Buffer.from(text) : undefined
   if (schema.type === 'map') return new Map([[text, text]])
@@ -220,7 +232,7 @@ export function columnTypeOf(config: PostgresConfig, type: CatalogType, modifier
     : null
   const found = knownTypeOf(config, type, modifier) ?? unknown
   return (
-    found && { ...found, placeholder: placeholderOf(found.schema, config['unavailable.value.placeholder']) }
+    found && { placeholder: placeholderOf(found.schema, config['unavailable.value.placeholder']), ...found }
   )
 }
 

@@ -52,8 +52,8 @@ const TLS_MODES = {
 
 /** Snapshot and stream must print values alike. Without row security, a policy causes an error instead of hiding rows. */
 const SESSION_SETUP = `SET IntervalStyle = 'iso_8601'; SET lc_monetary = 'C'; SET standard_conforming_strings = on;
-  SET row_security = off; SET statement_timeout = 0; SET idle_in_transaction_session_timeout = 0;
-  SET idle_session_timeout = 0; SET wal_sender_timeout = '60s'`
+  SET row_security = off; SET wal_sender_timeout = '60s';
+  SELECT set_config(name, '0', false) FROM pg_settings WHERE name ~ '^(statement|transaction|idle_.*session)_timeout$'`
 
 export const { quote, literal } = postgresDialect
 

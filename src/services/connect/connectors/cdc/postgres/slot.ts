@@ -103,7 +103,7 @@ export async function watchRetention({ sql, config, context, signal }: Session):
       )
 
     // A power of two, so that the status and the log do not change with every check.
-    const mebibytes = 2 ** Math.floor(Math.log2(retainedBytes / 2 ** 20))
+    const mebibytes = Math.floor(2 ** Math.floor(Math.log2(retainedBytes)) / 2 ** 20)
     const risk =
       safeBytes === null
         ? "Without max_slot_wal_keep_size, it can fill the database's disk"

@@ -93,8 +93,12 @@ export async function readSnapshot(session: Session, plan: SnapshotPlan): Promis
   const view = plan.snapshotName === null ? '' : `SET TRANSACTION SNAPSHOT '${plan.snapshotName}'`
   await sql.query(`BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; ${view}`)
   const tables = (await fetchTables(sql, config))
-    .filter((table) => filters.isInSnapshot(table) && qualifiedName(table) >= (plan.progress?.table ?? ''))
-    .sort((a, b) => (qualifiedName(a) < qualifiedName(b) ? -1 : 1))
+    .filter((table) => filters.isInSnapshot(table))
+    .filter(
+      (table) =>
+        plan.progress === null || filters.compareTables(qualifiedName(table), plan.progress.table) >= 0,
+    )
+    .sort((a, b) => filters.compareTables(qualifiedName(a), qualifiedName(b)))
   await lockTables(session, tables)
 
   const { rows } = await sql.query('SELECT pg_snapshot_xmax(pg_current_snapshot())')

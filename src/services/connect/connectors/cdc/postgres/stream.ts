@@ -138,7 +138,7 @@ export class ChangeStream {
         { table, op: message.op, before, after, source },
         this.#transactionId(lsn),
       )
-      this.#backfill.snapshots.onChange(table, before, after)
+      if (records.length > 0) this.#backfill.snapshots.onChange(table, before, after)
     }
 
     // The offset that passes a signal must hold the snapshots that it requests.

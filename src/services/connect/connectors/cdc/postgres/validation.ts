@@ -21,6 +21,8 @@ interface Server {
   readonly ownsPublication: boolean | null
 }
 
+/** Earlier servers do not send logical messages. */
+const VERSION_MIN = 140_000
 const FAILOVER_VERSION = 170_000
 
 async function fetchServer(sql: Connection, config: PostgresConfig): Promise<Server> {
@@ -102,6 +104,7 @@ export async function findProblems(
     `Run ALTER SYSTEM SET ${setting} = ${value}, and restart the server`
   return {
     'database.hostname': sentences(
+      server.version < VERSION_MIN && 'The connector needs PostgreSQL 14 or later',
       server.walLevel !== 'logical' &&
         `The server's wal_level is ${server.walLevel}. ${change('wal_level', 'logical')}`,
       server.sendersMax === 0 && `The server allows no replication. ${change('max_wal_senders', 10)}`,
