@@ -1,5 +1,7 @@
 /** Change data capture from a real PostgreSQL: what it does to the database, and what it does when changes are missing. */
+
 import { execFile } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, expect, it } from 'vitest'
@@ -12,6 +14,7 @@ import { captureConfig } from './cdc-support.ts'
 import { PASSWORD } from './servers.ts'
 
 const SLOT = "FROM pg_replication_slots WHERE slot_name = 'cdc'"
+const ALERTS = join(import.meta.dirname, '../../../monitoring/alerts.yml')
 const EXAMPLE = join(import.meta.dirname, '../../../examples/connect/outbox.js')
 
 const summaryOf = ({ value }) => value && `${value.op} ${(value.after ?? value.before).id}`
@@ -59,6 +62,8 @@ export function postgresCaptureCases(server): void {
   )
   afterEach(async () => {
     await released()
+    await sql('ALTER SYSTEM RESET max_slot_wal_keep_size')
+    await sql('SELECT pg_reload_conf()')
     await sql('SELECT pg_drop_replication_slot(slot_name) FROM pg_replication_slots')
     await sql(
       'DROP PUBLICATION IF EXISTS dbz_publication, outbox; DROP SCHEMA cdc CASCADE; DROP TABLE IF EXISTS shop_orders, shop_outbox',
@@ -67,6 +72,21 @@ export function postgresCaptureCases(server): void {
   protectionCases(helpers)
   gapCases(helpers)
   snapshotCases(helpers, server)
+
+  it("exports the alerts' metrics while the task runs, and withdraws them when it is paused", async () => {
+    await sql("ALTER SYSTEM SET max_slot_wal_keep_size = '100GB'")
+    await sql('SELECT pg_reload_conf()')
+    await using cluster = await startCluster()
+    await using worker = await startWorker(cluster)
+    await worker.create('cdc', { 'connector.class': 'PostgresConnector', ...helpers.configOf() })
+
+    const used = new Set(readFileSync(ALERTS, 'utf8').match(/sluice_connect_cdc_\w+/g))
+    const exported = async () =>
+      new Set((await worker.call('GET /metrics')).text.match(/^sluice_connect_cdc_\w+/gm))
+    await expect.poll(exported, { timeout: 30_000 }).toEqual(used)
+    await worker.call('PUT /connectors/cdc/pause')
+    await expect.poll(exported, { timeout: 30_000 }).toEqual(new Set())
+  })
 
   it('runs the outbox example', async () => {
     await using cluster = await startCluster()
