@@ -112,6 +112,8 @@ async function runCase(kind, fault, isTolerant, seed) {
     const { waiting, trouble } = await run.check()
     const { obstacle } = run
     if (obstacle === undefined) expect({ waiting, trouble }).toEqual({ waiting: [], trouble: null })
+    // At least once, a source has sent later records by the time that the broker refuses one.
+    else if (run.subject.sendsAhead) expect(waiting, 'it stays stopped').toContain(obstacle)
     else expect(waiting.at(-1), 'it stays stopped').toBe(run.inputs.at(-1))
   }, RECOVERY_MS)
 }

@@ -65,6 +65,7 @@ const source = {
       ...(await startConnector(stage, options, configs, config)),
       file,
       isExactlyOnce: options.isExactlyOnce,
+      sendsAhead: !options.isExactlyOnce,
       write: (inputs) => appendFileSync(file, inputs.map(({ id, pad }) => `id=${id};${pad}\n`).join('')),
       delivered: async () => (await stage.read('out')).map(({ value }) => idIn(value)),
       reported: async () => (await stage.read('dead')).map(({ value }) => idIn(value)),

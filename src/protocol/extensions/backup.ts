@@ -3,7 +3,6 @@ import {
   array,
   bool,
   float64,
-  type Input,
   int8,
   int16,
   int32,
@@ -171,7 +170,6 @@ export const updateBackup = api({
 export type BackupRequest = Value<typeof backup.request>
 export type BackupResponse = Value<typeof backup.response>
 export type StepRequest = Value<typeof backupStep.request>
-export type StepRequestInput = Input<typeof backupStep.request>
 export type StepResponse = Value<typeof backupStep.response>
 export type UploadRequest = StepRequest['uploads'][number]
 export type PartitionReport = StepResponse['partitions'][number]

@@ -1,5 +1,7 @@
 /** One seeded run: the bank under faults of the nodes and the store, and then restores of random points. */
+
 import assert from 'node:assert/strict'
+import { handlers } from '../../../src/broker/handlers/index.ts'
 import { createRestorePoint } from '../../../src/client/admin/backups.ts'
 import { pause } from '../../../src/runtime/waiting.ts'
 import { ObjectCipher } from '../../../src/security/object-cipher.ts'
@@ -8,7 +10,7 @@ import { BackupStore, backupKeys } from '../../../src/storage/remote/backup-stor
 import { Bank } from './bank.ts'
 import { createStage, KEYS, startStage } from './stage.ts'
 
-const FAULTS_MS = 9_000
+const FAULTS_MS = 7_000
 
 /** Checks after each change of the store that it has every object that its highest catalog refers to. */
 function watchReferences({ store, simulation }, keyFile) {
@@ -38,6 +40,18 @@ function watchReferences({ store, simulation }, keyFile) {
     }
   }
   return () => assert.deepEqual(missing.slice(0, 1), [], 'referenced objects: one was deleted')
+}
+
+/** A cut otherwise takes a millisecond, and hardly anything would happen between its steps. */
+function slowHandlers() {
+  return handlers.map((handler) => {
+    if (!['BackupStep', 'WriteTxnMarkers'].includes(handler.api.name)) return handler
+    const handle = (request, call) => {
+      const { clock, random } = call.broker.world
+      clock.schedule(random.below(2) * random.below(200), () => handler.handle(request, call))
+    }
+    return { ...handler, handle }
+  })
 }
 
 async function injectFault({ simulation, store, clock, admin }, random) {
@@ -107,7 +121,7 @@ export async function soak(seed: number): Promise<number> {
     'log.retention.check.interval.ms': '1000',
     ...(keyFile && { 'backup.key.file': keyFile }),
   }
-  using stage = await startStage({ seed, settings, keepsLines: process.env.TRANSCRIPT === '1' })
+  using stage = await startStage({ seed, settings, handlers: slowHandlers(), keepsLines: false })
   const { simulation, store, run } = stage
   const random = simulation.random.stream('faults')
   const checkReferences = watchReferences(stage, keyFile)

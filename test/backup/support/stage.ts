@@ -31,6 +31,7 @@ export function createStage({
   settings = {},
   objects = new Map(),
   keepsLines = true,
+  handlers = undefined,
 } = {}) {
   const images = new Map()
   const stores = (clock) => ({ open: ({ url }) => store.connect(clock, url) })
@@ -43,7 +44,7 @@ export function createStage({
     hooks: {
       objects: stores,
       readFile: (path) => (path in KEYS ? Buffer.from(`${KEYS[path].toString('base64')}\n`) : null),
-      brokerOptions: (id) => ({ followed: (image) => images.set(id, image) }),
+      brokerOptions: (id) => ({ handlers, followed: (image) => images.set(id, image) }),
     },
   })
   const clock = simulation.clientClock()

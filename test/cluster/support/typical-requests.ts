@@ -6,6 +6,7 @@
 import { everyAcl } from '../../../src/coordination/acls/acl-filter.ts'
 import { encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
 import { consumerProtocolSubscription } from '../../../src/protocol/consumer-protocol.ts'
+import { backup, backupAction, backupStep, stepAction } from '../../../src/protocol/extensions/backup.ts'
 import { balance, balanceAction } from '../../../src/protocol/extensions/balance.ts'
 import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'
 import { explain } from '../../../src/protocol/extensions/explain.ts'
@@ -220,6 +221,8 @@ const groupRequests: readonly TypicalRequest[] = [
 const adminRequests: readonly TypicalRequest[] = [
   typical(describeHealth, () => ({})),
   typical(usage, () => ({ action: usageAction.describe, toMs: 1 })),
+  typical(backup, () => ({ action: backupAction.status })),
+  typical(backupStep, () => ({ action: stepAction.finish })),
   typical(explain, (_version, { topic }) => ({ groupId: 'g', topics: [{ name: topic, partitions: [0] }] })),
   typical(balance, () => ({ action: balanceAction.describe, topics: [] })),
   typical(apiVersions, () => ({ clientSoftwareName: 'raw', clientSoftwareVersion: '1.0' })),

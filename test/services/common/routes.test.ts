@@ -191,7 +191,7 @@ describe('the OpenAPI document', () => {
       )
       if (status !== 200) failed.push(name)
     }
-    // The console's tests of Connect and SQL have such objects.
-    expect(failed).toEqual(['connector', 'connector/offsets', 'sql/query'])
+    // The console's tests of Connect, SQL and backups have such objects.
+    expect(failed.sort()).toEqual(['backup/points', 'connector', 'connector/offsets', 'sql/query'])
   })
 })

@@ -183,6 +183,9 @@ const webConsole = [
   [/\/transactions$/, []],
   [/\/transaction\/abort$/, ['WRITE transactionalId $'], { input: { transactionalId: '$' } }],
   [/\/usage/, INSPECT, { input: DAYS }],
+  [/\/backup$/, INSPECT],
+  [/\/backup\/points$/, INSPECT, { fails: 400 }],
+  [/\/backup\/create$/, ALTER, { fails: 400 }],
 
   [/\/subjects$/, [READ], { lists: '$-value' }],
   [/\/subject(\/version)?$/, [READ], { input: { subject: '$-value', version: 1 } }],
