@@ -22,7 +22,7 @@ const ACCOUNTS = 7
 const directory = mkdtempSync(join(tmpdir(), 'sluice-backup-'))
 const keyFile = join(directory, 'backup.key')
 const keys = { accessKeyId: 'test', secretAccessKey: PASSWORD }
-let s3
+let s3: Awaited<ReturnType<typeof startS3>>
 
 const until = (check) => vi.waitFor(check, { timeout: 120_000, interval: 250 })
 const range = (length: number) => Array.from({ length }, (_, index) => index)
@@ -173,7 +173,12 @@ function startTeller(bootstrap: string) {
   const running = (async () => {
     while (!isStopped) await work().catch(() => sleep(200))
   })()
-  return { stop: () => ((isStopped = true), running) }
+  return {
+    stop() {
+      isStopped = true
+      return running
+    },
+  }
 }
 
 /** Returns the number of transfers. */
