@@ -98,7 +98,6 @@ async function latencyP99({ session, client }, capture): Promise<number> {
   return Math.round(percentile(latencies, 0.99))
 }
 
-/** The rounds share a process, so the median does not include the warm-up. */
 async function threeRounds(round: () => Promise<number>): Promise<string> {
   const results = [await round(), await round(), await round()]
   return `${median(results)} (${results.join(', ')})`
@@ -107,6 +106,8 @@ async function threeRounds(round: () => Promise<number>): Promise<string> {
 async function measure(setting, name: string, starting): Promise<void> {
   await using worker = await starting
   const capture = await startCapture(setting, worker, name)
+  // The JVM's compiler takes more than one round.
+  await eventsPerCpuSecond(setting, worker, capture)
   const rate = await threeRounds(() => eventsPerCpuSecond(setting, worker, capture))
   const p99 = await threeRounds(() => latencyP99(setting, capture))
   console.log(

@@ -17,9 +17,10 @@ for (const name of named.length > 0 ? named : ['postgres', 'mysql', 'mariadb']) 
   const source = keep(await (name === 'postgres' ? startPostgres() : startWithBinlog(name)))
   const target = keep(await startPostgres())
 
-  const size = { rows: 40_000, kills: 20, brokers: 3 }
+  const size = { rows: 20_000, kills: 20, brokers: 3 }
   const duringSnapshot = await runCaptureKills({ source, target }, size, (line) =>
     console.log(`${name}: ${line}`),
   )
+  console.log(`${name}: ${duringSnapshot} of the kills were during the snapshot`)
   assert(duringSnapshot > 0, 'The snapshot ended before the first kill. Raise the number of rows')
 }

@@ -71,7 +71,7 @@ class Writers {
         await Promise.allSettled([session?.end()])
         session = null
       }
-      await sleep(session ? 10 : 200)
+      await sleep(session ? 40 : 200)
     }
     await Promise.allSettled([session?.end()])
   }
@@ -93,25 +93,39 @@ class Writers {
   }
 }
 
-/** Counts the committed events of a topic, and collects those that it has seen before. */
-function follow(client, topic: string) {
-  const consumer = client.consumer({ isolation: 'read_committed' })
-  consumer.assign([{ topic, partition: 0, offset: 'earliest' }])
-  const seen = { events: new Set<string>(), stamps: new Set<number>(), repeated: [], hasSnapshotEnded: false }
-  return Object.assign(seen, {
-    async catchUp(): Promise<void> {
-      for (const { records } of await consumer.poll({ timeoutMs: 20 }))
-        for (const { value } of records.filter((record) => record.value !== null)) {
-          const { op, before, after } = JSON.parse(value).payload
-          const event = `${op} of ${(after ?? before).id} at ${op === 'r' ? 0 : after?.stamp}`
-          if (seen.events.has(event)) seen.repeated.push(event)
-          seen.events.add(event)
-          if (op !== 'r') seen.stamps.add(after?.stamp)
-          seen.hasSnapshotEnded ||= op !== 'r'
-        }
-    },
-    [Symbol.asyncDispose]: () => consumer.close(),
-  })
+/** Reads the committed events of a topic, and collects those that it has seen before. */
+class Follower {
+  readonly events = new Set<string>()
+  readonly stamps = new Set<number>()
+  readonly repeated: string[] = []
+  /** When the connector read the latest row of the snapshot. */
+  snapshotRowMs = 0
+  readonly #consumer
+
+  constructor(client, topic: string) {
+    this.#consumer = client.consumer({ isolation: 'read_committed' })
+    this.#consumer.assign([{ topic, partition: 0, offset: 'earliest' }])
+  }
+
+  async catchUp(): Promise<void> {
+    for (const startMs = Date.now(); ; ) {
+      const records = (await this.#consumer.poll({ timeoutMs: 100 })).flatMap((batch) => batch.records)
+      for (const { value } of records) if (value !== null) this.#add(JSON.parse(value).payload)
+      if (records.length === 0 || records.at(-1).timestampMs >= startMs) return
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#consumer.close()
+  }
+
+  #add({ op, before, after, ts_ms }): void {
+    const event = `${op} of ${(after ?? before).id} at ${op === 'r' ? 0 : after?.stamp}`
+    if (this.events.has(event)) this.repeated.push(event)
+    this.events.add(event)
+    if (op === 'r') this.snapshotRowMs = ts_ms
+    else this.stamps.add(after?.stamp)
+  }
 }
 
 async function startPlatform(cleanup: AsyncDisposableStack, size: number) {
@@ -176,9 +190,9 @@ export async function runCaptureKills({ source, target }, { rows, kills, brokers
   await createAccounts(source, rows)
   await client.admin.createTopics([{ name: topic, partitions: 1 }])
   const writers = cleanup.use(new Writers(source, rows))
-  const seen = cleanup.use(follow(client, topic))
+  const seen = cleanup.use(new Follower(client, topic))
   // Small batches make the snapshot last.
-  await workers[0].create('source', { ...config, ...CONVERTERS, 'max.batch.size': 50 })
+  await workers[0].create('source', { ...config, ...CONVERTERS, 'max.batch.size': 100 })
   await workers[0].create('sink', sinkConfig(target, topic, copy))
 
   const statuses = async () => (await workers[0].call('GET /connectors?expand=status')).text
@@ -197,19 +211,19 @@ export async function runCaptureKills({ source, target }, { rows, kills, brokers
     "the sink's worker": () => killWorkerOf('sink'),
   })
 
-  let duringSnapshot = 0
+  const killTimesMs = []
   for (let kill = 0; kill < kills; kill++) {
     const count = seen.events.size
-    await until('more events', () => seen.events.size > count + 100)
+    await until('more events', () => seen.events.size > count + 50)
     writers.isCapturing = true
     if (kill === Math.floor(kills / 2)) {
-      await until('the end of the snapshot', () => seen.hasSnapshotEnded)
+      await until('the end of the snapshot', () => seen.stamps.size > 0)
       await source.sql('ALTER TABLE accounts ADD extra INT')
       writers.isAltered = true
     }
     const [name, inject] = faults[kill % faults.length]
-    log(`killing ${name} after ${seen.events.size} events${seen.hasSnapshotEnded ? '' : ', in the snapshot'}`)
-    duringSnapshot += Number(!seen.hasSnapshotEnded)
+    log(`killing ${name} after ${seen.events.size} events`)
+    killTimesMs.push(Date.now())
     await inject()
   }
 
@@ -231,5 +245,5 @@ export async function runCaptureKills({ source, target }, { rows, kills, brokers
     [],
   )
   log(`${expected.length} rows are equal, and none of ${seen.events.size} events is repeated`)
-  return duringSnapshot
+  return killTimesMs.filter((timeMs) => timeMs < seen.snapshotRowMs).length
 }

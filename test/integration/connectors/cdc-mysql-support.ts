@@ -11,7 +11,7 @@ const CLASSES = { mysql: 'mysql.MySqlConnector', mariadb: 'mariadb.MariaDbConnec
 export async function startWithBinlog(flavor: string) {
   const server = await (flavor === 'mysql'
     ? startMysql(undefined, [...BINLOG, '--gtid-mode=ON', '--enforce-gtid-consistency=ON'])
-    : startMariadb(undefined, BINLOG))
+    : startMariadb(undefined, [...BINLOG, '--log-slave-updates']))
   return { ...server, flavor, [Symbol.asyncDispose]: server.close }
 }
 

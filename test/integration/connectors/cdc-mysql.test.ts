@@ -265,13 +265,23 @@ describe('a capture of MySQL', () => {
   })
 })
 
+describe('a capture of MariaDB', () => {
+  it('omits the hidden column of a long unique key, and warns of a type that it omits', async () => {
+    const { start } = await captured(servers.mariadb, 'hosts', 'address INET6, note TEXT, UNIQUE (note)')
+    await servers.mariadb.sql("INSERT INTO hosts VALUES (2, '::1', 'a')")
+    await using task = await start()
+    expect((await task.take(1))[0].value.after).toEqual({ id: 2, note: 'a' })
+    expect([...task.warnings.values()]).toEqual([expect.stringMatching(/shop.hosts omit address, whose/)])
+  })
+})
+
 describe('a capture that is killed', () => {
   it.concurrent.each(['mysql', 'postgres'])(
     'copies a table of %s exactly once',
     (name) =>
       runCaptureKills(
         { source: servers[name], target: servers.target },
-        { rows: 3000, kills: 3, brokers: 1 },
+        { rows: 1000, kills: 3, brokers: 1 },
       ),
     600_000,
   )

@@ -10,6 +10,7 @@ import {
   logicalTypeOf,
   type Schema,
   type Struct,
+  type StructSchema,
   setField,
   toPrimitive,
 } from '../api/index.ts'
@@ -83,6 +84,47 @@ export function writeValue(schema: Schema, given: Data, options: JsonOptions): s
       return String(checkSmallInteger(schema, schema.type, value))
   }
   throw mismatch(schema, value)
+}
+
+/** Fields often repeat their last value, as most of a change event's `source` does. A longer text is not worth retaining. */
+const REMEMBERED_LENGTH_MAX = 256
+
+/** Returns a faster `writeValue` for the many values of one schema. Its results start with `prefix`. */
+export function writerOf(schema: Schema, options: JsonOptions, prefix = ''): (value: Data) => string {
+  if (schema.type === 'struct') return structWriterOf(schema, options, prefix)
+  let lastValue: Data | undefined
+  let lastText = ''
+  return (value) => {
+    if (Object.is(value, lastValue)) return lastText
+    const text = prefix + writeValue(schema, value, options)
+    // An object may change.
+    if ((value === null || typeof value !== 'object') && text.length <= REMEMBERED_LENGTH_MAX) {
+      lastValue = value
+      lastText = text
+    }
+    return text
+  }
+}
+
+function structWriterOf(schema: StructSchema, options: JsonOptions, prefix: string): (value: Data) => string {
+  const opening = `${prefix}{`
+  let fields: { name: string; write: (value: Data) => string }[] | undefined
+  return (value) => {
+    if (!isStruct(value)) return prefix + writeValue(schema, value, options)
+    fields ??= schema.fields.map(({ name, schema: own }, index) => ({
+      name,
+      write: writerOf(own, options, `${index === 0 ? '' : ','}${JSON.stringify(name)}:`),
+    }))
+
+    let text = opening
+    for (const { name, write } of fields)
+      try {
+        text += write(getField(value, name))
+      } catch (error) {
+        throw inField(error, name)
+      }
+    return `${text}}`
+  }
 }
 
 const isNumeric = (json: Data): json is number | bigint | Decimal =>

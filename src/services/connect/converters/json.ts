@@ -12,7 +12,7 @@ import {
   type SchemaAndValue,
 } from '../api/index.ts'
 import { parseExactJson, printExactJson } from './exact-json.ts'
-import { type JsonOptions, readSchema, readValue, writeSchema, writeValue } from './json-data.ts'
+import { type JsonOptions, readSchema, readValue, writerOf, writeSchema } from './json-data.ts'
 import { decodeUtf8, NULL_VALUE } from './simple.ts'
 import { cached, perSchema } from './values.ts'
 
@@ -94,6 +94,7 @@ export const jsonConverter = defineConverter({
     const fixed =
       hasEnvelope && config['schema.content'] ? readSchema(parseExactJson(config['schema.content'])) : null
     const schemaText = perSchema((schema: Schema) => writeSchema(schema, options))
+    const writer = perSchema((schema: Schema) => writerOf(schema, options))
     const readEnvelope = envelopeReader(options, role)
     const read = (text: string): SchemaAndValue => {
       if (fixed !== null) return { schema: fixed, value: readValue(fixed, parseExactJson(text), options) }
@@ -103,7 +104,7 @@ export const jsonConverter = defineConverter({
     return {
       serialize(_topic, schema, value) {
         if (schema === null && value === null) return null
-        const payload = schema === null ? printExactJson(value) : writeValue(schema, value, options)
+        const payload = schema === null ? printExactJson(value) : writer(schema)(value)
         return hasEnvelope ? `{"schema":${schema && schemaText(schema)}${PAYLOAD}${payload}}` : payload
       },
       deserialize(_topic, bytes) {

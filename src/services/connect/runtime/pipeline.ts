@@ -119,18 +119,28 @@ export class Pipeline {
   #encodeValue(record: ConnectRecord, key: Buffer | string | null): Awaitable<EncodedRecord> {
     const { topic, partition, timestampMs, headers = NO_HEADERS } = record
     const value = this.#use('value').serialize(topic, record.valueSchema ?? null, record.value)
-    if (!(value instanceof Promise) && headers.length === 0)
-      return { topic, partition, timestampMs, key, value }
-    return (async () => {
-      const encoded = { topic, partition, timestampMs, key, value: await value }
-      const own: { key: string; value: Buffer | string | null }[] = []
-      for (const header of headers)
-        own.push({
-          key: header.key,
-          value: await this.#use('header').serialize(topic, header.schema ?? null, header.value),
+    const finish = (bytes: Buffer | string | null): Awaitable<EncodedRecord> =>
+      headers.length === 0
+        ? { topic, partition, timestampMs, key, value: bytes }
+        : this.#encodeHeaders({ topic, partition, timestampMs, key, value: bytes, headers: [] }, headers)
+    return value instanceof Promise ? value.then(finish) : finish(value)
+  }
+
+  /** Adds the headers that `encoded` does not have yet. */
+  #encodeHeaders(
+    encoded: EncodedRecord & { headers: { key: string; value: Buffer | string | null }[] },
+    headers: readonly Header[],
+  ): Awaitable<EncodedRecord> {
+    for (const { key, schema = null, value } of headers.slice(encoded.headers.length)) {
+      const bytes = this.#use('header').serialize(encoded.topic, schema, value)
+      if (bytes instanceof Promise)
+        return bytes.then((awaited) => {
+          encoded.headers.push({ key, value: awaited })
+          return this.#encodeHeaders(encoded, headers)
         })
-      return { ...encoded, headers: own }
-    })()
+      encoded.headers.push({ key, value: bytes })
+    }
+    return encoded
   }
 
   #decodeValue(

@@ -3,6 +3,7 @@
 import { RetriableError } from '../../../api/index.ts'
 import type { Database } from '../../jdbc/database/database.ts'
 import type { Result, SqlValue } from '../../jdbc/database/dialect.ts'
+import { MariadbGtidSet } from './binlog/gtids.ts'
 import { type Coordinates, isBefore, type Position } from './position.ts'
 
 const VARIABLES =
@@ -85,6 +86,14 @@ export class Server {
       position.gtids ?? '',
     ])
     return Number(isSubset) === 1
+  }
+
+  /** Whether the server has every transaction before the position. MySQL's may not count one that is just committing. */
+  async hasTransactions(position: Position): Promise<boolean> {
+    if (!position.gtids) return true
+    if (!this.isMariadb) return await this.hasCommitted(position)
+    const [[logged] = []] = await this.query('SELECT @@gtid_binlog_pos')
+    return new MariadbGtidSet(String(logged)).covers(new MariadbGtidSet(position.gtids))
   }
 
   async #fetchMariadbCoordinates(): Promise<Coordinates> {

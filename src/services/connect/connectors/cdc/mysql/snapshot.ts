@@ -134,7 +134,8 @@ export async function takeSnapshot(capture: Capture, unfinished: SourceOffset | 
     events.source(origin, table.description, marker),
   )
   for (const id of await list()) {
-    if (qualifiedName(id) < String(start.snapshot_table ?? '')) continue
+    if (start.snapshot_table && filters.compareTables(qualifiedName(id), String(start.snapshot_table)) < 0)
+      continue
     context.log.info(`Reading the rows of ${qualifiedName(id)}`)
     await readTable(capture, writer, id, start).catch((error) => {
       if (errorNumberOf(error) !== NO_SUCH_TABLE) throw error

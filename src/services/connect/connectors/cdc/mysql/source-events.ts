@@ -2,8 +2,8 @@
 
 import { type Schema, type SourceRecord, type Struct, schemas, type TaskContext } from '../../../api/index.ts'
 import { DEBEZIUM_VERSION, EventBuilder, type SnapshotMarker } from '../common/events.ts'
-import type { Filters } from '../common/filters.ts'
-import { fieldsOf } from '../common/table.ts'
+import { type Filters, qualifiedName } from '../common/filters.ts'
+import { type CapturedTable, fieldsOf, type TableDescription } from '../common/table.ts'
 import type { MysqlConfig } from './config.ts'
 import type { Coordinates } from './position.ts'
 import type { SchemaChange } from './statements.ts'
@@ -69,6 +69,7 @@ const TABLE_CHANGE = named('schema.Change', { type: STRING, id: STRING, table: {
 export class MysqlEvents extends EventBuilder {
   readonly #config: MysqlConfig
   readonly #context: TaskContext
+  readonly #filters: Filters
   readonly #flavor: Flavor
   readonly #ddlKey: Schema
   readonly #ddlValue: Schema
@@ -77,6 +78,7 @@ export class MysqlEvents extends EventBuilder {
     super(config, context, filters, flavor, SOURCE_FIELDS)
     this.#config = config
     this.#context = context
+    this.#filters = filters
     this.#flavor = flavor
     this.#ddlKey = named(`${flavor}.SchemaChangeKey`, { databaseName: STRING })
     this.#ddlValue = named(`${flavor}.SchemaChangeValue`, {
@@ -87,6 +89,16 @@ export class MysqlEvents extends EventBuilder {
       ddl: OPTIONAL_STRING,
       tableChanges: schemas.array(TABLE_CHANGE),
     })
+  }
+
+  override table<Raw>(description: TableDescription<Raw>): CapturedTable<Raw> {
+    const name = qualifiedName(description)
+    const omitted = description.columns
+      .filter((column) => column.type === null && this.#filters.hasColumn(description, column.name))
+      .map((column) => column.name)
+    const message = `The events of ${name} omit ${omitted.join(', ')}, whose type is not supported. Convert the column, or add it to column.exclude.list`
+    this.#context.setWarning(`the columns of ${name}`, omitted.length > 0 ? message : null)
+    return super.table(description)
   }
 
   /** For rows that a query reads now. */

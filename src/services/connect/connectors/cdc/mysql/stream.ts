@@ -66,11 +66,11 @@ function explain(error: unknown, position: Position, readerId: number): unknown 
 /** Returns the function that receives the next events. */
 async function openBinlog(capture: Capture, start: Position): Promise<() => Promise<Buffer[]>> {
   const { server, replica, config } = capture
-  // MySQL refuses only unknown GTIDs of its own, so it would serve a reader of an unrelated server.
-  if (!server.isMariadb && start.gtids && !(await server.hasCommitted(start))) {
+  // The servers refuse only unknown GTIDs of their own ids or domains, so they would serve the reader of another server.
+  if (!(await server.hasTransactions(start))) {
     // The last transaction in the binlog may not be visible yet.
     await pause(capture.context.clock, TICK_MS, capture.context.signal)
-    if (!(await server.hasCommitted(start)))
+    if (!(await server.hasTransactions(start)))
       throw new LostPositionError(
         start,
         'the server lacks transactions that were captured, as after a restore or a failover',

@@ -31,11 +31,10 @@ export interface LoggedTable {
   readonly isCaptured: boolean
 }
 
-/** MariaDB adds such a column for a unique key that is too long for an index. */
+/** MariaDB appends such a hidden column for a unique key that is too long for an index. */
 const HASH_COLUMN = /^DB_ROW_HASH_\d+$/
 
-function typeNameOf({ type, name, isPoint }: BinlogColumn, charset: string, currentType = ''): string {
-  if (HASH_COLUMN.test(name) && currentType === '') return 'hidden'
+function typeNameOf({ type, isPoint }: BinlogColumn, charset: string, currentType = ''): string {
   if (isPoint) return 'point'
   if (!/char|blob/.test(type)) return type
   if (charset !== 'binary') return 'text'
@@ -77,10 +76,10 @@ export class Tables {
     return !isSystemDatabase(id.namespace) && this.#filters.hasTable(id)
   }
 
-  /** The captured tables, sorted by name. */
+  /** The captured tables, in the order of a snapshot. */
   async list(): Promise<TableId[]> {
     const captured = (await listTables(this.#server)).filter((id) => this.isCaptured(id))
-    return captured.sort((a, b) => (qualifiedName(a) < qualifiedName(b) ? -1 : 1))
+    return captured.sort((a, b) => this.#filters.compareTables(qualifiedName(a), qualifiedName(b)))
   }
 
   build(definition: TableDefinition, isSnapshot: boolean): CapturedTable<Cell> {
@@ -129,7 +128,7 @@ export class Tables {
         current.columns.find(({ name }) => name === column.name),
       )
       const read = cellReaderOf(column, charset)
-      columns.push(definition)
+      if (!HASH_COLUMN.test(column.name)) columns.push(definition)
       cellReaders.push(definition.type === 'uuid' ? (row) => formatUuid(read(row) as Buffer) : read)
     }
 

@@ -83,6 +83,14 @@ export class MariadbGtidSet implements GtidSet {
     this.#domains.set(Number.parseInt(gtid, 10), gtid)
   }
 
+  /** Whether each domain of `other` is at least as far here. */
+  covers(other: MariadbGtidSet): boolean {
+    const sequenceOf = (gtid = '0'): bigint => BigInt(gtid.slice(gtid.lastIndexOf('-') + 1))
+    return [...other.#domains].every(
+      ([domain, gtid]) => sequenceOf(this.#domains.get(domain)) >= sequenceOf(gtid),
+    )
+  }
+
   toString(): string {
     return [...this.#domains.values()].join()
   }
