@@ -144,6 +144,13 @@ export const bugs = [
     tests: [`${TESTS}/connectors/http.test.ts`],
   },
   {
+    name: "the HTTP sink takes a proxy's page for a confirmation",
+    file: `${SOURCE}/connectors/http/endpoint.ts`,
+    from: 'HTML_PAGE.test(body)',
+    to: 'false',
+    tests: [`${TESTS}/connectors/http.test.ts`],
+  },
+  {
     name: "a record's text changes the path of the HTTP sink's URL",
     file: `${SOURCE}/connectors/http/templates.ts`,
     from: 'return encodeURIComponent(text)',

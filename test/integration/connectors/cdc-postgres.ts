@@ -119,6 +119,23 @@ function protectionCases({ sql, start, validate }): void {
     await sql("INSERT INTO cdc.log VALUES ('a'); UPDATE cdc.log SET line = 'b'")
   })
 
+  it('warns while a published table has lost its key, with the statement that makes it writable', async () => {
+    await using source = await start()
+    await source.take(6)
+    await sql('ALTER TABLE cdc.orders DROP CONSTRAINT orders_pkey')
+    await pollUntil(source, () => source.warnings.has('tables without a key'))
+
+    await sql(source.warnings.get('tables without a key').split('for each: ')[1])
+    await sql('UPDATE cdc.orders SET n = 1')
+    await pollUntil(source, () => !source.warnings.has('tables without a key'))
+  })
+
+  it('warns if the include list matches no table', async () => {
+    await using source = await start({ 'table.include.list': 'orders' })
+    await source.poll()
+    expect(source.warnings.get('table.include.list')).toMatch(/SCHEMA.TABLE/)
+  })
+
   it('names each missing privilege with the statement that grants it', async () => {
     await sql(`CREATE ROLE reader LOGIN PASSWORD '${PASSWORD}'`)
     const problems = await validate({ 'database.user': 'reader' })
@@ -218,6 +235,16 @@ function snapshotCases({ sql, start }, server): void {
 
     await using second = await start({}, first.offsets)
     expect((await second.take(6)).map(summaryOf)).toEqual(['r 3', 'r 4', 'r 5', 'r 6', 'd 1', null])
+  })
+
+  it('reads a new table that an interrupted snapshot has passed', async () => {
+    await using first = await start({ 'max.batch.size': '2' })
+    await first.take(2)
+    await first.stop()
+    await sql('CREATE TABLE cdc.accounts (id int PRIMARY KEY); INSERT INTO cdc.accounts VALUES (100)')
+
+    await using second = await start({}, first.offsets)
+    expect((await second.take(5)).map(summaryOf)).toEqual(['r 3', 'r 4', 'r 5', 'r 6', 'r 100'])
   })
 
   it('leaves no slot after a snapshot alone', async () => {

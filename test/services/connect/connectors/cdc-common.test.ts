@@ -1,9 +1,11 @@
 /** The queue and the incremental snapshot's window, which both databases use. */
+
 import { describe, expect, it } from 'vitest'
 import { silentLog } from '../../../../src/runtime/log.ts'
 import { parseConfig, schemas } from '../../../../src/services/connect/api/index.ts'
 import { textType } from '../../../../src/services/connect/connectors/cdc/common/column-types.ts'
 import { commonConfig } from '../../../../src/services/connect/connectors/cdc/common/config.ts'
+import { EventBuilder } from '../../../../src/services/connect/connectors/cdc/common/events.ts'
 import { Filters } from '../../../../src/services/connect/connectors/cdc/common/filters.ts'
 import { IncrementalSnapshots } from '../../../../src/services/connect/connectors/cdc/common/incremental-snapshots.ts'
 import { ChangeQueue } from '../../../../src/services/connect/connectors/cdc/common/queue.ts'
@@ -42,6 +44,24 @@ it('holds the reader back at a number of records or of bytes, until they are tak
   queue.close()
   await expect(queue.room()).rejects.toThrow('stopped')
   expect([await queue.take(), await queue.take()]).toEqual([{ records: ['large'], offset: null }, null])
+})
+
+it('truncates text between characters, and warns of a column that a mask cannot hide', () => {
+  const warnings = new Map()
+  const context = { setWarning: (subject, message) => warnings.set(subject, message) }
+  const masks = { 'column.truncate.to.3.chars': '.*note', 'column.mask.with.2.chars': '.*pin,.*card' }
+  const plain = { ...config, 'extended.headers.enabled': false }
+  const events = new EventBuilder(plain, context, new Filters(masks, 'schema'), 'postgresql', [])
+  const columns = [
+    { name: 'note', type: textType() },
+    { name: 'card', type: textType() },
+    { name: 'pin', type: { schema: schemas.int32(), decode: Number } },
+  ]
+
+  const table = events.table({ ...ORDERS, columns, primaryKey: [] })
+  expect(table.rowValueOf(['ab😀', 'secret', '1'])).toEqual({ note: 'ab', card: '**', pin: 1 })
+  expect(table.rowValueOf(['a😀b', 'secret', '1']).note).toBe('a😀')
+  expect([...warnings.values()]).toEqual([expect.stringContaining('The events of shop.orders show pin,')])
 })
 
 describe('an incremental snapshot', () => {

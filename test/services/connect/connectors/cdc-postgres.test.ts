@@ -177,9 +177,11 @@ it.each([
   ['timestamp', '294276-12-31 00:00:00', /not a day of the calendar/],
   ['interval', 'P178000000Y', /does not fit in 64 bits/],
   ['int4[]', '{{1},{2}}', /several dimensions/],
+  ['mood[]', '{sad,NULL}', /cannot hold NULL/],
 ])('refuses a %s of %s', (name, text, message) => {
   const plain = { name: name.replace('[]', ''), labels: null, base: null, item: null }
-  const type = name.endsWith('[]') ? { ...plain, item: plain } : plain
+  const item = { ...plain, labels: name === 'mood[]' ? ['sad'] : null }
+  const type = name.endsWith('[]') ? { ...plain, item } : plain
   const { decode } = columnTypeOf(parseConfig(postgresSource.config, configOf('defaults')), type, -1)
   expect(() => decode(text)).toThrow(message)
 })
@@ -188,6 +190,8 @@ it.each([
   ['plugin.name', 'decoderbufs', /pgoutput/],
   ['slot.drop.on.stop', 'true', /would lose changes/],
   ['column.mask.hash.SHA-256.with.salt.x', '.*', /unknown/],
+  ['table.whitelist', 'public.orders', /its name is table.include.list/],
+  ['table.blacklist', 'public.users', /its name is table.exclude.list/],
   ['table.include.list', 'public.(', /not a regular expression/],
   ['message.key.columns', 'public.orders', /TABLE:COLUMN/],
   ['snapshot.select.statement.overrides', 'public.orders', /overrides.public.orders is required/],

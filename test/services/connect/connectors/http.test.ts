@@ -11,6 +11,7 @@ import { startWorker } from '../virtual.ts'
 
 const values = (...texts) => texts.map((value) => ({ value }))
 const TOLERANT = { toleratesErrors: true }
+const HTML = { 'content-type': 'text/html' }
 
 /** `respond` returns `[status, headers, body]`, or handles the response itself. Time passes only in `after`. */
 async function start(configs = {}, respond = (_request, _response) => [200], options = {}) {
@@ -159,6 +160,22 @@ describe('a failure', () => {
     )
     await sink.put(values('a', 'bad', 'c', 'd', 'e'))
     expect([sink.bodies(), await sink.offsets()]).toEqual([bodies, [offset]])
+  })
+
+  it.each([
+    [200, 'a', '\n<!DOCTYPE html><title>Sign in</title>'],
+    [404, null, '<html lang="en">Cannot DELETE</html>'],
+  ])('is an HTML page with status %d, unless the config allows it', async (status, value, page) => {
+    const configs = { 'behavior.on.null.values': 'delete', 'behavior.on.error': 'ignore' }
+    const respond = ({ body }) => (body === 'first' ? [200, HTML, 'ok'] : [status, HTML, page])
+    const sink = await start(configs, respond, TOLERANT)
+    await sink.put(values('first', value))
+    expect([sink.errors, await sink.offsets()]).toEqual([[], [1]])
+    expect(sink.halts[0].error.message).toContain(`status ${status} and an HTML page`)
+
+    const allowing = await start({ ...configs, 'html.responses.allowed': 'true' }, respond)
+    await allowing.put(values('first', value))
+    expect(await allowing.offsets()).toEqual([2])
   })
 
   it.each([302, 307, 401, 403, 404, 415])(

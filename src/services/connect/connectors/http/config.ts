@@ -73,6 +73,10 @@ export const httpConfig = defineConfig(
       doc: 'For a bad record, unless errors.tolerance is all. log and ignore log and skip it.',
       default: 'fail',
     }),
+    'html.responses.allowed': key.boolean({
+      doc: "Accepts an HTML page as the server's confirmation.",
+      default: false,
+    }),
     'batch.max.size': key.int({ doc: 'The most records in one request.', default: 1, min: 1 }),
     'batch.json.as.array': key.boolean({ doc: 'With json, the body is an array.', default: true }),
     'batch.prefix': key.string({ doc: 'Starts a body that is no JSON array.', default: '' }),

@@ -17,6 +17,9 @@ const RECORD_STATUSES = new Set([400, 413, 414, 422])
 /** A server responds with 409 while it still executes an earlier request with the same idempotency key. */
 const TRANSIENT_STATUSES = new Set([408, 409, 425, 429])
 
+/** The content type does not show a page, because Express and PHP give any text the type of HTML. */
+const HTML_PAGE = /^\s*(<!doctype html|<html[\s>]|<head>|<body[\s>])/i
+
 interface Token {
   readonly authorization: string
   readonly renewAtMs: number
@@ -80,25 +83,31 @@ export class Endpoint {
 
   /** Rejects with an error that `blameOf` classifies. */
   async send(request: Request): Promise<void> {
-    let status = await this.#sendWithLogin(request)
+    let response = await this.#sendWithLogin(request)
     // The server may have revoked the token early.
-    if (status === 401 && this.#config['auth.type'] === 'OAUTH2') {
+    if (response.status === 401 && this.#config['auth.type'] === 'OAUTH2') {
       this.#token = null
-      status = await this.#sendWithLogin(request)
+      response = await this.#sendWithLogin(request)
     }
 
+    // The URL's path and the response's body may hold a record's content.
+    const { status, body } = response
+    const summary = `${new URL(request.url).origin} responded with status ${status}`
     // A delete that is delivered again finds nothing.
     const isGone = request.method === 'DELETE' && (status === 404 || status === 410)
-    if (isSuccess(status) || isGone) return
-    // The URL's path and the response's body may hold a record's content.
-    const message = `${new URL(request.url).origin} responded with status ${status}${adviceFor(status)}`
-    throw withBlame(new Error(message), blameOfStatus(status))
+    if (!isSuccess(status) && !isGone)
+      throw withBlame(new Error(summary + adviceFor(status)), blameOfStatus(status))
+
+    if (HTML_PAGE.test(body) && !this.#config['html.responses.allowed'])
+      throw new Error(
+        `${summary} and an HTML page, as a proxy or a login form does; check the connector's URL and login, or set html.responses.allowed=true`,
+      )
   }
 
-  async #sendWithLogin(request: Request): Promise<number> {
+  async #sendWithLogin(request: Request): Promise<HttpResponse<string>> {
     const authorization = await this.#authorize()
     const headers = { ...request.headers, ...(authorization !== null && { authorization }) }
-    return (await this.#exchange({ ...request, headers })).status
+    return await this.#exchange({ ...request, headers })
   }
 
   async #authorize(): Promise<string | null> {

@@ -98,6 +98,9 @@ export const ACCEPTED_KEYS = [
 ]
 
 export const UNSUPPORTED_KEYS = {
+  // The worker would ignore these as configs of the JDBC source, and every table would be captured.
+  'table.whitelist': { reason: 'its name is table.include.list' },
+  'table.blacklist': { reason: 'its name is table.exclude.list' },
   converters: { reason: 'custom converters are Java classes' },
   'post.processors': { reason: 'post processors are Java classes' },
   'topic.naming.strategy': {

@@ -111,7 +111,11 @@ export class EventBuilder {
 
   /** Keep the result for as long as the table is unchanged, because converters cache by the identity of schemas. */
   table<Raw>(description: TableDescription<Raw>): CapturedTable<Raw> {
-    return new CapturedTable(description, this.#config, this.#filters, this.sourceSchema)
+    const table = new CapturedTable(description, this.#config, this.#filters, this.sourceSchema)
+    const { name, unmasked } = table
+    const warning = `The events of ${name} show ${unmasked.join(', ')}, because a mask hides only text. Use column.exclude.list`
+    this.#context.setWarning(`the masks of ${name}`, unmasked.length > 0 ? warning : null)
+    return table
   }
 
   /**

@@ -86,7 +86,11 @@ function masked<Raw>(cell: Cell<Raw>, mask: Mask | undefined): Cell<Raw> {
   })
   if (mask.kind === 'mask')
     return { ...cell, schema: marked({ masked: 'true' }), mask: '*'.repeat(mask.length) }
-  const decode = (raw: Raw): string => String(type.decode(raw)).slice(0, mask.length)
+  // Half of a surrogate pair is not text that a converter or a sink accepts.
+  const decode = (raw: Raw): string =>
+    String(type.decode(raw))
+      .slice(0, mask.length)
+      .replace(/[\ud800-\udbff]$/, '')
   return { ...cell, schema: marked({ truncateLength: String(mask.length) }), type: { ...type, decode } }
 }
 
@@ -106,6 +110,8 @@ export class CapturedTable<Raw> {
   readonly topic: string
   readonly keySchema: StructSchema | null
   readonly envelopeSchema: StructSchema
+  /** The columns that a mask names, but cannot hide because they are not text. */
+  readonly unmasked: readonly string[]
   readonly #keyCells: readonly Cell<Raw>[]
   readonly #valueCells: readonly Cell<Raw>[]
 
@@ -127,6 +133,11 @@ export class CapturedTable<Raw> {
     this.#valueCells = cells
       .filter(({ column }) => filters.hasColumn(description, column))
       .map((cell) => masked(cell, filters.maskOf(description, cell.column)))
+    this.unmasked = this.#valueCells
+      .filter(
+        ({ column, mask }) => mask === undefined && filters.maskOf(description, column)?.kind === 'mask',
+      )
+      .map(({ column }) => column)
 
     const nameOf = (suffix: string): string => adjustSchemaName(config, `${this.topic}.${suffix}`)
     const fields = (own: readonly Cell<Raw>[]): Field[] => own.map(({ name, schema }) => ({ name, schema }))

@@ -1,8 +1,9 @@
 /** Decides where to start, from the stored offset, the slot and `snapshot.mode`. Then reads the snapshot and the stream. */
 
 import type { SourceOffset } from '../../../api/index.ts'
+import { qualifiedName } from '../common/filters.ts'
 import type { Connection } from './connection.ts'
-import { type Position, parseOffset } from './offsets.ts'
+import { type Position, parseOffset, type SnapshotProgress } from './offsets.ts'
 import { parseLsn } from './pgoutput.ts'
 import { createPublication, findUnpublished, hasPublication, publish } from './publication.ts'
 import type { Session } from './session.ts'
@@ -54,6 +55,18 @@ async function preparePublication(session: Session, hasSlot: boolean): Promise<v
   )
 }
 
+/** The stream publishes a new table that an interrupted snapshot has passed, because only then does it read the table's rows. */
+async function publishUnread(
+  session: Session,
+  progress: SnapshotProgress | null,
+  hasSlot: boolean,
+): Promise<void> {
+  const unread = (await findUnpublished(session)).filter(
+    (table) => progress === null || session.filters.compareTables(qualifiedName(table), progress.table) > 0,
+  )
+  await publish(session, unread, hasSlot)
+}
+
 /** `snapshot.mode=initial_only` needs no slot, which would retain WAL for ever. */
 export async function captureSnapshotOnly(session: Session, offset: SourceOffset | null): Promise<void> {
   const position = offset && parseOffset(offset)
@@ -77,10 +90,11 @@ export async function capture(
   const position = offset && checkPosition(session, slot, parseOffset(offset))
   const slotLsn = slot === null || slot.isLost ? null : parseLsn(slot.confirmedLsn ?? '0/0')
   const isAfresh = position === null || position.isInSnapshot || (mode === 'always' && !isRetry)
+  const progress = position?.snapshot ?? null
 
   if (slot?.isLost) await sql.query(dropStatement(config))
   await preparePublication(session, slotLsn !== null)
-  if (isAfresh) await publish(session, await findUnpublished(session), slotLsn !== null)
+  if (isAfresh) await publishUnread(session, progress, slotLsn !== null)
 
   // An existing slot is kept although a snapshot cannot start at its position. Rows of an earlier attempt may be in Kafka, and
   // only the slot has their deletes.
@@ -92,7 +106,7 @@ export async function capture(
 
   const read = async (): Promise<void> => {
     if (isAfresh && mode !== 'no_data' && mode !== 'never')
-      await readSnapshot(session, { lsn, snapshotName, progress: position?.snapshot ?? null })
+      await readSnapshot(session, { lsn, snapshotName, progress })
     await new ChangeStream(session, replication, lsn, isAfresh ? null : offset).run()
   }
   await Promise.race([read(), watchRetention(session)])

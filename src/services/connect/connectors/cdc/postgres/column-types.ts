@@ -161,7 +161,9 @@ function arrayType(item: ColumnType, hasNulls: boolean): ColumnType {
     if (inner[0] === '{') throw new DataError('it has several dimensions; add it to column.exclude.list')
     return [...inner.matchAll(ARRAY_ITEM)].map(([bare, quoted]) => {
       if (quoted !== undefined) return item.decode(unquote(quoted))
-      return bare === 'NULL' ? null : item.decode(bare)
+      if (bare !== 'NULL') return item.decode(bare)
+      if (hasNulls) return null
+      throw new DataError('an array of enums in an event cannot hold NULL; add it to column.exclude.list')
     })
   }
   return { schema: schemas.array({ ...item.schema, optional: hasNulls }), decode }

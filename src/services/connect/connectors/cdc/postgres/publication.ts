@@ -7,6 +7,8 @@ import { type Connection, literal, quote, select } from './connection.ts'
 import type { Session } from './session.ts'
 
 const NAMES_MAX = 5
+const NO_MATCH =
+  'No table is captured. The expressions of table.include.list must match the whole of SCHEMA.TABLE'
 
 /** For a message. */
 export function listNames(tables: readonly CatalogTable[]): string {
@@ -54,10 +56,34 @@ export async function createPublication({ sql, config }: Session): Promise<void>
   }
 }
 
-/** Returns the captured tables to add to the publication, and warns of those that cannot be added. */
-export async function findUnpublished({ sql, config, filters, context }: Session): Promise<CatalogTable[]> {
+/** A published table can lose its key. It stays published, because removing it would lose its inserts for every subscriber. */
+async function warnOfLostIdentities(
+  { sql, config, context }: Session,
+  tables: readonly CatalogTable[],
+): Promise<void> {
+  const { 'publication.name': name } = config
+  const keyless = tables.filter(({ isPublished, hasIdentity }) => isPublished && !hasIdentity)
+  const needsIdentity = `SELECT FROM pg_publication WHERE pubname = ${literal(name)} AND (pubupdate OR pubdelete)`
+  if (keyless[0] === undefined || (await select(sql, needsIdentity)).length === 0)
+    return context.setWarning('tables without a key', null)
+
+  context.setWarning(
+    'tables without a key',
+    `The database refuses updates and deletes of ${listNames(keyless)}, which the publication ${name} holds without a ` +
+      `primary key. Add a key, or run for each: ALTER TABLE ${quoteTable(keyless[0])} REPLICA IDENTITY FULL`,
+  )
+}
+
+/** Returns the captured tables to add to the publication, and warns of those that cannot be added or written. */
+export async function findUnpublished(session: Session): Promise<CatalogTable[]> {
+  const { sql, config, filters, context } = session
   const { 'publication.name': name, 'publication.autocreate.mode': mode } = config
   const tables = await fetchTables(sql, config)
+  await warnOfLostIdentities(session, tables)
+  const capturesNothing =
+    config['table.include.list'] !== '' && !tables.some((table) => filters.hasTable(table))
+  context.setWarning('table.include.list', capturesNothing ? NO_MATCH : null)
+
   const missing = tables.filter((table) => !table.isPublished && isWanted(config, filters, table))
   const addable = missing.filter(({ hasIdentity, isOwned }) => mode === 'filtered' && hasIdentity && isOwned)
 
