@@ -29,7 +29,13 @@ const world = {
   readFile: readHostFile,
 }
 
+async function fitContainer(nodes: number, services: number): Promise<void> {
+  const launch = await import('./launch/container-fit.ts')
+  launch.fitContainer({ nodes, services })
+}
+
 const startBroker: StartBroker = async (options) => {
+  await fitContainer(options.nodes, options.services.length)
   const { nodeProcesses } = await import('./runtime/node/processes.ts')
   const { LocalServices } = await import('./launch/local-services.ts')
   const services = new LocalServices(terminal, nodeProcesses, options.services, options.hasDemo)
@@ -43,12 +49,17 @@ const startBroker: StartBroker = async (options) => {
 }
 
 const startService: StartService = async (name, options) => {
+  await fitContainer(0, 1)
   const { startServiceProcess } = await import('./launch/service-process.ts')
   await startServiceProcess(terminal, name, options)
 }
 
 const mirror: MirrorHost = {
-  run: async (options) => (await import('./launch/mirror-process.ts')).startMirrorProcess(terminal, options),
+  run: async (options) => {
+    await fitContainer(0, 1)
+    const { startMirrorProcess } = await import('./launch/mirror-process.ts')
+    await startMirrorProcess(terminal, options)
+  },
   status: async (options, query) =>
     (await import('./launch/mirror-process.ts')).readMirrorStatus(options, query),
 }

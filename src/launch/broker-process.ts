@@ -12,6 +12,7 @@ import { quorumExposureWarning } from '../broker/config/quorum-exposure.ts'
 import { messageOf } from '../common/errors.ts'
 import { limits } from '../runtime/limits.ts'
 import { LOG_LEVELS, type Log, type LogLevel } from '../runtime/log.ts'
+import { containerLimits } from '../runtime/node/cgroup.ts'
 import { readHostFile, realHostPath } from '../runtime/node/host-files.ts'
 import { createNodeLog } from '../runtime/node/log.ts'
 import { createNodeWorld } from '../runtime/node/world.ts'
@@ -32,13 +33,14 @@ function fail(terminal: Terminal, problems: readonly string[]): never {
 }
 
 function load(terminal: Terminal, { configFile, overrides }: StartOptions): LoadedConfig & { ok: true } {
-  const loaded = loadConfig({
+  const sources = {
     file: configFile,
     environment: terminal.environment,
     overrides,
     readFile: readHostFile,
     realPath: realHostPath,
-  })
+  }
+  const loaded = loadConfig(sources, containerLimits())
   return loaded.ok ? loaded : fail(terminal, loaded.problems)
 }
 

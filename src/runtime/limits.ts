@@ -12,6 +12,13 @@ export const limits = {
   configFileBytesMax: 4 * 1024 * 1024,
   /** Nodes that `sluice start --nodes` runs on one machine. */
   localNodesMax: 9,
+  /** The smallest memory limit of a container in which a node or a service starts. */
+  nodeMemoryBytesMin: 256 * MiB,
+  serviceMemoryBytesMin: 128 * MiB,
+  /** The largest share of a container's memory for requests and responses, and again for requests that are still arriving. */
+  memoryForRequestsShare: 1 / 8,
+  /** The same for each cache, such as the cleaner's offset map. */
+  memoryForCacheShare: 1 / 16,
   /** Size of one request (`socket.request.max.bytes`). */
   frameSizeBytesMax: 100 * MiB,
   /** Requests in flight per connection. Above this the broker stops reading from it. */
@@ -395,3 +402,28 @@ export const limits = {
   /** Lines kept in a test cluster's history. */
   historyLinesMax: 10_000,
 } as const
+
+/** The limits of the cgroup that a process runs in. Infinity stands for no limit. */
+export interface ContainerLimits {
+  readonly memoryBytes: number
+  /** The CPU quota in cores, which may be a fraction. */
+  readonly cpus: number
+}
+
+export const UNLIMITED: ContainerLimits = {
+  memoryBytes: Number.POSITIVE_INFINITY,
+  cpus: Number.POSITIVE_INFINITY,
+}
+
+/** Lowers a budget to its share of the container's memory. */
+export function memoryBudget({ memoryBytes }: ContainerLimits, share: number, bytesMax: number): number {
+  return Math.min(bytesMax, Math.floor(memoryBytes * share))
+}
+
+/**
+ * More busy threads than cores would spend the quota early, and the kernel would then pause the event loop too. The extra
+ * stream keeps one large batch from delaying all others.
+ */
+export function payloadStreamsMax({ cpus }: ContainerLimits): number {
+  return Math.min(limits.payloadStreamsMax, Math.ceil(cpus) + 1)
+}

@@ -7,6 +7,7 @@ import type { Clock } from './clock.ts'
 import type { CodecPool } from './codec-pool.ts'
 import type { Disk } from './disk.ts'
 import type { HttpClient } from './http-client.ts'
+import type { ContainerLimits } from './limits.ts'
 import type { Log, LogThreshold } from './log.ts'
 import type { MetricsExporter } from './metrics.ts'
 import type { Network } from './network.ts'
@@ -43,4 +44,6 @@ export interface World {
   readonly logThreshold?: LogThreshold
   /** Limit on open files and sockets combined. */
   readonly descriptorsMax: number
+  /** Unset in worlds that share a process. */
+  readonly container?: ContainerLimits
 }

@@ -1,17 +1,22 @@
 /**
  * Runs a mixed kafkajs load on three nodes, and checks that their memory and file descriptors level off.
  *
- *   node test/faults/soak.ts [--minutes 30]     (Linux: reads /proc)
+ *   node test/faults/soak.ts [--minutes 30] [--memory-mib 512]     (Linux: reads /proc)
  *
  * Steady producers write to a topic with retention and to a compacted one, with and without transactions. Topics,
  * groups, producers and connections come and go. The peak of the last third of the run is compared with that of the
  * middle third.
+ *
+ * With `--memory-mib`, each node runs in a Docker container with that limit, and must also survive stalled consumers.
  */
+
 import { readdirSync } from 'node:fs'
 import kafkajs, { type Kafka } from 'kafkajs'
 import { megabytes } from '../../bench/process-usage.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { consumerOf, kafkaOf, readTopic, unique } from '../cluster/support/kafkajs-client.ts'
+import { limitedContainers } from './memory-limit/containers.ts'
+import { stallConsumers, writeLargeRecords } from './memory-limit/stalled-consumers.ts'
 import { conclude, numberArgument, pause } from './support/script.ts'
 
 const GROWTH_MAX = 1.1
@@ -27,6 +32,8 @@ const { GZIP, LZ4, None, Snappy, ZSTD } = kafkajs.CompressionTypes
 const CODECS = [None, GZIP, Snappy, LZ4, ZSTD]
 
 const durationMs = numberArgument('minutes', 30) * 60_000
+const memoryMiB = numberArgument('memory-mib', 0)
+const containers = memoryMiB > 0 ? limitedContainers(3, memoryMiB) : null
 const counts = { produced: 0, consumed: 0, transactions: 0, topics: 0 }
 let untilMs = 0
 
@@ -97,7 +104,7 @@ async function watch(cluster: BrokerCluster): Promise<string[]> {
   const record = (name: string, value: number) => series.set(name, [...(series.get(name) ?? []), value])
   await repeat(SAMPLE_INTERVAL_MS, async () => {
     for (const node of cluster.runningNodes) {
-      const child = cluster.node(node).process
+      const child = containers ? { pid: await containers.pidOf(node) } : cluster.node(node).process
       record(`node ${node}, resident MB`, megabytes({ child }, 'VmRSS'))
       record(`node ${node}, descriptors`, readdirSync(`/proc/${child.pid}/fd`).length)
     }
@@ -121,6 +128,9 @@ async function soak(cluster: BrokerCluster): Promise<string[]> {
   ]
   await admin.createTopics({ topics })
   await admin.disconnect()
+  const stalledNodes = containers ? cluster.runningNodes : []
+  if (containers) await writeLargeRecords(kafka, stalledNodes)
+
   untilMs = performance.now() + durationMs
   const [growing] = await Promise.all([
     watch(cluster),
@@ -129,11 +139,19 @@ async function soak(cluster: BrokerCluster): Promise<string[]> {
     consume(kafka, 20_000),
     consume(kafka, 300_000),
     churn(kafka),
+    ...stalledNodes.map((node) => repeat(30_000, () => stallConsumers(cluster, node))),
   ])
   return growing
 }
 
-const cluster = await BrokerCluster.start({ settings: SETTINGS })
-const violations = await soak(cluster).finally(() => cluster.close())
+let cluster: BrokerCluster | undefined
+let violations: string[]
+try {
+  cluster = await BrokerCluster.start({ settings: SETTINGS, places: containers?.places })
+  violations = await soak(cluster)
+} finally {
+  await containers?.remove()
+  await cluster?.close()
+}
 console.log(counts)
 conclude(violations, 'memory and descriptors level off on every node')

@@ -7,7 +7,7 @@ import {
   isIrrelevantConfig,
   unsupportedStaticProblems,
 } from '../../coordination/configs/unsupported-configs.ts'
-import { limits } from '../../runtime/limits.ts'
+import { type ContainerLimits, limits, UNLIMITED } from '../../runtime/limits.ts'
 import type { BrokerConfig } from './broker-config.ts'
 import { COMMAND_LINE, type ConfigEntries, type Diagnostics, valuesOf } from './config-entry.ts'
 import { type ConfigSources, mergeSources } from './config-sources.ts'
@@ -15,6 +15,7 @@ import { isContainerImage, withContainerDefaults } from './container-defaults.ts
 import { dockerDesktopGateways } from './docker-desktop.ts'
 import { DEFAULT_LISTENER, type Endpoint, endpointsOf } from './endpoints.ts'
 import { listenerConfig } from './listener-config.ts'
+import { withMemoryDefaults } from './memory-defaults.ts'
 import { objectStoreConfig } from './object-store-config.ts'
 import { quorumConfig } from './quorum-config.ts'
 import { SecurityProtocols } from './security-protocols.ts'
@@ -32,11 +33,11 @@ export type LoadedConfig =
 
 const DEFAULT_NODE_ID = '1'
 
-export function loadConfig(given: ConfigSources): LoadedConfig {
+export function loadConfig(given: ConfigSources, container: ContainerLimits = UNLIMITED): LoadedConfig {
   const sources = { readFile: () => null, realPath: normalizePath, ...given }
   const diagnostics: Diagnostics = { problems: [], warnings: [] }
   const { problems, warnings } = diagnostics
-  const entries = effectiveEntries(sources, diagnostics)
+  const entries = withMemoryDefaults(effectiveEntries(sources, diagnostics), container)
   // Validating an unread file or unresolved placeholders would only add follow-up errors.
   const config = problems.length === 0 ? buildConfig(entries, sources, diagnostics) : null
   if (config === null || problems.length > 0)

@@ -1,7 +1,7 @@
 /** Binds the broker's listeners, holds requests while it is not ready, and closes idle and stalled connections. */
 
 import type { Timer } from '../../runtime/clock.ts'
-import { limits } from '../../runtime/limits.ts'
+import { limits, memoryBudget, UNLIMITED } from '../../runtime/limits.ts'
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { Connection, Listener } from '../../runtime/network.ts'
 import type { World } from '../../runtime/world.ts'
@@ -29,7 +29,9 @@ export interface RequestDispatcher {
   dispatch(connection: ClientConnection, exchange: Exchange): void
 }
 
-type ListenersWorld = Pick<World, 'clock' | 'log'> & { readonly network: Pick<World['network'], 'listen'> }
+type ListenersWorld = Pick<World, 'clock' | 'log' | 'container'> & {
+  readonly network: Pick<World['network'], 'listen'>
+}
 
 interface OpenListener {
   readonly endpoint: Endpoint
@@ -40,9 +42,9 @@ export class Listeners {
   readonly #world: ListenersWorld
   readonly #connectionLimits: ConnectionLimits
   readonly #host: ConnectionHost
-  readonly #memory = new MemoryBudget(limits.requestMemoryBytesMax)
-  readonly #arrivals = new LargeRequestAdmission(limits.arrivingRequestsBytesMax)
-  readonly #oversizedBatches = new OversizedBatches(limits.oversizedBatchesBytesMax)
+  readonly #memory: MemoryBudget
+  readonly #arrivals: LargeRequestAdmission
+  readonly #oversizedBatches: OversizedBatches
   readonly #connections = new Set<ClientConnection>()
   readonly #acceptor: Acceptor
   readonly #listeners: OpenListener[] = []
@@ -71,6 +73,14 @@ export class Listeners {
     this.#connectionLimits = connectionLimits
     this.#dispatcher = dispatcher
     this.#metrics = metrics
+
+    const budget = (bytesMax: number): number =>
+      memoryBudget(world.container ?? UNLIMITED, limits.memoryForRequestsShare, bytesMax)
+    const memoryBytes = budget(limits.requestMemoryBytesMax)
+    const oversizedShare = limits.oversizedBatchesBytesMax / limits.requestMemoryBytesMax
+    this.#memory = new MemoryBudget(memoryBytes)
+    this.#oversizedBatches = new OversizedBatches(memoryBytes * oversizedShare)
+    this.#arrivals = new LargeRequestAdmission(budget(limits.arrivingRequestsBytesMax))
 
     this.#host = {
       clock: world.clock,

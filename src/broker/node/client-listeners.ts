@@ -31,9 +31,8 @@ export function createListeners(
     [guard, throttling, changeAudit(audit)],
     anyErrorResponse,
   )
-  const { clock, log } = world
   return new Listeners(
-    { clock, log, network: listeningNetwork(services) },
+    { ...world, network: listeningNetwork(services) },
     metrics,
     connectionLimits(services),
     dispatcher,

@@ -3,6 +3,7 @@
 import type { Log } from '../log.ts'
 import type { PeerNetwork } from '../peers.ts'
 import type { World } from '../world.ts'
+import { containerLimits } from './cgroup.ts'
 import { createNodeClock } from './clock.ts'
 import { nodeCodecPool } from './codec-pool.ts'
 import { descriptorsMax } from './descriptors.ts'
@@ -31,5 +32,6 @@ export function createNodeWorld(log: Log, peers: PeerNetwork): World {
     random: nodeRandom,
     log,
     descriptorsMax: descriptorsMax(),
+    container: containerLimits(),
   }
 }

@@ -1,9 +1,12 @@
 /** Everything through which a service reaches time and the network, so that tests can run it in virtual time. */
+
 import type { AddressInfo } from 'node:net'
 import type { FastifyInstance } from 'fastify'
 import { Cluster, type ClusterOptions, createNodeClientWorld, type Remedies } from '../../client/internal.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { StreamingHttpClient } from '../../runtime/http-client.ts'
+import type { ContainerLimits } from '../../runtime/limits.ts'
+import { containerLimits } from '../../runtime/node/cgroup.ts'
 import { createNodeClock } from '../../runtime/node/clock.ts'
 import { nodeHttpClient } from '../../runtime/node/http/client.ts'
 import { nodeRandom } from '../../runtime/node/random.ts'
@@ -14,6 +17,8 @@ export interface ServiceWorld {
   readonly clock: Clock
   readonly random: Random
   readonly http: StreamingHttpClient
+  /** Unset in virtual time. */
+  readonly container?: ContainerLimits
   /** Pass the result to `new Client()`, and close it after that client. */
   connect(options: ClusterOptions, remedies?: Remedies): Cluster
   /** Serves until `app` closes. Resolves to the port that was bound. */
@@ -24,6 +29,7 @@ export const nodeServiceWorld: ServiceWorld = {
   clock: createNodeClock(),
   random: nodeRandom,
   http: nodeHttpClient,
+  container: containerLimits(),
   connect: (options, remedies) => new Cluster(createNodeClientWorld(), options, remedies),
   async listen(app, host, port) {
     await app.listen({ host, port })

@@ -28,7 +28,7 @@ import { type PartitionDirName, partitionDirName, suffixedDirName } from './part
 import { removeUnfinished } from './stale-checkpoints.ts'
 import { StrayLogs } from './stray-logs.ts'
 
-export type StorageWorld = DirectoryWorld & Pick<World, 'random' | 'codecPool'>
+export type StorageWorld = DirectoryWorld & Pick<World, 'random' | 'codecPool' | 'container'>
 
 export interface LogManagerOptions {
   /** `log.dirs`, without duplicates. */
@@ -104,7 +104,7 @@ export class LogManager {
       files: new OpenFiles(world.disk, options.openFilesMax),
       buffers: new BufferPool(),
       recentAppends: new RecentAppends(),
-      payloads: new PayloadStreams(world.clock, world.codecPool),
+      payloads: new PayloadStreams(world.clock, world.codecPool, world.container),
     }
     const { directories, metadataDirectory } = options
     this.#directories = (metadataDirectory ? [...directories, metadataDirectory] : directories).map(

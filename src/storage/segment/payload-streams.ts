@@ -3,13 +3,14 @@
  *
  * One instance serves all logs of a broker, and limits how many streams run at once.
  */
+
 import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
 import { CodecError, type CompressionFailure } from '../../protocol/records/codec-failure.ts'
 import { type CompressionCodec, compress } from '../../protocol/records/compression.ts'
 import { RecordScanner, type RecordVisitor } from '../../protocol/records/record-scanner.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { CodecPool, EncodeOptions } from '../../runtime/codec-pool.ts'
-import { limits } from '../../runtime/limits.ts'
+import { type ContainerLimits, limits, payloadStreamsMax, UNLIMITED } from '../../runtime/limits.ts'
 import { Semaphore } from '../semaphore.ts'
 import {
   codecOf,
@@ -32,12 +33,13 @@ export interface Rewrite extends EncodeOptions {
 
 export class PayloadStreams {
   readonly #pool: CodecPool | undefined
-  readonly #slots = new Semaphore(limits.payloadStreamsMax)
+  readonly #slots: Semaphore
   readonly #clock: Clock
   /** When the first stream ran in this turn of the event loop. */
   #sliceStartMs: number | null = null
 
-  constructor(clock: Clock, pool: CodecPool | undefined) {
+  constructor(clock: Clock, pool: CodecPool | undefined, container: ContainerLimits = UNLIMITED) {
+    this.#slots = new Semaphore(payloadStreamsMax(container))
     this.#pool = pool
     this.#clock = clock
   }

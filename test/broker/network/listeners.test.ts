@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import type { Exchange } from '../../../src/broker/network/exchange.ts'
 import { Listeners } from '../../../src/broker/network/listeners.ts'
-import { limits } from '../../../src/runtime/limits.ts'
+import { limits, UNLIMITED } from '../../../src/runtime/limits.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
 import type { Connection, Network } from '../../../src/runtime/network.ts'
@@ -14,7 +14,7 @@ const CONNECTIONS_MAX = 10
 const REQUEST = Buffer.from([0, 0, 0, 2, 0, 3])
 const PRODUCE = Buffer.from([0, 0, 0, 2, 0, 0])
 
-async function open() {
+async function open(container = UNLIMITED) {
   const accept = new Map<number, (connection: Connection) => void>()
   const network = {
     listen: async (host: string, port: number, accepts: (connection: Connection) => void) => {
@@ -26,7 +26,7 @@ async function open() {
   const clock = new TestClock()
   const metrics = new MetricsRegistry()
   const listeners = new Listeners(
-    { clock, log: silentLog, network },
+    { clock, log: silentLog, network, container },
     metrics,
     {
       connectionsMax: () => CONNECTIONS_MAX,
@@ -102,9 +102,12 @@ describe('clients that connect before the broker is ready', () => {
     expect(metricLines(metrics)).toContain('\nkafka_network_request_memory_bytes 0\n')
   })
 
-  it('are not read beyond the memory budget', async () => {
-    const { listeners, dial, served } = await open()
-    const large = Buffer.alloc(limits.requestMemoryBytesMax + 5)
+  it.each([
+    [UNLIMITED, limits.requestMemoryBytesMax],
+    [{ ...UNLIMITED, memoryBytes: 256 * 2 ** 20 }, 32 * 2 ** 20],
+  ])('are not read beyond the memory budget of the container %o', async (container, budgetBytes) => {
+    const { listeners, dial, served } = await open(container)
+    const large = Buffer.alloc(budgetBytes + 5)
     large.writeInt32BE(large.length - 4)
     dial().feed(large)
     const next = dial()
@@ -195,6 +198,14 @@ describe('large requests', () => {
     expect(waiting()).toEqual(sockets.slice(roomFor))
     sockets[0]?.destroy()
     expect(waiting()).toEqual(sockets.slice(roomFor + 1))
+  })
+
+  it('are read one at a time in a small container', async () => {
+    const { listeners, dial } = await open({ ...UNLIMITED, memoryBytes: 512 * 2 ** 20 })
+    listeners.admit()
+    const sockets = [dial(), dial()]
+    for (const socket of sockets) socket.feed(begun)
+    expect(sockets.map(({ paused }) => paused)).toEqual([false, true])
   })
 
   it('are closed if they stall while others wait', async () => {

@@ -1,8 +1,9 @@
 /** Bounds how long a body may take to arrive, and how much memory all bodies take together. A streamed body is exempt. */
 import { type Readable, Transform } from 'node:stream'
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify'
-import type { Clock } from '../../../runtime/clock.ts'
+import { limits, memoryBudget, UNLIMITED } from '../../../runtime/limits.ts'
 import { Shares } from '../security/shares.ts'
+import type { ServiceWorld } from '../world.ts'
 import { callerOf, whenClosed } from './caller.ts'
 import { HttpError } from './errors.ts'
 
@@ -20,8 +21,13 @@ const LARGEST_BODIES_MIN = 4
 const busy = (): HttpError =>
   new HttpError(429, 'The requests in progress hold too much memory. Try again later.')
 
-export function guardBodies(app: FastifyInstance, clock: Clock, bodyBytesMax: number): void {
-  const memory = new Shares(Math.max(bodyLimits.totalBytes, LARGEST_BODIES_MIN * bodyBytesMax))
+export function guardBodies(
+  app: FastifyInstance,
+  { clock, container = UNLIMITED }: ServiceWorld,
+  bodyBytesMax: number,
+): void {
+  const totalBytes = memoryBudget(container, limits.memoryForRequestsShare, bodyLimits.totalBytes)
+  const memory = new Shares(Math.max(totalBytes, LARGEST_BODIES_MIN * bodyBytesMax))
 
   /** A body without a length is charged as it arrives. */
   const meter = (payload: Readable, identity: string, releases: (() => void)[]): Readable => {

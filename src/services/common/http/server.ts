@@ -178,7 +178,7 @@ export async function createHttpServer(
     ...HEALTH_PATHS,
     ...(options.internalPath ? [options.internalPath] : []),
   ])
-  guardBodies(app, world.clock, app.initialConfig.bodyLimit ?? options.bodyBytesMax)
+  guardBodies(app, world, app.initialConfig.bodyLimit ?? options.bodyBytesMax)
   const http2 = options.servesHttp2 ? serveHttp2(app, listener.tls !== null) : null
   const metrics = addOperationsRoutes(app, options.title)
 
