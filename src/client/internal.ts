@@ -45,14 +45,14 @@ export { clusterHealth, healthProblems } from './admin/health.ts'
 export { addNode, cordon, drainPlan, removeNode, replicationFactorPlan } from './admin/node-changes.ts'
 export { deleteRecords, type ListOffsetsOptions, listOffsets } from './admin/offsets.ts'
 export { alterEntityQuotas, listQuotas } from './admin/quotas.ts'
-export { formatReassignments, parseReassignments } from './admin/reassignment-file.ts'
+export { formatReassignments, parseReassignments } from './admin/reassignment/file.ts'
 export {
   type PartitionMove,
   type PlacedPartition,
   placesOf,
   planMoves,
   TooFewBrokers,
-} from './admin/reassignment-plan.ts'
+} from './admin/reassignment/plan.ts'
 export { createToken, describeTokens, expireToken, renewToken } from './admin/tokens.ts'
 export {
   createTopics,

@@ -1,6 +1,8 @@
 import { describe, expect, it } from 'vitest'
+import { handlers as brokerHandlers } from '../../src/broker/handlers/index.ts'
 import { clusterHealth } from '../../src/client/admin/health.ts'
 import { topicByName } from '../../src/coordination/metadata/image/image.ts'
+import { stepAction } from '../../src/protocol/extensions/backup.ts'
 import { DATA } from '../../src/simulation/simulated-node.ts'
 import { createStage, startStage, URL } from './support/stage.ts'
 
@@ -184,6 +186,32 @@ describe('sluice restore', () => {
     expect(await next.run(next.admin.listGroupOffsets('billing'))).toMatchObject([{ offset: 2 }])
   })
 
+  it('keeps the offsets of an active group of KIP-848, however old its last commit is', async () => {
+    const settings = { 'offsets.retention.minutes': '1', 'offsets.retention.check.interval.ms': '1000' }
+    using shop = await startShop({ settings })
+    const options = { groupId: 'billing', topics: ['orders'], autoCommit: false, protocol: 'consumer' }
+    const consumer = shop.client.consumer(options)
+    await shop.run(consumer.batches()[Symbol.asyncIterator]().next())
+    await shop.simulation.pass(70_000)
+    await json(shop, 'backup create')
+
+    using next = successorOf(shop, { settings })
+    await next.simulation.pass(80_000)
+    await json(next, `${RESTORE} --execute`)
+    await next.simulation.start()
+    await next.simulation.pass(5_000)
+    expect(await next.run(next.admin.listGroupOffsets('billing'))).toMatchObject([{ offset: 2 }])
+  })
+
+  it('offers the points of the previous catalog if the newest is corrupt', async () => {
+    using shop = await startShop()
+    await json(shop, 'backup create')
+    using next = successorOf(shop)
+    next.store.objects.set(keysIn(next, '/catalogs/').sort().at(-1), Buffer.from('junk'))
+    expect((await next.sluice(RESTORE)).errors).toContain('Choose a point with --point')
+    await json(next, `${RESTORE} --point ${shop.point.id} --execute`)
+  })
+
   const flip = (body: Buffer) =>
     Buffer.from(body.map((byte, index) => (index === body.length - 9 ? byte ^ 1 : byte)))
   describe.each(['packs', 'manifests', 'catalogs'])('with faulty %s', (kind) => {
@@ -327,6 +355,39 @@ describe('sluice topic restore', () => {
     },
   )
 
+  it('does not reset a consumer whose restored offset has not arrived yet', async () => {
+    using shop = await startShop()
+    shop.store.faults = { latencyMsMax: 1_000 }
+    const consume = async () => {
+      while (!shop.imageOf().topicIds.has('copy')) await shop.cluster.pause(5)
+      const consumer = shop.client.consumer({ offsetReset: 'earliest' })
+      consumer.assign([{ topic: 'copy', partition: 0, offset: 2 }])
+      return (await consumer.batches()[Symbol.asyncIterator]().next()).value.records[0].offset
+    }
+    const consumed = consume()
+    await json(shop, 'topic restore orders --as copy')
+    expect(await shop.run(consumed)).toBe(2)
+  })
+
+  it('restores offsets above 2^31', async () => {
+    const logs = new Map()
+    const handlers = brokerHandlers.map((handler) => ({
+      ...handler,
+      handle(request, call) {
+        logs.set('orders', call.broker.partitions.byName('orders', 0).log)
+        handler.handle(request, call)
+      },
+    }))
+    using shop = await startStage({ nodes: 1, handlers })
+    await shop.run(shop.admin.createTopics([{ name: 'orders', partitions: 1 }]))
+    await shop.read('orders')
+    await shop.run(new Promise((done) => logs.get('orders').truncateFullyAndStartAt(2 ** 33, done)))
+    await send(shop, 'orders', ['far'])
+    await json(shop, 'backup create')
+    await json(shop, 'topic restore orders --as copy')
+    expect((await shop.read('copy'))[0].records).toMatchObject([{ offset: 2 ** 33, value: 'far' }])
+  })
+
   it('fails on a corrupt object, and keeps the topic out of later points', async () => {
     using shop = await startShop()
     const [key] = keysIn(shop, '/packs/')
@@ -439,9 +500,70 @@ describe('backups', () => {
     for (const key of keysIn(shop, part)) shop.store.objects.delete(key)
     await shop.simulation.pass(15_000)
     expect(shop.simulation.transcript.lines.join('\n')).toContain('Objects of the backup were deleted')
-    for (const { id } of await json(shop, 'backup list')) await json(shop, `backup verify --point ${id}`)
+    await json(shop, 'backup verify')
     await json(shop, 'topic restore orders --as copy')
     expect(await shop.read('copy')).toEqual(await shop.read('orders'))
+  })
+
+  it('lose no point while their objects are out of sight, as on an unmounted disk', async () => {
+    using shop = await startShop({ settings: { 'backup.interval.ms': '1000' } })
+    await shop.run(shop.admin.deleteTopics(['orders']))
+    const hidden = new Map(shop.store.objects)
+    shop.store.objects.clear()
+    await shop.simulation.pass(15_000)
+    shop.store.objects.clear()
+    for (const [key, body] of hidden) shop.store.objects.set(key, body)
+    await shop.simulation.pass(30_000)
+
+    expect((await shop.sluice('topic restore orders')).exitCode).toBe(0)
+    expect(valuesOf(await shop.read('orders'))[0]).toEqual(['first', 'second', 'third'])
+  })
+
+  it('create a point that can be restored, right after the bucket was emptied', async () => {
+    using shop = await startShop()
+    shop.store.objects.clear()
+    const { id } = JSON.parse((await shop.sluice('backup create --json')).output)
+    await json(shop, `backup verify --point ${id}`)
+  })
+
+  it('begin anew if the next leader cannot read the newest manifest', async () => {
+    using shop = await startShop({ nodes: 3 })
+    for (const key of keysIn(shop, '/manifests/')) shop.store.objects.delete(key)
+    shop.simulation.node(1).kill()
+    expect((await shop.sluice('backup create')).exitCode).toBe(0)
+    await json(shop, 'backup verify')
+  })
+
+  it('keep the records that are deleted between the cut and its upload', async () => {
+    let purge = null
+    const handlers = brokerHandlers.map((handler) => {
+      const handle = (request, call) => {
+        const isUpload = request.action === stepAction.upload && request.cutId !== ''
+        const log = call.broker.partitions.byName('orders', 0).log
+        if (isUpload && purge !== null) log.deleteRecordsBefore(purge)
+        handler.handle(request, call)
+      }
+      return handler.api.name === 'BackupStep' ? { ...handler, handle } : handler
+    })
+    using shop = await startStage({ nodes: 2, handlers })
+    await shop.run(shop.admin.createTopics([{ name: 'orders', replicas: [[2]] }]))
+    await send(shop, 'orders', ['first', 'second'])
+    purge = 2
+    await json(shop, 'backup create')
+    expect((await shop.read('orders'))[0].startOffset).toBe(2)
+    await json(shop, 'topic restore orders --as copy')
+    expect(valuesOf(await shop.read('copy'))).toEqual([['first', 'second']])
+  })
+
+  it('keep the last point of a deleted topic when its hour is thinned out', async () => {
+    using shop = await startShop({ settings: { 'backup.interval.ms': '1200000' } })
+    await shop.simulation.pass(1_300_000)
+    await send(shop, 'orders', ['last'])
+    await shop.simulation.pass(1_200_000)
+    await shop.run(shop.admin.deleteTopics(['orders']))
+    await shop.simulation.pass(5_000_000)
+    await json(shop, 'topic restore orders')
+    expect(valuesOf(await shop.read('orders'))[0]).toContain('last')
   })
 
   it('leave the bucket of another cluster alone', async () => {

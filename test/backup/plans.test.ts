@@ -34,6 +34,7 @@ describe('uploadOffset', () => {
     ['merges small extents', { mergeOffset: 50 }, {}, 50],
     ['merges no deleted records', { mergeOffset: 5 }, {}, 10],
     ['follows retention', {}, { logStartOffset: 150 }, 150],
+    ['starts again if the log begins before the copy', { baseOffset: 20 }, {}, 10],
     ['starts again if the log is shorter', {}, { boundOffset: 90 }, 10],
     ['starts again if the log has another epoch', {}, { leaderEpochOf: () => 4 }, 10],
     ['starts again after a purge above the copy', {}, { purgedOffset: 120, purgeStamp: 'a:1' }, 10],
@@ -96,7 +97,7 @@ describe('retainedPoints', () => {
     expect(points.map(({ timeMs }) => timeMs)).toEqual(expected.sort((a, b) => a - b))
   })
 
-  it('keeps the newest point at any age', () => {
+  it('keeps the newest point, however old it is', () => {
     const points = [
       { id: 'a', timeMs: 0 },
       { id: 'b', timeMs: 1 },
@@ -125,7 +126,7 @@ describe.each([
   const open = (bytes, key = 'k', position = 8) =>
     Buffer.concat([...openBlocks(cipher, key, position, bytes)]).toString()
 
-  it('is refused after any changed bit, any truncation, and at any other place', () => {
+  it('is refused after each changed bit, each truncation, and at another place', () => {
     expect(open(block)).toBe('content')
     for (let bit = 0; bit < 8 * block.length; bit++) {
       const changed = Buffer.from(block)

@@ -1,6 +1,6 @@
 /** `topic alter --replication-factor`, Kafka's reassignment JSON, and a refused drain. */
 import { expect, it } from 'vitest'
-import { planReplicationFactor } from '../../src/client/admin/reassignment-plan.ts'
+import { planReplicationFactor } from '../../src/client/admin/reassignment/plan.ts'
 import { describeTopics } from '../../src/client/admin/topics.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { sluiceIn } from './simulated-terminal.ts'

@@ -1,6 +1,6 @@
 /** A reassignment plan moves as few replicas as possible, to the least loaded brokers. */
 import { describe, expect, it } from 'vitest'
-import { type PlacedPartition, planMoves } from '../../src/client/admin/reassignment-plan.ts'
+import { type PlacedPartition, planMoves } from '../../src/client/admin/reassignment/plan.ts'
 
 const at = (partition: number, ...replicas: number[]) => ({ topic: 't', partition, replicas })
 /** Other partitions that add to a broker's load. */

@@ -1,5 +1,6 @@
 /** Turns `sluice start --nodes N` into one command line per node, after checking the configs and the data directory. */
 
+import { decodeHistory } from '../../coordination/cluster-history.ts'
 import { limits } from '../../runtime/limits.ts'
 import {
   COMMAND_LINE,
@@ -15,7 +16,12 @@ import { type Address, DEFAULT_LISTENER, type Endpoint, endpointsOf, formatAddre
 import { effectiveEntries, observabilityOf } from './load-config.ts'
 import { clusterIdOf, type VoterEntry } from './quorum-config.ts'
 import { SecurityProtocols } from './security-protocols.ts'
-import { DEFAULT_LOG_DIRECTORY, isFormatted, logDirectoriesEntry, storedClusterId } from './storage-config.ts'
+import {
+  DEFAULT_LOG_DIRECTORY,
+  isFormatted,
+  logDirectoriesEntry,
+  storedProperties,
+} from './storage-config.ts'
 
 export interface LocalNode {
   readonly id: number
@@ -197,8 +203,13 @@ function storedClusterProblem(
     return isFormatted(directory, readFile)
       ? `${directory} holds the data of a single node; start it without --nodes`
       : null
+  // A restored cluster may have any size, and at first only one node has data.
+  const { clusterId, history = '' } = storedProperties(`${directory}/${stored[0]}`, readFile) ?? {}
+  const isRestored = decodeHistory(history).recovery?.lostNodes.length === 0
+  if (isRestored && (stored.length === 1 || stored.length > count / 2) && stored.every((id) => id <= count))
+    return null
+
   // The cluster id reveals the original size even if the directory of the last node was lost.
-  const clusterId = storedClusterId(`${directory}/${stored[0]}`, readFile)
   const size = nodeIds(limits.localNodesMax).find(
     (candidate) => clusterIdOf(votersOf(candidate, first)) === clusterId,
   )

@@ -1,5 +1,5 @@
 /** The configs that locate and identify a node's data: `log.dirs`, `metadata.log.dir` and `cluster.id`. */
-import { decodeMetaProperties } from '../../storage/directories/meta-properties.ts'
+import { decodeMetaProperties, type MetaProperties } from '../../storage/directories/meta-properties.ts'
 import type { BrokerConfig } from './broker-config.ts'
 import type { ConfigEntries, ConfigEntry, Diagnostics, ReadFile } from './config-entry.ts'
 import { configList } from './config-list.ts'
@@ -34,10 +34,10 @@ export function isFormatted(directory: string, readFile: ReadFile): boolean {
 }
 
 /** Null if the directory is unformatted or unreadable. The log manager reports failed directories. */
-export function storedClusterId(directory: string, readFile: ReadFile): string | null {
+export function storedProperties(directory: string, readFile: ReadFile): MetaProperties | null {
   try {
     const content = readFile(`${directory}/meta.properties`)
-    return content === null ? null : (decodeMetaProperties(content)?.clusterId ?? null)
+    return content === null ? null : decodeMetaProperties(content)
   } catch {
     return null
   }
@@ -59,7 +59,9 @@ export function storageConfig(
   const metadata = entries.get('metadata.log.dir')
   for (const entry of [configured, metadata])
     if (entry !== undefined) problems.push(...pathProblems(entry, readFile))
-  const stored = logDirectories.map((path) => storedClusterId(path, readFile)).find((id) => id !== null)
+  const stored = logDirectories
+    .map((path) => storedProperties(path, readFile)?.clusterId)
+    .find((id) => id !== undefined)
   return {
     logDirectories,
     metadataLogDirectory: metadata?.value.trim() || null,

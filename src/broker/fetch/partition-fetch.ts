@@ -239,7 +239,10 @@ class FetchRead {
     // An offset between the high watermark and the log end is in range, and the fetch waits.
     if (fetchOffset > log.logEndOffset || fetchOffset < log.logStartOffset) {
       // A follower may not have reached the offset for which the leader redirected the consumer (KIP-392).
-      const isBehind = fetchOffset > log.logEndOffset && !partition.isLeader
+      // A group's offsets are restored before the records.
+      const isBehind =
+        fetchOffset > log.logEndOffset &&
+        (!partition.isLeader || (reader.kind === 'consumer' && partition.isRestoring))
       this.#fail(wanted, isBehind ? errorCode.OFFSET_NOT_AVAILABLE : errorCode.OFFSET_OUT_OF_RANGE, next)
       return
     }

@@ -22,7 +22,6 @@ import type { BrokerServices } from '../handlers/common/services.ts'
 import { controllerCommands } from '../handlers/controller-commands.ts'
 import { handlers } from '../handlers/index.ts'
 import type { NodeHealth } from '../health/node-health.ts'
-import { registerBackupMetrics } from '../monitoring/backup-metrics.ts'
 import { burstLimitedLog } from '../monitoring/burst-limited-log.ts'
 import { TopicTraffic } from '../monitoring/topic-traffic.ts'
 import { SlabPool } from '../network/slab-pool.ts'
@@ -116,7 +115,6 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   }
 
   startMonitoring(services, quorum)
-  registerBackupMetrics(metrics, () => quorum.image, config, world.clock)
   return {
     services,
     health: health.node,

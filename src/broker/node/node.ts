@@ -50,6 +50,7 @@ import { type NodeSecurity, openSecurity } from './node-security.ts'
 import { serveObservability } from './observability.ts'
 import { openBackups } from './open-backups.ts'
 import { checkRejoin } from './rejoin-check.ts'
+import { checkRole } from './role-check.ts'
 
 /** How long a shutdown waits for requests in flight. */
 const STOP_GRACE_MS = 5_000
@@ -242,6 +243,7 @@ export class Node {
     // Catch up before opening partitions, so that topics deleted during the downtime are not reopened.
     await this.#catchUp(quorum)
     this.#throwIfStopped()
+    checkRole(quorum.image, config)
     if (quorum.history !== null) storage.bindTo(quorum.history)
     this.#registerClusterMetrics(quorum, () => raftMetrics.lagMs)
     const deleted = await findDeletedTopics(storage.manager, storage.metadata.log, quorum, this.#world.log)

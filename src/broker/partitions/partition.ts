@@ -96,6 +96,11 @@ export class Partition implements LogListener {
     return mayBeElected(this.#assigned, this.#nodeId)
   }
 
+  /** Whether the topic is being filled from a restore point. */
+  get isRestoring(): boolean {
+    return this.#isRestoring?.() === true
+  }
+
   get isLeader(): boolean {
     return this.#leader !== null
   }
@@ -152,7 +157,7 @@ export class Partition implements LogListener {
 
   #refusalOf(origin: AppendOptions['origin']): string | null {
     // Any other write would take an offset of the restored records.
-    if (this.#isRestoring?.()) return 'the topic is being restored from a backup'
+    if (this.isRestoring) return 'the topic is being restored from a backup'
     return origin === 'client' ? fullReplicaRefusal(this.#impairments(), this.#assigned) : null
   }
 

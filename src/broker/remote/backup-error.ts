@@ -26,3 +26,9 @@ export function codeOf(error: unknown): number {
 export function failureResponse(error: unknown): { errorCode: number; errorMessage: string } {
   return { errorCode: codeOf(error), errorMessage: messageOf(error) }
 }
+
+/** Each attempt names another object, and must not count as news. */
+export function isSameProblem(one: string | null, other: string | null): boolean {
+  const withoutKeys = (text: string | null): string | undefined => text?.replace(/\S+\/\S+/g, '')
+  return withoutKeys(one) === withoutKeys(other)
+}

@@ -10,7 +10,7 @@ import { errorCode } from '../../protocol/errors.ts'
 import type { RestorePoint } from '../../protocol/stored/backup.ts'
 import { pause } from '../../runtime/waiting.ts'
 import type { BackupStore } from '../../storage/remote/backup-store.ts'
-import { BackupError, codeOf } from './backup-error.ts'
+import { BackupError, codeOf, isSameProblem } from './backup-error.ts'
 import { LeaderTerm } from './leader-term.ts'
 import type { Ledger, LedgerEnvironment } from './ledger.ts'
 import { type ClusterIdentity, openLedger } from './open-ledger.ts'
@@ -27,6 +27,8 @@ const BACKOFF = { initialMs: 200, maxMs: 10_000 }
 /** A change of leader disturbs a few attempts, which is not worth a warning. */
 const QUIET_DISTURBANCES_MAX = 3
 const POINTS_PER_SWEEP = 10
+/** How long a missing object can go unnoticed, however rare the points are. */
+const CHECK_INTERVAL_MS = 600_000
 const PROBLEM_LENGTH_MAX = 1_000
 const QUICK_TIMEOUT_MS = 1_500
 /** Longer than the store's retries of one request. */
@@ -37,6 +39,7 @@ interface Session extends LedgerEnvironment {
   readonly taker: PointTaker
   pointDueMs: number
   writtenMs: number
+  checkedMs: number
   pointsUntilSweep: number
 }
 
@@ -102,7 +105,7 @@ export class BackupLeader {
 
     const nextSequence = ledger.sequence + (this.#isTakingPoint ? 2 : 1)
     const wanted = sequence === 0 ? nextSequence : Math.min(sequence, nextSequence)
-    const point = ledger.catalog.points.find((one) => one.sequence >= wanted)
+    const point = ledger.confirmedPoints.find((one) => one.sequence >= wanted)
     if (point === undefined) {
       this.#requestedSequence = Math.max(this.#requestedSequence, wanted)
       this.#wake.abort()
@@ -145,8 +148,9 @@ export class BackupLeader {
 
     const ledger = await openLedger(env, this.#identity)
     const nowMs = this.#services.world.clock.monotonicMs()
+    const times = { pointDueMs: nowMs, writtenMs: nowMs, checkedMs: nowMs }
     const taker = new PointTaker(env, ledger, this.#clients)
-    this.#session = { ...env, ledger, taker, pointDueMs: nowMs, writtenMs: nowMs, pointsUntilSweep: 0 }
+    this.#session = { ...env, ledger, taker, ...times, pointsUntilSweep: 0 }
     return this.#session
   }
 
@@ -167,7 +171,7 @@ export class BackupLeader {
       return 0
     }
 
-    const isRequested = this.#requestedSequence > (ledger.catalog.points.at(-1)?.sequence ?? -1)
+    const isRequested = this.#requestedSequence > (ledger.confirmedPoints.at(-1)?.sequence ?? -1)
     // The interval may have been shortened.
     session.pointDueMs = Math.min(session.pointDueMs, clock.monotonicMs() + intervalMs)
     if (isRequested || clock.monotonicMs() >= session.pointDueMs)
@@ -183,6 +187,11 @@ export class BackupLeader {
     const { ledger, taker, term } = session
     const startMs = clock.monotonicMs()
     const hadProblem = term.state.problem !== null
+    if (isRequested || startMs - session.checkedMs >= CHECK_INTERVAL_MS) {
+      await ledger.check()
+      session.checkedMs = startMs
+    }
+
     this.#isTakingPoint = true
     const point = await taker.take(isRequested).finally(() => {
       this.#isTakingPoint = false
@@ -202,7 +211,7 @@ export class BackupLeader {
     if (this.#isClosed || (isDisturbed && earlierFailures < QUIET_DISTURBANCES_MAX)) return
 
     const problem = messageOf(error).slice(0, PROBLEM_LENGTH_MAX)
-    if (problem === this.#term?.state.problem) return
+    if (isSameProblem(problem, this.#term?.state.problem ?? null)) return
     this.#services.world.log.warn(`Backups are interrupted; retrying. ${problem}`)
     // If this fails, the term is over, and the next one meets the problem again.
     if (this.#term !== null) await bestEffort(this.#term.commit({ problem }))

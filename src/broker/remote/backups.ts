@@ -11,6 +11,7 @@ import {
 } from '../../protocol/extensions/backup.ts'
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { BackupStore } from '../../storage/remote/backup-store.ts'
+import { UnreadableObject } from '../../storage/remote/blocks.ts'
 import { BackupError, failureResponse } from './backup-error.ts'
 import { BackupLeader } from './backup-leader.ts'
 import type { ClusterIdentity } from './open-ledger.ts'
@@ -115,15 +116,20 @@ export class Backups {
 
   /** Uses the newest allowed point that has the topic, which may have been deleted since. */
   async #restoreTopic(request: BackupRequest): Promise<Partial<BackupResponse>> {
+    const warnings: string[] = []
     for (const point of await this.#candidates(request)) {
-      const opened = await openPoint(this.#store, point)
-      const source = topicByName(opened.image, request.topic)
-      if (source === undefined) continue
+      const opened = await openPoint(this.#store, point).catch((error: unknown) => {
+        if (!(error instanceof UnreadableObject)) throw error
+        warnings[0] ??= `The point ${point.id} cannot be read. ${error.message}`
+      })
+      const source = opened && topicByName(opened.image, request.topic)
+      if (!opened || !source) continue
 
       const groupOffsets = await readSavedOffsets(this.#store, this.#services.world.clock, opened, source)
       await this.#leader.submit((session) => beginRestore(session, opened, source, request))
-      return { points: [point], groupOffsets }
+      return { points: [point], groupOffsets, warnings }
     }
+    if (warnings[0] !== undefined) throw new BackupError(errorCode.CORRUPT_MESSAGE, warnings[0])
     const scope = request.pointId !== null || request.atMs >= 0 ? 'No such restore point' : 'No restore point'
     throw new BackupError(errorCode.RESOURCE_NOT_FOUND, `${scope} has the topic ${request.topic}`)
   }

@@ -39,6 +39,12 @@ export class LeaderTerm {
     return this.#isOver
   }
 
+  /** Ends the term, and has the next one start a new backup. */
+  async abandonBackup(problem: string): Promise<void> {
+    await this.commit({ identity: '', newestPointMs: null, problem })
+    this.#isOver = true
+  }
+
   /**
    * Resolves when this broker's image has the change. That proves that no other term had begun when it was called, and that the
    * image has everything that was committed by then.

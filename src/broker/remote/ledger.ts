@@ -10,12 +10,7 @@
  *    written none of the listed objects.
  */
 import { partitionKey } from '../../coordination/remote/cut.ts'
-import {
-  refersTo,
-  retainedPacks,
-  retainedPoints,
-  sparsePackIds,
-} from '../../coordination/remote/point-retention.ts'
+import { retainedPacks, retainedPoints, sparsePackIds } from '../../coordination/remote/point-retention.ts'
 import { extentsAfter, mergeOffset, sizeOf } from '../../coordination/remote/upload-plan.ts'
 import type { PartitionReport, UploadRequest } from '../../protocol/extensions/backup.ts'
 import type { Catalog, Manifest, PartitionCopy, RestorePoint } from '../../protocol/stored/backup.ts'
@@ -32,8 +27,25 @@ export interface LedgerEnvironment {
   readonly term: LeaderTerm
 }
 
-export interface NewPoint extends Pick<RestorePoint, 'id' | 'timeMs' | 'isRequested' | 'topicCount'> {
+export interface NewPoint extends Pick<RestorePoint, 'id' | 'timeMs' | 'isRequested'> {
   readonly manifest: Manifest
+}
+
+function withPoint(catalog: Catalog, point: NewPoint, sequence: number, manifestId: string): Catalog {
+  const { manifest, ...fields } = point
+  const topicIds = new Set(manifest.partitions.map(({ topicId }) => topicId))
+  const sizeBytes = sizeOf(manifest.partitions.flatMap(({ extents }) => extents))
+  const isLastOfTopic = catalog.topicIds.some((id) => !topicIds.has(id))
+  const previous = catalog.points.slice(-1).map((one) => ({ ...one, isLastOfTopic }))
+  const added = {
+    ...fields,
+    sequence,
+    manifestId,
+    sizeBytes,
+    topicCount: topicIds.size,
+    isLastOfTopic: false,
+  }
+  return { ...catalog, points: [...catalog.points.slice(0, -1), ...previous, added], topicIds: [...topicIds] }
 }
 
 export class Ledger {
@@ -44,6 +56,9 @@ export class Ledger {
   readonly #purgeStamps = new Map<string, string>()
   #catalog: Catalog
   #catalogKey = ''
+  /** The catalog before it, for a restore that finds the newest one corrupt. */
+  #previousKey = ''
+  #confirmedPoints: readonly RestorePoint[] = []
   /** Counts failed writes too. */
   #sequence: number
   #sparsePackIds: ReadonlySet<string> = new Set()
@@ -58,6 +73,11 @@ export class Ledger {
 
   get catalog(): Catalog {
     return this.#catalog
+  }
+
+  /** The points that every later leader will find. */
+  get confirmedPoints(): readonly RestorePoint[] {
+    return this.#confirmedPoints
   }
 
   get catalogKey(): string {
@@ -79,6 +99,7 @@ export class Ledger {
     return {
       topicId,
       partition,
+      baseOffset: extents[0]?.baseOffset ?? 0,
       endOffset,
       leaderEpoch,
       sizeBytes: sizeOf(extents),
@@ -116,23 +137,19 @@ export class Ledger {
     }
     await store.writeManifest(this.backupId, manifestId, manifest)
 
-    const all = [...this.#catalog.points]
-    if (point !== null) {
-      const { manifest: _, ...fields } = point
-      const sizeBytes = sizeOf(manifest.partitions.flatMap(({ extents }) => extents))
-      all.push({ ...fields, sequence, manifestId, sizeBytes })
-    }
-    const points = retainedPoints(all, {
+    const grown = point === null ? this.#catalog : withPoint(this.#catalog, point, sequence, manifestId)
+    const points = retainedPoints(grown.points, {
       nowMs: services.world.calendar.wallMs(),
       retentionMs: services.settings.number('backup.retention.ms'),
       pinnedIds: term.state.restores.map(({ pointId }) => pointId),
     })
     const packs = retainedPacks(this.#catalog.packs, manifest.partitions, sequence, points)
-    const catalog = { ...this.#catalog, sequence, manifestId, points, packs }
+    const catalog = { ...grown, sequence, manifestId, points, packs }
     const key = backupKeys.catalog(this.backupId, term.state.epoch, sequence)
     await store.writeCatalog(key, catalog)
 
     this.#catalog = catalog
+    this.#previousKey = this.#catalogKey
     this.#catalogKey = key
     this.#sparsePackIds = sparsePackIds(packs, manifest.partitions)
     await term.commit({
@@ -141,6 +158,7 @@ export class Ledger {
       storedBytes: sizeOf(packs),
       ...(point !== null && { problem: null, pendingBytes: 0 }),
     })
+    this.#confirmedPoints = points
   }
 
   /** Deletes what the catalog does not refer to. Call right after `write`. Returns false if it ran out of time. */
@@ -153,10 +171,7 @@ export class Ledger {
     const data = await store.objects.list(backupKeys.data(this.backupId))
     await term.commit({})
 
-    if (this.#forgetMissing(new Set(data))) {
-      await this.write(null)
-      return false
-    }
+    await this.#checkPresence(data)
     const needed = this.#neededKeys()
     const unneeded = [...catalogs, ...data].filter((key) => !needed.has(key))
     for (let index = 0; index < unneeded.length; index += DELETES_AT_ONCE) {
@@ -172,34 +187,30 @@ export class Ledger {
     const { manifestId, points, packs } = this.#catalog
     return new Set([
       this.#catalogKey,
+      this.#previousKey,
       backupKeys.manifest(this.backupId, manifestId),
       ...points.map((point) => backupKeys.manifest(this.backupId, point.manifestId)),
       ...packs.map(({ id }) => backupKeys.pack(this.backupId, id)),
     ])
   }
 
-  /** Drops the points that someone else has deleted objects of, and has the lost records uploaded again. */
-  #forgetMissing(present: ReadonlySet<string>): boolean {
-    const { points, packs } = this.#catalog
-    const lost = packs.filter(({ id }) => !present.has(backupKeys.pack(this.backupId, id)))
-    const intact = points.filter(
-      (point) =>
-        present.has(backupKeys.manifest(this.backupId, point.manifestId)) &&
-        !lost.some((pack) => refersTo(point, pack)),
-    )
-    if (lost.length === 0 && intact.length === points.length) return false
+  /** Rejects if someone has deleted an object, which also ends this backup. */
+  async check(): Promise<void> {
+    await this.#checkPresence(await this.#env.store.objects.list(backupKeys.data(this.backupId)))
+  }
 
-    const lostIds = new Set(lost.map(({ id }) => id))
-    for (const [key, copy] of this.#copies) {
-      const firstLost = copy.extents.findIndex(({ packId }) => lostIds.has(packId))
-      if (firstLost < 0) continue
-      this.#copies.set(key, { ...copy, extents: copy.extents.slice(0, firstLost) })
-      this.#purgeStamps.delete(key)
-    }
-    this.#catalog = { ...this.#catalog, points: intact }
-    this.#env.services.world.log.error(
-      `Objects of the backup were deleted from ${this.#env.store.objects.url}, and ${points.length - intact.length} restore points are lost. Check the bucket's lifecycle rules. The records are uploaded again.`,
+  /** The objects may return, as those of an unmounted directory do, so this backup is left as it is. */
+  async #checkPresence(listed: readonly string[]): Promise<void> {
+    const { store, term, services } = this.#env
+    const present = new Set([...listed, this.#catalogKey, this.#previousKey])
+    const missing = [...this.#neededKeys()].find((key) => !present.has(key))
+    if (missing === undefined) return
+
+    const message = `Objects of the backup were deleted from ${store.objects.url}, such as ${missing}`
+    services.world.log.error(
+      `${message}. The points that need them cannot be restored, and a new backup begins. Check the bucket's lifecycle rules.`,
     )
-    return true
+    await term.abandonBackup(message)
+    throw new Error(message)
   }
 }

@@ -4,6 +4,7 @@ import type { PartitionReport } from '../../protocol/extensions/backup.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { pause } from '../../runtime/waiting.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
+import type { Partition } from '../partitions/partition.ts'
 import { disturbed } from './backup-error.ts'
 import { type BackupServices, readyLeader } from './services.ts'
 
@@ -11,12 +12,13 @@ const QUIET_WAIT_MS_MAX = 500
 const QUIET_POLL_MS = 2
 /** Commits continue after this time, even if the backup leader has failed. */
 const HOLD_MS_MAX = 2_000
-/** Compaction continues when the backup leader has been silent for this long. */
+/** Cleanup continues when the backup leader has been silent for this long. */
 const SILENCE_MS_MAX = 300_000
 
 export interface CutPartition {
   readonly log: PartitionLog
   readonly leaderEpoch: number
+  readonly startOffset: number
   readonly endOffset: number
 }
 
@@ -25,6 +27,8 @@ export class LocalCut {
   readonly #services: BackupServices
   readonly #onReleased: (heldMs: number) => void
   readonly #partitions = new Map<string, CutPartition>()
+  /** What the led partitions began with at the hold. */
+  readonly #starts = new Map<Partition, Omit<CutPartition, 'endOffset'>>()
   readonly #resumptions: (() => void)[] = []
   /** Null once commits are released. */
   #heldSinceMs: number | null
@@ -41,6 +45,14 @@ export class LocalCut {
     this.#heldSinceMs = clock.monotonicMs()
     this.#timer = clock.schedule(HOLD_MS_MAX, () => this.finish())
     services.transactions.commitHold.hold()
+
+    for (const partition of services.partitions.all()) {
+      if (!partition.isLeader) continue
+      const { log, leaderEpoch } = partition
+      // Compaction could remove a record below the cut in favour of one above it, and the point would have neither.
+      this.#resumptions.push(log.pauseCleanup())
+      this.#starts.set(partition, { log, leaderEpoch, startOffset: log.logStartOffset })
+    }
   }
 
   async awaitQuiet(): Promise<void> {
@@ -66,14 +78,12 @@ export class LocalCut {
       if (phaseOf(name, settings.logConfig(name).compacts, schemasTopic) !== phase) continue
       for (const [partition, { leader }] of partitions) {
         const led = leader === config.nodeId ? readyLeader(this.#services, topicId, partition) : null
-        if (led === null) continue
+        const start = led === null ? undefined : this.#starts.get(led)
+        if (start === undefined || start.leaderEpoch !== led?.leaderEpoch) continue
 
-        const { log, leaderEpoch } = led
-        const endOffset = log.highWatermark
-        // Compaction could remove a record below the cut in favour of one above it, and the point would have neither.
-        this.#resumptions.push(log.pauseCompaction())
-        this.#partitions.set(partitionKey({ topicId, partition }), { log, leaderEpoch, endOffset })
-        reports.push(emptyReport(topicId, partition, leaderEpoch, endOffset))
+        const endOffset = led.log.highWatermark
+        this.#partitions.set(partitionKey({ topicId, partition }), { ...start, endOffset })
+        reports.push(emptyReport(topicId, partition, start.leaderEpoch, endOffset))
       }
     }
     return reports
@@ -98,6 +108,7 @@ export class LocalCut {
     this.#isFinished = true
     this.#timer.cancel()
     this.#resumeCommits()
+    this.#starts.clear()
     this.#partitions.clear()
     for (const resume of this.#resumptions.splice(0)) resume()
   }

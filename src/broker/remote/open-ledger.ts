@@ -1,6 +1,7 @@
 /** Finds the backup that a new leader continues, or starts one. */
 import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { randomUuid } from '../../runtime/random.ts'
+import { UnreadableObject } from '../../storage/remote/blocks.ts'
 import { Ledger, type LedgerEnvironment } from './ledger.ts'
 
 /** The state is one config value. */
@@ -36,15 +37,30 @@ export async function openLedger(
     services.world.log.info(`Starting the backup ${backupId} in ${store.objects.url}`, { backupId })
   }
 
-  const key = catalogs.get(backupId)
-  const startedMs = services.world.clock.wallMs()
-  const catalog =
-    key === undefined
-      ? { clusterId, startedMs, sequence: 0, manifestId: ZERO_UUID, points: [], packs: [] }
-      : await store.readCatalog(key)
-  const copies = key === undefined ? [] : (await store.readManifest(backupId, catalog.manifestId)).partitions
-
-  const ledger = new Ledger(env, backupId, catalog, copies)
+  const ledger = await readLedger(env, backupId, clusterId, catalogs.get(backupId)?.[0]).catch(
+    async (error: unknown) => {
+      if (error instanceof UnreadableObject) await term.abandonBackup(error.message)
+      throw error
+    },
+  )
   await ledger.write(null)
   return ledger
+}
+
+async function readLedger(
+  env: LedgerEnvironment,
+  backupId: string,
+  clusterId: string,
+  catalogKey: string | undefined,
+): Promise<Ledger> {
+  const { services, store } = env
+  if (catalogKey === undefined) {
+    const startedMs = services.world.clock.wallMs()
+    const empty = { sequence: 0, manifestId: ZERO_UUID, points: [], topicIds: [], packs: [] }
+    return new Ledger(env, backupId, { clusterId, startedMs, ...empty }, [])
+  }
+
+  const catalog = await store.readCatalog(catalogKey)
+  const { partitions } = await store.readManifest(backupId, catalog.manifestId)
+  return new Ledger(env, backupId, catalog, partitions)
 }

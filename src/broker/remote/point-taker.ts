@@ -95,7 +95,6 @@ export class PointTaker {
         id: `${new Date(timeMs).toISOString().replace(/[:-]|\.\d+/g, '')}-${world.random.bytes(3).toString('hex')}`,
         timeMs,
         isRequested,
-        topicCount: new Set(all.map(({ topicId }) => topicId)).size,
         manifest: { metadata, omitsCredentials, partitions },
       }
     } finally {

@@ -14,7 +14,7 @@ export interface BackupServices extends ChannelServices {
   readonly config: BrokerConfig
   readonly settings: Settings
   readonly controller: Controller
-  readonly partitions: Pick<PartitionRegistry, 'byTopicId' | 'brokerEpochs'>
+  readonly partitions: Pick<PartitionRegistry, 'all' | 'byTopicId' | 'brokerEpochs'>
   readonly transactions: Pick<TransactionCoordinators, 'commitHold'>
 }
 

@@ -10,6 +10,8 @@ import type { BackupServices } from './services.ts'
 import type { StepResult, StepServer } from './step-server.ts'
 
 const FENCING_CHECK_MS = 500
+/** Also for a request that may take much longer, because nothing else would end the wait for a broker without power. */
+const CONNECT_TIMEOUT_MS_MAX = 5_000
 const DEFAULTS = { cutId: '', phase: 0, backupId: '', catalogKey: '', uploads: [], topicId: '' }
 
 export type Step = Pick<StepRequest, 'action'> & Partial<StepRequest>
@@ -55,9 +57,10 @@ export class StepClient {
     const { quorum, world } = this.#services
     const epoch = quorum.image.brokers.get(brokerId)?.epoch ?? -1n
     if (this.#connections.get(brokerId)?.epoch !== epoch) this.#disconnect(brokerId)
+    const connectMs = Math.min(this.#timeoutMs, CONNECT_TIMEOUT_MS_MAX)
     const connection =
       this.#connections.get(brokerId)?.connection ??
-      (await connectTo(this.#services, brokerId, 'backup', this.#timeoutMs))
+      (await connectTo(this.#services, brokerId, 'backup', connectMs))
     this.#connections.set(brokerId, { epoch, connection })
 
     // A broker that has lost power would otherwise take the whole timeout.
@@ -66,7 +69,7 @@ export class StepClient {
       if (broker?.epoch !== epoch || broker.fenced) connection.close()
     })
     const response = await connection
-      .request(backupStep, request, (received) => received)
+      .request(backupStep, request, (received) => received, this.#timeoutMs - connectMs)
       .catch((error: unknown) => {
         this.#disconnect(brokerId)
         throw error

@@ -18,7 +18,7 @@ import {
 import type { Manifest, PartitionCopy } from '../../protocol/stored/backup.ts'
 import type { BackupStore } from '../../storage/remote/backup-store.ts'
 import { batchesIn, ExtentReader } from '../../storage/remote/extent-reader.ts'
-import { abortBatches, appendCopied, fillerBatches } from '../../storage/remote/log-filling.ts'
+import { abortBatches, appendRun, appendRuns, fillerBatches } from '../../storage/remote/log-filling.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { disturbed } from './backup-error.ts'
 import { emptyReport } from './local-cut.ts'
@@ -103,10 +103,12 @@ export class ImportStep {
 
   /** Resolves when the whole log is committed. */
   async #append(partition: Partition, epoch: number, batches: readonly Buffer[]): Promise<void> {
-    const refusal = partition.leaderError(epoch) || partition.acksAllError
-    if (refusal !== 0)
-      throw disturbed(`A partition that is being restored refuses writes: ${errorName(refusal)}`)
-    await appendCopied(partition.log, batches, epoch, this.#services.world.clock.wallMs())
+    for (const run of appendRuns(batches)) {
+      const refusal = partition.leaderError(epoch) || partition.acksAllError
+      if (refusal !== 0)
+        throw disturbed(`A partition that is being restored refuses writes: ${errorName(refusal)}`)
+      await appendRun(partition.log, run, epoch, this.#services.world.clock.wallMs())
+    }
 
     const code = await new Promise<number>((settle) =>
       partition.whenCommitted({ endOffset: partition.log.logEndOffset, settle }),

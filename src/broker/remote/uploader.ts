@@ -95,7 +95,7 @@ export class UploadStep {
     if (this.#cut !== null && (cutAt?.log !== log || cutAt.leaderEpoch !== leaderEpoch)) return null
 
     const boundOffset = cutAt?.endOffset ?? log.highWatermark
-    const startOffset = Math.min(log.logStartOffset, boundOffset)
+    const startOffset = Math.min(cutAt?.startOffset ?? log.logStartOffset, boundOffset)
     const purgeCount = log.purgeMark.count
     const fromOffset = uploadOffset(copy, {
       logStartOffset: startOffset,
@@ -124,12 +124,16 @@ export class UploadStep {
         upperBoundOffset: upload.boundOffset,
         atLeastOneBatch: true,
         skipsEmptyBatches: false,
+        includesDeleted: true,
       }
       const outcome = await new Promise<ReadOutcome>((done) =>
         upload.log.read(upload.nextOffset, options, done),
       )
-      // Retention has passed the offset, and the next request starts from the new log start.
-      if (!outcome.ok && outcome.errorCode === errorCode.OFFSET_OUT_OF_RANGE) return
+      if (!outcome.ok && outcome.errorCode === errorCode.OFFSET_OUT_OF_RANGE) {
+        if (this.#cut !== null) throw disturbed('Records of the cut were deleted to free space')
+        // Retention has passed the offset, and the next request starts from the new log start.
+        return
+      }
       if (!outcome.ok) throw this.#unreadable(upload, outcome.message)
 
       try {

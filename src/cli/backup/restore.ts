@@ -25,6 +25,17 @@ interface Flags extends BucketFlags, PointFlags {
   readonly output: OutputFormat
 }
 
+function parseDirectory(text: string): string {
+  if (text.trim() === '') throw new InvalidArgumentError('expected a path.')
+  return text
+}
+
+function parseNodeId(text: string): number {
+  const nodeId = parseWholeNumber(text)
+  if (nodeId >= 2 ** 31) throw new InvalidArgumentError('expected a node id below 2147483648.')
+  return nodeId
+}
+
 function parseClusterId(text: string): string {
   if (!/^[\w.-]{1,100}$/.test(text))
     throw new InvalidArgumentError('expected letters, digits, dots, dashes and underscores.')
@@ -85,11 +96,15 @@ export function addRestoreCommand(program: Command, context: CliContext, open: O
   const command = program.command('restore').description('restore a cluster from the bucket of its backup')
   withBucketFlags(command, new Option('--from <url>', "the cluster's object.store.url").makeOptionMandatory())
   withPointFlags(command)
-    .requiredOption('--data-dir <dir>', 'an empty directory for one node, which will hold all data at first')
+    .requiredOption(
+      '--data-dir <dir>',
+      'an empty directory for one node, which will hold all data at first',
+      parseDirectory,
+    )
     .option(
       '--node-id <id>',
       'the node that will start on the directory; it must be a voter and a broker',
-      parseWholeNumber,
+      parseNodeId,
       1,
     )
     .option('--cluster-id <id>', 'another id for the restored cluster', parseClusterId)

@@ -71,7 +71,8 @@ async function restoreTopic(
     context,
     () => status,
     async () => {
-      const { points, groupOffsets } = await beginTopicRestore(cluster, request)
+      const { points, groupOffsets, warnings } = await beginTopicRestore(cluster, request)
+      for (const warning of warnings) warn(context.terminal, `${warning}. An older point is used.`)
       // Before the wait, because the restore continues if this command is interrupted.
       const groups = await commitOffsets(context, cluster, newName, flags.groupOffsets ? groupOffsets : [])
       await awaitTopicRestore(cluster, newName, ({ restoredBytes, sizeBytes }) => {

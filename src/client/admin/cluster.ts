@@ -24,7 +24,7 @@ import type { Cluster } from '../cluster.ts'
 import { partitionName } from '../group/partitions.ts'
 import type { TopicPartition } from '../types.ts'
 import { type BatchOptions, checked, nestByTopic, resultsByPartition, runBatch, TIMEOUT_MS } from './batch.ts'
-import type { PartitionMove } from './reassignment-plan.ts'
+import type { PartitionMove } from './reassignment/plan.ts'
 
 /** KIP-1073. */
 const FENCED_BROKERS_VERSION = 2

@@ -22,7 +22,7 @@ import {
   placesOf,
   planMoves,
   planReplicationFactor,
-} from './reassignment-plan.ts'
+} from './reassignment/plan.ts'
 import { describeTopics } from './topics.ts'
 
 const POLL_MS = 50

@@ -13,7 +13,7 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'auto.create.topics.enable': 'Creates a topic when a client first requests its metadata.',
   'auto.leader.rebalance.enable': 'Periodically moves leadership back to preferred replicas.',
   'backup.enable': 'Uploads records continuously, and writes [restore points](../operate/backup.md).',
-  'backup.exclude.topics': 'Topics that are restored without their records. `*` stands for any text.',
+  'backup.exclude.topics': 'Topics that are restored without their records. Names may have `*` and `?`.',
   'backup.interval.ms': 'Time between restore points, and thus what the loss of all disks can lose.',
   'backup.key.file':
     'File with 32 bytes in base64 that encrypt the backup. Without it, users and tokens are left out.',

@@ -2,7 +2,8 @@
  * The consistent cut: one end offset for each partition, such that every transaction is whole or open, and no group is ahead
  * of its data.
  *
- * 1. Every broker holds new commits, and waits for the markers of those in flight.
+ * 1. Every broker holds new commits, and waits for the markers of those in flight. The leaders note their log start offsets,
+ *    because an application may delete the input of a commit that the cut will not have.
  * 2. The leaders report their high watermarks, phase by phase. What refers to other records is cut before them.
  * 3. Every broker releases the hold, and confirms that it has sent no commit marker since step 1.
  * 4. The backup leader commits a metadata record. If the image then has the leader epochs that were reported, no report came

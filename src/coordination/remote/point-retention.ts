@@ -23,11 +23,11 @@ export function retainedPoints(
   points: readonly RestorePoint[],
   { nowMs, retentionMs, pinnedIds }: RetentionFacts,
 ): RestorePoint[] {
-  return points.filter(({ id, timeMs, isRequested }, index) => {
+  return points.filter(({ id, timeMs, isRequested, isLastOfTopic }, index) => {
     const ageMs = nowMs - timeMs
     if (index === points.length - 1 || pinnedIds.includes(id)) return true
     if (ageMs > retentionMs) return false
-    if (isRequested || ageMs <= HOUR_MS) return true
+    if (isRequested || isLastOfTopic || ageMs <= HOUR_MS) return true
 
     const periodMs = ageMs <= DAY_MS ? HOUR_MS : DAY_MS
     const previous = points[index - 1]
@@ -42,7 +42,7 @@ function usedBytesByPack(copies: Iterable<PartitionCopy>): Map<string, number> {
   return used
 }
 
-export function refersTo({ sequence }: RestorePoint, { firstSequence, endSequence }: Pack): boolean {
+function refersTo({ sequence }: RestorePoint, { firstSequence, endSequence }: Pack): boolean {
   return sequence >= firstSequence && sequence < endSequence
 }
 

@@ -10,17 +10,24 @@ import { tombstonesOf } from '../groups/tombstones.ts'
  * Share groups stay as they are. Their members commit no offsets, and a new leader knows none of their acquired records.
  */
 export function* memberRemovals(state: GroupsState, nowMs: number): Generator<GroupRecord> {
-  for (const [group, { stored }] of state.groups) {
-    if (!stored) continue
-    // The group also counts as empty only from now on, so that its offsets do not expire at the first start.
-    const empty = { members: [], leader: null, protocol: null, currentStateTimestamp: BigInt(nowMs) }
-    yield {
-      type: 'GroupMetadata',
-      key: { group },
-      value: { ...stored, ...empty, generation: stored.generation + 1 },
-    }
-  }
+  // A group counts as empty only from now on, so that its offsets do not expire at the first start.
+  const emptyGroup = (group: string, protocolType: string, generation: number): GroupRecord => ({
+    type: 'GroupMetadata',
+    key: { group },
+    value: {
+      protocolType,
+      generation,
+      members: [],
+      leader: null,
+      protocol: null,
+      currentStateTimestamp: BigInt(nowMs),
+    },
+  })
+  for (const [group, { stored }] of state.groups)
+    if (stored) yield emptyGroup(group, stored.protocolType, stored.generation + 1)
 
-  for (const groupId of [...state.consumerGroups.keys(), ...state.streamsGroups.keys()])
+  for (const groupId of [...state.consumerGroups.keys(), ...state.streamsGroups.keys()]) {
     for (const record of tombstonesOf(state, groupId)) if (record.type !== 'OffsetCommit') yield record
+    yield emptyGroup(groupId, 'consumer', 0)
+  }
 }

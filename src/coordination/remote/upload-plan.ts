@@ -52,7 +52,8 @@ export interface LogFacts {
 /** The offset from which to upload. At the log start offset, the upload replaces the whole copy. */
 export function uploadOffset(copy: UploadRequest, log: LogFacts): number {
   const { logStartOffset } = log
-  if (copy.endOffset <= logStartOffset) return logStartOffset
+  // A new leader may still have records that its predecessor had deleted.
+  if (copy.endOffset <= logStartOffset || copy.baseOffset > logStartOffset) return logStartOffset
 
   // After an unclean election, the log may be shorter than the copy or have other records at its offsets.
   const isPrefix =

@@ -117,6 +117,7 @@ export const backupStep = api({
       struct({
         topicId: uuid(),
         partition: int32(),
+        baseOffset: float64(),
         endOffset: float64(),
         leaderEpoch: int32(),
         sizeBytes: float64(),

@@ -20,6 +20,8 @@ export const restorePointFields = {
   manifestId: uuid(),
   // An operator asked for it, so it is not thinned out.
   isRequested: bool(),
+  // The next point lacks one of its topics, so it is not thinned out either.
+  isLastOfTopic: bool(),
   topicCount: int32(),
   sizeBytes: float64(),
 }
@@ -35,6 +37,8 @@ export const backupCatalog = message({
     // The uploads continue from this manifest, which need not be that of a point.
     manifestId: uuid(),
     points: array(struct(restorePointFields)),
+    // Of the newest point.
+    topicIds: array(uuid()),
     packs: array(
       struct({
         id: uuid(),

@@ -71,8 +71,8 @@ export class LogCleanup {
     return this.#tryRun(() => inheritPurgeMark(state, sourceOffset)) !== null
   }
 
-  /** See `PartitionLog.pauseCompaction`. */
-  pauseCompaction(): () => void {
+  /** See `PartitionLog.pauseCleanup`. */
+  pauseCleanup(): () => void {
     this.#pauseCount++
     return () => void this.#pauseCount--
   }
@@ -80,6 +80,7 @@ export class LogCleanup {
   /** Returns the number of bytes freed. */
   applyRetention(nowMs: number, isFollower = false): number {
     const { state } = this.#log
+    if (this.#pauseCount > 0 && !state.environment.volume.isFull) return 0
     const startBefore = state.logStartOffset
     const freedBytes = this.#tryRun(() => applyRetention(this.#log, nowMs, isFollower))
     if (state.logStartOffset !== startBefore) this.#owner.logStartMoved()

@@ -3,6 +3,7 @@
  *
  * A failed directory takes only its own partitions offline. The caller decides which partitions should exist.
  */
+import type { Timer } from '../../runtime/clock.ts'
 import { type DiskError, joinPath } from '../../runtime/disk.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
@@ -91,6 +92,7 @@ export class LogManager {
   readonly #strays: StrayLogs
   readonly #shortened = new WeakSet<PartitionLog>()
   #isRunning = false
+  #checkpointTimer: Timer | null = null
   /** Called once for each directory that fails after startup. */
   onDirectoryFailed: (directory: { readonly path: string; readonly directoryId: string | null }) => void =
     () => {}
@@ -245,7 +247,7 @@ export class LogManager {
   }
 
   #scheduleCheckpoint(): void {
-    this.#world.clock.schedule(this.#options.checkpointIntervalMs, () => {
+    this.#checkpointTimer = this.#world.clock.schedule(this.#options.checkpointIntervalMs, () => {
       if (!this.#isRunning) return
       for (const directory of this.#directories) directory.checkpoint()
       this.#scheduleCheckpoint()
@@ -482,6 +484,7 @@ export class LogManager {
   /** Shuts every directory down cleanly. */
   stop(brokerEpoch: number): Promise<void> {
     this.#isRunning = false
+    this.#checkpointTimer?.cancel()
     return this.#forEachDirectory((directory, done) => directory.stop(brokerEpoch, done))
   }
 
@@ -494,6 +497,7 @@ export class LogManager {
   /** Releases the locks and leaves everything else as a crash would. */
   abandon(): void {
     this.#isRunning = false
+    this.#checkpointTimer?.cancel()
     for (const directory of this.#directories) directory.release()
   }
 }

@@ -64,8 +64,9 @@ export class LogReader {
       done(readFailure(errorCode.KAFKA_STORAGE_ERROR, 'the log directory is offline'))
       return
     }
-    if (!(fromOffset >= state.logStartOffset && fromOffset <= state.logEndOffset)) {
-      const range = `[${state.logStartOffset}, ${state.logEndOffset}]`
+    const startOffset = options.includesDeleted ? state.segments.first.baseOffset : state.logStartOffset
+    if (!(fromOffset >= startOffset && fromOffset <= state.logEndOffset)) {
+      const range = `[${startOffset}, ${state.logEndOffset}]`
       done(readFailure(errorCode.OFFSET_OUT_OF_RANGE, `offset ${fromOffset} is outside the range ${range}`))
       return
     }

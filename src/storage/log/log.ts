@@ -365,8 +365,8 @@ export class Log implements PartitionLog {
     return this.cleanup.inheritPurgeMark(sourceOffset)
   }
 
-  pauseCompaction(): () => void {
-    return this.cleanup.pauseCompaction()
+  pauseCleanup(): () => void {
+    return this.cleanup.pauseCleanup()
   }
 
   read(fromOffset: number, options: ReadOptions, done: (outcome: ReadOutcome) => void): void {

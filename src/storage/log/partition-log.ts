@@ -102,8 +102,11 @@ export interface PartitionLog {
    */
   inheritPurgeMark(sourceOffset: number): boolean
 
-  /** No compaction is planned until the result is called, once. One that is planned already stays below the high watermark. */
-  pauseCompaction(): () => void
+  /**
+   * Until the result is called, once, no compaction is planned, and retention runs only on a disk that is running out of space.
+   * A compaction that is planned already stays below the high watermark.
+   */
+  pauseCleanup(): () => void
 
   /** Clamped to [logStartOffset, logEndOffset]. */
   setHighWatermark(offset: number): void

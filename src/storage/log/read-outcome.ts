@@ -25,6 +25,8 @@ export interface ReadOptions {
    * batches. False for followers, which copy the log as it is.
    */
   readonly skipsEmptyBatches: boolean
+  /** Also reads below the log start offset, while the segments exist. */
+  readonly includesDeleted?: boolean
 }
 
 export interface LogSlice {

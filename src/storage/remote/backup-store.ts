@@ -41,14 +41,10 @@ export class BackupStore {
     this.cipher = cipher
   }
 
-  /** The key of each backup's newest catalog, by backup id. */
-  async findCatalogs(): Promise<Map<string, string>> {
-    const newest = new Map<string, string>()
-    for (const key of (await this.objects.list(CATALOGS)).sort()) {
-      const backupId = CATALOG_KEY.exec(key)?.[1]
-      if (backupId !== undefined) newest.set(backupId, key)
-    }
-    return newest
+  /** The keys of each backup's catalogs, newest first, by backup id. */
+  async findCatalogs(): Promise<Map<string, string[]>> {
+    const keys = (await this.objects.list(CATALOGS)).filter((key) => CATALOG_KEY.test(key))
+    return Map.groupBy(keys.sort().reverse(), (key) => CATALOG_KEY.exec(key)?.[1] ?? '')
   }
 
   readCatalog(key: string): Promise<Catalog> {

@@ -1,11 +1,11 @@
 /** Writes restored batches to a log at their original offsets. */
-import { NO_TIMESTAMP } from '../../protocol/records/batch.ts'
+import { baseOffset, NO_TIMESTAMP } from '../../protocol/records/batch.ts'
 import { buildBatch, rebuildBatch } from '../../protocol/records/builder.ts'
 import { encodeControlRecord } from '../../protocol/records/control.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 
 /** Well within what a batch's offset delta and a segment's index can hold. */
-const FILLER_OFFSETS_MAX = 2 ** 30
+const FILLER_OFFSETS_MAX = 2 ** 29
 
 /** Batches without records, as compaction leaves them, that take up the offsets [fromOffset, toOffset). */
 export function fillerBatches(fromOffset: number, toOffset: number, leaderEpoch: number): Buffer[] {
@@ -48,21 +48,33 @@ export function abortBatches(log: PartitionLog, leaderEpoch: number, nowMs: numb
   })
 }
 
+/** Splits the batches so that each run fits the range of offsets that a segment's indexes can hold. */
+export function appendRuns(batches: readonly Buffer[]): Buffer[] {
+  const runs = Map.groupBy(batches, (batch) => Math.floor(baseOffset(batch, 0) / FILLER_OFFSETS_MAX))
+  return Array.from(runs.values(), (run) => (run.length === 1 ? (run[0] as Buffer) : Buffer.concat(run)))
+}
+
 /** Appends as a follower does, and resolves when the batches are written. `leaderEpoch` is at least that of each batch. */
+export async function appendRun(
+  log: PartitionLog,
+  run: Buffer,
+  leaderEpoch: number,
+  nowMs: number,
+): Promise<void> {
+  const { promise: written, resolve: released } = Promise.withResolvers<void>()
+  const outcome = log.append(run, { origin: 'replica', leaderEpoch, nowMs, released })
+  if (!outcome.ok) throw new Error(`Cannot write to ${log.directoryPath}: ${outcome.message}`)
+
+  await written
+  if (log.logEndOffset <= outcome.lastOffset)
+    throw new Error(`Cannot write to ${log.directoryPath}: the disk is full or has failed`)
+}
+
 export async function appendCopied(
   log: PartitionLog,
   batches: readonly Buffer[],
   leaderEpoch: number,
   nowMs: number,
 ): Promise<void> {
-  const [first] = batches
-  if (first === undefined) return
-  const { promise: written, resolve: released } = Promise.withResolvers<void>()
-  const records = batches.length === 1 ? first : Buffer.concat(batches)
-  const outcome = log.append(records, { origin: 'replica', leaderEpoch, nowMs, released })
-  if (!outcome.ok) throw new Error(`Cannot write to ${log.directoryPath}: ${outcome.message}`)
-
-  await written
-  if (log.logEndOffset <= outcome.lastOffset)
-    throw new Error(`Cannot write to ${log.directoryPath}: the disk is full or has failed`)
+  for (const run of appendRuns(batches)) await appendRun(log, run, leaderEpoch, nowMs)
 }

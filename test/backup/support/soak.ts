@@ -22,7 +22,7 @@ function watchReferences({ store, simulation }, keyFile) {
     const objects = new Map(store.objects)
     const list = async (prefix) => [...objects.keys()].filter((key) => key.startsWith(prefix))
     const reader = new BackupStore({ list, get: async (key) => objects.get(key) ?? null }, cipher)
-    for (const [backupId, key] of await reader.findCatalogs()) {
+    for (const [backupId, [key]] of await reader.findCatalogs()) {
       const catalog = await reader.readCatalog(key)
       for (const { manifestId } of [catalog, ...catalog.points]) {
         if (!objects.has(backupKeys.manifest(backupId, manifestId))) return void missing.push(manifestId)

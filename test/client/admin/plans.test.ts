@@ -1,7 +1,7 @@
 /** Reassignment files, and plans for a replication factor. */
 import { describe, expect, it } from 'vitest'
-import { formatReassignments, parseReassignments } from '../../../src/client/admin/reassignment-file.ts'
-import { planMoves, planReplicationFactor } from '../../../src/client/admin/reassignment-plan.ts'
+import { formatReassignments, parseReassignments } from '../../../src/client/admin/reassignment/file.ts'
+import { planMoves, planReplicationFactor } from '../../../src/client/admin/reassignment/plan.ts'
 
 const placed = (...lists) => lists.map((replicas, partition) => ({ topic: 't', partition, replicas }))
 

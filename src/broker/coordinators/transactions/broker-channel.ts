@@ -13,11 +13,12 @@ import type { World } from '../../../runtime/world.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 
 export interface BrokerConnection {
-  /** Rejects if the connection is closed or the response times out. */
+  /** Rejects if the connection is closed or the response times out. `waitMs` extends the timeout. */
   request<Q extends Fields, R extends Fields, T>(
     api: Api<Q, R>,
     body: StructInput<Q>,
     take: (response: StructValue<R>) => T,
+    waitMs?: number,
   ): Promise<T>
   close(): void
 }

@@ -43,20 +43,33 @@ export interface OpenedPoint {
 
 const notFound = (message: string): Error => new BackupError(errorCode.RESOURCE_NOT_FOUND, message)
 
+/** Falls back on the previous catalog, with a warning. */
+async function readNewest(
+  store: BackupStore,
+  keys: readonly string[],
+  warnings: string[],
+): Promise<Catalog | null> {
+  for (const [index, key] of keys.slice(0, 2).entries()) {
+    try {
+      return await store.readCatalog(key)
+    } catch (error) {
+      if (!(error instanceof UnreadableObject)) throw error
+      if (index === 0) warnings.push(error.message)
+    }
+  }
+  return null
+}
+
 /** With `backupIds`, other backups in the bucket are ignored. */
 export async function listPoints(store: BackupStore, backupIds?: readonly string[]): Promise<PointListing> {
   for (let listings = 1; ; listings++) {
     const points: ListedPoint[] = []
     const warnings: string[] = []
-    for (const [backupId, key] of await store.findCatalogs()) {
-      if (backupIds?.includes(backupId) === false) continue
-      try {
-        const { clusterId, startedMs, points: own } = await store.readCatalog(key)
-        points.push(...own.map((point) => ({ ...point, backupId, clusterId, startedMs })))
-      } catch (error) {
-        if (!(error instanceof UnreadableObject)) throw error
-        warnings.push(error.message)
-      }
+    for (const [backupId, keys] of await store.findCatalogs()) {
+      const catalog = backupIds?.includes(backupId) === false ? null : await readNewest(store, keys, warnings)
+      if (catalog === null) continue
+      const { clusterId, startedMs } = catalog
+      points.push(...catalog.points.map((point) => ({ ...point, backupId, clusterId, startedMs })))
     }
     // A clock may have been set back, so the sequence decides within a backup.
     points.sort((a, b) => a.startedMs - b.startedMs || a.sequence - b.sequence)

@@ -16,7 +16,20 @@ const CREATE_TIMEOUT_MS = 20_000
 
 async function backupView({ session: { cluster } }: Call): Promise<BackupView> {
   const status = await fetchBackupStatus(cluster)
-  return { ...status, newestPointAgeMs: status.newestPointMs < 0 ? null : status.newestPointAgeMs }
+  const { isEnabled, isEncrypted, url, intervalMs, retentionMs, isOverdue, problem } = status
+  return {
+    isEnabled,
+    isEncrypted,
+    url,
+    intervalMs,
+    retentionMs,
+    isOverdue,
+    problem,
+    newestPointAgeMs: status.newestPointMs < 0 ? null : status.newestPointAgeMs,
+    storedBytes: status.storedBytes,
+    pendingBytes: status.pendingBytes,
+    restores: status.restores.map(({ pointId: _, ...restore }) => restore),
+  }
 }
 
 export function addBackupRoutes(add: AddEndpoint): void {
@@ -29,7 +42,8 @@ export function addBackupRoutes(add: AddEndpoint): void {
         throw error instanceof ClientError ? error : new HttpError(504, 'The object store does not respond.')
       },
     )
-    return { points: points.toReversed(), warnings }
+    const views = points.map(({ backupId: _backup, clusterId: _cluster, ...point }) => point)
+    return { points: views.toReversed(), warnings }
   })
   add('backup/create', async ({ session: { cluster } }) => {
     const { clock } = cluster.world

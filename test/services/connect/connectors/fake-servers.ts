@@ -21,6 +21,10 @@ class FakeServer {
       } = await (this.intercept(request) ?? this.respond(request))
       return { status, headers, body: typeof body === 'string' ? body : JSON.stringify(body) }
     },
+    requestBytes: async (request) => {
+      const response = await this.http.request(request)
+      return { ...response, body: Buffer.from(response.body) }
+    },
   }
 }
 

@@ -1,5 +1,5 @@
 /** Reads and writes the JSON of `kafka-reassign-partitions.sh`. */
-import type { PlacedPartition } from './reassignment-plan.ts'
+import type { PlacedPartition } from './plan.ts'
 
 const INT32_MAX = 2 ** 31 - 1
 

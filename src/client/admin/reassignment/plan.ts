@@ -5,7 +5,7 @@
  * broker with the fewest replicas. If the preferred leader must change, the broker that leads the fewest
  * partitions takes over.
  */
-import type { TopicMetadata } from '../cluster.ts'
+import type { TopicMetadata } from '../../cluster.ts'
 
 export interface PlacedPartition {
   readonly topic: string
