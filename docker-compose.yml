@@ -4,6 +4,7 @@
 # The web console: http://localhost:8080
 # `docker compose --profile platform up` adds the Schema Registry at localhost:8081, the REST Proxy at 8082, Connect at 8083 and SQL at 8088.
 # `docker compose --profile demo up` adds those, and a small shop that keeps running.
+# `SLUICE_APPLY_FILE=./cluster.yaml docker compose --profile apply up` also creates the topics, users and quotas of that file.
 # Metrics: localhost:9644 to 9646. The ports have no authentication, so they are published on loopback only.
 # Docker Engine before 28 lets other machines of the local network reach such ports.
 x-node: &node
@@ -114,6 +115,16 @@ services:
     healthcheck:
       test: [CMD, /sluice/docker/healthcheck, ':8080', /readyz]
     ports: ['127.0.0.1:8080:8080']
+
+  apply:
+    <<: *service
+    profiles: [apply]
+    command: apply -f /etc/sluice/cluster.yaml --execute
+    # It runs once, and its log has the plan or the mistakes.
+    restart: 'no'
+    environment: *service-settings
+    volumes: ['${SLUICE_APPLY_FILE:-./examples/cluster.yaml}:/etc/sluice/cluster.yaml:ro,z']
+    healthcheck: { disable: true }
 
   demo:
     <<: *service

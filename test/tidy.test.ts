@@ -133,7 +133,7 @@ const PACKAGES: Record<string, readonly string[]> = {
   serde: ['avsc', 'ajv', 'ajv-formats', 'lossless-json', 'protobufjs', '@bufbuild/protobuf', 're2js'],
   services: ['*'],
   formats: ['csv-parse', 'lossless-json'],
-  cli: ['commander', 'csv-parse', 'lossless-json'],
+  cli: ['commander', 'csv-parse', 'lossless-json', 'yaml'],
   main: [],
 }
 

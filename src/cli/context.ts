@@ -6,7 +6,7 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { ClientError } from '../client/index.ts'
-import { type ClientWorld, Cluster } from '../client/internal.ts'
+import { type ClientWorld, Cluster, type ClusterOptions } from '../client/internal.ts'
 import { messageOf } from '../common/errors.ts'
 import { limits } from '../runtime/limits.ts'
 import type { Terminal } from '../runtime/terminal.ts'
@@ -158,7 +158,7 @@ export function collectText(text: string, before: readonly string[] | undefined)
 export async function withCluster(
   context: CliContext,
   flags: ConnectionFlags,
-  work: (cluster: Cluster) => Promise<void>,
+  work: (cluster: Cluster, options: ClusterOptions) => Promise<void>,
 ): Promise<void> {
   let cluster: Cluster | null = null
   try {
@@ -174,7 +174,7 @@ export async function withCluster(
       clientId: 'sluice-cli',
       retryMs: RETRY_MS,
     })
-    await work(cluster)
+    await work(cluster, options)
   } catch (error) {
     fail(context.terminal, error)
   } finally {

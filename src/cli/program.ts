@@ -13,6 +13,7 @@ import { addProfileCommands } from './access/profile-list.ts'
 import { addQuotaCommands } from './access/quota.ts'
 import { addTokenCommands } from './access/token.ts'
 import { addUserCommands } from './access/user.ts'
+import { addApplyCommands } from './apply/commands.ts'
 import { addBackupCommands } from './backup/backup.ts'
 import type { OpenBucket } from './backup/bucket.ts'
 import { addRestoreCommand } from './backup/restore.ts'
@@ -115,6 +116,7 @@ export async function runProgram(host: ProgramHost): Promise<void> {
   addTokenCommands(program, context)
   addQuotaCommands(program, context)
   registerAclCommands(program, context)
+  addApplyCommands(program, context)
   addClusterCommands(program, context)
   addHealthCommand(program, context, 'status')
   addPartitionCommands(program, context)

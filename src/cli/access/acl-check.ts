@@ -44,7 +44,7 @@ type Decision = Authorization | { readonly isAllowed: true; readonly rule: 'no-a
 
 const NO_POLICY: AuthorizerPolicy = { superUsers: new Set(), allowsEveryoneIfNoAcl: false }
 
-async function readPolicy(terminal: Terminal, cluster: Cluster): Promise<AuthorizerPolicy> {
+export async function readPolicy(terminal: Terminal, cluster: Cluster): Promise<AuthorizerPolicy> {
   const configs = await readAuthorizerConfigs(cluster, policyConfigNames)
   const values = new Map([['authorizer.class.name', STANDARD_AUTHORIZER]])
   for (const name of policyConfigNames) {

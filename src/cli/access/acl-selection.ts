@@ -14,7 +14,7 @@ import { type ServedResourceType, supportedOperations } from '../../coordination
 import { type ClusterFlags, collectText } from '../context.ts'
 import { escapeControls } from '../output.ts'
 
-type OperationName = keyof typeof aclOperation
+export type OperationName = keyof typeof aclOperation
 
 export interface AclFlags extends ClusterFlags {
   readonly topic?: readonly string[]
@@ -59,21 +59,28 @@ const resourceOptions: Readonly<Record<string, string>> = {
   Cluster: '--cluster',
 }
 
-function optionValueOf(operation: string): string {
+export function optionValueOf(operation: string): string {
   return operation.toLowerCase().replaceAll('_', '-')
 }
 
 /** Accepts `describe-configs`, `DESCRIBE_CONFIGS` and `DescribeConfigs`. */
-function collectOperations(text: string, before: readonly OperationName[] | undefined): OperationName[] {
+export function parseOperation(word: string): OperationName {
   const names = Object.keys(aclOperation) as OperationName[]
   const letters = (name: string): string => name.toLowerCase().replace(/[-_\s]/g, '')
-  const operations = text.split(',').map((word) => {
-    const operation = names.find((name) => letters(name) === letters(word))
-    if (operation === undefined)
-      throw new InvalidArgumentError(`expected ${names.map(optionValueOf).join(', ')}.`)
-    return operation
-  })
-  return [...(before ?? []), ...operations]
+  const operation = names.find((name) => letters(name) === letters(word))
+  if (operation === undefined)
+    throw new InvalidArgumentError(`expected ${names.map(optionValueOf).join(', ')}.`)
+  return operation
+}
+
+function collectOperations(text: string, before: readonly OperationName[] | undefined): OperationName[] {
+  return [...(before ?? []), ...text.split(',').map(parseOperation)]
+}
+
+/** `host` is in the form of `canonicalHost`. */
+export function isIpAddress(host: string): boolean {
+  const isIpv4 = /^((25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(\.(?!$)|$)){4}$/.test(host)
+  return isIpv4 || /^([\da-f]{1,4}:){7}[\da-f]{1,4}$/.test(host)
 }
 
 export function withResourceFlags(command: Command): Command {
@@ -117,7 +124,7 @@ export function resourcesOf(flags: AclFlags): Resource[] {
   return resources
 }
 
-function isSupported({ resourceType, operation }: Right): boolean {
+export function isSupported({ resourceType, operation }: Right): boolean {
   // DELETE on the cluster allows deleting any topic, although Kafka does not report it as an authorized operation.
   if (operation === 'ALL' || (operation === 'DELETE' && resourceType === 'Cluster')) return true
   return supportedOperations[resourceType].some((supported) => supported === operation)

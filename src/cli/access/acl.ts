@@ -23,6 +23,7 @@ import { checkAccess } from './acl-check.ts'
 import {
   type AclFlags,
   aclOf,
+  isIpAddress,
   patternTypeOf,
   principalOf,
   type Resource,
@@ -63,8 +64,7 @@ function printAcls(terminal: Terminal, flags: AclFlags, acls: readonly Acl[]): P
 /** An ACL with a host name or a subnet would never match, which is dangerous for a DENY. */
 function parseHost(text: string): string {
   const host = canonicalHost(text)
-  const isIpv4 = /^((25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(\.(?!$)|$)){4}$/.test(host)
-  if (host === WILDCARD || isIpv4 || /^([\da-f]{1,4}:){7}[\da-f]{1,4}$/.test(host)) return host
+  if (host === WILDCARD || isIpAddress(host)) return host
   throw new InvalidArgumentError('expected an IP address.')
 }
 

@@ -14,7 +14,7 @@ interface EntityFlags extends ClusterFlags {
   readonly defaultIp?: true
 }
 
-const QUOTAS = [
+export const QUOTAS = [
   {
     flag: 'produce',
     key: 'producer_byte_rate',
@@ -52,7 +52,7 @@ type QuotaFlags<Value> = EntityFlags & { readonly [Flag in (typeof QUOTAS)[numbe
 const DEFAULT_ENTITY = '<default>'
 
 function parseRate(text: string): number {
-  if (!/^\d+(\.\d+)?$/.test(text)) throw new InvalidArgumentError('expected a positive number.')
+  if (!/^\d+(\.\d+)?(e[+-]\d+)?$/.test(text)) throw new InvalidArgumentError('expected a positive number.')
   return Number(text)
 }
 
@@ -64,6 +64,10 @@ function parseByteRate(text: string): number {
   return Math.round(
     Number(amount) * (binary ? 1_024 : 1_000) ** ['', 'k', 'm', 'g'].indexOf(prefix.toLowerCase()),
   )
+}
+
+export function parserOf(unit: (typeof QUOTAS)[number]['unit']): (text: string) => number {
+  return unit === 'bytes' ? parseByteRate : parseRate
 }
 
 function withEntityFlags(command: Command, context: CliContext): Command {
@@ -99,7 +103,7 @@ function nameText(name: string | null | undefined): string | null {
   return name === undefined ? null : (name ?? DEFAULT_ENTITY)
 }
 
-function entityText(entity: QuotaEntity): string {
+export function entityText(entity: QuotaEntity): string {
   const parts = Object.entries(entity).map(
     ([type, name]) => `${type.replace('clientId', 'client id')} ${nameText(name)}`,
   )
@@ -124,8 +128,7 @@ export function addQuotaCommands(program: Command, context: CliContext): void {
   )
 
   const set = withEntityFlags(quota.command('set').description('set quotas'), context)
-  for (const { flag, unit, meaning } of QUOTAS)
-    set.option(`--${flag} <${unit}>`, meaning, unit === 'bytes' ? parseByteRate : parseRate)
+  for (const { flag, unit, meaning } of QUOTAS) set.option(`--${flag} <${unit}>`, meaning, parserOf(unit))
   set.action((flags: QuotaFlags<number>) =>
     withCluster(context, flags, async (cluster) => {
       const entity = requireEntity(flags)

@@ -64,13 +64,15 @@ export function addUserCommands(program: Command, context: CliContext): void {
     .action(running(remove))
 }
 
+export function parseMechanism(text: string): ScramMechanism {
+  const mechanism = scramMechanismByName(text)
+  if (mechanism === undefined) throw new InvalidArgumentError('expected SCRAM-SHA-256 or SCRAM-SHA-512.')
+  return mechanism
+}
+
 function mechanismOption(fallback: string): Option {
   return new Option('--mechanism <name>', `SCRAM-SHA-256 or SCRAM-SHA-512 (${fallback})`).argParser(
-    (text) => {
-      const mechanism = scramMechanismByName(text)
-      if (mechanism === undefined) throw new InvalidArgumentError('expected SCRAM-SHA-256 or SCRAM-SHA-512.')
-      return mechanism
-    },
+    parseMechanism,
   )
 }
 
@@ -187,7 +189,6 @@ async function readPassword({ terminal }: CliContext, file: string | undefined):
   return password
 }
 
-/** Drops the line break and the byte order mark that editors and shells add. */
 async function onlyLine(input: AsyncIterable<Buffer>, source: string): Promise<string> {
   let bytes = Buffer.alloc(0)
   for await (const piece of input) {
@@ -195,6 +196,11 @@ async function onlyLine(input: AsyncIterable<Buffer>, source: string): Promise<s
     if (bytes.length > PASSWORD_BYTES_MAX)
       throw new Error(`${source} has more than ${PASSWORD_BYTES_MAX} bytes; expected a password`)
   }
+  return passwordLine(bytes, source)
+}
+
+/** Drops the line break and the byte order mark that editors and shells add. */
+export function passwordLine(bytes: Buffer, source: string): string {
   const line = decodeProperties(bytes).replace(/^\uFEFF|[\r\n]+$/g, '')
   if (/[\r\n]/.test(line)) throw new Error(`${source} has several lines; expected only a password`)
   return line

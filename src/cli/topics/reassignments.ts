@@ -30,7 +30,10 @@ const POLL_INTERVAL_MS = 500
 /** Generous, because giving up during a reassignment would leave its throttle in place. */
 const RETRY_TIMEOUT_MS = 60_000
 const RATE_CONFIGS = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate']
-const REPLICA_CONFIGS = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas']
+export const REPLICA_CONFIGS = [
+  'leader.replication.throttled.replicas',
+  'follower.replication.throttled.replicas',
+]
 
 function parseRate(text: string): number {
   const match = /^(\d+)([KMG]?)$/i.exec(text)

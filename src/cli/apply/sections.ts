@@ -1,0 +1,13 @@
+/** The sections of a cluster file, by name. */
+import { aclSection } from './acls.ts'
+import { quotaSection } from './quotas.ts'
+import type { Section, SectionName } from './section.ts'
+import { topicSection } from './topics.ts'
+import { userSection } from './users.ts'
+
+export const sections: Readonly<Record<SectionName, Section>> = {
+  topics: topicSection,
+  users: userSection,
+  quotas: quotaSection,
+  acls: aclSection,
+}

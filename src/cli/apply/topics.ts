@@ -1,0 +1,266 @@
+/** The `topics` of a cluster file. It never moves replicas, and plans no deletion of an internal or a service's topic. */
+import { ClientError } from '../../client/index.ts'
+import {
+  Admin,
+  type Cluster,
+  describeTopics,
+  existingOnly,
+  listReassignments,
+} from '../../client/internal.ts'
+import { type ConfigDefinition, topicDefinitions } from '../../coordination/configs/definition.ts'
+import { canonicalText, parseConfigValue } from '../../coordination/configs/parse-value.ts'
+import {
+  isInternalTopic,
+  normalizeTopicName,
+  topicNameProblem,
+} from '../../coordination/metadata/topic-name.ts'
+import { serviceOfTopic } from '../../formats/service-state.ts'
+import { warnOfIneffective, withoutUnits } from '../cluster/config-changes.ts'
+import { REPLICA_CONFIGS } from '../topics/reassignments.ts'
+import { duplicateGuard, type FileValue, suggestionFor } from './file-value.ts'
+import { type Change, type Planning, type Section, type Step, validated } from './section.ts'
+
+type Configs = Readonly<Record<string, string>>
+
+interface WantedTopic {
+  readonly source: FileValue
+  readonly name: string
+  readonly partitions: number | undefined
+  readonly replicationFactor: number | undefined
+  readonly configs: Configs
+}
+
+interface ExistingTopic {
+  readonly partitions: number
+  readonly replicationFactor: number
+}
+
+interface ExistingConfigs {
+  /** Those that are set on the topic. */
+  readonly own: Configs
+  readonly effective: Readonly<Record<string, { readonly value: string | null }>>
+}
+
+function isManaged(name: string): boolean {
+  return !isInternalTopic(name) && serviceOfTopic(name) === null
+}
+
+/** Returns the value as the broker will describe it, so that `7d` equals `604800000`. */
+function readConfig(definition: ConfigDefinition, value: FileValue): string {
+  const { name, type } = definition
+  const items = type === 'LIST' ? value.list() : [value]
+  const written = items.map((item) => item.numberText()).join(',')
+  const text = withoutUnits({ [name]: written })[name] ?? written
+  const parsed = parseConfigValue(definition, text)
+  if (!parsed.ok) value.fail(parsed.problem)
+  return canonicalText(definition, text)
+}
+
+function readConfigs(configs: FileValue | undefined): Configs {
+  const pairs = (configs?.pairs() ?? []).map(([name, value]) => {
+    const definition = topicDefinitions.get(name)
+    if (definition !== undefined) return [name, readConfig(definition, value)]
+
+    // Another Kafka implementation may know it, so without a likely typo the broker decides.
+    const suggestion = suggestionFor(name, [...topicDefinitions.keys()])
+    if (suggestion !== null) value.fail(`${JSON.stringify(name)} is not a topic config; ${suggestion}`)
+    return [name, value.numberText()]
+  })
+  return Object.fromEntries(pairs)
+}
+
+function readTopics(entries: FileValue): WantedTopic[] {
+  const checkUnique = duplicateGuard()
+  return entries.each((source) => {
+    const fields = source.fields(['name', 'partitions', 'replicationFactor', 'configs'])
+    const name = fields.name?.text() ?? source.fail('a topic needs a name')
+    const problem = topicNameProblem(name)
+    if (problem !== undefined) source.fail(problem)
+    if (isInternalTopic(name)) source.fail(`the brokers manage topic ${name}; remove it from the file`)
+    checkUnique(normalizeTopicName(name), `topic ${name} is listed twice; "." and "_" count as the same`)
+
+    return {
+      source,
+      name,
+      partitions: fields.partitions?.count(),
+      replicationFactor: fields.replicationFactor?.count(),
+      configs: readConfigs(fields.configs),
+    }
+  })
+}
+
+/** During a reassignment, a partition has its old and its new replicas. Returns the final counts, by topic. */
+async function fetchTargetFactors(cluster: Cluster): Promise<[string, number][]> {
+  const topics = await listReassignments(cluster).catch((error: unknown) => {
+    // Managing topics must not need rights on the cluster.
+    if (error instanceof ClientError && error.code === 'CLUSTER_AUTHORIZATION_FAILED') return []
+    throw error
+  })
+  return topics.flatMap(({ name, partitions }) =>
+    partitions
+      .filter(({ partitionIndex }) => partitionIndex === 0)
+      .map(({ replicas, removingReplicas }): [string, number] => [
+        name,
+        replicas.length - removingReplicas.length,
+      ]),
+  )
+}
+
+/** A topic's replication factor is that of its partition 0. */
+async function fetchTopics(cluster: Cluster): Promise<Map<string, ExistingTopic>> {
+  // A reassignment may start or complete between two requests.
+  const before = await fetchTargetFactors(cluster)
+  const topics = await describeTopics(cluster, null)
+  const targets = new Map([...before, ...(await fetchTargetFactors(cluster))])
+
+  return new Map(
+    topics.map(({ name, partitions }) => {
+      const first = partitions.find(({ partitionIndex }) => partitionIndex === 0)
+      const replicationFactor = targets.get(name ?? '') ?? first?.replicaNodes.length ?? 0
+      return [name ?? '', { partitions: partitions.length, replicationFactor }]
+    }),
+  )
+}
+
+async function fetchConfigs(admin: Admin, names: readonly string[]): Promise<Map<string, ExistingConfigs>> {
+  const resources = names.map((name) => ({ type: 'topic' as const, name }))
+  const described = await existingOnly(admin.describeConfigs(resources))
+  return new Map(
+    described.map(({ name, configs }) => {
+      const own = Object.entries(configs).flatMap(([key, { source, value }]) =>
+        // A reassignment sets and removes its own throttle.
+        source === 'topic' && value !== null && !REPLICA_CONFIGS.includes(key) ? [[key, value]] : [],
+      )
+      return [name, { own: Object.fromEntries(own), effective: configs }]
+    }),
+  )
+}
+
+function changeOf(action: Change['action'], name: string, detail: string | null): Change {
+  return { action, kind: 'topic', name, detail }
+}
+
+function planCreation(
+  admin: Admin,
+  { source, name, partitions, replicationFactor, configs }: WantedTopic,
+): Step {
+  const details = Object.entries({ partitions, replicationFactor, ...configs })
+    .filter(([, value]) => value !== undefined)
+    .map(([key, value]) => `${key}=${value}`)
+  const topic = { name, partitions: partitions ?? -1, replicationFactor: replicationFactor ?? -1, configs }
+  return {
+    changes: [changeOf('create', name, details.join(', ') || null)],
+    // A retry after a lost response finds the topic.
+    ...validated(source, (options) => admin.createTopics([topic], { ...options, ifNotExists: true })),
+  }
+}
+
+function planLayout(admin: Admin, wanted: WantedTopic, existing: ExistingTopic): Step[] {
+  const { source, name, partitions = existing.partitions } = wanted
+  const { replicationFactor = existing.replicationFactor } = wanted
+  if (replicationFactor !== existing.replicationFactor)
+    source.report(
+      `topic ${name} has the replication factor ${existing.replicationFactor}, and apply does not move replicas; correct the file, or first run: sluice topic alter ${name} --replication-factor ${replicationFactor}`,
+    )
+  if (partitions < existing.partitions)
+    source.report(
+      `topic ${name} has ${existing.partitions} partitions, and a topic cannot shrink to ${partitions}; correct the file`,
+    )
+  if (partitions <= existing.partitions) return []
+
+  return [
+    {
+      changes: [changeOf('update', name, `partitions: ${existing.partitions} -> ${partitions}`)],
+      warnings: [
+        `with more partitions, keys of topic ${name} move to other partitions; this cannot be undone`,
+      ],
+      ...validated(source, (options) =>
+        admin.createPartitions([{ topic: name, count: partitions }], options),
+      ),
+    },
+  ]
+}
+
+/** An undefined `after` is the broker's default, which is not known here. */
+function mayRemoveRecords(config: string, before: string, after: string | undefined): boolean {
+  if (config === 'cleanup.policy')
+    return after === undefined || after.split(',').some((policy) => !before.includes(policy))
+  if (config !== 'retention.ms' && config !== 'retention.bytes') return false
+
+  const limitOf = (text: string): number => (Number(text) < 0 ? Number.POSITIVE_INFINITY : Number(text))
+  return after === undefined || limitOf(after) < limitOf(before)
+}
+
+function planConfigs(admin: Admin, wanted: WantedTopic, existing: ExistingConfigs, prune: boolean): Step[] {
+  const { source, name, configs } = wanted
+  const beforeOf = (config: string): string => existing.effective[config]?.value ?? ''
+  const set = Object.entries(configs).filter(([config, value]) => existing.own[config] !== value)
+  const unset = prune ? Object.keys(existing.own).filter((config) => !Object.hasOwn(configs, config)) : []
+  const changed = [...set.map(([config]) => config), ...unset]
+  if (changed.length === 0) return []
+
+  const detailOf = (config: string): string =>
+    `${config}: ${existing.own[config] ?? 'default'} -> ${configs[config] ?? 'default'}`
+  const alteration = { type: 'topic' as const, name, set: Object.fromEntries(set), delete: unset }
+  return [
+    {
+      changes: changed.map((config) => changeOf('update', name, detailOf(config))),
+      warnings: changed
+        .filter((config) => mayRemoveRecords(config, beforeOf(config), configs[config]))
+        .map((config) => `changing ${config} of topic ${name} can remove records that it has now`),
+      ...validated(source, (options) => admin.alterConfigs([alteration], options)),
+    },
+  ]
+}
+
+function planDeletion(admin: Admin, name: string): Step {
+  return {
+    changes: [changeOf('delete', name, 'with all its records')],
+    run: () => admin.deleteTopics([name]),
+  }
+}
+
+async function planTopics(entries: FileValue, { terminal, cluster, flags }: Planning): Promise<Step[]> {
+  const admin = new Admin(cluster)
+  const wanted = readTopics(entries)
+  const listed = new Set(wanted.map(({ name }) => name))
+  const existing = await fetchTopics(cluster)
+  const configs = await fetchConfigs(
+    admin,
+    [...listed].filter((name) => existing.has(name)),
+  )
+
+  const steps: Step[] = []
+  for (const topic of wanted) {
+    const layout = existing.get(topic.name)
+    const current = configs.get(topic.name)
+    if (layout === undefined || current === undefined) steps.push(planCreation(admin, topic))
+    else steps.push(...planLayout(admin, topic, layout), ...planConfigs(admin, topic, current, !!flags.prune))
+  }
+
+  // The broker's validation reports the unknown ones.
+  const known = wanted
+    .flatMap((topic) => Object.entries(topic.configs))
+    .filter(([name]) => topicDefinitions.has(name))
+  await warnOfIneffective(terminal, cluster, 'topic', Object.fromEntries(known))
+
+  const unlisted = [...existing.keys()].filter((name) => isManaged(name) && !listed.has(name))
+  return flags.prune ? [...steps, ...unlisted.map((name) => planDeletion(admin, name))] : steps
+}
+
+/** Spares a number or a boolean the quotes that YAML would put around its text. */
+function plainValue(text: string): string | number | boolean {
+  if (text === 'true' || text === 'false') return text === 'true'
+  return /^(0|-?[1-9]\d{0,14})$/.test(text) ? Number(text) : text
+}
+
+async function exportTopics(cluster: Cluster): Promise<object[]> {
+  const topics = await fetchTopics(cluster)
+  const configs = await fetchConfigs(new Admin(cluster), [...topics.keys()].filter(isManaged))
+  return [...configs].map(([name, { own }]) => {
+    const pairs = Object.entries(own).map(([key, value]) => [key, plainValue(value)])
+    return { name, ...topics.get(name), ...(pairs.length > 0 && { configs: Object.fromEntries(pairs) }) }
+  })
+}
+
+export const topicSection: Section = { plan: planTopics, export: exportTopics }

@@ -1,0 +1,48 @@
+/** Runs `sluice apply` on the text of a file. */
+import { sluiceIn, streamOf } from '../simulated-terminal.ts'
+
+export const AUTHORIZER = {
+  'authorizer.class.name': 'StandardAuthorizer',
+  'super.users': 'User:ANONYMOUS;User:root',
+}
+
+export const PASSWORD = `\${env:SECRET}`
+
+export const SHOP = `topics:
+  - name: orders
+    partitions: 3
+    configs:
+      retention.ms: 7d
+      cleanup.policy: [compact, delete]
+users:
+  - name: zoë
+    password: ${PASSWORD}
+acls:
+  - principal: zoë
+    topic: orders
+    group: billing
+    roles: [consumer]
+quotas:
+  - user: zoë
+    produce: 10MB
+...
+`
+
+export function applyIn(world, file: string | Buffer, flags = '', overrides = {}) {
+  const environment = { SLUICE_BOOTSTRAP: 'node-1:9092', SECRET: 'hunter2' }
+  const terminal = { environment, readFile: () => streamOf(file), ...overrides }
+  return sluiceIn(world, `apply -f c.yaml ${flags}`.trim(), streamOf(), terminal)
+}
+
+/** The rows of a plan that has no mistakes, as lines. */
+export async function planIn(world, file: string | Buffer, flags = ''): Promise<string[]> {
+  const { output, errors, exitCode } = await applyIn(world, file, `-o json ${flags}`)
+  if (exitCode !== 0) throw new Error(errors)
+  return JSON.parse(output).map(({ action, kind, name, detail }) => `${action} ${kind} ${name}: ${detail}`)
+}
+
+export async function exportOf(world, words = ''): Promise<string> {
+  const { output, errors, exitCode } = await sluiceIn(world, `export ${words}`.trim())
+  if (exitCode !== 0) throw new Error(errors)
+  return output
+}
