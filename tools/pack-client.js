@@ -46,6 +46,8 @@ function clientManifest(code) {
     exports: { '.': entry, './package.json': './package.json' },
     dependencies: usedBy(code, sluice.dependencies),
     optionalDependencies: usedBy(code, sluice.optionalDependencies),
+    peerDependencies: usedBy(code, sluice.peerDependencies),
+    peerDependenciesMeta: usedBy(code, sluice.peerDependenciesMeta),
   }
 }
 

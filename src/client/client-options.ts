@@ -31,6 +31,8 @@ export interface ClientOptions {
   /** Connects with TLS. `true` trusts the authorities that Node.js trusts. */
   readonly ssl?: boolean | SslOptions | undefined
   readonly sasl?: SaslOptions | undefined
+  /** `false` creates no spans and adds no headers, although the program has registered an OpenTelemetry SDK. */
+  readonly tracing?: boolean | undefined
 }
 
 const ADDRESS = /^(?:\[[0-9a-f:.]+(?:%[\w.-]+)?\]|[\w.-]+)(?::(\d{1,5}))?$/i
@@ -47,6 +49,7 @@ const RULES: OptionRules<ClientOptions> = {
   retryMs: rule.integer(0),
   ssl: rule.anyOf(rule.boolean, rule.object),
   sasl: rule.object,
+  tracing: rule.boolean,
 }
 
 const FOREIGN_NAMES = {

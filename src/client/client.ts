@@ -2,15 +2,15 @@
 
 import { reportedElsewhere } from '../common/errors.ts'
 import { rule } from '../common/options.ts'
+import type { Tracer } from '../runtime/tracing/tracer.ts'
 import { abortable, type CallOptions, sharedAbortController } from './abort.ts'
 import { Admin } from './admin/admin.ts'
 import { ClientError } from './client-error.ts'
-import { type ClientOptions, clusterOptionsOf } from './client-options.ts'
+import type { ClientOptions } from './client-options.ts'
 import { Cluster } from './cluster.ts'
 import { Consumer } from './consumer/consumer.ts'
 import type { ConsumerOptions } from './consumer/consumer-options.ts'
-import { optionRemedies } from './network/remedies.ts'
-import { createNodeClientWorld } from './node-world.ts'
+import { createApplicationCluster } from './node-world.ts'
 import { checkOptions } from './options.ts'
 import type { Lifetime } from './processing/lifetime.ts'
 import {
@@ -45,6 +45,7 @@ export class Client implements AsyncDisposable {
   readonly #producers = new Set<Closable>()
   /** Aborts when a caller of `close` stops waiting. */
   readonly #abandon = sharedAbortController()
+  #tracer: Tracer | undefined
   #closing: Promise<void> | null = null
 
   /**
@@ -53,23 +54,28 @@ export class Client implements AsyncDisposable {
    */
   constructor(options: ClientOptions | Cluster) {
     this.#ownsCluster = !(options instanceof Cluster)
-    this.#cluster =
-      options instanceof Cluster
-        ? options
-        : new Cluster(createNodeClientWorld(), clusterOptionsOf(options), optionRemedies)
+    this.#cluster = options instanceof Cluster ? options : createApplicationCluster(options)
+    this.#tracer = this.#cluster.world.tracer
     this.admin = new Admin(this.#cluster)
+  }
+
+  /** @internal Its producers and consumers create no spans: a library's own records belong to no trace. */
+  static untraced(cluster: Cluster): Client {
+    const client = new Client(cluster)
+    client.#tracer = undefined
+    return client
   }
 
   /** Creates a producer, which `close` of this client also closes. */
   producer(options: ProducerOptions = {}): Producer {
     this.#requireOpen()
-    return own(this.#producers, new Producer(this.#cluster, options))
+    return own(this.#producers, new Producer(this.#cluster, options, this.#tracer))
   }
 
   /** Creates a consumer, which `close` of this client also closes. */
   consumer<Key = Buffer, Value = Buffer>(options: ConsumerOptions<Key, Value> = {}): Consumer<Key, Value> {
     this.#requireOpen()
-    return own(this.#consumers, new Consumer(this.#cluster, options))
+    return own(this.#consumers, new Consumer(this.#cluster, options, this.#tracer))
   }
 
   /** Creates a member of a share group, for your own loop. You must accept, release or reject every record. */

@@ -8,6 +8,7 @@
  *
  * The bootstrap addresses always stay candidates, so the client finds a cluster whose brokers have all moved (KIP-899).
  */
+
 import { type Backoff, backoffMs, withJitter } from '../common/backoff.ts'
 import { errorCode } from '../protocol/errors.ts'
 import { findCoordinator } from '../protocol/messages/find-coordinator.ts'
@@ -20,6 +21,7 @@ import { limits } from '../runtime/limits.ts'
 import type { Network } from '../runtime/network.ts'
 import type { Random } from '../runtime/random.ts'
 import type { Tls, TlsClientOptions } from '../runtime/tls.ts'
+import type { Tracer } from '../runtime/tracing/tracer.ts'
 import type { SaslOptions } from '../security/sasl/sasl-options.ts'
 import { brokerError, ClientError, isLoginRefused, noLeaderError } from './client-error.ts'
 import { type Address, parseAddress } from './network/address.ts'
@@ -39,6 +41,8 @@ export interface ClientWorld {
   readonly publish?: (event: string, message: () => object) => void
   /** For lost input and stopped work, if the application has no callback for them. They must not pass in silence. */
   readonly warn?: (message: string) => void
+  /** Only an application's client has one. The services and the CLI write records exactly as they get them. */
+  readonly tracer?: Tracer | undefined
 }
 
 export interface ClusterOptions {
@@ -84,6 +88,8 @@ const KEY_TYPES = { group: 0, transaction: 1 } as const
 
 export type CoordinatorType = keyof typeof KEY_TYPES
 
+export const DEFAULT_CLIENT_ID = 'sluice'
+
 const RETRY_BACKOFF: Backoff = { initialMs: 50, maxMs: 1_000 }
 /**
  * How long to wait for a handshake before also trying the next broker. A frozen broker accepts connections
@@ -126,7 +132,7 @@ export class Cluster {
     this.world = world
     this.#bootstrap = options.bootstrap.map(parseAddress)
     this.#connectionOptions = {
-      clientId: options.clientId ?? 'sluice',
+      clientId: options.clientId ?? DEFAULT_CLIENT_ID,
       connectTimeoutMs: options.connectTimeoutMs ?? 5_000,
       requestTimeoutMs: options.requestTimeoutMs ?? 30_000,
       tls: tlsOf(world, options),

@@ -5,7 +5,10 @@ import { emitWarning, publishDiagnostic } from '../runtime/node/diagnostics.ts'
 import { nodeNetwork } from '../runtime/node/network.ts'
 import { nodeRandom } from '../runtime/node/random.ts'
 import { nodeTls } from '../runtime/node/tls.ts'
-import type { ClientWorld } from './cluster.ts'
+import { createNodeTracer } from '../runtime/node/tracer.ts'
+import { type ClientOptions, clusterOptionsOf } from './client-options.ts'
+import { type ClientWorld, Cluster, DEFAULT_CLIENT_ID } from './cluster.ts'
+import { optionRemedies } from './network/remedies.ts'
 
 export function createNodeClientWorld(): ClientWorld {
   return {
@@ -18,4 +21,12 @@ export function createNodeClientWorld(): ClientWorld {
     publish: publishDiagnostic,
     warn: emitWarning,
   }
+}
+
+/** The connections of an application's `Client` or `Streams`. Throws INVALID_OPTION. */
+export function createApplicationCluster(options: ClientOptions): Cluster {
+  const clusterOptions = clusterOptionsOf(options)
+  const { clientId = DEFAULT_CLIENT_ID, tracing = true } = options
+  const tracer = tracing ? createNodeTracer({ 'messaging.client.id': clientId }) : undefined
+  return new Cluster({ ...createNodeClientWorld(), tracer }, clusterOptions, optionRemedies)
 }

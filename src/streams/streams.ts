@@ -1,13 +1,7 @@
 /** One instance of an application. Instances with the same `applicationId` share its tasks. */
 
 import { type CallOptions, Client } from '../client/index.ts'
-import {
-  abortable,
-  Cluster,
-  clusterOptionsOf,
-  createNodeClientWorld,
-  optionRemedies,
-} from '../client/internal.ts'
+import { abortable, Cluster, createApplicationCluster } from '../client/internal.ts'
 import { reportedElsewhere } from '../common/errors.ts'
 import { StoreUnavailableError } from './errors.ts'
 import type { QueryTransport, RawQuery, RawRow } from './queries/raw-query.ts'
@@ -69,11 +63,7 @@ export class Streams implements AsyncDisposable {
     this.#cluster =
       client instanceof Cluster
         ? client
-        : new Cluster(
-            createNodeClientWorld(),
-            clusterOptionsOf({ clientId: config.applicationId, ...client }),
-            optionRemedies,
-          )
+        : createApplicationCluster({ clientId: config.applicationId, ...client })
     this.#status = new Status(
       config,
       this.#cluster.world,
@@ -195,7 +185,7 @@ export class Streams implements AsyncDisposable {
   #prepareTopics(warn: (warning: Warning) => void): Promise<TopicCatalog> {
     const cluster = this.#cluster
     const { signal } = this.#stop
-    const client = new Client(cluster)
+    const client = Client.untraced(cluster)
     const prepared = cluster.retrying(
       () => prepareTopics(cluster, client, this.#topology, this.#config, warn),
       START_TIMEOUT_MS,

@@ -236,6 +236,8 @@ describe.each([
       const client = JSON.parse(shell.read('node_modules/sluice-client/package.json'))
       expect(Object.keys(client.dependencies)).toEqual(['@node-rs/crc32', 'lz4-napi', 'snappy'])
       expect(Object.keys(client.optionalDependencies)).toEqual(['@toondepauw/node-zstd'])
+      expect(Object.keys(client.peerDependencies)).toEqual(['@opentelemetry/api'])
+      expect(client.peerDependenciesMeta).toEqual({ '@opentelemetry/api': { optional: true } })
       expect({ version, dependencies, optionalDependencies }).toMatchObject({
         version: client.version,
         dependencies: client.dependencies,

@@ -3,6 +3,7 @@
 import { Readable } from 'node:stream'
 import { rule } from '../../common/options.ts'
 import type { CompressionCodec } from '../../protocol/records/compression.ts'
+import type { Tracer } from '../../runtime/tracing/tracer.ts'
 import { ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { Condition, closedError, isRetriableError } from '../group/condition.ts'
@@ -10,6 +11,7 @@ import { committedOffsets } from '../group/offsets.ts'
 import { partitionName, topicPartition, without } from '../group/partitions.ts'
 import { checkOptions, invalidOption } from '../options.ts'
 import type { Topic } from '../topic.ts'
+import { ConsumerSpans } from '../tracing/consumer-spans.ts'
 import type { GroupMetadata, OffsetToCommit, PartitionOffset, TopicPartition } from '../types.ts'
 import { Assignment } from './assignment.ts'
 import { BackgroundErrors } from './background-errors.ts'
@@ -67,10 +69,11 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
   readonly #committer: Committer | null
   readonly #subscription: Subscription
   readonly #lifetime: Condition
+  readonly #spans: ConsumerSpans
   #isStarted = false
   #closing: Promise<void> | null = null
 
-  constructor(cluster: Cluster, options: ConsumerOptions<Key, Value> = {}) {
+  constructor(cluster: Cluster, options: ConsumerOptions<Key, Value> = {}, tracer?: Tracer) {
     const config = consumerConfig(options)
     const errors = new BackgroundErrors(cluster.world, config, () => this.#delivery.notify())
     const assignment = new Assignment(config.prefetchBytes, {
@@ -81,6 +84,7 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
     const context = { cluster, config, assignment, errors }
     const { groupId, topics } = config
     this.#context = context
+    this.#spans = new ConsumerSpans(tracer, groupId)
     this.#lifetime = new Condition(cluster.world.clock)
     this.#topics = new TopicWatcher(context, () => {
       this.#subscription.onMetadata()
@@ -128,6 +132,7 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
     const { maxPollRecords } = this.#context.config
     const batches = await this.#delivery.poll(maxPollRecords, maxPollRecords, timeoutMs, signal)
     if (batches.length === 0) signal?.throwIfAborted()
+    this.#spans.onBatches(batches)
     return batches as ConsumerBatch<Key, Value>[]
   }
 
@@ -142,7 +147,7 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
    */
   records(options: Abortable = {}): AsyncIterableIterator<ConsumerRecord<Key, Value>> {
     checkOptions('records', options, { signal: rule.object })
-    return new RecordIterator(this.#delivery, options.signal) as AsyncIterableIterator<
+    return new RecordIterator(this.#delivery, this.#spans, options.signal) as AsyncIterableIterator<
       ConsumerRecord<Key, Value>
     >
   }
@@ -150,7 +155,8 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
   /** Like `records`, by batch. */
   batches(options: Abortable = {}): AsyncIterableIterator<ConsumerBatch<Key, Value>> {
     checkOptions('batches', options, { signal: rule.object })
-    const iterator = new BatchIterator(this.#delivery, options.signal, this.#context.config.maxPollRecords)
+    const { maxPollRecords } = this.#context.config
+    const iterator = new BatchIterator(this.#delivery, this.#spans, options.signal, maxPollRecords)
     return iterator as AsyncIterableIterator<ConsumerBatch<Key, Value>>
   }
 

@@ -1,10 +1,12 @@
 /** Iteration by record and by batch. An async generator would cost several promises per record. */
+import type { ConsumerSpans } from '../tracing/consumer-spans.ts'
 import type { AnyBatch, AnyRecord, Delivery } from './delivery.ts'
 
 const DONE = { done: true, value: undefined } as const
 
 abstract class DeliveryIterator<T> implements AsyncIterableIterator<T> {
   protected readonly delivery: Delivery
+  protected readonly spans: ConsumerSpans
   /** Mirrors `#ended`, whose getter is too slow to call for every record. */
   protected isEnded = false
   /** Lets `return` end a pending `next`, as a destroyed stream needs. */
@@ -16,8 +18,9 @@ abstract class DeliveryIterator<T> implements AsyncIterableIterator<T> {
   }
   #isDone = false
 
-  constructor(delivery: Delivery, signal: AbortSignal | undefined) {
+  constructor(delivery: Delivery, spans: ConsumerSpans, signal: AbortSignal | undefined) {
     this.delivery = delivery
+    this.spans = spans
     this.#outerSignal = signal
     if (signal?.aborted) this.#end()
     else signal?.addEventListener('abort', this.#end)
@@ -57,20 +60,28 @@ abstract class DeliveryIterator<T> implements AsyncIterableIterator<T> {
 export class RecordIterator extends DeliveryIterator<AnyRecord> {
   next(): Promise<IteratorResult<AnyRecord>> {
     const value = this.isEnded ? undefined : this.delivery.nextRecord()
-    if (value !== undefined) return Promise.resolve({ done: false, value })
-    return this.poll(1, ({ records }) => records[0] as AnyRecord)
+    if (value !== undefined) return Promise.resolve({ done: false, value: this.#traced(value) })
+    return this.poll(1, ({ records }) => this.#traced(records[0] as AnyRecord))
+  }
+
+  #traced(record: AnyRecord): AnyRecord {
+    this.spans.onRecord(record)
+    return record
   }
 }
 
 export class BatchIterator extends DeliveryIterator<AnyBatch> {
   readonly #recordsMax: number
 
-  constructor(delivery: Delivery, signal: AbortSignal | undefined, recordsMax: number) {
-    super(delivery, signal)
+  constructor(delivery: Delivery, spans: ConsumerSpans, signal: AbortSignal | undefined, recordsMax: number) {
+    super(delivery, spans, signal)
     this.#recordsMax = recordsMax
   }
 
   next(): Promise<IteratorResult<AnyBatch>> {
-    return this.poll(this.#recordsMax, (batch) => batch)
+    return this.poll(this.#recordsMax, (batch) => {
+      this.spans.onBatches([batch])
+      return batch
+    })
   }
 }

@@ -1,8 +1,10 @@
 /** Takes one record of `client.process` through its handler, and on failure to a retry or dead letter topic. */
+
 import { pause } from '../../runtime/waiting.ts'
 import type { Cluster } from '../cluster.ts'
 import { type ConsumerRecord, DecodeError } from '../consumer/consumer-record.ts'
 import { Producer } from '../producer/producer.ts'
+import { ConsumerSpans } from '../tracing/consumer-spans.ts'
 import {
   blameOfFailure,
   ensureTopics,
@@ -23,6 +25,7 @@ export class RecordRunner<Key, Value> {
   readonly #read: RecordReader<Key, Value>
   readonly #producer: Producer
   readonly #watch: ProgressWatch
+  readonly #spans: ConsumerSpans
 
   constructor(
     cluster: Cluster,
@@ -36,7 +39,8 @@ export class RecordRunner<Key, Value> {
     this.#options = options
     this.#handler = handler
     this.#read = recordReader(options)
-    this.#producer = new Producer(cluster, options.producer)
+    this.#producer = new Producer(cluster, options.producer, cluster.world.tracer)
+    this.#spans = new ConsumerSpans(cluster.world.tracer, options.groupId)
   }
 
   open(signal: AbortSignal): Promise<void> {
@@ -73,7 +77,8 @@ export class RecordRunner<Key, Value> {
     let source = record
     try {
       if (retries > 0) source = sourceRecord(record)
-      await this.#handler(await this.#read(source), { attempt, signal })
+      const decoded = await this.#read(source)
+      await this.#spans.process(record, () => this.#handler(decoded, { attempt, signal }))
     } catch (error) {
       // The partition's next owner handles the record again.
       signal.throwIfAborted()

@@ -6,8 +6,9 @@
  * was not committed.
  *
  * A refused write shows only later, when its input is no longer known. The records are then repeated, and this time each one's
- * writes are awaited, so that tracing costs nothing until it is needed.
+ * writes are awaited, so that finding the input costs nothing until it is needed.
  */
+
 import { blameOf, blameOfHandler, withBlame } from '../../common/failures.ts'
 import { abortable } from '../abort.ts'
 import { AbortableTransactionError, ClientError, type ClientErrorCode } from '../client-error.ts'
@@ -18,6 +19,7 @@ import { Condition, isRetriableError } from '../group/condition.ts'
 import { partitionName, without } from '../group/partitions.ts'
 import { refusalsIn } from '../producer/delivery-error.ts'
 import { Producer, type Transaction } from '../producer/producer.ts'
+import { ConsumerSpans } from '../tracing/consumer-spans.ts'
 import type { OffsetToCommit } from '../types.ts'
 import {
   blameOfFailure,
@@ -90,12 +92,13 @@ export class Transformer<Key, Value> {
   readonly #producer: Producer
   readonly #backoff: Condition
   readonly #watch: ProgressWatch
+  readonly #spans: ConsumerSpans
   /** A handler that failed may have written, so its record goes to the dead letter topic in the next transaction. */
   #rejected: { readonly record: ConsumerRecord; readonly error: unknown } | null = null
   #failures = 0
   /** The polled records that are not committed yet. */
   #cursors: readonly Cursor[] = []
-  #isTracing = false
+  #awaitsWrites = false
 
   constructor(
     cluster: Cluster,
@@ -111,7 +114,8 @@ export class Transformer<Key, Value> {
     this.#lifetime = lifetime
     this.#read = recordReader(options)
     this.#backoff = new Condition(cluster.world.clock)
-    this.#producer = new Producer(cluster, { ...options.producer, transactionalId })
+    this.#producer = new Producer(cluster, { ...options.producer, transactionalId }, cluster.world.tracer)
+    this.#spans = new ConsumerSpans(cluster.world.tracer, groupId)
     this.#watch = new ProgressWatch(cluster, options)
     this.#consumer = new Consumer(cluster, {
       ...options.consumer,
@@ -144,7 +148,7 @@ export class Transformer<Key, Value> {
     const { stop, abandon } = this.#lifetime
     const { memberId } = this.#consumer.groupMetadata
     this.#cursors = batches.map((batch): Cursor => ({ batch, committedCount: 0 }))
-    this.#isTracing = false
+    this.#awaitsWrites = false
     while (this.#cursors.length > 0 && !stop.aborted) {
       const cursors = this.#cursors
       const transaction = await this.#repeat(() => this.#producer.beginTransaction({ signal: abandon }))
@@ -163,8 +167,8 @@ export class Transformer<Key, Value> {
         if (abandon.aborted || (stop.aborted && isRetriableError(error))) throw error
         await this.#repeat(() => transaction.abort({ signal: abandon }))
         if (isRecoverable(error)) return this.#rewind(cursors, error)
-        if (!isRefusal(error) || this.#isTracing) throw error
-        this.#isTracing = true
+        if (!isRefusal(error) || this.#awaitsWrites) throw error
+        this.#awaitsWrites = true
       }
     }
   }
@@ -201,9 +205,9 @@ export class Transformer<Key, Value> {
     }
 
     try {
-      const handled = this.#isTracing
-        ? this.#handleAndWait(transaction, decoded)
-        : this.#handler(decoded, transaction)
+      const handled = this.#spans.process(record, () =>
+        this.#awaitsWrites ? this.#handleAndWait(transaction, decoded) : this.#handler(decoded, transaction),
+      )
       await abortable(Promise.resolve(handled), abandon)
       return true
     } catch (thrown) {
@@ -241,7 +245,7 @@ export class Transformer<Key, Value> {
       await transaction.sendOffsets([], this.#consumer.groupMetadata)
       return null
     } catch (error) {
-      if (this.#isTracing && isRefusal(error)) return error.cause as Error
+      if (this.#awaitsWrites && isRefusal(error)) return error.cause as Error
       throw error
     }
   }

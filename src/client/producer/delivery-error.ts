@@ -45,10 +45,16 @@ const TOPIC_REFUSALS: ReadonlySet<ClientErrorCode> = new Set([
   'UNSUPPORTED_COMPRESSION_TYPE',
 ])
 
+/** The part of a `send` call's error that has the results of its records, in a transaction or outside. */
+export function deliveryErrorOf(thrown: unknown): DeliveryError | null {
+  const failure = thrown instanceof RefusedSendError ? thrown.cause : thrown
+  return failure instanceof DeliveryError ? failure : null
+}
+
 /** Finds the records in the error of a `send` call that were refused for themselves or for their topic. */
 export function failuresIn(thrown: unknown): Refusal[] {
-  const failure = thrown instanceof RefusedSendError ? thrown.cause : thrown
-  if (!(failure instanceof DeliveryError)) return []
+  const failure = deliveryErrorOf(thrown)
+  if (failure === null) return []
   return (failure.results ?? [failure]).flatMap((error, index) =>
     error instanceof DeliveryError &&
     (error.isRefused || (error.blame === 'setup' && TOPIC_REFUSALS.has(error.code)))

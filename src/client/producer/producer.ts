@@ -7,11 +7,13 @@
 
 import type { Writable } from 'node:stream'
 import { bestEffort } from '../../common/errors.ts'
+import type { Tracer } from '../../runtime/tracing/tracer.ts'
 import { abortable, type CallOptions } from '../abort.ts'
 import { AbortableTransactionError, ClientError, ProducerFencedError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import { invalidOption } from '../options.ts'
 import type { Topic } from '../topic.ts'
+import { traceSend } from '../tracing/send-spans.ts'
 import { BufferPool } from './buffer-pool.ts'
 import { DeliveryError, invalidAmong, toClientError } from './delivery-error.ts'
 import { IdempotentEpochs } from './idempotent-epochs.ts'
@@ -59,11 +61,12 @@ export class Producer {
   readonly #cluster: Cluster
   readonly #config: ProducerConfig
   readonly #sender: Sender
+  readonly #tracer: Tracer | undefined
   readonly #transactions: TransactionManager | null
   #closing: Promise<void> | null = null
 
   /** Connects on the first send. */
-  constructor(cluster: Cluster, options: ProducerOptions = {}) {
+  constructor(cluster: Cluster, options: ProducerOptions = {}, tracer?: Tracer) {
     const config = producerConfig(options)
     const { transactionalId, idempotent } = config
     const { publish } = cluster.world
@@ -91,6 +94,7 @@ export class Producer {
     }
     this.#cluster = cluster
     this.#config = config
+    this.#tracer = tracer
     this.#sender = new Sender(context)
     this.#transactions =
       transactionalId === null ? null : new TransactionManager(cluster, config, transactionalId, this.#sender)
@@ -242,6 +246,16 @@ export class Producer {
     records: AnyRecord | readonly AnyRecord[],
     options?: CallOptions,
   ): Promise<RecordMetadata | RecordMetadata[]> => {
+    if (!this.#tracer?.isEnabled) return this.#enqueue(topic, records, options)
+    const name = typeof topic === 'string' ? topic : topic?.name
+    return traceSend(this.#tracer, name, records, (traced) => this.#enqueue(topic, traced, options))
+  }
+
+  #enqueue(
+    topic: AnyTopic,
+    records: AnyRecord | readonly AnyRecord[],
+    options?: CallOptions,
+  ): Promise<RecordMetadata | RecordMetadata[]> {
     const signal = options?.signal
     if (signal?.aborted) return Promise.reject(signal.reason)
     try {

@@ -3,6 +3,7 @@
 import { bestEffort, messageOf } from '../../common/errors.ts'
 import type { CompressionCodec } from '../../protocol/records/compression.ts'
 import { limits } from '../../runtime/limits.ts'
+import type { Span } from '../../runtime/tracing/tracer.ts'
 import { ClientError } from '../client-error.ts'
 import type { Serializer, Topic } from '../topic.ts'
 import type { HeadersInput, TopicPartition } from '../types.ts'
@@ -22,6 +23,8 @@ export interface ProducerRecord<Key = Bytes, Value = Bytes> {
   readonly timestampMs?: number | undefined
   /** @internal The codec to use if the producer has none. */
   readonly preferredCodec?: CompressionCodec | undefined
+  /** @internal Stands for the active span, if the record is sent later than it is made. */
+  readonly parentSpan?: Span | null | undefined
 }
 
 export interface RecordMetadata extends TopicPartition {
@@ -85,7 +88,7 @@ function checkBytes(topic: string, field: string, bytes: unknown): Bytes | null 
   throw invalidRecord(topic, `has a ${field} of type ${typeof bytes}; pass a string, bytes or null`)
 }
 
-function checkHeaders(topic: string, headers: HeadersInput): readonly SerializedHeader[] {
+export function checkHeaders(topic: string, headers: HeadersInput): readonly SerializedHeader[] {
   const isList = Array.isArray(headers)
   if (!isList && Object.prototype.toString.call(headers) !== '[object Object]')
     throw invalidRecord(topic, 'has headers that are neither a plain object nor an array')

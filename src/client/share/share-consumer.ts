@@ -7,6 +7,7 @@ import { DecodeError } from '../consumer/consumer-record.ts'
 import { closedError } from '../group/condition.ts'
 import { checkOptions } from '../options.ts'
 import { blameOfFailure } from '../processing/failed-records.ts'
+import { ConsumerSpans } from '../tracing/consumer-spans.ts'
 import type { RecordLock } from './record-lock.ts'
 import { ShareFetcher } from './share-fetcher.ts'
 import { checkShareConsumerOptions, type ShareConsumerOptions } from './share-options.ts'
@@ -22,12 +23,14 @@ const MAX_POLL_RECORDS = 500
 export class ShareConsumer<Key = Buffer, Value = Buffer> implements AsyncIterable<ShareRecord<Key, Value>> {
   readonly #fetcher: ShareFetcher<Key, Value>
   readonly #maxPollRecords: number
+  readonly #spans: ConsumerSpans
   #waitingPolls = 0
   #closing: Promise<void> | null = null
 
   constructor(cluster: Cluster, options: ShareConsumerOptions<Key, Value>) {
     checkShareConsumerOptions(options)
     this.#maxPollRecords = options.maxPollRecords ?? MAX_POLL_RECORDS
+    this.#spans = new ConsumerSpans(cluster.world.tracer, options.groupId)
     this.#fetcher = new ShareFetcher(cluster, options, () =>
       this.#waitingPolls > 0 ? this.#maxPollRecords : 0,
     )
@@ -40,6 +43,49 @@ export class ShareConsumer<Key = Buffer, Value = Buffer> implements AsyncIterabl
     checkOptions('poll', options, { timeoutMs: rule.duration, signal: rule.signal })
     if (this.#closing !== null) throw closedError()
     const { timeoutMs = Number.POSITIVE_INFINITY, signal } = options
+    const records = await this.#poll(timeoutMs, signal)
+    if (records.length > 0) this.#spans.onBatches([{ records }])
+    return records
+  }
+
+  /** The same as `records()`. */
+  [Symbol.asyncIterator](): AsyncIterableIterator<ShareRecord<Key, Value>> {
+    return this.records()
+  }
+
+  /** Iterates until the signal aborts or the consumer closes. Leaving the loop releases the rest of the last poll. */
+  async *records(options: CallOptions = {}): AsyncIterableIterator<ShareRecord<Key, Value>> {
+    checkOptions('records', options, { signal: rule.signal })
+    const { signal } = options
+    let rest: ShareRecord<Key, Value>[] = []
+    try {
+      while (this.#closing === null && !signal?.aborted) {
+        const record = rest.pop()
+        if (record === undefined) rest = (await this.#poll(Number.POSITIVE_INFINITY, signal)).reverse()
+        else if (record.isLocked) {
+          this.#spans.onRecord(record)
+          yield record
+        }
+      }
+    } catch (error) {
+      if (!signal?.aborted) throw error
+    } finally {
+      for (const record of rest) void record.release()
+    }
+  }
+
+  /** Sends the pending acknowledgements, releases all other records and leaves the group. */
+  close(options: CallOptions = {}): Promise<void> {
+    this.#closing ??= this.#fetcher.close(options.signal)
+    return this.#closing
+  }
+
+  /** Calls `close`, for `await using`. */
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  async #poll(timeoutMs: number, signal: AbortSignal | undefined): Promise<ShareRecord<Key, Value>[]> {
     const { cluster, changed, errors } = this.#fetcher
     const deadlineMs = cluster.world.clock.monotonicMs() + timeoutMs
     for (let isLate = false; !changed.isClosed; ) {
@@ -59,40 +105,6 @@ export class ShareConsumer<Key = Buffer, Value = Buffer> implements AsyncIterabl
       isLate = cluster.world.clock.monotonicMs() >= deadlineMs
     }
     return []
-  }
-
-  /** The same as `records()`. */
-  [Symbol.asyncIterator](): AsyncIterableIterator<ShareRecord<Key, Value>> {
-    return this.records()
-  }
-
-  /** Iterates until the signal aborts or the consumer closes. Leaving the loop releases the rest of the last poll. */
-  async *records(options: CallOptions = {}): AsyncIterableIterator<ShareRecord<Key, Value>> {
-    checkOptions('records', options, { signal: rule.signal })
-    const { signal } = options
-    let rest: ShareRecord<Key, Value>[] = []
-    try {
-      while (this.#closing === null && !signal?.aborted) {
-        const record = rest.pop()
-        if (record === undefined) rest = (await this.poll({ signal })).reverse()
-        else if (record.isLocked) yield record
-      }
-    } catch (error) {
-      if (!signal?.aborted) throw error
-    } finally {
-      for (const record of rest) void record.release()
-    }
-  }
-
-  /** Sends the pending acknowledgements, releases all other records and leaves the group. */
-  close(options: CallOptions = {}): Promise<void> {
-    this.#closing ??= this.#fetcher.close(options.signal)
-    return this.#closing
-  }
-
-  /** Calls `close`, for `await using`. */
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
   }
 
   /** Releases a record that cannot be decoded, or keeps it if it is not at fault. The next `poll` throws its error. */

@@ -6,6 +6,7 @@ import type { Cluster } from '../cluster.ts'
 import { invalidOption } from '../options.ts'
 import { blameOfFailure } from '../processing/failed-records.ts'
 import type { Lifetime } from '../processing/lifetime.ts'
+import { ConsumerSpans } from '../tracing/consumer-spans.ts'
 import type { RecordLock } from './record-lock.ts'
 import { ShareFetcher } from './share-fetcher.ts'
 import type { WorkHandler, WorkOptions } from './share-options.ts'
@@ -20,6 +21,7 @@ export class Worker<Key, Value> {
   readonly #handler: WorkHandler<Key, Value>
   readonly #fetcher: ShareFetcher<Key, Value>
   readonly #concurrency: number
+  readonly #spans: ConsumerSpans
   /** Failed records that wait for their release. */
   readonly #delayed = new Set<RecordLock>()
   #running = 0
@@ -30,6 +32,7 @@ export class Worker<Key, Value> {
   constructor(cluster: Cluster, options: WorkOptions<Key, Value>, handler: WorkHandler<Key, Value>) {
     this.#options = options
     this.#handler = handler
+    this.#spans = new ConsumerSpans(cluster.world.tracer, options.groupId)
     this.#concurrency = options.concurrency ?? CONCURRENCY
     const capacity = this.#concurrency + (options.prefetch ?? 0)
     this.#fetcher = new ShareFetcher(cluster, options, () =>
@@ -68,7 +71,7 @@ export class Worker<Key, Value> {
     for (let isDue = true; isDue; ) {
       try {
         const job = await this.#fetcher.deserialize(lock)
-        if (job !== null) await this.#handler(job)
+        if (job !== null) await this.#spans.process(lock.record, () => this.#handler(job))
         void lock.acknowledge('accept')
         break
       } catch (error) {

@@ -14,6 +14,7 @@ import type {
   ProducerRecord,
   TopicPartition,
 } from '../../client/index.ts'
+import type { ConsumerSpans } from '../../client/internal.ts'
 import { without } from '../../client/internal.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
 import type { Clock } from '../../runtime/clock.ts'
@@ -44,6 +45,7 @@ export interface TaskServices {
   readonly counts: RecordCounts
   readonly topics: TopicWatch
   readonly status: Status
+  readonly spans: ConsumerSpans
   globalBytesOf(definition: StoreDefinition): BufferedStore
   onAsyncSettled(): void
 }
@@ -220,6 +222,7 @@ export class ActiveTask {
       checkWrite: (topic: string, record: ProducerRecord) => topics.limits.of(topic).check(record),
       partition: this.#partition,
       counts,
+      spans: this.#services.spans,
       partitionCountOf: (topic: string) => catalog.get(topic)?.partitionCount ?? 0,
       bytesOf: (definition: StoreDefinition) =>
         this.stores.find((store) => store.definition === definition)?.bytes ?? globalBytesOf(definition),

@@ -30,7 +30,7 @@ export async function sendOutputs(writer: RecordWriter, tasks: readonly ActiveTa
   for (const task of tasks) {
     if (!task.processor?.outbox.size) continue
     for (const [topic, outputs] of Map.groupBy(await task.takeOutputs(), (output) => output.topic))
-      await writer.send(
+      await writer.sendOutputs(
         topic,
         outputs.map(({ record }) => record),
       )
@@ -48,7 +48,7 @@ async function sendWrites(
       value: value === null ? null : toBuffer(value),
       partition,
     }))
-    await writer.send(topic, records, onSent)
+    await writer.sendChangelog(topic, records, onSent)
   }
 }
 

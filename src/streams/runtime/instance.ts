@@ -1,7 +1,7 @@
 /** Assembles a started instance: its consumer, tasks, restorer and global tables. It also answers for their state. */
 
 import type { GroupMetadata } from '../../client/index.ts'
-import { abortable, type Cluster, Consumer } from '../../client/internal.ts'
+import { abortable, type Cluster, Consumer, ConsumerSpans } from '../../client/internal.ts'
 import { StoreUnavailableError } from '../errors.ts'
 import { executeQuery, type QueryTransport, type RawQuery, type RawRow } from '../queries/raw-query.ts'
 import type { QueryRouter } from '../queries/store-query.ts'
@@ -90,6 +90,7 @@ export class Instance {
       status,
       topics: this.#topics,
       clock: cluster.world.clock,
+      spans: new ConsumerSpans(cluster.world.tracer, config.applicationId),
       consumer: this.#consumer,
       restorer: this.#restorer,
       globalBytesOf: (definition) => this.#globalOf(definition)?.bytes as BufferedStore,

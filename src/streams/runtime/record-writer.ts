@@ -10,11 +10,14 @@ import {
   type RecordMetadata,
   type Transaction,
 } from '../../client/index.ts'
-import { type Cluster, isTransient, Producer, refusalsIn } from '../../client/internal.ts'
+import { type Cluster, isTransient, Producer, refusalsIn, traceSend } from '../../client/internal.ts'
 import { reportedElsewhere } from '../../common/errors.ts'
 import { blameOf } from '../../common/failures.ts'
+import type { Tracer } from '../../runtime/tracing/tracer.ts'
 import type { WriteLimits } from '../topics/write-limits.ts'
 import type { StreamsConfig } from './options.ts'
+
+type OnSent = (sent: readonly RecordMetadata[]) => void
 
 /** Arrays of this size keep the producer's buffer bounded. */
 const CHUNK_LENGTH = 500
@@ -45,6 +48,7 @@ export class RecordWriter {
   #transaction: Transaction | null = null
   #sends: Promise<unknown>[] = []
   readonly #limits: WriteLimits
+  readonly #tracer: Tracer | undefined
   /** The broker has refused a record, which `limits` now knows. Repeating the work then fails that record's input. */
   hasNewRefusal = false
 
@@ -58,6 +62,7 @@ export class RecordWriter {
     this.#producer = new Producer(cluster, { ...options, ...transactional })
     this.#isExactlyOnce = isExactlyOnce
     this.#limits = limits
+    this.#tracer = cluster.world.tracer
     // At once, because readers wait for the predecessor's transaction. A failure shows again with the first send.
     if (isExactlyOnce) void reportedElsewhere(this.#producer.initTransactions())
   }
@@ -71,26 +76,14 @@ export class RecordWriter {
     return this.#producer.lastRetryError
   }
 
-  /** Resolves when the records are buffered. `onSent` receives their offsets, in parts. */
-  async send(
-    topic: string,
-    records: readonly ProducerRecord[],
-    onSent?: (sent: readonly RecordMetadata[]) => void,
-  ): Promise<void> {
-    const target = (await this.#begin()) ?? this.#producer
-    for (let start = 0; start < records.length; start += CHUNK_LENGTH) {
-      if (!this.#producer.hasRoom) await this.#producer.ready()
-      const chunk = records.slice(start, start + CHUNK_LENGTH)
-      const sent = target.send(topic, chunk).then(onSent, (error: unknown) => {
-        for (const refusal of refusalsIn(error))
-          if (this.#limits.of(topic).remember(chunk[refusal.index] as ProducerRecord, refusal.error))
-            this.hasNewRefusal = true
-        throw error
-      })
-      // `flush` rejects with a failure.
-      void reportedElsewhere(sent)
-      this.#sends.push(sent)
-    }
+  /** Resolves when the records are buffered. */
+  sendOutputs(topic: string, records: readonly ProducerRecord[]): Promise<void> {
+    return this.#send(topic, records, this.#tracer)
+  }
+
+  /** `onSent` receives the offsets, in parts. A changelog record stands for many inputs, so it belongs to no trace. */
+  sendChangelog(topic: string, records: readonly ProducerRecord[], onSent?: OnSent): Promise<void> {
+    return this.#send(topic, records, undefined, onSent)
   }
 
   /** Rejects if a send has failed. */
@@ -125,6 +118,30 @@ export class RecordWriter {
   /** Spares readers the wait for the transaction's timeout. */
   async abort(): Promise<void> {
     await this.#transaction?.abort()
+  }
+
+  async #send(
+    topic: string,
+    records: readonly ProducerRecord[],
+    tracer: Tracer | undefined,
+    onSent?: OnSent,
+  ): Promise<void> {
+    const target = (await this.#begin()) ?? this.#producer
+    const send = (chunk: readonly ProducerRecord[]): Promise<RecordMetadata[]> => target.send(topic, chunk)
+    for (let start = 0; start < records.length; start += CHUNK_LENGTH) {
+      if (!this.#producer.hasRoom) await this.#producer.ready()
+      const chunk = records.slice(start, start + CHUNK_LENGTH)
+      const sending = tracer?.isEnabled ? traceSend(tracer, topic, chunk, send) : send(chunk)
+      const sent = sending.then(onSent, (error: unknown) => {
+        for (const refusal of refusalsIn(error))
+          if (this.#limits.of(topic).remember(chunk[refusal.index] as ProducerRecord, refusal.error))
+            this.hasNewRefusal = true
+        throw error
+      })
+      // `flush` rejects with a failure.
+      void reportedElsewhere(sent)
+      this.#sends.push(sent)
+    }
   }
 
   async #begin(): Promise<Transaction | null> {

@@ -2,6 +2,7 @@
 
 import type { ProducerRecord } from '../../client/index.ts'
 import { reportedElsewhere } from '../../common/errors.ts'
+import type { Span } from '../../runtime/tracing/tracer.ts'
 import type { StreamRecord } from '../record.ts'
 import { type Sink, topicOf } from '../topology/graph.ts'
 
@@ -42,6 +43,7 @@ export class Outbox {
   add(
     sink: Sink,
     { key, value, timestampMs, headers }: StreamRecord,
+    parentSpan: Span | null,
     onLateFailure: () => (error: unknown) => Output | null,
   ): void {
     const topic =
@@ -55,7 +57,14 @@ export class Outbox {
     const valueBytes = value === null ? null : sink.value.serialize(value, { topic, field: 'value' })
     if (!(keyBytes instanceof Promise || valueBytes instanceof Promise)) {
       this.#outputs.push(
-        this.#checked(topic, { key: keyBytes, value: valueBytes, partition, timestampMs, headers }),
+        this.#checked(topic, {
+          key: keyBytes,
+          value: valueBytes,
+          partition,
+          timestampMs,
+          headers,
+          parentSpan,
+        }),
       )
       return
     }
@@ -66,7 +75,14 @@ export class Outbox {
       Promise.all([keyBytes, valueBytes]).then(
         (both) => {
           try {
-            return this.#checked(topic, { key: both[0], value: both[1], partition, timestampMs, headers })
+            return this.#checked(topic, {
+              key: both[0],
+              value: both[1],
+              partition,
+              timestampMs,
+              headers,
+              parentSpan,
+            })
           } catch (error) {
             return () => report(error)
           }

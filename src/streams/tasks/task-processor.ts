@@ -1,7 +1,9 @@
 /** Runs the nodes of one task. A record passes through all of them, depth first, before the next one starts. It does no I/O. */
 
 import type { ConsumerRecord } from '../../client/index.ts'
+import { type ConsumerSpans, errorTypeOf } from '../../client/internal.ts'
 import { withBlame } from '../../common/failures.ts'
+import type { Span } from '../../runtime/tracing/tracer.ts'
 import { type FailedStage, RefusedWriteError } from '../errors.ts'
 import type { StreamRecord } from '../record.ts'
 import type { BufferedStore } from '../state/buffered-store.ts'
@@ -30,6 +32,7 @@ export interface TaskHost extends OutboxOptions, FutureOptions {
   readonly partition: number
   readonly onError?: FailurePolicy | undefined
   readonly counts: RecordCounts
+  readonly spans?: ConsumerSpans
   bytesOf(definition: StoreDefinition): BufferedStore
   wallMs(): number
   /** `runContinuations` has work. */
@@ -41,11 +44,17 @@ interface Origin {
   readonly raw: ConsumerRecord | null
   readonly timestampMs: number
   readonly isHeld: boolean
+  readonly span: Span | null
 }
 
 /** The record that closes a window is not to blame if the window's result is refused. */
 function ofHeldResult(error: unknown): unknown {
   return error instanceof RefusedWriteError ? withBlame(error, 'setup') : error
+}
+
+/** Binds a step that runs later to the span of its record. */
+function within<T>(span: Span | null, step: () => T): () => T {
+  return span === null ? step : () => span.run(step)
 }
 
 export class TaskProcessor {
@@ -61,6 +70,8 @@ export class TaskProcessor {
   #streamTimeMs: number
   #raw: ConsumerRecord | null = null
   #timestampMs = 0
+  /** The span of `#raw`. */
+  #span: Span | null = null
 
   constructor(nodes: readonly GraphNode[], host: TaskHost, streamTimeMs: number) {
     this.outbox = new Outbox(host)
@@ -103,10 +114,17 @@ export class TaskProcessor {
     this.#raw = raw
     this.#timestampMs = record.timestampMs
     if (record.timestampMs > this.#streamTimeMs) this.#streamTimeMs = record.timestampMs
+    const span = this.#host.spans?.startProcess(raw) ?? null
+    this.#span = span
     try {
-      this.#operators.get(source)?.process(record)
+      const operator = this.#operators.get(source)
+      if (span === null) operator?.process(record)
+      else span.run(() => operator?.process(record))
     } catch (error) {
+      span?.fail(errorTypeOf(error))
       this.#fail('process', raw, error)
+    } finally {
+      span?.end()
     }
     this.#punctuate('stream-time', this.#streamTimeMs)
   }
@@ -117,13 +135,16 @@ export class TaskProcessor {
     for (const lane of this.#lanes)
       for (let call = lane.takeFinished(); call !== null; call = lane.takeFinished()) {
         hasRun = true
-        this.#raw = call.origin.raw
-        this.#timestampMs = call.origin.timestampMs
+        const { origin, continuation } = call
+        this.#raw = origin.raw
+        this.#timestampMs = origin.timestampMs
+        this.#span = origin.span
         try {
-          if (call.origin.isHeld) this.#runHeld(call.continuation)
-          else call.continuation()
+          const step = within(origin.span, continuation)
+          if (origin.isHeld) this.#runHeld(step)
+          else step()
         } catch (error) {
-          this.#fail('process', call.origin.raw, error)
+          this.#fail('process', origin.raw, error)
         }
       }
     return hasRun
@@ -157,6 +178,7 @@ export class TaskProcessor {
 
   #punctuate(clock: 'stream-time' | 'wall-clock', timeMs: number): void {
     this.#raw = null
+    this.#span = null
     this.#timestampMs = clock === 'stream-time' ? timeMs : Math.max(0, this.#streamTimeMs)
     this.#punctuations[clock].fire(timeMs)
   }
@@ -219,7 +241,7 @@ export class TaskProcessor {
       store: (definition) => this.store(definition),
       mark: (definition, name) => host.bytesOf(definition).mark(name),
       drop: (reason) => void host.counts.dropped[reason]++,
-      send: (sink, record) => this.outbox.add(sink, record, onLateFailure),
+      send: (sink, record) => this.outbox.add(sink, record, this.#span, onLateFailure),
       schedule: (intervalMs, clock, callback) =>
         this.#punctuations[clock].add(
           clock === 'stream-time' ? 0 : host.wallMs() + intervalMs,
@@ -232,9 +254,14 @@ export class TaskProcessor {
         return {
           submit: (order, work) =>
             lane.submit(
-              { raw: this.#raw, timestampMs: this.#timestampMs, isHeld: this.#isForwardingHeld },
+              {
+                raw: this.#raw,
+                timestampMs: this.#timestampMs,
+                isHeld: this.#isForwardingHeld,
+                span: this.#span,
+              },
               order,
-              work,
+              within(this.#span, work),
             ),
         }
       },

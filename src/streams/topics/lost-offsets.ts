@@ -47,7 +47,7 @@ export async function recordCommits(
   applicationId: string,
   topics: readonly string[],
 ): Promise<void> {
-  const client = new Client(cluster)
+  const client = Client.untraced(cluster)
   try {
     const manifest = await readManifest(client, applicationId)
     if (manifest?.inputs === undefined) return

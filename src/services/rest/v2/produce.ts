@@ -16,7 +16,7 @@ import {
   formatOfMediaType,
   SCHEMA_TYPE_OF,
 } from '../records/formats.ts'
-import { headers } from '../records/headers.ts'
+import { headers, withTraceContext } from '../records/headers.ts'
 import { framed, requireEncoders, type SchemaEncoders } from '../records/schema-encoder.ts'
 import { type Call, fetchTopic, ofPartition, partitionIn } from '../router.ts'
 
@@ -145,7 +145,7 @@ async function produce(
     records.map((record, index) => ({
       key: framed(keyId, keys.payloads[index] ?? null),
       value: framed(valueId, values.payloads[index] ?? null),
-      headers: record.headers,
+      headers: withTraceContext(record.headers, call.request),
       partition: partitions[index],
     })),
   )

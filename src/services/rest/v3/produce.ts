@@ -14,7 +14,7 @@ import type { Caller } from '../callers.ts'
 import { mapRestError, restError } from '../errors.ts'
 import { restLimits } from '../limits.ts'
 import { encodePlain, FORMATS, parseExactly, SCHEMA_TYPE_OF } from '../records/formats.ts'
-import { headers } from '../records/headers.ts'
+import { headers, withTraceContext } from '../records/headers.ts'
 import { framed, requireEncoders, type SchemaEncoders } from '../records/schema-encoder.ts'
 import { fetchTopic, partitionIn } from '../router.ts'
 import { splitObjects } from './json-stream.ts'
@@ -156,7 +156,7 @@ async function sendRecord(
     key: key?.stored,
     value: value?.stored ?? null,
     partition,
-    headers: record.headers,
+    headers: withTraceContext(record.headers, call.request),
     timestampMs,
   })
   const names = { error_code: 200, cluster_id: call.clusterId, topic_name: topic.name }

@@ -1,5 +1,7 @@
 /** Turns records into requests. */
+
 import { createHash } from 'node:crypto'
+import { readTraceContext, type TraceContext } from '../../../common/trace-context.ts'
 import { DataError, type SinkRecord, toText } from '../../api/index.ts'
 import { printExactJson } from '../../converters/exact-json.ts'
 import { type HttpConfig, parseHeaders } from './config.ts'
@@ -24,6 +26,14 @@ export interface Batch {
 function canShare(a: Request, b: Request): boolean {
   if (a.body === undefined || b.body === undefined) return false
   return a.url === b.url && JSON.stringify(a.headers) === JSON.stringify(b.headers)
+}
+
+/** A request has one parent, so a batch of records with different contexts carries none. */
+function sharedTraceContextOf(records: readonly SinkRecord[]): TraceContext | null {
+  const [first = null, ...others] = records.map(({ headers }) =>
+    readTraceContext((name) => headers.findLast(({ key }) => key === name)?.value),
+  )
+  return others.every((other) => other?.traceparent === first?.traceparent) ? first : null
 }
 
 export class RequestBuilder {
@@ -60,7 +70,11 @@ export class RequestBuilder {
     }
 
     const name = this.#config['idempotency.header'].toLowerCase()
-    const headers = { ...(name !== '' && { [name]: this.#idempotencyKeyOf(records) }), ...request.headers }
+    const headers = {
+      ...sharedTraceContextOf(records),
+      ...(name !== '' && { [name]: this.#idempotencyKeyOf(records) }),
+      ...request.headers,
+    }
     return { records, request: { ...request, headers, body: request.body && this.#join(bodies) } }
   }
 
