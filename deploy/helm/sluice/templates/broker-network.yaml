@@ -1,0 +1,48 @@
+{{- $name := include "sluice.name" . }}
+{{- $external := .Values.external }}
+# The bootstrap address.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}
+  labels: {{- include "sluice.labels" . | nindent 4 }}
+spec:
+  selector: {{- include "sluice.brokerLabels" . | nindent 4 }}
+  ports: [{ name: kafka, port: 9092 }]
+---
+# A DNS name per broker. A broker that is not ready needs it to catch up, and may already lead partitions.
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-nodes
+  labels: {{- include "sluice.labels" . | nindent 4 }}
+spec:
+  clusterIP: None
+  publishNotReadyAddresses: true
+  selector: {{- include "sluice.brokerLabels" . | nindent 4 }}
+  ports:
+    - { name: kafka, port: 9092 }
+    - { name: replication, port: 9093 }
+    - { name: controller, port: 9192 }
+{{- if $external.enabled }}
+{{- range $id := until (int .Values.replicas) }}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  name: {{ $name }}-external-{{ $id }}
+  labels: {{- include "sluice.labels" $ | nindent 4 }}
+  annotations: {{ toJson $external.annotations | replace "{id}" (toString $id) }}
+spec:
+  type: {{ $external.type }}
+  publishNotReadyAddresses: true
+  selector:
+    statefulset.kubernetes.io/pod-name: {{ $name }}-{{ $id }}
+  {{- if eq $external.type "NodePort" }}
+  ports: [{ name: kafka, port: 9094, nodePort: {{ add $external.firstNodePort $id }} }]
+  {{- else }}
+  ports: [{ name: kafka, port: 9094 }]
+  loadBalancerSourceRanges: {{ toJson $external.loadBalancerSourceRanges }}
+  {{- end }}
+{{- end }}
+{{- end }}

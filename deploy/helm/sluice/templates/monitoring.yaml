@@ -1,0 +1,49 @@
+{{- $name := include "sluice.name" . }}
+{{- $monitoring := .Values.monitoring }}
+{{- $labels := merge (include "sluice.labels" . | fromYaml) $monitoring.labels }}
+
+{{- if $monitoring.podMonitors }}
+{{- /* Each monitor is one job, which the alerts take to be one cluster. With security, the services' metrics need a login. */}}
+{{- $ports := dict "broker" "metrics" }}
+{{- if not .Values.security.enabled }}{{ $_ := set $ports "service" "http" }}{{ end }}
+{{- range $component, $port := $ports }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PodMonitor
+metadata:
+  name: {{ $name }}-{{ $component }}s
+  labels: {{ toJson $labels }}
+spec:
+  selector:
+    matchLabels:
+      {{- include "sluice.labels" $ | nindent 6 }}
+      app.kubernetes.io/component: {{ $component }}
+  podMetricsEndpoints:
+    - port: {{ $port }}
+      # A pod's address changes with each restart, and its name does not.
+      relabelings: [{ action: replace, sourceLabels: [__meta_kubernetes_pod_name], targetLabel: instance }]
+{{- end }}
+{{- end }}
+
+{{- if $monitoring.alerts }}
+---
+apiVersion: monitoring.coreos.com/v1
+kind: PrometheusRule
+metadata:
+  name: {{ $name }}
+  labels: {{ toJson $labels }}
+spec: {{- .Files.Get "monitoring/alerts.yml" | nindent 2 }}
+{{- end }}
+
+{{- if $monitoring.dashboard }}
+---
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-dashboard
+  labels:
+    {{- include "sluice.labels" . | nindent 4 }}
+    grafana_dashboard: "1"
+data:
+  sluice.json: {{ .Files.Get "monitoring/grafana-dashboard.json" | quote }}
+{{- end }}

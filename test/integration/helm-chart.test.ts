@@ -1,0 +1,131 @@
+/** Lints the Helm chart, and checks what it renders against Kubernetes' schemas and the broker's config loader. */
+import { execFile, spawnSync } from 'node:child_process'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { promisify } from 'node:util'
+import { afterAll, describe, expect, it } from 'vitest'
+import { parse, parseAllDocuments } from 'yaml'
+import { loadConfig } from '../../src/broker/config/load-config.ts'
+import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
+import { hasPrerequisite } from '../support/prerequisites.ts'
+
+const ROOT = resolve(import.meta.dirname, '../..')
+const CHART = `${ROOT}/deploy/helm/sluice`
+const ON = { enabled: true }
+const services = { registry: ON, rest: ON, connect: ON, sql: { ...ON, replicas: 2, config: { a: 1 } } }
+
+const COMBINATIONS = {
+  defaults: {},
+  single: { replicas: 1, voters: 1, services: { console: { enabled: false } } },
+  platform: {
+    services,
+    replicas: 5,
+    config: { 'log.segment.bytes': 100_000_000, 'auto.create.topics.enable': false },
+    external: ON,
+    monitoring: { podMonitors: true, alerts: true, dashboard: true, labels: { release: 'prometheus' } },
+    apply: { file: { topics: [{ name: 'orders' }] }, prune: true, secret: 'users' },
+  },
+  secure: {
+    services,
+    security: ON,
+    racks: ON,
+    antiAffinity: 'required',
+    external: {
+      ...ON,
+      type: 'LoadBalancer',
+      host: 'kafka-{id}.example.com',
+      annotations: { dns: 'kafka-{id}' },
+    },
+  },
+  supplied: {
+    security: { ...ON, passwordSecret: 'a', nodeCertificateSecret: 'b', serviceCertificateSecret: 'c' },
+    objectStore: { url: 's3://bucket/prefix', region: 'eu-west-1', credentialsSecret: 'd', keySecret: 'e' },
+    backup: ON,
+    env: [{ name: 'SLUICE_LOG_LEVEL', value: 'warn' }],
+    podAnnotations: { team: 'data' },
+    storage: { className: 'fast' },
+  },
+}
+
+const execute = promisify(execFile)
+const hasTools = hasPrerequisite(
+  'helm and kubernetes-validate',
+  spawnSync('sh', ['-c', 'command -v helm && command -v kubernetes-validate']).status === 0,
+)
+
+async function helm(command: string[], values: object): Promise<string> {
+  const json = JSON.stringify({ image: 'sluice:test', ...values })
+  return (await execute('helm', [...command, CHART, '--set-json', json])).stdout
+}
+
+const rendered = new Map<string, Promise<string>>()
+function render(name: string): Promise<string> {
+  if (!rendered.has(name)) rendered.set(name, helm(['template', 'sluice'], COMBINATIONS[name]))
+  return rendered.get(name)
+}
+
+async function objectsOf(name: string, kind: string) {
+  const objects = parseAllDocuments(await render(name)).map((document) => document.toJS())
+  return objects.filter((object) => object?.kind === kind)
+}
+
+describe.skipIf(!hasTools)('the Helm chart', () => {
+  const folder = temporaryDirectory('sluice-chart-')
+  afterAll(() => folder.remove())
+
+  it('passes the linter, and has the version of the package', async () => {
+    expect(await helm(['lint', '--strict'], COMBINATIONS.platform)).toContain('0 chart(s) failed')
+    const { version } = JSON.parse(readFileSync(`${ROOT}/package.json`, 'utf8'))
+    expect(parse(readFileSync(`${CHART}/Chart.yaml`, 'utf8'))).toMatchObject({ version, appVersion: version })
+  })
+
+  it("renders objects that fit Kubernetes' schemas", async () => {
+    const file = `${folder.path}/all.yaml`
+    writeFileSync(file, (await Promise.all(Object.keys(COMBINATIONS).map(render))).join('\n'))
+    const { stdout } = await execute('kubernetes-validate', ['--strict', file])
+    expect(stdout).toContain('passed for resource statefulset/sluice-sql')
+  }, 300_000)
+
+  it.each(Object.keys(COMBINATIONS))('renders configs that a broker accepts: %s', async (name) => {
+    const { data } = (await objectsOf(name, 'ConfigMap')).find(({ metadata }) => metadata.name === 'sluice')
+    const files = { server: data['server.properties'], '/etc/sluice-key/key': 'A'.repeat(43) }
+    const readFile = (path: string) => (path in files ? Buffer.from(files[path]) : null)
+    const loaded = loadConfig({ file: 'server', environment: {}, overrides: [['node.id', '0']], readFile })
+    expect(loaded).toMatchObject({ ok: true, warnings: [] })
+  })
+
+  it('restarts the brokers for a config, and not for scaling', async () => {
+    const podOf = async (values: object) =>
+      parseAllDocuments(await helm(['template', '--show-only', 'templates/brokers.yaml'], values))
+        .map((document) => document.toJS())
+        .find(({ kind }) => kind === 'StatefulSet').spec.template
+    const pod = await podOf({ external: ON })
+    expect(await podOf({ external: ON, replicas: 4 })).toEqual(pod)
+    expect(await podOf({ external: ON, config: { 'num.partitions': 3 } })).not.toEqual(pod)
+  })
+
+  it('includes the alerts and the dashboard', async () => {
+    const [rule] = await objectsOf('platform', 'PrometheusRule')
+    expect(rule.spec).toEqual(parse(readFileSync(`${ROOT}/monitoring/alerts.yml`, 'utf8')))
+    const dashboard = (await objectsOf('platform', 'ConfigMap')).find(({ data }) => 'sluice.json' in data)
+    expect(JSON.parse(dashboard.data['sluice.json']).uid).toBe('sluice')
+  })
+
+  it('generates no secret that is supplied', async () => {
+    expect(await objectsOf('secure', 'Secret')).toHaveLength(4)
+    expect(await objectsOf('supplied', 'Secret')).toEqual([])
+  })
+
+  it.each([
+    [{ image: '' }, 'image is required'],
+    [{ replica: 4 }, "additional properties 'replica' not allowed"],
+    [{ replicas: 2 }, 'replicas (2) cannot be lower than voters (3)'],
+    [{ config: { 'log.dirs': '/other' } }, '/config/log.dirs'],
+    [{ backup: ON }, 'need objectStore.url'],
+    [{ external: { ...ON, type: 'LoadBalancer' } }, 'external.host must contain {id}'],
+    [{ external: ON, security: ON }, 'external.host is required'],
+    [{ security: { nodeCertificateSecret: 'a' } }, 'set both'],
+  ])('refuses %j', async (values, message) => {
+    await expect(helm(['template'], values)).rejects.toThrow(message)
+  })
+})

@@ -1,0 +1,71 @@
+/** A kafkajs producer that writes to every partition without a pause, and remembers what was acknowledged. */
+import type { Kafka } from 'kafkajs'
+import { pause, until } from '../faults/support/script.ts'
+
+export const TOPIC = 'orders'
+export const PARTITIONS = 6
+const BETWEEN_SENDS_MS = 50
+
+export class Load {
+  readonly #kafka: Kafka
+  readonly #acknowledged: string[] = []
+  readonly #loop: Promise<void>
+  #isRunning = true
+  #lastAckMs = performance.now()
+  #longestGapMs = 0
+
+  constructor(kafka: Kafka) {
+    this.#kafka = kafka
+    this.#loop = this.#produce()
+  }
+
+  /** Waits for one more write. Returns the longest time without one since the previous call. */
+  async takeLongestGapMs(): Promise<number> {
+    const count = this.#acknowledged.length
+    await until('a write', 120_000, async () => this.#acknowledged.length > count || null)
+
+    const gapMs = Math.round(this.#longestGapMs)
+    this.#longestGapMs = 0
+    return gapMs
+  }
+
+  /** Stops, and reads until every acknowledged record has arrived at its offset. Returns their number. */
+  async verify(): Promise<number> {
+    this.#isRunning = false
+    await this.#loop
+
+    const missing = new Set(this.#acknowledged)
+    const consumer = this.#kafka.consumer({ groupId: 'billing', maxWaitTimeInMs: 500 })
+    await consumer.subscribe({ topic: TOPIC, fromBeginning: true })
+    await consumer.run({
+      eachMessage: async ({ partition, message: { offset, value } }) =>
+        void missing.delete(`${partition}@${offset}=${value}`),
+    })
+    await until('every acknowledged record is read', 120_000, async () => missing.size === 0 || null)
+    await consumer.disconnect()
+    return this.#acknowledged.length
+  }
+
+  async #produce(): Promise<void> {
+    const producer = this.#kafka.producer({ metadataMaxAge: 1_000 })
+    for (let turn = 0; this.#isRunning; turn++) {
+      const messages = Array.from({ length: PARTITIONS }, (_, partition) => ({ partition, value: `${turn}` }))
+      try {
+        await producer.connect()
+        const results = await producer.send({ topic: TOPIC, acks: -1, messages })
+
+        // A retry of kafkajs omits a partition whose leader has moved to a broker that had already responded.
+        if (results.length < PARTITIONS) console.log(`  kafkajs sent to only ${results.length} partitions`)
+        this.#acknowledged.push(
+          ...results.map(({ partition, baseOffset }) => `${partition}@${baseOffset}=${turn}`),
+        )
+        this.#longestGapMs = Math.max(this.#longestGapMs, performance.now() - this.#lastAckMs)
+        this.#lastAckMs = performance.now()
+      } catch (error) {
+        console.log(`  a send failed: ${error}`)
+      }
+      await pause(BETWEEN_SENDS_MS)
+    }
+    await producer.disconnect()
+  }
+}

@@ -1,0 +1,66 @@
+/** The `helm` and `kubectl` command lines, for the release `sluice` in one namespace. */
+import { execFile } from 'node:child_process'
+import { resolve } from 'node:path'
+import { promisify } from 'node:util'
+import { pause, until } from '../faults/support/script.ts'
+
+const CHART = resolve(import.meta.dirname, '../../deploy/helm/sluice')
+const IMAGE = 'local/sluice:test'
+const TIMEOUT_MS = 600_000
+
+/** Polls slowly, because each attempt starts a process. */
+export function eventually(what: string, isDone: () => Promise<boolean>): Promise<unknown> {
+  return until(what, TIMEOUT_MS, async () => (await isDone()) || pause(2_000).then(() => null))
+}
+
+export class Release {
+  readonly #namespace: string
+
+  constructor(namespace: string) {
+    this.#namespace = namespace
+  }
+
+  helm(...args: string[]): Promise<string> {
+    return this.#run('helm', args)
+  }
+
+  kubectl(...args: string[]): Promise<string> {
+    return this.#run('kubectl', args)
+  }
+
+  /** Installs or upgrades, and resolves when all pods are ready. */
+  deploy(values: object): Promise<string> {
+    const json = JSON.stringify({ image: IMAGE, ...values })
+    const options = ['--install', '--create-namespace', '--wait', `--timeout=${TIMEOUT_MS}ms`]
+    return this.helm('upgrade', 'sluice', CHART, ...options, '--set-json', json)
+  }
+
+  sluice(...args: string[]): Promise<string> {
+    return this.kubectl('exec', 'sluice-0', '--container', 'broker', '--', 'sluice', ...args)
+  }
+
+  async get(...what: string[]) {
+    return JSON.parse(await this.kubectl('get', ...what, '--output', 'json'))
+  }
+
+  async secret(name: string, key: string): Promise<string> {
+    return Buffer.from((await this.get('secret', name)).data[key], 'base64').toString()
+  }
+
+  /** By pod: a text that changes when the pod is replaced, restarts or becomes unready. Null if it is not ready. */
+  async brokerStates(): Promise<Record<string, string | null>> {
+    const { items } = await this.get('pods', '--selector', 'app.kubernetes.io/component=broker')
+    return Object.fromEntries(
+      items.map(({ metadata, status }) => {
+        const ready = status.conditions?.find(({ type, status }) => type === 'Ready' && status === 'True')
+        const isReady = ready !== undefined && metadata.deletionTimestamp === undefined
+        return [metadata.name, isReady ? `${metadata.uid} since ${ready.lastTransitionTime}` : null]
+      }),
+    )
+  }
+
+  async #run(program: string, args: string[]): Promise<string> {
+    const { stdout } = await promisify(execFile)(program, ['--namespace', this.#namespace, ...args])
+    return stdout
+  }
+}
