@@ -2,6 +2,7 @@ import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { loadConfig } from '../../src/broker/config/load-config.ts'
+import { withMemoryDefaults } from '../../src/broker/config/memory-defaults.ts'
 import { checkMemoryLimit } from '../../src/launch/container-fit.ts'
 import { payloadStreamsMax, UNLIMITED } from '../../src/runtime/limits.ts'
 import { cpuQuota } from '../../src/runtime/node/cgroup.ts'
@@ -45,6 +46,14 @@ it("lowers the cleaner's buffer in a small container, unless it is set", () => {
   expect(bufferIn(limitedTo(512))).toBe(String(32 * MiB))
   expect(bufferIn(limitedTo(512), [[name, '100000000']])).toBe('100000000')
   expect(bufferIn(limitedTo(4096))).toBeUndefined()
+})
+
+it('lowers the cache of tiered storage too', () => {
+  const name = 'remote.log.storage.system.enable'
+  const entries = new Map([[name, { name, value: 'true', origin: 'a test' }]])
+  expect(withMemoryDefaults(entries, limitedTo(512)).get('remote.log.cache.bytes')?.value).toBe(
+    String(32 * MiB),
+  )
 })
 
 describe('the heap of a container with 200 MiB', () => {

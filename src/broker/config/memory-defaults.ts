@@ -2,6 +2,8 @@
 import { type ContainerLimits, limits, memoryBudget } from '../../runtime/limits.ts'
 import type { ConfigEntries } from './config-entry.ts'
 
+const REMOTE_CACHE_BYTES = 128 * 1024 * 1024
+
 export function withMemoryDefaults(entries: ConfigEntries, container: ContainerLimits): ConfigEntries {
   const result = new Map(entries)
   const lower = (name: string, defaultBytes: number): void => {
@@ -11,5 +13,7 @@ export function withMemoryDefaults(entries: ConfigEntries, container: ContainerL
   }
 
   lower('log.cleaner.dedupe.buffer.size', limits.compactionMapBytes)
+  if (entries.get('remote.log.storage.system.enable')?.value.toLowerCase() === 'true')
+    lower('remote.log.cache.bytes', REMOTE_CACHE_BYTES)
   return result
 }
