@@ -118,6 +118,9 @@ export const limits = {
   markerAppendBytesMax: KiB,
   /** Segments roll early on a disk that would hold fewer than this, but not below the given size. */
   segmentsPerDiskMin: 32,
+  /** With less free space than this above the reserve, uploaded segments are dropped before their local retention ends. */
+  tightDiskShare: 0.25,
+  tightDiskBytesMax: 8192 * MiB,
   smallDiskSegmentBytesMin: MiB,
   /** Replaces `log.retention.check.interval.ms` while a disk in the cluster is full. */
   fullDiskRetentionMs: 1_000,

@@ -27,6 +27,7 @@ import { stoppedSegments } from './observers/stopped-segments.ts'
 import { DATA, type SimulatedNode } from './simulated-node.ts'
 import type { Simulation } from './simulation.ts'
 import { labelOf } from './workload/numbered-producer.ts'
+import { REREADER } from './workload/tail-consumer.ts'
 
 export interface TopicPartition {
   readonly topic: string
@@ -95,7 +96,9 @@ export function awaitConsumers(
 ): Promise<void> {
   const isRead = async ({ topic, partition }: TopicPartition): Promise<boolean> => {
     const end = await lookUpOffset(admin, topic, partition, LATEST)
-    const last = history.reads.findLast((read) => read.topic === topic && read.partition === partition)
+    const last = history.reads.findLast(
+      (read) => read.topic === topic && read.partition === partition && !read.reader.startsWith(REREADER),
+    )
     return (last?.offset ?? -1) + 1 >= end || (await lookUpOffset(admin, topic, partition, EARLIEST)) >= end
   }
   return until(admin, async () => (await Promise.all(partitions.map(isRead))).every((read) => read))
@@ -131,7 +134,7 @@ export function awaitConvergence(
 ): Promise<void> {
   const hasConverged = async ({ topic, partition }: TopicPartition): Promise<boolean> => {
     const lastOffsets = replicaNodesOf(nodes, topic, partition)
-      .map((node) => [...validBatches(node.segmentBytes(topic, partition))].at(-1)?.lastOffset)
+      .map((node) => [...validBatches(node.wholeLog(topic, partition))].at(-1)?.lastOffset)
       // A replica that retention has emptied does not lag.
       .filter((offset) => offset !== undefined)
     const last = Math.max(...lastOffsets)
@@ -183,7 +186,7 @@ export async function recordLogs(
     await lookUpOffset(admin, topic, partition, EARLIEST)
     const leader = await admin.leader(topic, partition)
     const replicas = new Map(
-      replicaNodesOf(nodes, topic, partition).map((node) => [node.id, node.segmentBytes(topic, partition)]),
+      replicaNodesOf(nodes, topic, partition).map((node) => [node.id, node.wholeLog(topic, partition)]),
     )
     // Read the log start offset last, so that it covers whatever retention deleted meanwhile.
     const startOffset = await lookUpOffset(admin, topic, partition, EARLIEST)

@@ -425,6 +425,7 @@ export interface TopicRules {
   readonly disksMin: number
   /** Retention deletes records during the run, at different times on each replica. */
   readonly hasShortRetention: boolean
+  readonly isTiered?: boolean
 }
 
 /** Creates the history entry for a send. The producer fills in the outcome later. */

@@ -27,9 +27,11 @@ import { IsrObserver } from './observers/isr-observer.ts'
 import { QuorumDisks } from './observers/quorum-disks.ts'
 import { QuorumObserver } from './observers/quorum-observer.ts'
 import { Simulation } from './simulation.ts'
+import { SimulatedTiering, tieringConfigs, tieringHooks } from './tiered-storage.ts'
 import { CommittingGroup } from './workload/committing-group.ts'
 import { SESSION_TIMEOUT_MS } from './workload/group-protocols.ts'
 import {
+  canBeTiered,
   hasTransactions,
   OFFSETS,
   partitionsOf,
@@ -50,6 +52,8 @@ export interface RunOptions {
   readonly faultPhaseMs: number
   readonly faults?: readonly FaultKind[]
   readonly keepsLines?: boolean
+  /** Tiers every topic that can be, on an object store that has faults too. */
+  readonly tiers?: boolean
   /** Ends the run after the fault phase, without healing or checks. */
   readonly skipsChecks?: boolean
   readonly hostTurn: () => Promise<void>
@@ -149,7 +153,7 @@ function configsOf(seed: number, nodes: number): Readonly<Record<string, string>
 }
 
 export async function runSeed(options: RunOptions): Promise<RunReport> {
-  const { seed, nodes, faults, keepsLines = false, skipsChecks = false, hostTurn } = options
+  const { seed, nodes, faults, keepsLines = false, skipsChecks = false, tiers = false, hostTurn } = options
   const history = new History()
   let seedRun: SeedRun | null = null
   const observe = (): void => seedRun?.observe()
@@ -161,24 +165,27 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
   const simulation: Simulation = new Simulation({
     seed,
     nodes,
-    settings: configsOf(seed, nodes),
+    settings: { ...configsOf(seed, nodes), ...(tiers && tieringConfigs(seed)) },
     keepsLines,
     hooks: {
       tapPeers: (peers) => proposals.tap(quorum.tap(peers)),
       brokerOptions: (nodeId) => observeBrokerView(history, nowMs, nodeId),
+      ...(tiers && tieringHooks(() => tiering as SimulatedTiering, (nodeId) => observeBrokerView(history, nowMs, nodeId))),
     },
     hostTurn,
   })
 
+  const tiering = tiers ? new SimulatedTiering(simulation) : null
   const atlas = new FaultAtlas(sizeOf(nodes))
   const nemesis = new Nemesis(simulation, atlas, faults)
   const topics = topicsOf(simulation.random.stream('topics'))
-  const loads = workloadsOf(simulation, history, topics, atlas)
+  const loads = workloadsOf(simulation, history, topics, atlas, tiering)
 
   const violations: string[] = []
   try {
     seedRun = new SeedRun(simulation, history, topics)
-    await seedRun.start(loads)
+    await seedRun.start(loads, tiers)
+    void tiering?.injectFaults(options.faultPhaseMs)
     if (skipsChecks) await seedRun.injectFaults(nemesis, options.faultPhaseMs)
     else violations.push(...(await runAndCheck(seedRun, nemesis, options.faultPhaseMs, history)))
     if (
@@ -272,9 +279,9 @@ class SeedRun {
   }
 
   /** Starts the cluster, the workloads and the disk observer. */
-  async start(loads: readonly Workload[]): Promise<void> {
+  async start(loads: readonly Workload[], tiers: boolean): Promise<void> {
     await this.#simulation.start()
-    for (const topic of this.#topics) if (topic.policy !== 'internal') await this.#create(topic)
+    for (const topic of this.#topics) if (topic.policy !== 'internal') await this.#create(topic, tiers && canBeTiered(topic))
     this.#watching = this.#watch()
     const run = (isReader: boolean, isOver: () => boolean): Promise<unknown> =>
       Promise.all(loads.filter((load) => load.isConsumer === isReader).map((load) => load.run(isOver)))
@@ -370,11 +377,12 @@ class SeedRun {
     if (!this.#stopsObserving) this.#observer.observe(this.#simulation.queue.nowMs)
   }
 
-  async #create({ name, partitions, policy, configs }: SimulatedTopic): Promise<void> {
+  async #create({ name, partitions, policy, configs }: SimulatedTopic, isTiered: boolean): Promise<void> {
     const { replicationFactor, insyncMin } = sizeOf(this.#simulation.nodes.length)
     this.#history.topics.set(name, {
       disksMin: policy === 'plain' ? insyncMin : 0,
       hasShortRetention: policy === 'short-retention',
+      isTiered,
     })
     const selected = { ...configs, 'min.insync.replicas': String(insyncMin) }
     const topic = { name, partitions, replicationFactor, configs: selected }

@@ -13,6 +13,7 @@ import { withoutFaults } from './without-faults.ts'
 // up front.
 import '../broker/quorum/transport/peer-codec.ts'
 import '../broker/remote/backups.ts'
+import '../broker/remote/tier/tiering.ts'
 import type { Clock } from '../runtime/clock.ts'
 import { joinPath } from '../runtime/disk.ts'
 import type { Log } from '../runtime/log.ts'
@@ -49,6 +50,8 @@ export interface SimulationHooks {
   readonly wrapClocks?: (machine: Clock) => IncarnationClocks
   /** The object stores as an incarnation with that clock sees them. */
   readonly objects?: (clock: Clock) => ObjectStores
+  /** A partition's batches in tiered storage below the offset. */
+  readonly tieredBatches?: (topic: string, partition: number, offset: number) => Buffer
   /** Reads the files that configs name. */
   readonly readFile?: (path: string) => Buffer | null
 }
@@ -238,9 +241,20 @@ export class SimulatedNode {
   /** The concatenated segments of this node's replica. */
   segmentBytes(topic: string, partition: number): Buffer {
     const directory = joinPath(DATA, `${topic}-${partition}`)
+    return Buffer.concat(this.#segmentNames(directory).map((name) => this.#read(joinPath(directory, name))))
+  }
+
+  /** The same, after what tiered storage has below them. */
+  wholeLog(topic: string, partition: number): Buffer {
+    const [first = '0'] = this.#segmentNames(joinPath(DATA, `${topic}-${partition}`))
+    const tiered = this.#machines.hooks.tieredBatches?.(topic, partition, Number.parseInt(first, 10))
+    const local = this.segmentBytes(topic, partition)
+    return tiered === undefined ? local : Buffer.concat([tiered, local])
+  }
+
+  #segmentNames(directory: string): string[] {
     const names = this.disk.list(directory).map(({ name }) => name)
-    const segments = names.filter((name) => name.endsWith('.log')).sort()
-    return Buffer.concat(segments.map((name) => this.#read(joinPath(directory, name))))
+    return names.filter((name) => name.endsWith('.log')).sort()
   }
 
   #read(path: string): Buffer {

@@ -7,6 +7,7 @@
  *
  *   --minutes N   virtual minutes of faults (0.15)      --nodes N   brokers (3)
  *   --faults A,B  only these faults; "" for none        --first     stop at the first violation
+ *   --tiering     with tiered storage and its faults
  */
 import { parseArgs } from 'node:util'
 import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
@@ -27,6 +28,7 @@ const { values: options } = parseArgs({
     minutes: { type: 'string', default: '0.15' },
     nodes: { type: 'string', default: '3' },
     faults: { type: 'string' },
+    tiering: { type: 'boolean', default: false },
     first: { type: 'boolean', default: false },
     planted: { type: 'boolean', default: false },
     /** Runs as a sweep worker: takes every Nth seed and prints JSON lines. */
@@ -55,6 +57,7 @@ const run = (seed: number, keepsLines: boolean): Promise<RunReport> =>
     nodes: Number(options.nodes),
     faultPhaseMs: Number(options.minutes) * 60_000,
     keepsLines,
+    tiers: options.tiering,
     hostTurn: promiseTurn,
     ...(faults !== undefined && { faults }),
   })

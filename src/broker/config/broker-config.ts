@@ -28,6 +28,8 @@ export interface BrokerConfig {
   /** Null without `object.store.url`. */
   readonly objectStore: ObjectStoreOptions | null
   readonly backupKey: Buffer | null
+  /** `remote.log.storage.system.enable` */
+  readonly tiersLogs: boolean
   /** Every static config, by Kafka's name. */
   readonly statics: ReadonlyMap<string, string>
 }

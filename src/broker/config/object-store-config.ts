@@ -24,7 +24,7 @@ export function objectStoreConfig(
   statics: ReadonlyMap<string, string>,
   readFile: ReadFile,
   problems: string[],
-): Pick<BrokerConfig, 'objectStore' | 'backupKey'> {
+): Pick<BrokerConfig, 'objectStore' | 'backupKey' | 'tiersLogs'> {
   const text = (name: string): string | undefined => statics.get(name)?.trim() || undefined
   const checked = <T>(name: string, parse: (value: string) => T): T | null => {
     const value = text(name)
@@ -42,11 +42,14 @@ export function objectStoreConfig(
   const url = text('object.store.url')
   const accessKeyId = text('object.store.access.key.id')
   const secretAccessKey = text('object.store.secret.access.key')
-  if (url === undefined && text('backup.enable')?.toLowerCase() === 'true')
-    problems.push('backup.enable=true needs object.store.url, such as s3://BUCKET/PREFIX')
+  const isOn = (name: string): boolean => text(name)?.toLowerCase() === 'true'
+  const tiersLogs = isOn('remote.log.storage.system.enable')
+  for (const name of ['backup.enable', 'remote.log.storage.system.enable'])
+    if (url === undefined && isOn(name))
+      problems.push(`${name}=true needs object.store.url, such as s3://BUCKET/PREFIX`)
   if ((accessKeyId === undefined) !== (secretAccessKey === undefined))
     problems.push('object.store.access.key.id and object.store.secret.access.key must be set together')
-  if (url === undefined) return { objectStore: null, backupKey }
+  if (url === undefined) return { objectStore: null, backupKey, tiersLogs }
 
   const pathStyle = text('object.store.path.style.access')
   const objectStore: ObjectStoreOptions = {
@@ -56,5 +59,5 @@ export function objectStoreConfig(
     usesPathStyle: pathStyle === undefined ? undefined : pathStyle.toLowerCase() === 'true',
     keys: accessKeyId && secretAccessKey ? { accessKeyId, secretAccessKey } : undefined,
   }
-  return { objectStore, backupKey }
+  return { objectStore, backupKey, tiersLogs }
 }

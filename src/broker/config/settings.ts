@@ -17,13 +17,14 @@ import {
   resolveBrokerConfig,
   resolveTopicConfig,
 } from '../../coordination/configs/resolve.ts'
+import { SAME_AS_TOTAL } from '../../coordination/configs/tiering-rules.ts'
 import { booleanValue, listValue, numberValue, textValue } from '../../coordination/configs/typed-value.ts'
 import { brokerLayers } from '../../coordination/metadata/config-layers.ts'
 import { configsOf, emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { LeaderSettings } from '../../coordination/replication/partition-leader.ts'
 import { type Scope, scopeOf } from '../../coordination/schemas/schema-ids.ts'
 import { limits } from '../../runtime/limits.ts'
-import type { CompressionType, LogConfig } from '../../storage/log/log-config.ts'
+import type { CompressionType, LogConfig, TieringConfig } from '../../storage/log/log-config.ts'
 
 const NO_CONFIGS: ConfigLookup = new Map<string, string>()
 /** The names of deleted topics must not pile up. */
@@ -190,7 +191,21 @@ export class Settings {
         flushPolicy === null ? { kind: 'group-commit' } : { kind: 'operating-system', ...flushPolicy },
       producerIdExpirationMs: this.number('producer.id.expiration.ms'),
       verifiesTransactions: this.boolean('transaction.partition.verification.enable'),
+      tiering: this.boolean('remote.log.storage.system.enable') ? tieringOf(of) : null,
     }
+  }
+}
+
+function tieringOf(of: (name: string) => ResolvedConfig): TieringConfig | null {
+  if (!booleanValue(of('remote.storage.enable'))) return null
+  const local = (name: string): number => {
+    const value = numberValue(of(`local.${name}`))
+    return value === SAME_AS_TOTAL ? numberValue(of(name)) : value
+  }
+  return {
+    copies: !booleanValue(of('remote.log.copy.disable')),
+    retentionMs: local('retention.ms'),
+    retentionBytes: local('retention.bytes'),
   }
 }
 

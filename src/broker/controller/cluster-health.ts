@@ -17,6 +17,7 @@ import {
 } from '../../coordination/metadata/partitions/leader-imbalance.ts'
 import { isCordoned } from '../../coordination/metadata/partitions/placement.ts'
 import { backupStatus, backupWarnings } from '../../coordination/remote/backup-status.ts'
+import { tierWarnings } from '../../coordination/remote/tier/tier-state.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { World } from '../../runtime/world.ts'
@@ -131,7 +132,11 @@ export class ClusterHealth {
       quorumProblem,
       nodes,
       partitions: unhealthy,
-      warnings: [...this.#warnings(image, impairments), ...backupWarnings(image, backup)],
+      warnings: [
+        ...this.#warnings(image, impairments),
+        ...backupWarnings(image, backup),
+        ...tierWarnings(image),
+      ],
       newestRestorePointAgeMs: (backup.isEnabled ? backup.newestPointAgeMs : null) ?? -1,
     }
   }

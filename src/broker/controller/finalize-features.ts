@@ -19,7 +19,7 @@ import {
   finalizedLevels,
   highestCommonLevel,
 } from '../../coordination/metadata/feature-support.ts'
-import { type FeatureRange, supportedFeatures } from '../../coordination/metadata/features.ts'
+import { type FeatureRange, runnableFeatures } from '../../coordination/metadata/features.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import {
   elrConfigRecords,
@@ -68,7 +68,7 @@ export async function finalizeFeatures(
   try {
     const lowered = await quorum.submit((image) => {
       const peers = [...quorum.peerVersions.values()].map(({ features }) => features)
-      return decideFeatures(image, node, [supportedFeatures, ...peers], initialUsers)
+      return decideFeatures(image, node, [runnableFeatures, ...peers], initialUsers)
     })
     for (const level of lowered)
       log.warn(

@@ -5,6 +5,7 @@ import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
 import type { FetchedPartition } from './partition-fetch.ts'
 import { writePurgeMark } from './purge-mark-tag.ts'
+import { type LogRestart, writeRestart } from './restart-tag.ts'
 
 type TopicResponse = FetchResponseInput['responses'][number]
 type PartitionResponse = TopicResponse['partitions'][number]
@@ -53,8 +54,30 @@ function partitionResponse(
 function followerResponse(part: FetchedPartition, apiVersion: number): PartitionResponse {
   const response = partitionResponse(part, apiVersion, null)
   const mark = part.partition?.log.purgeMark
-  if (mark === undefined || part.wanted.fetchOffset >= mark.offset) return response
-  return { ...response, _unknownTaggedFields: writePurgeMark(mark) }
+  const restart = restartOf(part)
+  const isBelowMark = mark !== undefined && part.wanted.fetchOffset < mark.offset
+  if (!isBelowMark && restart === null) return response
+  const fields = [
+    ...(isBelowMark ? writePurgeMark(mark) : []),
+    ...(restart === null ? [] : [writeRestart(restart)]),
+  ]
+  return { ...response, _unknownTaggedFields: fields }
+}
+
+/** A follower also empties its log by itself if what it shares with the leader ends at the leader's log start offset. */
+function restartOf({
+  partition,
+  wanted,
+  divergingEpoch,
+  restartOffset,
+}: FetchedPartition): LogRestart | null {
+  if (partition === null || partition.records.state === null) return null
+  const { log, records } = partition
+  const endsAtStart = wanted.logStartOffset < wanted.fetchOffset && wanted.fetchOffset <= log.logStartOffset
+  const mayRestart = records.hasRemoteRecords && (divergingEpoch !== null || endsAtStart)
+  const offset = restartOffset ?? (mayRestart ? log.logStartOffset : null)
+  const producers = offset === null ? null : log.producersAt(offset)
+  return offset === null || producers === null ? null : { offset, producers }
 }
 
 /** Clients before version 11 cannot fetch from followers and do not know OFFSET_NOT_AVAILABLE. */

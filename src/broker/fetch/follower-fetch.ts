@@ -90,6 +90,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
         replicaError: (partition, wanted) => this.#replicaError(partition, wanted),
         onPosition: (partition, wanted) => this.#recordPosition(partition, wanted),
         isThrottled: (partition) => replication.leaderThrottle.mustWait(partition, replica.id),
+        skipsUploaded: call.broker.settings.boolean('follower.fetch.last.tiered.offset.enable'),
       },
     }
     const nowMs = this.#nowMs()

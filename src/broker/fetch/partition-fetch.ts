@@ -6,9 +6,15 @@
  * result holds pooled buffers until `release`.
  */
 import { errorCode } from '../../protocol/errors.ts'
-import type { AbortedTransaction, OversizedBatchGate, ReadOutcome } from '../../storage/log/read-outcome.ts'
+import type {
+  AbortedTransaction,
+  OversizedBatchGate,
+  PendingRead,
+  TieredSlice,
+} from '../../storage/log/read-outcome.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
+import type { TieredLog } from '../partitions/tiered-log.ts'
 import { inResponseOrder } from './aborted-order.ts'
 import type { FetchTarget } from './fetch-sessions.ts'
 
@@ -29,6 +35,10 @@ export interface FetchedPartition {
   readonly preferredReadReplica: number
   /** The partition has more records than the response could take. */
   readonly hasMore: boolean
+  /** Set if the records were to come from tiered storage. */
+  readonly remote?: 'read' | PendingRead | undefined
+  /** With OFFSET_MOVED_TO_TIERED_STORAGE: where the follower starts its log. */
+  readonly restartOffset?: number
 }
 
 export interface FetchOutcome {
@@ -70,13 +80,15 @@ export type FetchReader =
       readonly onPosition: (partition: Partition, wanted: FetchTarget) => number
       /** Whether the replication throttle holds back the partition's records. */
       readonly isThrottled: (partition: Partition) => boolean
+      /** `follower.fetch.last.tiered.offset.enable` (KIP-1023) */
+      readonly skipsUploaded: boolean
     }
 
 const NO_PREFERRED_REPLICA = -1
 /** With less than this share of a response free, the first batch that does not fit ends the reading of partitions. */
 const NEARLY_FULL_SHARE = 1 / 16
 
-function emptyPart(wanted: FetchTarget, code: number): FetchedPartition {
+export function emptyPart(wanted: FetchTarget, code: number): FetchedPartition {
   return {
     wanted,
     partition: null,
@@ -178,8 +190,10 @@ class FetchRead {
       this.#fail(wanted, code, next)
       return
     }
+    const outOfRange = reader.kind === 'replica' ? this.#belowLogStart(found, wanted, reader) : null
     const diverging = divergence(found, wanted)
-    if (diverging !== null) this.#push(this.#part(wanted, found, { divergingEpoch: diverging }))
+    if (outOfRange !== null) this.#push(outOfRange)
+    else if (diverging !== null) this.#push(this.#part(wanted, found, { divergingEpoch: diverging }))
     else if (!this.#redirect(found, wanted)) {
       this.#read(wanted, found, next)
       return
@@ -195,22 +209,40 @@ class FetchRead {
   /** Returns an error code or 0. */
   #accessError(partition: Partition, wanted: FetchTarget): number {
     const { reader } = this.#params
-    const { log } = partition
-    const fetchOffset = Number(wanted.fetchOffset)
     const code =
       reader.kind === 'consumer' && reader.acceptsFollowers
         ? partition.replicaError(wanted.currentLeaderEpoch)
         : partition.leaderError(wanted.currentLeaderEpoch)
-    if (code !== 0) return code
-    if (reader.kind === 'replica') {
-      const replicaCode = reader.replicaError(partition, wanted)
-      if (replicaCode !== 0) return replicaCode
-      // Below the log start offset the epochs cannot be compared. Still record the position: the follower may
-      // have lost committed records.
-      if (fetchOffset < log.logStartOffset)
-        return reader.onPosition(partition, wanted) || errorCode.OFFSET_OUT_OF_RANGE
-    }
-    return 0
+    return code === 0 && reader.kind === 'replica' ? reader.replicaError(partition, wanted) : code
+  }
+
+  /** The response to a follower whose log ends before what it should copy, or null. */
+  #belowLogStart(
+    partition: Partition,
+    wanted: FetchTarget,
+    reader: Extract<FetchReader, { kind: 'replica' }>,
+  ): FetchedPartition | null {
+    const { log, records } = partition
+    const fetchOffset = Number(wanted.fetchOffset)
+    const skipsUploaded = reader.skipsUploaded && wanted.fetchOffset === wanted.logStartOffset
+    const uploadedOffset = skipsUploaded ? Math.min(records.state?.endOffset ?? 0, log.highWatermark) : 0
+    const restartOffset = Math.max(
+      log.logStartOffset,
+      skipsUploaded ? log.segmentAt(uploadedOffset).baseOffset : 0,
+    )
+    if (fetchOffset >= restartOffset) return null
+
+    // Below the log start offset the epochs cannot be compared. Still record the position: the follower may have lost committed
+    // records.
+    const isTiered = fetchOffset >= 0 && restartOffset > records.logStartOffset
+    const code = reader.onPosition(partition, wanted)
+    if (code !== 0 || !isTiered) return emptyPart(wanted, code || errorCode.OFFSET_OUT_OF_RANGE)
+    return { ...emptyPart(wanted, errorCode.OFFSET_MOVED_TO_TIERED_STORAGE), partition, restartOffset }
+  }
+
+  /** Followers copy only the log. */
+  #sourceOf(partition: Partition): Pick<TieredLog, 'logStartOffset' | 'read'> {
+    return this.#params.reader.kind === 'replica' ? partition.log : partition.records
   }
 
   /** Redirects a consumer to a closer replica, if there is one. */
@@ -234,10 +266,11 @@ class FetchRead {
   #read(wanted: FetchTarget, partition: Partition, next: () => void): void {
     const { log } = partition
     const { reader } = this.#params
+    const source = this.#sourceOf(partition)
     const fetchOffset = Number(wanted.fetchOffset)
 
     // An offset between the high watermark and the log end is in range, and the fetch waits.
-    if (fetchOffset > log.logEndOffset || fetchOffset < log.logStartOffset) {
+    if (fetchOffset > log.logEndOffset || fetchOffset < source.logStartOffset) {
       // A follower may not have reached the offset for which the leader redirected the consumer (KIP-392).
       // A group's offsets are restored before the records.
       const isBehind =
@@ -274,7 +307,7 @@ class FetchRead {
       return
     }
 
-    log.read(
+    source.read(
       fetchOffset,
       {
         sizeBytesMax: Math.max(0, Math.min(wanted.partitionMaxBytes, remainingBytes)),
@@ -285,7 +318,7 @@ class FetchRead {
       },
       (outcome) => {
         const isNearlyFull = remainingBytes < this.#params.maxBytes * NEARLY_FULL_SHARE
-        this.#isFull = isNearlyFull && outcome.ok && outcome.sizeBytes === 0
+        this.#isFull = isNearlyFull && outcome.ok && outcome.sizeBytes === 0 && !outcome.pending
         this.#push(
           outcome.ok
             ? this.#part(wanted, partition, { slice: outcome, hasMore: outcome.sizeBytes === 0 })
@@ -300,7 +333,7 @@ class FetchRead {
     wanted: FetchTarget,
     partition: Partition,
     found: {
-      readonly slice?: ReadOutcome & { ok: true }
+      readonly slice?: TieredSlice
       readonly divergingEpoch?: FetchedPartition['divergingEpoch']
       readonly preferredReadReplica?: number
       readonly hasMore?: boolean
@@ -311,7 +344,7 @@ class FetchRead {
     if (slice !== undefined) this.#releases.push(() => slice.release())
     let aborted: readonly AbortedTransaction[] = []
     if (this.#params.readCommitted && slice !== undefined && slice.sizeBytes > 0) {
-      const indexed = log.abortedTransactions(slice.baseOffset, slice.nextOffset)
+      const indexed = partition.records.abortedIn(slice)
       if (indexed === null) return emptyPart(wanted, errorCode.KAFKA_STORAGE_ERROR)
       aborted = inResponseOrder(indexed, slice.baseOffset, slice.buffers)
     }
@@ -321,13 +354,14 @@ class FetchRead {
       errorCode: 0,
       highWatermark: log.highWatermark,
       lastStableOffset: this.#lastStableOffset(partition),
-      logStartOffset: log.logStartOffset,
+      logStartOffset: this.#sourceOf(partition).logStartOffset,
       abortedTransactions: this.#params.readCommitted ? aborted : null,
       buffers: slice?.buffers ?? [],
       sizeBytes: slice?.sizeBytes ?? 0,
       divergingEpoch: found.divergingEpoch ?? null,
       preferredReadReplica: found.preferredReadReplica ?? NO_PREFERRED_REPLICA,
       hasMore: found.hasMore ?? false,
+      remote: slice?.aborted === undefined ? slice?.pending : 'read',
     }
   }
 

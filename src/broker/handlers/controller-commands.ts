@@ -9,7 +9,7 @@ import {
 } from '../controller/broker-lifecycle-commands.ts'
 import { type ControllerCommand, untyped } from '../controller/command.ts'
 import { reportLoadCommand } from '../controller/load-reporter.ts'
-import { updateBackupCommand } from '../controller/update-backup-command.ts'
+import { updateBackupCommand, updateTiersCommand } from '../controller/remote-commands.ts'
 import { alterConfigsCommand } from './alter-configs.ts'
 import { alterPartitionReassignmentsCommand } from './alter-partition-reassignments.ts'
 import { balanceCommand } from './balance.ts'
@@ -51,6 +51,7 @@ export const controllerCommands: readonly ControllerCommand[] = [
   untyped(reportLoadCommand),
   untyped(balanceCommand),
   untyped(updateBackupCommand),
+  untyped(updateTiersCommand),
   ...scramCommands,
   ...tokenCommands,
   ...aclCommands,

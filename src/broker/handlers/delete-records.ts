@@ -32,7 +32,11 @@ function deleteBefore(partition: Partition, requested: bigint): { offset: number
   if (isInternalTopic(partition.topic)) return { errorCode: errorCode.INVALID_TOPIC_EXCEPTION }
   if (log.config.compacts && !log.config.deletes) return { errorCode: errorCode.POLICY_VIOLATION }
   const offset = requested === HIGH_WATERMARK ? BigInt(log.highWatermark) : requested
-  if (offset < 0n || offset > BigInt(log.highWatermark) || !log.deleteRecordsBefore(Number(offset)))
+  if (
+    offset < 0n ||
+    offset > BigInt(log.highWatermark) ||
+    !partition.records.deleteRecordsBefore(Number(offset))
+  )
     return { errorCode: errorCode.OFFSET_OUT_OF_RANGE }
   return { offset: Number(offset) }
 }

@@ -55,7 +55,7 @@ function leaderOf(broker: BrokerServices, id: TopicPartition, nowMs: number): Ex
   return [
     {
       ...id,
-      logStartOffset: BigInt(log.logStartOffset),
+      logStartOffset: BigInt(partition.records.logStartOffset),
       lastStableOffset: BigInt(log.lastStableOffset),
       highWatermark: BigInt(log.highWatermark),
       recentRecords: BigInt(log.recentRecordCount(nowMs)),

@@ -5,6 +5,8 @@
  * or no time to wait. Otherwise it is parked until a high watermark advances. Only bytes that the consumer
  * may read count towards `min_bytes`. A response holds whole batches, and includes the first one whatever its
  * size (KIP-74). If there is no memory for that batch, the fetch waits for it as it would for records.
+ *
+ * A partition whose records are being loaded from tiered storage is empty in this attempt, and wakes the fetch when they arrive.
  */
 
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
@@ -20,6 +22,7 @@ import { CONSUMER, type FetchContext, type FetchSession, type FetchTarget } from
 import { type FetchingReplica, FollowerFetch } from '../fetch/follower-fetch.ts'
 import { FollowerSession } from '../fetch/follower-session.ts'
 import {
+  emptyPart,
   type FetchedPartition,
   type FetchOutcome,
   type FetchParams,
@@ -78,6 +81,24 @@ function topicAuthorizer(
   }
 }
 
+/** Whether the response is empty only because tiered records have not arrived yet. */
+function isLoading({ sizeBytes, parts }: FetchOutcome): boolean {
+  return sizeBytes === 0 && parts.some(({ remote }) => typeof remote === 'object')
+}
+
+/**
+ * Reports a failure of the object store only if the fetch has no partition that is read from a log. Some clients discard a whole
+ * response for one error, and would then not follow those at their tails.
+ */
+function withRemoteFailures({ parts }: FetchOutcome): readonly FetchedPartition[] {
+  if (!parts.every(({ remote }) => typeof remote === 'object')) return parts
+  return parts.map((part) =>
+    typeof part.remote === 'object' && part.remote.failure !== null
+      ? emptyPart(part.wanted, errorCode.KAFKA_STORAGE_ERROR)
+      : part,
+  )
+}
+
 class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
   readonly #call: Call<FetchResponseInput>
   readonly #context: OpenContext
@@ -86,13 +107,14 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
   /** The request's limit. The memory budget may grant less. */
   readonly #maxBytes: number
   readonly #minBytes: number
+  readonly #startMs: number
   readonly #deadlineMs: number
   readonly #watched = new Map<Partition, WatchedPartition>()
   /** Null until the fetch meets an oversized batch. */
   #claim: BatchClaim | null = null
   #timer: Timer | null = null
   #recheckTimer: Timer | null = null
-  #unsubscribeClose: () => void = () => {}
+  #unsubscribeClose: (() => void) | null = null
   #newBytes = 0
   #wakeScheduled = false
   #reading = false
@@ -125,7 +147,8 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
         topicError: permissions === unrestricted ? null : topicAuthorizer(call, permissions),
       },
     }
-    this.#deadlineMs = call.broker.world.clock.monotonicMs() + Math.max(0, request.maxWaitMs)
+    this.#startMs = call.broker.world.clock.monotonicMs()
+    this.#deadlineMs = this.#startMs + Math.max(0, request.maxWaitMs)
   }
 
   read(): void {
@@ -137,9 +160,11 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
       this.#reading = false
       connection.releaseMemory(reservedBytes)
       const nowMs = this.#call.broker.world.clock.monotonicMs()
-      const leftMs = this.#deadlineMs - nowMs
+      const leftMs = this.#deadlineOf(outcome) - nowMs
       const hasMinBytes =
-        outcome.sizeBytes >= this.#minBytes || (outcome.sizeBytes > 0 && reservedBytes < this.#minBytes)
+        outcome.parts.some(({ remote, sizeBytes }) => remote === 'read' && sizeBytes > 0) ||
+        (outcome.sizeBytes >= this.#minBytes && !isLoading(outcome)) ||
+        (outcome.sizeBytes > 0 && reservedBytes < this.#minBytes)
       // Only a parked fetch is in the queue for memory. A busy partition must not keep it out.
       const enough =
         outcome.failed ||
@@ -149,6 +174,15 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
       if (enough || this.#call.connection.closed) this.#respond(outcome)
       else this.#park(outcome, leftMs)
     })
+  }
+
+  /** A client that does not wait for new records would take an empty response for the end of the log. */
+  #deadlineOf(outcome: FetchOutcome): number {
+    if (!isLoading(outcome)) return this.#deadlineMs
+    return Math.max(
+      this.#deadlineMs,
+      this.#startMs + this.#call.broker.settings.number('remote.fetch.max.wait.ms'),
+    )
   }
 
   admitsOversized(sizeBytes: number): boolean {
@@ -188,13 +222,15 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
     this.#newBytes = outcome.sizeBytes
     outcome.release()
     const clock = this.#call.broker.world.clock
-    if (this.#timer === null) {
-      this.#timer = clock.schedule(leftMs, () => this.#wake())
-      this.#unsubscribeClose = this.#call.connection.onClosed(() => this.#wake())
-    }
+    this.#unsubscribeClose ??= this.#call.connection.onClosed(() => this.#wake())
+    this.#timer ??= clock.schedule(leftMs, () => {
+      this.#timer = null
+      this.#wake()
+    })
     let hasAdvanced = false
     for (const part of outcome.parts) {
       if (part.partition === null) continue
+      if (typeof part.remote === 'object') void part.remote.retry.then(() => this.#wake())
       const { log } = part.partition
       this.#watched.set(part.partition, {
         sizeBytes: log.sizeBytes,
@@ -232,9 +268,10 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
     this.#done = true
     this.#unwatch()
     this.#timer?.cancel()
-    this.#unsubscribeClose()
+    this.#unsubscribeClose?.()
     const { session } = this.#context
-    const parts = session === null ? outcome.parts : this.#partsForSession(session, outcome.parts)
+    const all = withRemoteFailures(outcome)
+    const parts = session === null ? all : this.#partsForSession(session, all)
     this.#count(parts)
     const { apiVersion } = this.#call
     const leaders =

@@ -102,7 +102,7 @@ function lookUp(
   options: LookupOptions,
   done: (respond: PartitionResponse) => void,
 ): void {
-  const { log } = partition
+  const { log, records } = partition
   const upperOffset = upperOffsetFor(partition, options)
   // The previous leader may have committed more than this leader's high watermark shows.
   const latestIsUnknown = !options.isReplica && partition.isHighWatermarkBehind
@@ -119,11 +119,19 @@ function lookUp(
   const { timestamp } = requested
   if (timestamp === LATEST)
     done(latestIsUnknown ? failure(requested, unknown) : atOffset(requested, partition, upperOffset))
-  else if (timestamp === EARLIEST || timestamp === EARLIEST_LOCAL)
-    done(atOffset(requested, partition, log.logStartOffset))
-  else if (timestamp === TIERED || timestamp === PENDING_UPLOAD) done(failure(requested, 0))
-  else if (timestamp === LARGEST_TIMESTAMP) log.offsetOfMaxTimestamp(onFound)
-  else log.offsetForTimestamp(Number(timestamp), onFound)
+  else if (timestamp === EARLIEST) done(atOffset(requested, partition, records.logStartOffset))
+  else if (timestamp === EARLIEST_LOCAL)
+    done(atOffset(requested, partition, Math.max(records.logStartOffset, log.logStartOffset)))
+  else if (timestamp === TIERED || timestamp === PENDING_UPLOAD) done(atUploadedEnd(requested, partition))
+  else if (timestamp === LARGEST_TIMESTAMP) records.offsetOfMaxTimestamp(onFound)
+  else records.offsetForTimestamp(Number(timestamp), onFound)
+}
+
+function atUploadedEnd(requested: PartitionRequest, partition: Partition): PartitionResponse {
+  const { state } = partition.records
+  if (state === null || state.manifestKey === null) return failure(requested, 0)
+  if (requested.timestamp === PENDING_UPLOAD) return atOffset(requested, partition, state.endOffset)
+  return { ...atOffset(requested, partition, state.endOffset - 1), leaderEpoch: state.leaderEpoch }
 }
 
 function upperOffsetFor({ log }: Partition, { isReplica, readCommitted }: LookupOptions): number {

@@ -264,7 +264,7 @@ class ProduceInFlight {
 
     part.baseOffset = outcome.baseOffset
     part.logAppendTimeMs = outcome.logAppendTimeMs
-    part.logStartOffset = outcome.logStartOffset
+    part.logStartOffset = partition.records.logStartOffset
     if (!outcome.duplicate) {
       const { broker, connection } = this.#call
       broker.traffic.onAppended(partition.topic, outcome.recordCount, outcome.sizeBytes)

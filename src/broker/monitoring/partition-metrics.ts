@@ -104,13 +104,13 @@ export function* collectReplicas(
   nodeId: number,
   replicas: Iterable<Partition>,
 ): Generator<void, void> {
-  for (const { topic, index, log, leader, assigned } of replicas) {
+  for (const { topic, index, log, records, leader, assigned } of replicas) {
     const labels = { topic, partition: String(index) }
     scrape.add(LOG_SIZE, labels, log.sizeBytes)
     if (leader !== null) {
       addAssignment(scrape, labels, assigned, nodeId)
       scrape.add(NEWEST, labels, log.highWatermark)
-      scrape.add(OLDEST, labels, log.logStartOffset)
+      scrape.add(OLDEST, labels, records.logStartOffset)
       scrape.add(LED_REPLICAS, labels, assigned.replicas.length)
       scrape.add(AT_MIN_ISR, labels, Number(leader.spareReplicas === 0))
       scrape.add(UNDER_MIN_ISR, labels, Number(leader.spareReplicas < 0))

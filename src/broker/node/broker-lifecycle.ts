@@ -7,7 +7,7 @@
  */
 import type { BrokerReport } from '../../coordination/health/broker-report.ts'
 import { SLUICE_BROKER_MARKER } from '../../coordination/metadata/feature-support.ts'
-import { supportedFeatures } from '../../coordination/metadata/features.ts'
+import { runnableFeatures, supportedFeatures } from '../../coordination/metadata/features.ts'
 import { errorCode, errorName } from '../../protocol/errors.ts'
 import {
   type BrokerHeartbeatRequest,
@@ -240,11 +240,13 @@ export class BrokerLifecycle {
         port,
         securityProtocol: securityProtocols.indexOf(config.securityProtocols.get(name) ?? 'PLAINTEXT'),
       })),
-      features: [...supportedFeatures, SLUICE_BROKER_MARKER].map(({ name, min, max }) => ({
-        name,
-        minSupportedVersion: min,
-        maxSupportedVersion: max,
-      })),
+      features: [...(config.tiersLogs ? runnableFeatures : supportedFeatures), SLUICE_BROKER_MARKER].map(
+        ({ name, min, max }) => ({
+          name,
+          minSupportedVersion: min,
+          maxSupportedVersion: max,
+        }),
+      ),
       rack: config.rack,
       isMigratingZkBroker: false,
       logDirs: directoryIds,

@@ -52,6 +52,8 @@ export interface BrokerStorage {
   startMaintenance(roles: ReplicaRoles): void
   /** Applies retention ahead of its schedule, once maintenance has started. */
   hurryRetention(): void
+  /** Applies local retention to the tiered logs, once maintenance has started. */
+  readonly dropUploaded: () => void
   /** Flushes and writes the clean shutdown marker. `brokerEpoch` is -1 if the broker never registered. */
   close(brokerEpoch: bigint): Promise<void>
 }
@@ -136,6 +138,7 @@ export async function openStorage(
       bindTo: (committed) => bindDirectories(manager, committed),
       startMaintenance: (roles) => maintenance.start(roles),
       hurryRetention: () => maintenance.hurryRetention(),
+      dropUploaded: () => maintenance.dropUploaded(),
       close(brokerEpoch) {
         maintenance.stop()
         return close(brokerEpoch)

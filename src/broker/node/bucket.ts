@@ -1,5 +1,6 @@
 /** What an operator does with a bucket while there is no cluster: list, verify and restore its points. */
 import { replicaTargetOf } from '../../coordination/metadata/decide/grow-topics.ts'
+import { savedTierOf } from '../../coordination/remote/tier/tier-records.ts'
 import { sizeOf } from '../../coordination/remote/upload-plan.ts'
 import type { ObjectStoreOptions } from '../../runtime/objects/object-store.ts'
 import type { World } from '../../runtime/world.ts'
@@ -14,6 +15,7 @@ import {
   type PointListing,
   verifyExtents,
 } from '../remote/restore/points.ts'
+import { checkTieredObjects } from '../remote/restore/tiered-copies.ts'
 import { checkTarget, type RestoreTarget, restoreNode } from './restore.ts'
 
 interface SavedTopic {
@@ -21,6 +23,8 @@ interface SavedTopic {
   readonly partitions: number
   readonly replicationFactor: number
   readonly sizeBytes: number
+  /** These stay in the bucket. */
+  readonly tieredBytes: number
   readonly isExcluded: boolean
 }
 
@@ -47,6 +51,7 @@ function savedTopics({ image, manifest }: OpenedPoint): SavedTopic[] {
       partitions: copies.length,
       replicationFactor: replicaTargetOf(image, topicId),
       sizeBytes: sizeOf(copies.flatMap(({ extents }) => extents)),
+      tieredBytes: sizeOf(copies.flatMap((copy) => savedTierOf(copy) ?? [])),
       isExcluded: copies.some(({ isExcluded }) => isExcluded),
     }))
     .sort((a, b) => (a.topic < b.topic ? -1 : 1))
@@ -75,6 +80,7 @@ export function openBucket(
     async plan(choice, target) {
       checkTarget(world.disk, target.directory)
       const opened = await open(choice)
+      await checkTieredObjects(store, opened.manifest.partitions)
       return {
         point: opened.point,
         omitsCredentials: opened.manifest.omitsCredentials,

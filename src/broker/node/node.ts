@@ -48,7 +48,7 @@ import { checkDirectories } from './directory-check.ts'
 import { openNodeQuorum } from './node-quorum.ts'
 import { type NodeSecurity, openSecurity } from './node-security.ts'
 import { serveObservability } from './observability.ts'
-import { openBackups } from './open-backups.ts'
+import { openRemote, type RemoteParts } from './open-remote.ts'
 import { checkRejoin } from './rejoin-check.ts'
 import { checkRole } from './role-check.ts'
 
@@ -358,9 +358,10 @@ export class Node {
     security: NodeSecurity,
   ): Promise<void> {
     const { services } = parts
+    let remote: RemoteParts | null = null
     if (this.#config.objectStore !== null) {
       const identity = { clusterId: storage.clusterId, historyId: quorum.history?.id ?? '' }
-      services.backups = this.#resources.add(await openBackups(services, identity))
+      remote = this.#resources.add(await openRemote(services, identity, storage.dropUploaded))
       this.#throwIfStopped()
     }
 
@@ -402,7 +403,7 @@ export class Node {
     )
     this.#throwIfStopped()
     services.usage.start()
-    services.backups?.start()
+    remote?.start()
     listeners.admit()
   }
 

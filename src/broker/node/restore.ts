@@ -9,6 +9,7 @@ import { apply } from '../../coordination/metadata/image/apply.ts'
 import { emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { encodeAtLevel } from '../../coordination/metadata/record-versions.ts'
 import { RESTORED_BROKER_EPOCH, restoredRecords } from '../../coordination/remote/point-metadata.ts'
+import { restoredTierRecords } from '../../coordination/remote/tier/tier-records.ts'
 import { type Disk, joinPath } from '../../runtime/disk.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
@@ -119,13 +120,16 @@ export async function restoreNode(
 async function writeMetadata(
   { clock, disk, random }: RestoreWorld,
   manager: LogManager,
-  { point, image: saved }: OpenedPoint,
+  { point, manifest, image: saved }: OpenedPoint,
   nodeId: number,
   directoryId: string,
 ): Promise<MetadataImage> {
   const nowMs = clock.wallMs()
   const { backupId, timeMs } = point
-  const records = [...restoredRecords(saved, { nodeId, directoryId, backupId, pointAgeMs: nowMs - timeMs })]
+  const records = [
+    ...restoredRecords(saved, { nodeId, directoryId, backupId, pointAgeMs: nowMs - timeMs }),
+    ...restoredTierRecords(manifest.partitions),
+  ]
   const applied = apply(emptyImage, records)
   if (!applied.ok)
     throw new Error(`The metadata of the point ${point.id} is invalid: ${applied.problem.reason}`)

@@ -1,7 +1,11 @@
 /** What a partition receives from the registry that creates it, and from the fetches of its followers. */
 import type { Impairments } from '../../coordination/health/impairments.ts'
+import type { TierState } from '../../coordination/remote/tier/tier-state.ts'
 import type { LeaderPartition, LeaderSettings } from '../../coordination/replication/partition-leader.ts'
+import type { Clock } from '../../runtime/clock.ts'
+import type { Log } from '../../runtime/log.ts'
 import type { PartitionController } from './partition-controller.ts'
+import type { RemoteRecords } from './tiered-log.ts'
 import type { UnverifiedLog } from './unverified-log.ts'
 
 export interface PartitionOptions<Self> {
@@ -21,6 +25,13 @@ export interface PartitionOptions<Self> {
   readonly impairments?: () => Impairments
   /** Whether the topic is being filled from a restore point. */
   readonly isRestoring?: () => boolean
+  /** Without it, the partition is never tiered. */
+  readonly tier?: {
+    readonly state: TierState | null
+    readonly clock: Pick<Clock, 'monotonicMs'>
+    readonly events: Log
+    remote(): RemoteRecords | null
+  }
 }
 
 /** The position that a follower reported in one fetch. */

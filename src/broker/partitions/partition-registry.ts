@@ -7,13 +7,16 @@
  */
 
 import { impairmentsOf, NO_IMPAIRMENTS } from '../../coordination/health/impairments.ts'
+import { TIERING_FEATURE } from '../../coordination/metadata/features.ts'
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import {
+  configsOf,
   type MetadataImage,
   type PartitionImage,
   topicByName,
 } from '../../coordination/metadata/image/image.ts'
 import { backupStateOf, NO_BACKUP } from '../../coordination/remote/backup-state.ts'
+import { TIER_RESOURCE_TYPE, tierStateOf } from '../../coordination/remote/tier/tier-state.ts'
 import { type LeaderSettings, mayBeElected } from '../../coordination/replication/partition-leader.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { FetchRequest } from '../../protocol/messages/fetch.ts'
@@ -30,6 +33,7 @@ import { Partition } from './partition.ts'
 import { noController, type PartitionController } from './partition-controller.ts'
 import { noFollowing, type ReplicaFollowing } from './replica-following.ts'
 import { ReplicationGauges } from './replication-gauges.ts'
+import type { RemoteRecords } from './tiered-log.ts'
 import { UnverifiedLog } from './unverified-log.ts'
 
 /** Opens and deletes logs. Backed by the log manager. */
@@ -84,6 +88,8 @@ interface HostedTopic {
 
 export class PartitionRegistry {
   readonly appendOrder: AppendOrder = new AppendOrder()
+  /** Set on a broker with tiered storage. */
+  remote: RemoteRecords | null = null
   readonly #byName = new Map<string, HostedTopic>()
   readonly #byId = new Map<string, HostedTopic>()
   readonly #store: LogStore
@@ -106,6 +112,7 @@ export class PartitionRegistry {
   #tick: Timer | null = null
   #stopped = false
   readonly #gauges: ReplicationGauges
+  readonly #remoteRecords = (): RemoteRecords | null => this.remote
 
   constructor(
     nodeId: number,
@@ -216,13 +223,16 @@ export class PartitionRegistry {
 
   /** Applies a metadata change. The broker serves the new state when this returns. */
   applyDelta(image: MetadataImage, delta: MetadataDelta): void {
-    const isStart = this.#image === null
+    const before = this.#image
+    const isStart = before === null
     this.#image = image
     this.#impairments = impairmentsOf(image)
     this.#restores = backupStateOf(image).restores
     this.replication.leaderThrottle.applyConfigs(image)
     if (isStart || delta.brokersChanged.length > 0) this.#updateBrokerEpochs(image)
     for (const topic of delta.topicsDeleted) this.#deleteTopic(topic.name)
+    // First, because a replica must know what is uploaded before it leads.
+    if (image.configs !== before?.configs) this.#followTiers(before, image)
     for (const change of delta.partitionsChanged) {
       if (change.after === undefined) continue
       // A newly assigned replica cannot be in an offline directory.
@@ -241,6 +251,19 @@ export class PartitionRegistry {
     }
     this.#cluster.following.onImageApplied(image)
     this.#scheduleTick()
+  }
+
+  /** Compares the images, because a delta that is applied in slices names its configs last. */
+  #followTiers(before: MetadataImage | null, image: MetadataImage): void {
+    if (before === null || ![before, image].some(({ features }) => features.has(TIERING_FEATURE.name))) return
+    for (const { id, partitions } of this.#byId.values()) {
+      const resource = { type: TIER_RESOURCE_TYPE, name: id }
+      const [was, is] = [configsOf(before, resource), configsOf(image, resource)]
+      if (was === is || was.size + is.size === 0) continue
+      for (const [index, partition] of partitions)
+        if (was.get(String(index)) !== is.get(String(index)))
+          partition.onTierChanged(tierStateOf(image, id, index), this.#clock.monotonicMs())
+    }
   }
 
   #updateBrokerEpochs(image: MetadataImage): void {
@@ -365,6 +388,12 @@ export class PartitionRegistry {
       setAside: (replaced) => this.#setAside(replaced),
       impairments: () => this.#impairments,
       isRestoring: () => this.#restores.some((restore) => restore.topicId === topicId),
+      tier: {
+        state: this.#image && tierStateOf(this.#image, topicId, index),
+        clock: this.#clock,
+        events: this.#events,
+        remote: this.#remoteRecords,
+      },
     })
 
     this.#getOrAddTopic(topicName, topicId).partitions.set(index, partition)

@@ -10,6 +10,7 @@ import {
   NO_IMPAIRMENTS,
   replicaImpairment,
 } from '../../coordination/health/impairments.ts'
+import type { TierState } from '../../coordination/remote/tier/tier-state.ts'
 import { isOutdated } from '../../coordination/replication/follower-progress.ts'
 import type { LogSummary } from '../../coordination/replication/log-verification.ts'
 import {
@@ -29,6 +30,7 @@ import { FollowerLogStarts } from './follower-log-starts.ts'
 import type { FollowerFetched, PartitionOptions } from './partition-inputs.ts'
 import { type FollowerListener, PartitionWatchers } from './partition-watchers.ts'
 import { type PendingAck, PendingAcks } from './pending-acks.ts'
+import { TieredLog } from './tiered-log.ts'
 import type { UnverifiedLog } from './unverified-log.ts'
 
 export class Partition implements LogListener {
@@ -36,6 +38,11 @@ export class Partition implements LogListener {
   readonly topicId: string
   readonly index: number
   readonly watchers = new PartitionWatchers<Partition>(this)
+  /** What clients read. It starts before `log` if the partition is tiered. */
+  readonly records: TieredLog
+  readonly #tier: PartitionOptions<Partition>['tier']
+  /** The last leader epoch in which the log was restarted at the end of tiered storage. */
+  #restartedEpoch = -1
   #log: PartitionLog
   #assigned: LeaderPartition
   #settings: LeaderSettings
@@ -73,6 +80,9 @@ export class Partition implements LogListener {
     this.#setAside = options.setAside
     this.#impairments = options.impairments ?? (() => NO_IMPAIRMENTS)
     this.#isRestoring = options.isRestoring
+    this.#tier = options.tier
+    this.records = new TieredLog(this, () => options.tier?.remote() ?? null)
+    this.records.follow(options.tier?.state ?? null)
     log.setListener(this)
     this.#maybeBecomeLeader(options.nowMs)
     if (this.#leader === null) this.#persistAll()
@@ -99,6 +109,11 @@ export class Partition implements LogListener {
   /** Whether the topic is being filled from a restore point. */
   get isRestoring(): boolean {
     return this.#isRestoring?.() === true
+  }
+
+  /** The metadata names this broker as the leader, even if its log is not ready. */
+  get isElected(): boolean {
+    return this.#assigned.leader === this.#nodeId && !this.#isRemoved
   }
 
   get isLeader(): boolean {
@@ -204,6 +219,12 @@ export class Partition implements LogListener {
     if (isNewEpoch) this.watchers.notifyAdvanced()
   }
 
+  onTierChanged(state: TierState | null, nowMs: number): void {
+    this.records.follow(state)
+    if (this.#leader === null) this.#maybeBecomeLeader(nowMs)
+    this.watchers.notifyAdvanced()
+  }
+
   onSettingsChanged(settings: LeaderSettings): void {
     this.#settings = settings
     this.#receive({ type: 'settings-changed', settings })
@@ -275,7 +296,7 @@ export class Partition implements LogListener {
   /** The lowest log start offset among the `alive` replicas, for DeleteRecords. */
   lowWatermark(alive: ReadonlyMap<number, bigint>): number {
     const others = this.#assigned.replicas.filter((replica) => replica !== this.#nodeId && alive.has(replica))
-    return this.#followerLogStarts.lowest(others, this.#log.logStartOffset)
+    return this.#followerLogStarts.lowest(others, this.records.logStartOffset)
   }
 
   /** The log start offset that the follower last reported, or 0. */
@@ -308,7 +329,7 @@ export class Partition implements LogListener {
   }
 
   followLogStart(offset: number): void {
-    if (this.#leader === null) this.#log.deleteRecordsBefore(offset)
+    if (this.#leader === null) this.records.followLogStart(offset)
   }
 
   /** While true, the log end offset is about to change. An earlier leader may have caused the truncation. */
@@ -384,7 +405,7 @@ export class Partition implements LogListener {
   /** Starts leading if this broker is elected and its log is ready. Stops again if verification finds a fuller log. */
   #maybeBecomeLeader(nowMs: number): void {
     if (this.#assigned.leader !== this.#nodeId || this.#isTruncating || this.#isRemoved) return
-    if (!this.#verify(nowMs) || this.#leader !== null) return
+    if (!this.#verify(nowMs) || this.#leader !== null || !this.#continuesTier()) return
     const log = this.#log
     this.#leader = new PartitionLeader({
       nodeId: this.#nodeId,
@@ -402,6 +423,32 @@ export class Partition implements LogListener {
     this.#resignIfLogUnusable(nowMs)
     this.#onLogAdvanced()
     this.#persistAll()
+  }
+
+  /** Returns whether the log continues what is in tiered storage. If not, it is emptied and starts there. */
+  #continuesTier(): boolean {
+    const { corruption, isOffline } = this.#log
+    if (this.#tier === undefined || corruption !== null || isOffline) return true
+    if (this.records.state?.isUnsure) return false
+    const offset = this.records.requiredRestartOffset()
+    if (offset === null || this.#restartedEpoch === this.leaderEpoch) return offset === null
+
+    const { topic, index: partition } = this
+    const { events, clock } = this.#tier
+    events.warn(
+      `The log of ${topic}-${partition} lacks uploaded records, and continues after them at offset ${offset}`,
+      {
+        topic,
+        partition,
+      },
+    )
+    this.#restartedEpoch = this.leaderEpoch
+    this.truncate(
+      (log, done) => log.truncateFullyAndStartAt(offset, done),
+      () => clock.monotonicMs(),
+      () => {},
+    )
+    return false
   }
 
   /** Returns whether this replica may lead. */

@@ -13,6 +13,10 @@ export function replicaRoles(registry: PartitionRegistry, clock: Clock): Replica
       const partition = registry.byName(log.topic, log.partition)
       return typeof partition !== 'number' && !partition.isLeader
     },
+    uploadedOffset(log) {
+      const partition = registry.byName(log.topic, log.partition)
+      return typeof partition === 'number' ? null : (partition.records.state?.endOffset ?? null)
+    },
     slowestFollowerOffset(log) {
       const partition = registry.byName(log.topic, log.partition)
       if (typeof partition === 'number') return Number.POSITIVE_INFINITY

@@ -55,6 +55,8 @@ export interface MetadataQuorum {
   readonly clusterId: string
   /** The latest committed image. */
   readonly image: MetadataImage
+  /** One past the last applied offset of the metadata log. */
+  readonly appliedOffset: number
   readonly status: QuorumStatus
   /**
    * Rejects with `NotController` if another node leads, or if this node loses leadership and does not see the
@@ -93,8 +95,6 @@ export interface ClusterQuorum extends MetadataQuorum {
   readonly leaderContactMs: number
   /** What each connected node announced in its handshake, by node id. */
   readonly peerVersions: ReadonlyMap<number, NodeVersions>
-  /** One past the last applied offset of the metadata log. */
-  readonly appliedOffset: number
   /**
    * Like `listen`, but first delivers the whole current image as one delta, and resolves after that. No
    * change is missed in between.

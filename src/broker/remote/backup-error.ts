@@ -1,7 +1,9 @@
 /** A failure of a backup request, with the error code of its response. */
 import { messageOf } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { UnreadableObject } from '../../storage/remote/blocks.ts'
+import type { BackupServices } from './services.ts'
 
 export class BackupError extends Error {
   override readonly name = 'BackupError'
@@ -13,9 +15,27 @@ export class BackupError extends Error {
   }
 }
 
-/** The cluster changed while a point was being taken. The next attempt may well succeed. */
+/** The cluster changed during the attempt. The next attempt may well succeed. */
 export function disturbed(message: string): BackupError {
   return new BackupError(errorCode.CONCURRENT_TRANSACTIONS, message)
+}
+
+export function isDisturbance(error: unknown): boolean {
+  return codeOf(error) === errorCode.CONCURRENT_TRANSACTIONS
+}
+
+/** Logs the failure. The returned error names no topic, because health reports show it. */
+export function unreadableLog(
+  { world, config }: Pick<BackupServices, 'world' | 'config'>,
+  { topic, partition }: PartitionLog,
+  offset: number,
+  reason: string,
+): Error {
+  world.log.error(`Cannot upload ${topic}-${partition} from offset ${offset}: ${reason}`, {
+    topic,
+    partition,
+  })
+  return new Error(`A partition cannot be read. The log of broker ${config.nodeId} names it`)
 }
 
 export function codeOf(error: unknown): number {

@@ -10,7 +10,7 @@ import { errorCode } from '../../protocol/errors.ts'
 import type { RestorePoint } from '../../protocol/stored/backup.ts'
 import { pause } from '../../runtime/waiting.ts'
 import type { BackupStore } from '../../storage/remote/backup-store.ts'
-import { BackupError, codeOf, isSameProblem } from './backup-error.ts'
+import { BackupError, isDisturbance, isSameProblem } from './backup-error.ts'
 import { LeaderTerm } from './leader-term.ts'
 import type { Ledger, LedgerEnvironment } from './ledger.ts'
 import { type ClusterIdentity, openLedger } from './open-ledger.ts'
@@ -207,7 +207,7 @@ export class BackupLeader {
 
   async #onFailure(error: unknown, earlierFailures: number): Promise<void> {
     this.#failTasks(error)
-    const isDisturbed = codeOf(error) === errorCode.CONCURRENT_TRANSACTIONS || this.#term?.isOver !== false
+    const isDisturbed = isDisturbance(error) || this.#term?.isOver !== false
     if (this.#isClosed || (isDisturbed && earlierFailures < QUIET_DISTURBANCES_MAX)) return
 
     const problem = messageOf(error).slice(0, PROBLEM_LENGTH_MAX)

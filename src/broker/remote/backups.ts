@@ -1,6 +1,7 @@
 /** A broker's backups, as the node and the handlers see them. Only a broker with an object store loads this module. */
 import { topicByName } from '../../coordination/metadata/image/image.ts'
 import { backupStateOf } from '../../coordination/remote/backup-state.ts'
+import type { TierState } from '../../coordination/remote/tier/tier-state.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type BackupRequest,
@@ -28,14 +29,16 @@ import {
 import { readSavedOffsets } from './restore/saved-offsets.ts'
 import type { BackupServices } from './services.ts'
 import { StepServer } from './step-server.ts'
+import { TierPins } from './tier-pins.ts'
 import { beginRestore } from './topic-restores.ts'
 
 export class Backups {
+  readonly store: BackupStore
   readonly #services: BackupServices
-  readonly #store: BackupStore
   readonly #identity: ClusterIdentity
   readonly #steps: StepServer
   readonly #leader: BackupLeader
+  readonly #tierPins: TierPins
   /** Kept between the requests of one verification. */
   #verified: OpenedPoint | null = null
 
@@ -43,10 +46,11 @@ export class Backups {
     const { objectStore, backupKey } = services.config
     if (objectStore === null) throw new Error('Backups need object.store.url')
     this.#services = services
-    this.#store = openBackupStore(services.world, objectStore, backupKey)
+    this.store = openBackupStore(services.world, objectStore, backupKey)
     this.#identity = identity
-    this.#steps = new StepServer(services, this.#store, metrics)
-    this.#leader = new BackupLeader(services, this.#store, this.#steps, identity)
+    this.#tierPins = new TierPins(this.store)
+    this.#steps = new StepServer(services, this.store, metrics)
+    this.#leader = new BackupLeader(services, this.store, this.#steps, identity)
   }
 
   start(): void {
@@ -68,6 +72,19 @@ export class Backups {
     return this.#execute(request).catch(failureResponse)
   }
 
+  /** The states of tiered partitions in every point that exists, or that could still complete with a state older than now. */
+  async fetchTierPins(): Promise<Map<string, TierState[]>> {
+    const { settings, quorum } = this.#services
+    // Between two points, a new catalog supersedes every write whose outcome is unknown.
+    if (settings.boolean('backup.enable')) await this.#leader.submit(({ ledger }) => ledger.write(null))
+
+    const { backupId, earlierIds } = backupStateOf(quorum.image)
+    const current = await listPoints(this.store, [backupId ?? ''])
+    if (current.warnings[0] !== undefined) throw new Error(current.warnings[0])
+    const earlier = earlierIds.length === 0 ? [] : (await listPoints(this.store, earlierIds)).points
+    return await this.#tierPins.fetch([...earlier, ...current.points])
+  }
+
   async #execute(request: BackupRequest): Promise<Partial<BackupResponse>> {
     switch (request.action) {
       case backupAction.list:
@@ -86,7 +103,7 @@ export class Backups {
   /** The points of this cluster and of its predecessors. Another cluster's records are not for this one's operators to read. */
   #list(): Promise<PointListing> {
     const { backupId, earlierIds } = backupStateOf(this.#services.quorum.image)
-    return listPoints(this.#store, [...earlierIds, backupId ?? ''])
+    return listPoints(this.store, [...earlierIds, backupId ?? ''])
   }
 
   async #candidates({ pointId, atMs }: BackupRequest): Promise<ListedPoint[]> {
@@ -100,9 +117,9 @@ export class Backups {
     const isContinued = request.cursor > 0 && this.#verified?.point.id === request.pointId
     const opened =
       (isContinued ? this.#verified : null) ??
-      (await openPoint(this.#store, (await this.#candidates(request))[0] as ListedPoint))
+      (await openPoint(this.store, (await this.#candidates(request))[0] as ListedPoint))
 
-    const progress = await verifyExtents(this.#store, opened, Math.max(0, request.cursor))
+    const progress = await verifyExtents(this.store, opened, Math.max(0, request.cursor))
     this.#verified = progress.nextCursor < 0 ? null : opened
     return { points: [opened.point], ...progress }
   }
@@ -118,14 +135,14 @@ export class Backups {
   async #restoreTopic(request: BackupRequest): Promise<Partial<BackupResponse>> {
     const warnings: string[] = []
     for (const point of await this.#candidates(request)) {
-      const opened = await openPoint(this.#store, point).catch((error: unknown) => {
+      const opened = await openPoint(this.store, point).catch((error: unknown) => {
         if (!(error instanceof UnreadableObject)) throw error
         warnings[0] ??= `The point ${point.id} cannot be read. ${error.message}`
       })
       const source = opened && topicByName(opened.image, request.topic)
       if (!opened || !source) continue
 
-      const groupOffsets = await readSavedOffsets(this.#store, this.#services.world.clock, opened, source)
+      const groupOffsets = await readSavedOffsets(this.store, this.#services.world.clock, opened, source)
       await this.#leader.submit((session) => beginRestore(session, opened, source, request))
       return { points: [point], groupOffsets, warnings }
     }

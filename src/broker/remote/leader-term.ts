@@ -6,7 +6,7 @@ import { type BackupState, backupStateOf } from '../../coordination/remote/backu
 import { errorCode, errorName } from '../../protocol/errors.ts'
 import type { UpdateBackupRequest } from '../../protocol/extensions/backup.ts'
 import { pause } from '../../runtime/waiting.ts'
-import { updateBackupCommand } from '../controller/update-backup-command.ts'
+import { updateBackupCommand } from '../controller/remote-commands.ts'
 import { BackupError } from './backup-error.ts'
 import type { BackupServices } from './services.ts'
 

@@ -112,7 +112,15 @@ export class Ledger {
     const { topicId, partition, startOffset, endOffset } = report
     const key = partitionKey(report)
     const extents = extentsAfter(this.#copies.get(key)?.extents ?? [], report)
-    this.#copies.set(key, { topicId, partition, startOffset, endOffset, isExcluded: false, extents })
+    this.#copies.set(key, {
+      topicId,
+      partition,
+      startOffset,
+      endOffset,
+      isExcluded: false,
+      tier: null,
+      extents,
+    })
     this.#purgeStamps.set(key, report.purgeStamp)
   }
 

@@ -1,5 +1,6 @@
 /** One broker's part of a cut (`coordination/remote/cut.ts`), from the hold until the last upload. */
 import { partitionKey, phaseOf } from '../../coordination/remote/cut.ts'
+import { encodeTierState } from '../../coordination/remote/tier/tier-state.ts'
 import type { PartitionReport } from '../../protocol/extensions/backup.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { pause } from '../../runtime/waiting.ts'
@@ -18,8 +19,15 @@ const SILENCE_MS_MAX = 300_000
 export interface CutPartition {
   readonly log: PartitionLog
   readonly leaderEpoch: number
+  /** The state of tiered storage, as JSON. It ends at `startOffset`. */
+  readonly tier: string | null
   readonly startOffset: number
   readonly endOffset: number
+}
+
+/** A backup does not store again what is in tiered storage. */
+export function backupStartOf({ log, records }: Partition): number {
+  return Math.max(log.logStartOffset, records.state?.endOffset ?? 0)
 }
 
 export class LocalCut {
@@ -48,10 +56,11 @@ export class LocalCut {
 
     for (const partition of services.partitions.all()) {
       if (!partition.isLeader) continue
-      const { log, leaderEpoch } = partition
+      const { log, leaderEpoch, records } = partition
+      const tier = encodeTierState(records.state)
       // Compaction could remove a record below the cut in favour of one above it, and the point would have neither.
       this.#resumptions.push(log.pauseCleanup())
-      this.#starts.set(partition, { log, leaderEpoch, startOffset: log.logStartOffset })
+      this.#starts.set(partition, { log, leaderEpoch, tier, startOffset: backupStartOf(partition) })
     }
   }
 
@@ -83,7 +92,7 @@ export class LocalCut {
 
         const endOffset = led.log.highWatermark
         this.#partitions.set(partitionKey({ topicId, partition }), { ...start, endOffset })
-        reports.push(emptyReport(topicId, partition, start.leaderEpoch, endOffset))
+        reports.push({ ...emptyReport(topicId, partition, start.leaderEpoch, endOffset), tier: start.tier })
       }
     }
     return reports
@@ -146,5 +155,6 @@ export function emptyReport(
     extents: [],
     isDone: true,
     purgeStamp: '',
+    tier: null,
   }
 }

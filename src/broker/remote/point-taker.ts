@@ -7,6 +7,7 @@ import { encodeAtLevel } from '../../coordination/metadata/record-versions.ts'
 import { backupStateOf } from '../../coordination/remote/backup-state.ts'
 import {
   cutPhase,
+  hasOutdatedTier,
   isCutValid,
   isExcluded,
   leaderlessCount,
@@ -75,13 +76,14 @@ export class PointTaker {
 
     const timeMs = world.clock.wallMs()
     const cutId = randomUuid(world.random)
+    const before = quorum.image
     const brokerIds = unfencedBrokerIds(quorum.image)
     const toAll = (step: Step): [number, Step][] => brokerIds.map((id) => [id, { ...step, cutId }])
     try {
       const cut = await this.#cut(toAll)
       await term.commit({})
       const { image } = quorum
-      if (!isCutValid(image, cut))
+      if (!isCutValid(image, cut) || hasOutdatedTier(before, cut))
         throw disturbed('A leader changed or was not ready while the logs were being cut')
 
       const all = this.#partitionsOf(image)
@@ -146,13 +148,14 @@ export class PointTaker {
 
   #copyAt({ topicId, partition, isExcluded }: Led, cut: ReadonlyMap<string, PartitionReport>): PartitionCopy {
     const key = partitionKey({ topicId, partition })
-    const { endOffset } = cut.get(key) as PartitionReport
-    if (isExcluded) return { topicId, partition, startOffset: endOffset, endOffset, isExcluded, extents: [] }
+    const { endOffset, tier } = cut.get(key) as PartitionReport
+    if (isExcluded)
+      return { topicId, partition, startOffset: endOffset, endOffset, isExcluded, tier: null, extents: [] }
 
     const copy = this.#ledger.copyOf(key)
     if (copy?.endOffset !== endOffset || !isComplete(copy.extents, copy.startOffset, endOffset))
       throw new Error(`The uploads of partition ${key} do not reach its cut at offset ${endOffset}`)
-    return copy
+    return { ...copy, tier }
   }
 
   #partitionsOf(image: MetadataImage): Led[] {

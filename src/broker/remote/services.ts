@@ -1,4 +1,4 @@
-/** What backups use of the broker. */
+/** What backups and tiered storage use of the broker. */
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
@@ -8,9 +8,11 @@ import type { ChannelServices } from '../coordinators/transactions/broker-channe
 import type { TransactionCoordinators } from '../coordinators/transactions/transaction-coordinators.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
+import type { MetadataQuorum } from '../quorum/metadata-quorum.ts'
 
 export interface BackupServices extends ChannelServices {
   readonly world: World
+  readonly quorum: Pick<MetadataQuorum, 'image' | 'appliedOffset'>
   readonly config: BrokerConfig
   readonly settings: Settings
   readonly controller: Controller

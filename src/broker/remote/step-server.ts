@@ -2,12 +2,12 @@
 import { backupStateOf } from '../../coordination/remote/backup-state.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type StepRequest, type StepResponse, stepAction } from '../../protocol/extensions/backup.ts'
-import type { Manifest } from '../../protocol/stored/backup.ts'
 import type { Histogram, MetricsRegistry } from '../../runtime/metrics.ts'
 import type { BackupStore } from '../../storage/remote/backup-store.ts'
 import { UnreadableObject } from '../../storage/remote/blocks.ts'
 import { BackupError, disturbed } from './backup-error.ts'
 import { LocalCut } from './local-cut.ts'
+import { fetchWholeCopy, type WholeCopy } from './restore/tiered-copies.ts'
 import type { BackupServices } from './services.ts'
 import { ImportStep } from './topic-import.ts'
 import { type UploadEnvironment, UploadStep } from './uploader.ts'
@@ -22,7 +22,7 @@ export class StepServer {
   #cut: LocalCut | null = null
   /** The catalogs of this backup leader have been found in this broker's store. */
   #checkedTerm = ''
-  #imported: { readonly manifestId: string; readonly manifest: Manifest } | null = null
+  #imported: { readonly topicId: string; readonly copies: readonly WholeCopy[] } | null = null
   #isImporting = false
 
   constructor(services: BackupServices, store: BackupStore, metrics: MetricsRegistry) {
@@ -98,10 +98,14 @@ export class StepServer {
 
     this.#isImporting = true
     try {
-      const { backupId, manifestId } = restore
-      if (this.#imported?.manifestId !== manifestId)
-        this.#imported = { manifestId, manifest: await store.readManifest(backupId, manifestId) }
-      const result = await new ImportStep(services, store, restore).run(this.#imported.manifest)
+      if (this.#imported?.topicId !== topicId) {
+        const { partitions } = await store.readManifest(restore.backupId, restore.manifestId)
+        const copies: WholeCopy[] = []
+        for (const copy of partitions)
+          if (copy.topicId === restore.sourceTopicId) copies.push(await fetchWholeCopy(store, copy))
+        this.#imported = { topicId, copies }
+      }
+      const result = await new ImportStep(services, store, restore).run(this.#imported.copies)
       if (result.partitions.every(({ isDone }) => isDone)) this.#imported = null
       return result
     } finally {

@@ -15,13 +15,13 @@ import {
   refreshCrc,
   setLeaderEpoch,
 } from '../../protocol/records/batch.ts'
-import type { Manifest, PartitionCopy } from '../../protocol/stored/backup.ts'
 import type { BackupStore } from '../../storage/remote/backup-store.ts'
 import { batchesIn, ExtentReader } from '../../storage/remote/extent-reader.ts'
 import { abortBatches, appendRun, appendRuns, fillerBatches } from '../../storage/remote/log-filling.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { disturbed } from './backup-error.ts'
 import { emptyReport } from './local-cut.ts'
+import type { WholeCopy } from './restore/tiered-copies.ts'
 import { type BackupServices, readyLeader } from './services.ts'
 
 const STEP_BYTES_MAX = 64 * 1024 * 1024
@@ -47,12 +47,12 @@ export class ImportStep {
     this.#restore = restore
   }
 
-  async run(manifest: Manifest): Promise<{ partitions: PartitionReport[]; pendingBytes: number }> {
-    const { topicId, sourceTopicId } = this.#restore
+  async run(copies: readonly WholeCopy[]): Promise<{ partitions: PartitionReport[]; pendingBytes: number }> {
+    const { topicId } = this.#restore
     const partitions: PartitionReport[] = []
     let pendingBytes = 0
-    for (const copy of manifest.partitions) {
-      const led = copy.topicId === sourceTopicId ? readyLeader(this.#services, topicId, copy.partition) : null
+    for (const copy of copies) {
+      const led = readyLeader(this.#services, topicId, copy.partition)
       if (led === null) continue
 
       const { leaderEpoch } = led
@@ -66,7 +66,7 @@ export class ImportStep {
   }
 
   /** Returns false if some are left for the next request. */
-  async #copyExtents(partition: Partition, epoch: number, copy: PartitionCopy): Promise<boolean> {
+  async #copyExtents(partition: Partition, epoch: number, copy: WholeCopy): Promise<boolean> {
     const missing = copy.extents.filter(({ endOffset }) => endOffset > partition.log.logEndOffset)
     const extents = missing.filter(({ sizeBytes }) => {
       this.#bytesLeft -= sizeBytes
@@ -92,12 +92,12 @@ export class ImportStep {
   }
 
   /** Returns false until every live replica has the log start offset. */
-  async #complete(partition: Partition, epoch: number, copy: PartitionCopy): Promise<boolean> {
+  async #complete(partition: Partition, epoch: number, copy: WholeCopy): Promise<boolean> {
     const { world, partitions } = this.#services
     await this.#append(partition, epoch, fillerBatches(partition.log.logEndOffset, copy.endOffset, epoch))
     await this.#append(partition, epoch, abortBatches(partition.log, epoch, world.clock.wallMs()))
 
-    partition.log.deleteRecordsBefore(copy.startOffset)
+    partition.records.deleteRecordsBefore(copy.startOffset)
     return partition.lowWatermark(partitions.brokerEpochs) >= copy.startOffset
   }
 

@@ -5,6 +5,7 @@ import { replicaTargetOf } from '../../coordination/metadata/decide/grow-topics.
 import { configsOf, type TopicImage } from '../../coordination/metadata/image/image.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import type { TopicRestore } from '../../coordination/remote/backup-state.ts'
+import { savedTierOf } from '../../coordination/remote/tier/tier-records.ts'
 import { sizeOf } from '../../coordination/remote/upload-plan.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type BackupRequest, stepAction } from '../../protocol/extensions/backup.ts'
@@ -56,7 +57,7 @@ export async function beginRestore(
     replicationFactor: Math.min(replicaTargetOf(saved, source.id), quorum.image.brokers.size),
     configs: Array.from(configs, ([key, value]) => ({ name: key, value })),
   }
-  const sizeBytes = sizeOf(copies.flatMap(({ extents }) => extents))
+  const sizeBytes = sizeOf(copies.flatMap((copy) => [...copy.extents, savedTierOf(copy) ?? { sizeBytes: 0 }]))
   const restore = {
     topicId,
     pointId,

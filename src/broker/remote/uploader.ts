@@ -15,8 +15,8 @@ import type { BackupStore } from '../../storage/remote/backup-store.ts'
 import { batchesIn } from '../../storage/remote/extent-reader.ts'
 import { PackWriter } from '../../storage/remote/pack-writer.ts'
 import type { Partition } from '../partitions/partition.ts'
-import { disturbed } from './backup-error.ts'
-import type { LocalCut } from './local-cut.ts'
+import { disturbed, unreadableLog } from './backup-error.ts'
+import { backupStartOf, type LocalCut } from './local-cut.ts'
 import { type BackupServices, readyLeader } from './services.ts'
 
 /** A request starts no pack after this time, so that the backup leader can record the progress. */
@@ -95,7 +95,7 @@ export class UploadStep {
     if (this.#cut !== null && (cutAt?.log !== log || cutAt.leaderEpoch !== leaderEpoch)) return null
 
     const boundOffset = cutAt?.endOffset ?? log.highWatermark
-    const startOffset = Math.min(cutAt?.startOffset ?? log.logStartOffset, boundOffset)
+    const startOffset = Math.min(cutAt?.startOffset ?? backupStartOf(partition), boundOffset)
     const purgeCount = log.purgeMark.count
     const fromOffset = uploadOffset(copy, {
       logStartOffset: startOffset,
@@ -196,16 +196,11 @@ export class UploadStep {
       extents,
       isDone: nextOffset === upload.boundOffset,
       purgeStamp: this.#purgeStamp(log, upload.purgeCount),
+      tier: null,
     }
   }
 
-  /** The error names no topic, because health reports show it. */
-  #unreadable({ log: { topic, partition }, nextOffset: offset }: Upload, reason: string): Error {
-    const { world, config } = this.#env.services
-    world.log.error(`Cannot back up ${topic}-${partition} from offset ${offset}: ${reason}`, {
-      topic,
-      partition,
-    })
-    return new Error(`A partition cannot be read. The log of broker ${config.nodeId} names it`)
+  #unreadable({ log, nextOffset }: Upload, reason: string): Error {
+    return unreadableLog(this.#env.services, log, nextOffset, reason)
   }
 }

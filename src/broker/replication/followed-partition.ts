@@ -18,6 +18,7 @@ import { errorCode } from '../../protocol/errors.ts'
 import { BATCH_HEADER_BYTES, baseOffset, lastOffsetDelta } from '../../protocol/records/batch.ts'
 import type { World } from '../../runtime/world.ts'
 import { appendFailure, type RecordsMemory } from '../../storage/log/append-outcome.ts'
+import type { LogRestart } from '../fetch/restart-tag.ts'
 import { summarizeLog } from '../partitions/log-summary.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { FollowerListener } from '../partitions/partition-watchers.ts'
@@ -46,6 +47,7 @@ interface FetchedRecords {
   readonly memory: RecordsMemory
   /** The leader's log may have purged tombstones and markers below this offset. */
   readonly purgedOffset: number
+  readonly restart: LogRestart | null | undefined
 }
 
 /** Reads the partition's current log, which a log directory move may replace. */
@@ -153,14 +155,19 @@ export class FollowedPartition implements FollowerListener {
   /** Handles the response to a fetch from position `sent`. `memory` holds the records. */
   onFetchResponse(
     sent: FollowerPosition,
-    response: LeaderResponse,
+    response: LeaderResponse & { readonly restart?: LogRestart | null },
     records: Buffer,
     memory: RecordsMemory,
   ): void {
     if (response.errorCode === 0) this.leaderHighWatermark = response.highWatermark
     this.#releaseRecords()
     memory.retain()
-    this.#records = { bytes: records, memory, purgedOffset: response.purgeMark?.offset ?? 0 }
+    this.#records = {
+      bytes: records,
+      memory,
+      purgedOffset: response.purgeMark?.offset ?? 0,
+      restart: response.restart,
+    }
     const nowMs = this.#nowMs()
     const { leaderEpoch, fetchOffset } = sent
     this.#receive({ type: 'fetch-response', leaderEpoch, fetchOffset, response, nowMs })
@@ -231,7 +238,7 @@ export class FollowedPartition implements FollowerListener {
         this.#truncate((log, done) => log.truncateTo(effect.offset, done))
         return
       case 'restart-at':
-        this.#truncate((log, done) => log.truncateFullyAndStartAt(effect.offset, done))
+        this.#restartAt(effect.offset)
         return
       case 'truncation-below-high-watermark':
         this.#onTruncationBelowHighWatermark(effect.offset, effect.highWatermark)
@@ -322,6 +329,12 @@ export class FollowedPartition implements FollowerListener {
     const nowMs = this.#nowMs()
     this.#receive({ type: 'append-rejected', errorCode: outcome.errorCode, firstOffset, nextOffset, nowMs })
     if (this.#machine.phase !== 'truncating') this.#releaseRecords()
+  }
+
+  #restartAt(offset: number): void {
+    const restart = this.#records?.restart
+    const producers = restart?.offset === offset ? restart.producers : []
+    this.#truncate((log, done) => log.truncateFullyAndStartAt(offset, done, producers))
   }
 
   #truncate(truncate: (log: Partition['log'], done: () => void) => void): void {

@@ -18,6 +18,7 @@ import { RecurringSet } from '../../runtime/recurring-set.ts'
 import type { RecordsMemory } from '../../storage/log/append-outcome.ts'
 import { writeFetchSequence } from '../fetch/fetch-sequence-tag.ts'
 import { readPurgeMark } from '../fetch/purge-mark-tag.ts'
+import { readRestart } from '../fetch/restart-tag.ts'
 import type { SlabPool } from '../network/slab-pool.ts'
 import type { FetcherEnvironment } from './fetcher-environment.ts'
 import type { FollowedPartition } from './followed-partition.ts'
@@ -363,6 +364,7 @@ export class ReplicaFetcher {
         divergingEpoch: endOffset < 0n ? null : { epoch, endOffset: Number(endOffset) },
         hasRecords: part.records !== null && part.records.length > 0,
         purgeMark: readPurgeMark(part._unknownTaggedFields),
+        restart: readRestart(part._unknownTaggedFields),
       },
       part.records ?? NO_RECORDS,
       memory,

@@ -4,8 +4,18 @@ import type { Acquisition } from '../../coordination/share/partition/acquisition
 import type { AcquiredRange } from '../../coordination/share/partition/share-partition.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
-import type { OversizedBatchGate, ReadOptions, ReadOutcome } from '../../storage/log/read-outcome.ts'
+import type {
+  OversizedBatchGate,
+  PendingRead,
+  ReadFailure,
+  ReadOptions,
+  TieredSlice,
+} from '../../storage/log/read-outcome.ts'
+import type { Partition } from '../partitions/partition.ts'
+import type { TieredLog } from '../partitions/tiered-log.ts'
 import { Chunk, type ChunkBatch, type ReadAheadCache } from './read-ahead.ts'
+
+type ReadPartition = Pick<Partition, 'log' | 'records'>
 
 /** Records that are acquired but not yet sent, and the batches that contain them. */
 export class Reservation {
@@ -16,6 +26,8 @@ export class Reservation {
   errorCode = 0
   /** False if the log had no batch at the next available offset. */
   hasAdvanced = false
+  /** Set if the next batch is being loaded from tiered storage. */
+  pending: PendingRead | null = null
 
   constructor(acquisition: Acquisition) {
     this.acquisition = acquisition
@@ -48,10 +60,10 @@ function gateOfSpace(spaceBytes: number): OversizedBatchGate {
 }
 
 export function readLog(
-  log: PartitionLog,
+  log: Pick<TieredLog, 'read'>,
   offset: number,
   options: Pick<ReadOptions, 'sizeBytesMax' | 'upperBoundOffset' | 'gate'>,
-): Promise<ReadOutcome> {
+): Promise<TieredSlice | ReadFailure> {
   return new Promise((resolve) =>
     log.read(offset, { ...options, atLeastOneBatch: true, skipsEmptyBatches: false }, resolve),
   )
@@ -94,7 +106,7 @@ export class BatchReader {
   }
 
   async read(
-    log: PartitionLog,
+    partition: ReadPartition,
     readsCommitted: boolean,
     bounds: ReadBounds,
     into: Reservation,
@@ -102,13 +114,18 @@ export class BatchReader {
     const { acquisition } = into
     for (let reads = 0; reads < shareLimits.readsPerAttemptMax && !this.#isClosed; reads++) {
       const next = acquisition.nextRead()
-      if (next === null || next.offset >= readableEndOffset(log, readsCommitted)) return
+      if (next === null || next.offset >= readableEndOffset(partition.log, readsCommitted)) return
       const spaceBytes = bounds.sizeBytesMax - into.sizeBytes
       const wantedBytes = Math.min(spaceBytes, next.count * this.#bytesPerOffset)
       const gate = bounds.isFirst && into.sizeBytes === 0 ? bounds.gate : gateOfSpace(spaceBytes)
       const chunk =
         this.#cached(next.offset, readsCommitted) ??
-        (await this.#readChunk(log, next.offset, wantedBytes, readsCommitted, gate))
+        (await this.#readChunk(partition, next.offset, wantedBytes, readsCommitted, gate))
+      if (typeof chunk === 'object' && 'retry' in chunk) {
+        into.pending = chunk
+        if (chunk.failure !== null && into.count === 0) into.errorCode = errorCode.KAFKA_STORAGE_ERROR
+        return
+      }
       if (typeof chunk === 'number') {
         // The log start offset has moved. The next attempt begins there.
         if (chunk === errorCode.OFFSET_OUT_OF_RANGE) into.hasAdvanced = true
@@ -138,26 +155,26 @@ export class BatchReader {
 
   /** Returns an error code, or 0 if there is nothing to read. */
   async #readChunk(
-    log: PartitionLog,
+    { log, records }: ReadPartition,
     offset: number,
     wantedBytes: number,
     readsCommitted: boolean,
     gate: OversizedBatchGate | undefined,
-  ): Promise<Chunk | number> {
+  ): Promise<Chunk | PendingRead | number> {
     // A redelivery from further back leaves the chunk ahead of it in the cache.
     const kept = this.#cache.get(this)
     const isBehind = kept?.readsCommitted === readsCommitted && offset < kept.fromOffset
     if (!isBehind) this.#cache.delete(this)
     const readsAhead = !isBehind && this.#cache.makeRoom()
-    const slice = await readLog(log, offset, {
+    const slice = await readLog(records, offset, {
       sizeBytesMax: Math.max(Math.ceil(wantedBytes), readsAhead ? shareLimits.readAheadBytes : 0),
       upperBoundOffset: readableEndOffset(log, readsCommitted),
       gate,
     })
     if (!slice.ok) return slice.errorCode
+    if (slice.pending !== undefined) return slice.pending
     const isUnused = slice.sizeBytes === 0 || this.#isClosed
-    const aborted =
-      readsCommitted && !isUnused ? log.abortedTransactions(slice.baseOffset, slice.nextOffset) : null
+    const aborted = readsCommitted && !isUnused ? records.abortedIn(slice) : null
     if (isUnused || (readsCommitted && aborted === null)) {
       slice.release()
       return isUnused ? 0 : errorCode.KAFKA_STORAGE_ERROR

@@ -21,7 +21,6 @@ import { recordSizeBytes } from '../../protocol/records/record.ts'
 import { readBatchRecords } from '../../protocol/records/record-set.ts'
 import { limits } from '../../runtime/limits.ts'
 import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
-import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { Settings } from '../config/settings.ts'
 import {
   BrokerChannel,
@@ -78,14 +77,19 @@ function lettersOf(ranges: readonly AcquiredRange[]): DeadLetter[] {
 
 /**
  * Adds keys and values to the letters that one read covers, and returns only those. A record that is deleted or cannot
- * be decoded gets none. Returns nothing if the log is unreadable.
+ * be decoded gets none. Returns nothing if the log is unreadable, or the records are not loaded yet.
  */
-async function withContents(log: PartitionLog, letters: readonly DeadLetter[]): Promise<DeadLetter[]> {
+async function withContents(
+  { log, records: source }: Partition,
+  letters: readonly DeadLetter[],
+): Promise<DeadLetter[]> {
   const firstOffset = (letters[0] as DeadLetter).offset
-  if (firstOffset < log.logStartOffset) return letters.filter(({ offset }) => offset < log.logStartOffset)
+  const { logStartOffset } = source
+  if (firstOffset < logStartOffset) return letters.filter(({ offset }) => offset < logStartOffset)
   const bounds = { sizeBytesMax: shareLimits.deadLetterReadBytes, upperBoundOffset: log.highWatermark }
-  const slice = await readLog(log, firstOffset, bounds)
+  const slice = await readLog(source, firstOffset, bounds)
   if (!slice.ok) return slice.errorCode === errorCode.OFFSET_OUT_OF_RANGE ? [...letters] : []
+  if (slice.pending !== undefined) return []
   const batches = Buffer.concat(slice.buffers)
   slice.release()
   const byOffset = new Map(letters.map((letter) => [letter.offset, letter]))
@@ -155,7 +159,7 @@ export class DeadLetterWriter {
       const code = await this.#createTopic(name)
       if (code !== 0) return this.#onFailed(source, name, all, code)
     }
-    const letters = copiesDeadLetters ? await withContents(partition.log, all) : all
+    const letters = copiesDeadLetters ? await withContents(partition, all) : all
     if (letters.length === 0) return []
     const origin = { ...source.id, topic: partition.topic, partition: partition.index, deliveryCountLimit }
     const nowMs = Math.floor(world.clock.wallMs())

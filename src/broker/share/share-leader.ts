@@ -122,8 +122,13 @@ export class ShareLeader implements PartitionWatcher<Partition> {
     const configs = this.#configs
     const reservation = new Reservation(new Acquisition(this.state as SharePartition, request, configs))
     this.#isReading = true
-    await this.#reader.read(this.partition.log, configs.readsCommitted, bounds, reservation)
-    this.#isReading = false
+    await this.#reader.read(this.partition, configs.readsCommitted, bounds, reservation)
+    // Until tiered records arrive there is no backlog, so that fetches park or turn to other partitions.
+    this.#isReading = reservation.pending !== null
+    void reservation.pending?.retry.then(() => {
+      this.#isReading = false
+      this.#onChanged()
+    })
     if (reservation.hasAdvanced) this.#onChanged()
     return reservation
   }
@@ -164,7 +169,7 @@ export class ShareLeader implements PartitionWatcher<Partition> {
 
   onAdvanced(): void {
     if (this.partition.leaderError(this.#leaderEpoch) !== 0) this.close(NOT_LEADER)
-    this.state?.onLogStartOffset(this.partition.log.logStartOffset)
+    this.state?.onLogStartOffset(this.partition.records.logStartOffset)
     this.#onChanged()
   }
 

@@ -8,13 +8,13 @@ export async function initialStartOffset(
   reset: ShareOffsetReset,
   nowMs: number,
 ): Promise<number | null> {
-  const { log } = partition
-  if (reset.kind === 'earliest') return log.logStartOffset
+  const { log, records } = partition
+  if (reset.kind === 'earliest') return records.logStartOffset
   if (partition.isHighWatermarkBehind) return null
   const { highWatermark } = log
   if (reset.kind !== 'by-duration') return highWatermark
   return new Promise((resolve) =>
-    log.offsetForTimestamp(Math.max(0, nowMs - reset.durationMs), (found, error) =>
+    records.offsetForTimestamp(Math.max(0, nowMs - reset.durationMs), (found, error) =>
       resolve(error === null ? Math.min(found?.offset ?? highWatermark, highWatermark) : null),
     ),
   )

@@ -31,6 +31,7 @@ export interface RestorePlan {
     readonly partitions: number
     readonly replicationFactor: number
     readonly sizeBytes: number
+    readonly tieredBytes: number
     readonly isExcluded: boolean
   }[]
   execute(onProgress: (addedBytes: number) => void): Promise<void>

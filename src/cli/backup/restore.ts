@@ -65,6 +65,12 @@ async function restore(context: CliContext, open: OpenBucket, flags: Flags): Pro
       terminal,
       'The backup is not encrypted, so it has no SCRAM users, delegation tokens or secret configs. Create them again.',
     )
+  const tieredBytes = topics.reduce((sum, topic) => sum + topic.tieredBytes, 0)
+  if (tieredBytes > 0)
+    warn(
+      terminal,
+      `${sizeText(tieredBytes)} stay in tiered storage. Start the nodes with the same object.store.url and key, and keep its objects.`,
+    )
 
   let restoredBytes = 0
   const status = (elapsedMs: number): string =>

@@ -198,6 +198,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'object.store.region': { type: 'STRING', update: 'read-only' },
   'object.store.secret.access.key': { type: 'PASSWORD', sensitive: true, update: 'read-only' },
   'object.store.url': { type: 'STRING', update: 'read-only' },
+  'remote.log.cache.bytes': { type: 'LONG', default: '134217728', valid: '[4194304,...]' },
   'observability.names.enable': { type: 'BOOLEAN', default: 'true' },
   'observability.series.max': { type: 'INT', default: '10000', valid: '[1,...,100000]' },
   'schema.registry.topic': { type: 'STRING', default: '_schemas', valid: 'non-empty string', internal: true },

@@ -49,6 +49,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'disk.stall.timeout.ms':
     'Time after which a pending disk operation, or a metadata log that does not advance, impairs the broker.',
   'fetch.max.bytes': 'Upper bound on the record bytes in one Fetch response.',
+  'follower.fetch.last.tiered.offset.enable':
+    "An empty replica skips what is uploaded, even if its leader's disk still has it.",
   'follower.replication.throttled.rate': 'Bytes per second that throttled followers may fetch.',
   'group.consumer.assignors': 'Server-side assignors, of `uniform` and `range`. The first is the default.',
   'group.consumer.heartbeat.interval.ms':
@@ -113,6 +115,16 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'process.roles': '`broker`, `controller`, or `broker,controller`.',
   'producer.id.expiration.check.interval.ms': 'Time between checks for expired producer ids.',
   'producer.id.expiration.ms': 'Time a partition remembers an inactive idempotent producer.',
+  'remote.fetch.max.wait.ms':
+    'Time a fetch without records waits for tiered ones, if its own wait is shorter.',
+  'remote.list.offsets.request.timeout.ms': 'Longest search for a timestamp in tiered storage.',
+  'remote.log.cache.bytes': 'Memory for records that were read from tiered storage.',
+  'remote.log.manager.copy.max.bytes.per.second': 'Rate at which a broker uploads to tiered storage.',
+  'remote.log.manager.fetch.max.bytes.per.second': 'Rate at which a broker reads from tiered storage.',
+  'remote.log.manager.task.interval.ms':
+    'Time between checks of the retention of tiered partitions. Every tenth also deletes objects.',
+  'remote.log.storage.system.enable':
+    'Lets topics use [tiered storage](../operate/tiered-storage.md). Every broker needs it.',
   'schema.registry.topic': "The registry's topic, from which schema validation reads the ids.",
   'replica.fetch.backoff.ms': 'Pause of a follower after a failed fetch.',
   'replica.fetch.max.bytes': 'Bytes that a follower requests per partition.',
@@ -167,6 +179,8 @@ export const supportedTopicConfigs: Readonly<Record<string, string>> = {
   'follower.replication.throttled.replicas': 'Replicas that the follower throttle applies to.',
   'index.interval.bytes': 'Log bytes between two index entries.',
   'leader.replication.throttled.replicas': 'Replicas that the leader throttle applies to.',
+  'local.retention.bytes': 'Size above which uploaded segments leave the disks; -2 means `retention.bytes`.',
+  'local.retention.ms': 'Age at which uploaded segments leave the disks; -2 means `retention.ms`.',
   'max.compaction.lag.ms': 'Age at which an uncompacted record makes its log due for compaction.',
   'max.message.bytes': 'Largest accepted record batch.',
   'message.timestamp.after.max.ms': "How far a record's timestamp may be ahead of the broker's clock.",
@@ -175,6 +189,9 @@ export const supportedTopicConfigs: Readonly<Record<string, string>> = {
   'min.cleanable.dirty.ratio': 'Uncompacted share of a log at which compaction starts.',
   'min.compaction.lag.ms': 'Age below which a record is never compacted.',
   'min.insync.replicas': 'Smallest ISR that accepts writes with `acks=all`.',
+  'remote.log.copy.disable': 'Stops the uploads, and keeps what is uploaded.',
+  'remote.log.delete.on.disable': 'Allows `remote.storage.enable=false`, which deletes what is uploaded.',
+  'remote.storage.enable': 'Uploads closed segments to tiered storage.',
   'retention.bytes': 'Partition size above which the oldest segments are deleted.',
   'retention.ms': 'Age at which segments are deleted.',
   'segment.bytes': 'Size at which a segment is rolled.',

@@ -26,7 +26,7 @@ export function topicConfigProblem(values: Iterable<readonly [string, string | n
     if (!parsed.ok) return rejection(parsed.problem)
     typed.set(name, parsed.value)
   }
-  return lagProblem(typed) ?? tieringProblem(typed)
+  return lagProblem(typed)
 }
 
 function lagProblem(typed: ReadonlyMap<string, ConfigValue>): Problem | undefined {
@@ -35,13 +35,6 @@ function lagProblem(typed: ReadonlyMap<string, ConfigValue>): Problem | undefine
   if (max === undefined || min <= max) return undefined
   return rejection(
     `conflict topic config setting min.compaction.lag.ms (${min}) > max.compaction.lag.ms (${max})`,
-  )
-}
-
-function tieringProblem(typed: ReadonlyMap<string, ConfigValue>): Problem | undefined {
-  if (typed.get('remote.storage.enable') !== true) return undefined
-  return rejection(
-    'Tiered Storage functionality is disabled in the broker. Topic cannot be configured with remote log storage.',
   )
 }
 

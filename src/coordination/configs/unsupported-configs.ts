@@ -20,7 +20,7 @@ export const refusedConfigs: ReadonlyMap<string, string> = new Map([
   ['client.quota.callback.class', 'clients would not be throttled'],
   ['create.topic.policy.class.name', 'new topics would not be checked'],
   ['max.connections.per.ip.overrides', 'the limits for these addresses would not be enforced'],
-  ['remote.log.storage.system.enable', 'records in tiered storage would be unreadable'],
+  ['remote.log.storage.manager.class.name', "the records that Kafka's plugin has tiered would be unreadable"],
 ])
 
 /** Tuning for thread pools, buffers, polling and coordinators that Sluice does not have. Most sample files contain some. */

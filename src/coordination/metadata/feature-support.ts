@@ -1,5 +1,5 @@
 /** Compares finalized feature levels with the ranges that nodes support. */
-import { type FeatureRange, supportedFeatures } from './features.ts'
+import { type FeatureRange, runnableFeatures } from './features.ts'
 import type { BrokerImage, MetadataImage } from './image/image.ts'
 
 export interface FeatureLevel {
@@ -57,7 +57,7 @@ export function areLevelsInUse(image: MetadataImage): boolean {
 /** Explains why a node with these ranges must not run on the image. Null if it may. */
 export function unsupportedLevelProblem(
   image: MetadataImage,
-  ranges: readonly FeatureRange[] = supportedFeatures,
+  ranges: readonly FeatureRange[] = runnableFeatures,
   areInUse = areLevelsInUse(image),
 ): string | null {
   for (const { name, level } of finalizedLevels(image)) {

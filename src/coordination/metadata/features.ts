@@ -41,3 +41,9 @@ export const supportedFeatures: readonly FeatureRange[] = [
   { name: STREAMS_FEATURE, min: 0, max: 1 },
   { name: TRANSACTION_FEATURE, min: 0, max: 2 },
 ]
+
+/** The controller finalizes this level with the first tiered partition, and removes it when nothing is left in the bucket. */
+export const TIERING_FEATURE: FeatureRange = { name: 'sluice.tiered.storage', min: 0, max: 1 }
+
+/** The levels that a node can run on, also those that no operator sets. */
+export const runnableFeatures: readonly FeatureRange[] = [...supportedFeatures, TIERING_FEATURE]

@@ -1,5 +1,6 @@
 /** Plans the metadata that a cluster continues with after the majority of its voters is lost. */
 
+import { recoveredTierRecords } from '../remote/tier/tier-records.ts'
 import { decideFenceBroker } from './decide/fence-broker.ts'
 import { apply } from './image/apply.ts'
 import type { MetadataImage, PartitionImage } from './image/image.ts'
@@ -47,7 +48,7 @@ export function recoveryRecords(
     ...image,
     producerIds: { ...producerIds, nextProducerId: producerIds.nextProducerId + PRODUCER_ID_GAP },
   }
-  return [...snapshotRecords(image)].map((record) => {
+  return [...snapshotRecords(image), ...recoveredTierRecords(image)].map((record) => {
     if (record.type !== 'PartitionRecord') return record
     const { topicId, partitionId } = record.value
     const partition = image.topics.get(topicId)?.partitions.get(partitionId)

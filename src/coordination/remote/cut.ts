@@ -12,6 +12,8 @@
 import type { PartitionReport } from '../../protocol/extensions/backup.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'
 import { isInternalTopic } from '../metadata/topic-name.ts'
+import { savedTierOf } from './tier/tier-records.ts'
+import { tierStateOf } from './tier/tier-state.ts'
 
 export const cutPhase = { positions: 0, records: 1, schemas: 2 } as const
 
@@ -48,4 +50,18 @@ export function isCutValid(image: MetadataImage, reports: ReadonlyMap<string, Pa
     for (const [partition, { leaderEpoch }] of partitions)
       if (reports.get(partitionKey({ topicId, partition }))?.leaderEpoch !== leaderEpoch) return false
   return true
+}
+
+/** Whether a leader reported an older state of tiered storage than `image` has. A sweep may have deleted its objects. */
+export function hasOutdatedTier(
+  image: MetadataImage,
+  reports: ReadonlyMap<string, PartitionReport>,
+): boolean {
+  return [...reports.values()].some((report) => {
+    const reported = savedTierOf(report)
+    if (reported === null) return false
+    const known = tierStateOf(image, report.topicId, report.partition)
+    if (known?.generation !== reported.generation) return true
+    return reported.revision < known.revision || reported.startOffset < known.startOffset
+  })
 }

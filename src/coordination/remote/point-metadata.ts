@@ -2,6 +2,7 @@
 import { BALANCER_RESOURCE_TYPE } from '../balancer/marks.ts'
 import { brokerDefinition, configResourceType } from '../configs/definition.ts'
 import { replicaTargetOf, replicaTargetRecord } from '../metadata/decide/grow-topics.ts'
+import { TIERING_FEATURE } from '../metadata/features.ts'
 import type { MetadataImage, TopicImage } from '../metadata/image/image.ts'
 import { partitionRecord, snapshotRecords } from '../metadata/image/snapshot.ts'
 import { keepsEligibleLeaders } from '../metadata/partitions/eligible-leaders.ts'
@@ -29,6 +30,8 @@ function isCredential(record: MetadataRecord): boolean {
 
 /** Whether the record still applies when the cluster has other nodes. */
 function outlivesNodes(record: MetadataRecord): boolean {
+  // The manifest has the states of tiered partitions as of the cut.
+  if (record.type === 'FeatureLevelRecord') return record.value.name !== TIERING_FEATURE.name
   if (record.type !== 'ConfigRecord')
     return record.type !== 'RegisterBrokerRecord' && record.type !== 'RegisterControllerRecord'
   const { resourceType, resourceName, name } = record.value

@@ -29,6 +29,8 @@ export interface LeaderResponse {
   readonly hasRecords: boolean
   /** Set if the leader has purged tombstones or markers at or above the fetch offset. Older leaders never set it. */
   readonly purgeMark?: LeaderPurgeMark | null
+  /** Where the log of a tiered partition starts if it must be emptied. */
+  readonly restart?: { readonly offset: number } | null
 }
 
 export interface LeaderPurgeMark {

@@ -219,6 +219,9 @@ export class PartitionFollower {
     if (this.#phase.name !== 'fetching') return NO_EFFECTS
     if (event.fetchOffset !== this.#log.logEndOffset) return NO_EFFECTS
     const { response } = event
+    const restartOffset = response.restart?.offset ?? -1
+    if (response.errorCode === errorCode.OFFSET_MOVED_TO_TIERED_STORAGE && restartOffset > event.fetchOffset)
+      return this.#restartAt(restartOffset, false)
     if (response.errorCode !== 0) return this.#onError(response.errorCode, event.nowMs)
     if (!response.hasRecords || event.fetchOffset !== this.#rejectedOffset) this.#failures = 0
     const common =
@@ -355,6 +358,7 @@ export class PartitionFollower {
   #onError(code: number, nowMs: number): readonly FollowerEffect[] {
     switch (code) {
       case errorCode.OFFSET_OUT_OF_RANGE:
+      case errorCode.OFFSET_MOVED_TO_TIERED_STORAGE:
         if (this.#phase.name !== 'fetching' && this.#phase.name !== 'reporting-corruption')
           return this.#backOff(code, nowMs)
         this.#phase = { name: 'listing-offsets' }

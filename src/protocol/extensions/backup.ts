@@ -143,6 +143,8 @@ export const backupStep = api({
         fromOffset: float64({ default: 0 }),
         extents: array(struct(extentFields), { default: [] }),
         purgeStamp: string({ default: '' }),
+        // In a cut: the partition's state of tiered storage.
+        tier: string({ nullable: true, default: null }),
       }),
       { default: [] },
     ),

@@ -10,6 +10,7 @@ import { balance } from './balance.ts'
 import { describeHealth } from './describe-health.ts'
 import { explain } from './explain.ts'
 import { reportLoad } from './report-load.ts'
+import { updateTiers } from './tier.ts'
 import { usage } from './usage.ts'
 
 export const extensionApis = [
@@ -21,6 +22,7 @@ export const extensionApis = [
   backup,
   backupStep,
   updateBackup,
+  updateTiers,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'

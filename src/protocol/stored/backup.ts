@@ -66,6 +66,8 @@ export const backupManifest = message({
         startOffset: float64(),
         endOffset: float64(),
         isExcluded: bool(),
+        // The partition's state of tiered storage, which has the records below `startOffset`.
+        tier: string({ nullable: true }),
         extents: array(struct(extentFields)),
       }),
     ),

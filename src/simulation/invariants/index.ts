@@ -47,6 +47,7 @@ import { checkpointsMatchLog } from './storage/checkpoints-match-log.ts'
 import { cleanupBelowHighWatermark } from './storage/cleanup-below-high-watermark.ts'
 import { compactionKeepsLatest } from './storage/compaction-keeps-latest.ts'
 import { deletedRecordsStayDeleted } from './storage/deleted-records-stay-deleted.ts'
+import { dropsFollowUploads } from './storage/drops-follow-uploads.ts'
 import { indexesMatchSegments } from './storage/indexes-match-segments.ts'
 import { noEarlyRetention } from './storage/no-early-retention.ts'
 import { timestampLookupsMatch } from './storage/timestamp-lookups-match.ts'
@@ -77,6 +78,7 @@ export const invariants: Invariants = {
   'deleted records stay deleted': deletedRecordsStayDeleted,
   'compaction keeps the latest value': compactionKeepsLatest,
   'cleanup stays below the high watermark': cleanupBelowHighWatermark,
+  'segments are dropped only after their upload': dropsFollowUploads,
   'replicas are equal': replicasEqual,
   'replicas give the same read_committed state': sameCommittedState,
   'ISR members have all committed records': isrCompleteness,

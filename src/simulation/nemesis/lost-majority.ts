@@ -24,12 +24,12 @@ export async function loseMajority(
   const random = simulation.random.stream(LOST_MAJORITY)
   const survivor = random.pick(simulation.nodes)
   const lost = simulation.nodes.filter((node) => node !== survivor)
-  const expected = partitions.map(({ topic, partition }) => survivor.segmentBytes(topic, partition))
+  const expected = partitions.map(({ topic, partition }) => survivor.wholeLog(topic, partition))
   const holdsAll = (node: SimulatedNode): boolean =>
     partitions.every(
       ({ topic, partition }, index) =>
         node.disk.status(`${DATA}/${topic}-${partition}`) !== null &&
-        expected[index]?.equals(node.segmentBytes(topic, partition)),
+        expected[index]?.equals(node.wholeLog(topic, partition)),
     )
 
   for (const node of lost) node.wipe()

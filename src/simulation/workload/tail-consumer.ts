@@ -8,6 +8,9 @@ import { type Cluster, Consumer } from '../../client/internal.ts'
 import type { History } from '../history.ts'
 import { labelOf } from './numbered-producer.ts'
 
+/** The start of the names of consumers that stop before the end. */
+export const REREADER = 'rereader'
+
 const PAUSE_MS = 20
 const MAX_WAIT_MS = 200
 

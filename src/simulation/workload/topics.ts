@@ -95,6 +95,10 @@ export function topicsOf(random: SeededRandom): readonly SimulatedTopic[] {
   )
 }
 
+export function canBeTiered({ policy }: SimulatedTopic): boolean {
+  return policy !== 'internal' && !policy.endsWith('compacted')
+}
+
 export function hasTransactions(topics: readonly SimulatedTopic[]): boolean {
   return topics.includes(TRANSACTION_STATE)
 }

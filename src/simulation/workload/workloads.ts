@@ -6,7 +6,9 @@
 import type { Cluster } from '../../client/internal.ts'
 import type { History } from '../history.ts'
 import type { FaultAtlas } from '../nemesis/fault-atlas.ts'
+import { JOBS } from '../share-history.ts'
 import type { Simulation } from '../simulation.ts'
+import type { SimulatedTiering } from '../tiered-storage.ts'
 import { CommittingGroup } from './committing-group.ts'
 import { ErraticMember } from './erratic-member.ts'
 import { GroupConsumer } from './group-consumer.ts'
@@ -20,9 +22,9 @@ import { Reassigner } from './reassigner.ts'
 import { RecordDeleter } from './record-deleter.ts'
 import { shareWorkload } from './share/job-queue.ts'
 import { SharedTopics } from './shared-topics.ts'
-import { TailConsumer } from './tail-consumer.ts'
+import { REREADER, TailConsumer } from './tail-consumer.ts'
 import { TopicAdmin } from './topic-admin.ts'
-import { hasTransactions, type SimulatedTopic, TOPIC } from './topics.ts'
+import { canBeTiered, hasTransactions, type SimulatedTopic, TOPIC } from './topics.ts'
 import { transactionalWorkloads } from './transactions/transactional-workloads.ts'
 import type { Workload } from './workload.ts'
 
@@ -35,6 +37,7 @@ const CHANGED_NODES_MIN = 3
 const REASSIGNMENT_NODES = 3
 const SHARED_SHARE = 0.3
 const JOB_QUEUE_SHARE = 0.25
+const REREAD_MS = 3_000
 const GROUP_READERS = ['r0', 'r1', 'r2']
 const TIMEOUTS = { requestTimeoutMs: 2_000, connectTimeoutMs: 1_000 }
 const RETRY_MS = { none: 0, some: 1_500, enough: 60_000 } as const
@@ -115,6 +118,23 @@ class WorkloadFactory {
       partitions,
     )
     return [named('consumer', reader), named('ListOffsets poller', poller)]
+  }
+
+  /** One consumer after another reads the topic from its start for a while. */
+  rereader({ name: topic, partitions, policy }: SimulatedTopic): Workload {
+    const cluster = this.#client(`${REREADER} of ${topic}`, 'some')
+    const { clock } = cluster.world
+    const offsetReset = policy === 'short-retention' ? 'earliest' : 'none'
+    const run = async (isOver: () => boolean): Promise<void> => {
+      for (let round = 0; !isOver(); round++) {
+        const options = { name: `${REREADER} ${round} of ${topic}`, topic, partitions, offsetReset } as const
+        const endMs = clock.monotonicMs() + REREAD_MS
+        await new TailConsumer(cluster, this.#history, options).run(
+          () => isOver() || clock.monotonicMs() > endMs,
+        )
+      }
+    }
+    return named('consumer of history', { run })
   }
 
   committingGroup(): Workload {
@@ -200,6 +220,7 @@ export function workloadsOf(
   history: History,
   topics: readonly SimulatedTopic[],
   atlas: FaultAtlas,
+  tiering: SimulatedTiering | null = null,
 ): readonly Workload[] {
   // Transactions already make a seed busy.
   const loads = new WorkloadFactory(simulation, history, hasTransactions(topics))
@@ -218,6 +239,21 @@ export function workloadsOf(
     ...(sharesTopics ? loads.groupReaders() : []),
     ...(hasTransactions(topics) ? transactionalWorkloads(simulation, history) : []),
     ...(hasJobQueue ? [shareWorkload(simulation, history.share)] : []),
+    ...(tiering === null ? [] : tieringWorkloads(tiering, topics, hasJobQueue, loads)),
+  ]
+}
+
+function tieringWorkloads(
+  tiering: SimulatedTiering,
+  topics: readonly SimulatedTopic[],
+  hasJobQueue: boolean,
+  loads: WorkloadFactory,
+): readonly Workload[] {
+  const tiered = topics.filter(canBeTiered)
+  const names = [...tiered.map(({ name }) => name), ...(hasJobQueue ? [JOBS] : [])]
+  return [
+    ...names.map((name) => tiering.operator(name)),
+    ...tiered.filter(({ policy }) => policy !== 'transactional').map((topic) => loads.rereader(topic)),
   ]
 }
 

@@ -29,12 +29,15 @@ export interface CleanupOptions {
 /** What cleanup needs to know about replication. */
 export interface ReplicaRoles {
   isFollower(log: Log): boolean
+  /** The offset below which the records are in tiered storage, or null if the partition is not tiered. */
+  uploadedOffset(log: Log): number | null
   /** The lowest end offset among the followers that are fetching from the log, or infinity. */
   slowestFollowerOffset(log: Log): number
 }
 
 const UNREPLICATED: ReplicaRoles = {
   isFollower: () => false,
+  uploadedOffset: () => null,
   slowestFollowerOffset: () => Number.POSITIVE_INFINITY,
 }
 
@@ -53,6 +56,9 @@ export class CleanupScheduler {
   #isRunning = false
   #isCleaning = false
   #isHurrying = false
+  #isDropping = false
+  /** The uploaded offset of each tiered log when `dropUploaded` last looked at it. */
+  readonly #droppedAt = new WeakMap<Log, number>()
 
   constructor(manager: LogManager, clock: Clock, logger: EventLog, options: CleanupOptions) {
     this.#manager = manager
@@ -67,7 +73,7 @@ export class CleanupScheduler {
     const { retentionCheckIntervalMs, producerCheckIntervalMs, cleanerBackoffMs, cleans } = this.#options
     this.#repeat(
       () => retentionCheckIntervalMs,
-      () => this.applyRetention(),
+      () => this.applyRetention(true),
     )
     this.#repeat(
       () => producerCheckIntervalMs,
@@ -96,6 +102,29 @@ export class CleanupScheduler {
     void this.#run(() => this.applyRetention()).then(() => {
       this.#isHurrying = false
     })
+  }
+
+  /** Applies local retention to the tiered logs that have new uploads, or whose disk is running out of space. */
+  dropUploaded(): void {
+    if (!this.#isRunning || this.#isDropping) return
+    this.#isDropping = true
+    const maybeDrop = (log: Log): void => {
+      const offset = log.config.tiering === null ? null : this.#roles.uploadedOffset(log)
+      if (offset === null || (offset === this.#droppedAt.get(log) && !log.state.environment.volume.isTight))
+        return
+      // Retention skips a log with queued appends, and the next call must then come back to it.
+      if (log.writtenOffset === log.logEndOffset) this.#droppedAt.set(log, offset)
+      this.#applyRetentionTo(log, false)
+    }
+    void this.#run(() => this.#forEachLog(maybeDrop)).then(() => {
+      this.#isDropping = false
+    })
+  }
+
+  #applyRetentionTo(log: Log, rollsExpired: boolean): number {
+    const endOffset = this.#roles.uploadedOffset(log)
+    const uploaded = endOffset === null ? null : { endOffset, rollsExpired }
+    return log.cleanup.applyRetention(this.#clock.wallMs(), this.#roles.isFollower(log), uploaded)
   }
 
   /** Never rejects. */
@@ -129,11 +158,11 @@ export class CleanupScheduler {
     }
   }
 
-  /** Returns the number of bytes freed. */
-  async applyRetention(): Promise<number> {
+  /** Returns the number of bytes freed. Only the scheduled rounds roll tiered logs, whose objects would otherwise be tiny. */
+  async applyRetention(isScheduled = false): Promise<number> {
     let freedBytes = 0
     await this.#forEachLog((log) => {
-      freedBytes += log.cleanup.applyRetention(this.#clock.wallMs(), this.#roles.isFollower(log))
+      freedBytes += this.#applyRetentionTo(log, isScheduled)
     })
     return freedBytes
   }
@@ -142,8 +171,7 @@ export class CleanupScheduler {
   async #followLeadersRetention(): Promise<void> {
     await this.#forEachLog((log) => {
       const hasDeletedRecords = log.logStartOffset > log.state.segments.first.baseOffset
-      if (hasDeletedRecords && this.#roles.isFollower(log))
-        log.cleanup.applyRetention(this.#clock.wallMs(), true)
+      if (hasDeletedRecords && this.#roles.isFollower(log)) this.#applyRetentionTo(log, false)
     })
   }
 

@@ -17,6 +17,7 @@ import {
 import { type CleaningPlan, planCleaning } from './compaction-plan.ts'
 import { inheritPurgeMark } from './purge-mark.ts'
 import { applyRetention } from './retention.ts'
+import type { UploadedPrefix } from './retention-plan.ts'
 
 export interface CleanedLog {
   readonly state: LogState
@@ -78,11 +79,15 @@ export class LogCleanup {
   }
 
   /** Returns the number of bytes freed. */
-  applyRetention(nowMs: number, isFollower = false): number {
+  applyRetention(nowMs: number, isFollower = false, uploaded: UploadedPrefix | null = null): number {
     const { state } = this.#log
-    if (this.#pauseCount > 0 && !state.environment.volume.isFull) return 0
+    const { volume } = state.environment
+    const isUrgent = uploaded === null ? volume.isFull : volume.isTight
+    if (this.#pauseCount > 0 && !isUrgent) return 0
+
     const startBefore = state.logStartOffset
-    const freedBytes = this.#tryRun(() => applyRetention(this.#log, nowMs, isFollower))
+    const freedBytes = this.#tryRun(() => applyRetention(this.#log, nowMs, { isFollower, uploaded }))
+    if (uploaded !== null && isUrgent) volume.runRemovals()
     if (state.logStartOffset !== startBefore) this.#owner.logStartMoved()
     return freedBytes ?? 0
   }

@@ -6,6 +6,8 @@
  *
  * Only the leader applies the retention configs. A follower deletes what lies below the log start offset that it has
  * from the leader. Otherwise it could lead without records that the others serve, and they would delete them too.
+ *
+ * A tiered log drops only segments that are uploaded, which deletes no record. Any replica may do that to free space.
  */
 import type { LogConfig } from '../log/log-config.ts'
 
@@ -20,6 +22,13 @@ export interface RetainedSegment {
   readonly modifiedMs: number
 }
 
+export interface UploadedPrefix {
+  /** Every record below this offset is in tiered storage. */
+  readonly endOffset: number
+  /** Closes an active segment that is past retention, so that it gets uploaded. */
+  readonly rollsExpired: boolean
+}
+
 export interface RetentionInput {
   readonly nowMs: number
   readonly logStartOffset: number
@@ -30,13 +39,16 @@ export interface RetentionInput {
   readonly isCorrupt: boolean
   readonly isFollower?: boolean
   readonly isDiskFull?: boolean
+  readonly isDiskTight?: boolean
+  /** Set if the partition is tiered. `config` then has the local retention. */
+  readonly uploaded?: UploadedPrefix | null
   readonly config: Pick<LogConfig, 'deletes' | 'retentionMs' | 'retentionBytes'>
 }
 
 export interface RetentionPlan {
   /** The number of oldest segments to delete. */
   readonly deleteCount: number
-  /** The active segment is deleted too, so the log must roll first. */
+  /** The active segment is deleted too, or must be uploaded, so the log must roll first. */
   readonly rollsFirst: boolean
   /** The log start offset after the deletion. */
   readonly logStartOffset: number
@@ -64,13 +76,13 @@ function countFrom(input: RetentionInput, start: number, isDeletable: SegmentPre
 }
 
 export function planRetention(input: RetentionInput): RetentionPlan {
-  const { segments, config, nowMs, logStartOffset, isFollower = false } = input
+  const { segments, config, nowMs, logStartOffset, isFollower = false, uploaded = null } = input
   const lastIndex = segments.length - 1
   const appliesConfigs = config.deletes && !isFollower
 
   // Segments below the log start offset are deleted under any cleanup policy. The active one waits for the retention
   // configs, which on a follower the leader has applied, unless its space is needed.
-  const deletesActive = (config.deletes && isFollower) || input.isDiskFull === true
+  const deletesActive = (config.deletes && isFollower) || uploaded !== null || input.isDiskFull === true
   let count = countFrom(
     input,
     0,
@@ -95,11 +107,22 @@ export function planRetention(input: RetentionInput): RetentionPlan {
     })
   }
 
+  const rollsExpired = uploaded?.rollsExpired === true && count === segments.length
+  if (uploaded !== null) {
+    const droppable = countFrom(
+      input,
+      0,
+      ({ nextOffset }) => nextOffset <= Math.max(uploaded.endOffset, logStartOffset),
+    )
+    // Half at a time, because less may be enough.
+    count = Math.min(droppable, Math.max(count, input.isDiskTight ? Math.ceil(droppable / 2) : 0))
+  }
+
   const firstKept = segments[count]
   const start = firstKept?.baseOffset ?? segments[lastIndex]?.nextOffset ?? logStartOffset
   return {
     deleteCount: count,
-    rollsFirst: count === segments.length,
+    rollsFirst: count === segments.length || rollsExpired,
     logStartOffset: Math.max(logStartOffset, count > 0 ? start : logStartOffset),
   }
 }

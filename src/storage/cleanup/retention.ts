@@ -5,10 +5,10 @@ import { advanceLogStart } from '../log/log-state.ts'
 import type { LogSyncer } from '../log/log-syncer.ts'
 import { syncOrDropEpochs } from '../log/metadata-files.ts'
 import { syncLogStartSnapshot } from '../producers/log-start-snapshot.ts'
-import { hasValidMaxTimestamp, rebuildIndexes } from '../segment/index-repair.ts'
+import { hasValidMaxTimestamp, rebuildIndexes, verifiedMaxTimestampMs } from '../segment/index-repair.ts'
 import type { Segment } from '../segment/segment.ts'
 import { deleteSegmentFiles } from '../segment/segment-deletion.ts'
-import type { RetainedSegment, RetentionInput } from './retention-plan.ts'
+import type { RetainedSegment, RetentionInput, UploadedPrefix } from './retention-plan.ts'
 import { planRetention, type RetentionPlan } from './retention-plan.ts'
 
 export interface RetainedLog {
@@ -19,16 +19,28 @@ export interface RetainedLog {
   roll(nowMs: number): void
 }
 
-export function retentionInputOf(state: LogState, isCorrupt: boolean, nowMs: number): RetentionInput {
+export interface ReplicaFacts {
+  readonly isFollower: boolean
+  /** Null unless the partition is tiered. */
+  readonly uploaded: UploadedPrefix | null
+}
+
+export function retentionInputOf(
+  state: LogState,
+  isCorrupt: boolean,
+  nowMs: number,
+  verifies = false,
+): RetentionInput {
   const { logStartOffset, highWatermark, config } = state
-  const isDiskFull = state.environment.volume.isFull
+  const { isFull: isDiskFull, isTight: isDiskTight } = state.environment.volume
   return {
     nowMs,
     logStartOffset,
     highWatermark,
-    segments: retainedSegments(state),
+    segments: retainedSegments(state, verifies),
     isCorrupt,
     isDiskFull,
+    isDiskTight,
     config,
   }
 }
@@ -41,14 +53,15 @@ function verifiedPlan(
   state: LogState,
   isCorrupt: boolean,
   nowMs: number,
-  isFollower: boolean,
+  { isFollower, uploaded }: ReplicaFacts,
 ): RetentionPlan {
+  const config = { ...state.config, ...(uploaded !== null && state.config.tiering) }
   const verified = new Set<Segment>()
   for (;;) {
-    const input = { ...retentionInputOf(state, isCorrupt, nowMs), isFollower }
+    const input = { ...retentionInputOf(state, isCorrupt, nowMs), config, isFollower, uploaded }
     const plan = planRetention(input)
     if (plan.deleteCount === 0) return plan
-    const ignoringAge = planRetention({ ...input, config: { ...state.config, retentionMs: -1 } })
+    const ignoringAge = planRetention({ ...input, config: { ...config, retentionMs: -1 } })
     const candidates = state.segments.all
       .slice(ignoringAge.deleteCount, plan.deleteCount)
       .filter((segment) => !verified.has(segment))
@@ -62,14 +75,15 @@ function verifiedPlan(
 }
 
 /** Returns the number of bytes freed. Throws `DiskError`. */
-export function applyRetention(log: RetainedLog, nowMs: number, isFollower: boolean): number {
+export function applyRetention(log: RetainedLog, nowMs: number, replica: ReplicaFacts): number {
   const { state, syncer, corruption } = log
   // Skip this round while appends are queued, or while the syncs below would block the event loop.
   if (state.writtenOffset !== state.logEndOffset || state.environment.volume.isStalled) return 0
-  const plan = verifiedPlan(state, corruption !== null, nowMs, isFollower)
-  if (plan.deleteCount === 0 || !syncOrDropEpochs(state)) return 0
+  const plan = verifiedPlan(state, corruption !== null, nowMs, replica)
+  if ((plan.deleteCount === 0 && !plan.rollsFirst) || !syncOrDropEpochs(state)) return 0
 
   if (plan.rollsFirst) log.roll(nowMs)
+  if (plan.deleteCount === 0) return 0
   const { segments, environment } = state
   const { active } = segments
   if (!active.hasLog) {
@@ -94,18 +108,21 @@ export function applyRetention(log: RetainedLog, nowMs: number, isFollower: bool
   deleteSegmentFiles(state, deleted)
   environment.checkpointsChanged()
 
-  environment.logger.info('Deleted segments past retention', {
-    topic: state.topic,
-    partition: state.partition,
-    segments: deleted.length,
-    bytes: freedBytes,
-    logStartOffset: state.logStartOffset,
-  })
+  environment.logger.info(
+    replica.uploaded === null ? 'Deleted segments past retention' : 'Dropped uploaded segments',
+    {
+      topic: state.topic,
+      partition: state.partition,
+      segments: deleted.length,
+      bytes: freedBytes,
+      logStartOffset: state.logStartOffset,
+    },
+  )
   return freedBytes
 }
 
 /** Timestamps are loaded lazily, because each one costs a read per segment. */
-function retainedSegments(state: LogState): RetainedSegment[] {
+function retainedSegments(state: LogState, verifies: boolean): RetainedSegment[] {
   const { all } = state.segments
   return all.map((segment, index) => ({
     baseOffset: segment.baseOffset,
@@ -113,7 +130,8 @@ function retainedSegments(state: LogState): RetainedSegment[] {
     sizeBytes: segment.sizeBytes,
     modifiedMs: segment.modifiedMs,
     get maxTimestampMs() {
-      return Math.max(segment.maxTimestampMs, segment.unindexedMaxTimestampMs)
+      const indexedMs = verifies ? verifiedMaxTimestampMs(state, segment) : segment.maxTimestampMs
+      return Math.max(indexedMs, segment.unindexedMaxTimestampMs)
     },
   }))
 }

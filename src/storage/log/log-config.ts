@@ -13,6 +13,16 @@ export type Durability =
 
 export type CompressionType = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 
+/** The configs of a topic with `remote.storage.enable`. */
+export interface TieringConfig {
+  /** False with `remote.log.copy.disable`. */
+  readonly copies: boolean
+  /** `local.retention.ms`, or `retention.ms` in its place */
+  readonly retentionMs: number
+  /** `local.retention.bytes`, or `retention.bytes` in its place */
+  readonly retentionBytes: number
+}
+
 export interface LogConfig {
   /** `segment.bytes` */
   readonly segmentBytes: number
@@ -59,6 +69,7 @@ export interface LogConfig {
   readonly producerIdExpirationMs: number
   /** `transaction.partition.verification.enable` (KIP-890) */
   readonly verifiesTransactions: boolean
+  readonly tiering: TieringConfig | null
 }
 
 const HOUR_MS = 3_600_000
@@ -90,4 +101,5 @@ export const defaultLogConfig: LogConfig = {
   durability: { kind: 'group-commit' },
   producerIdExpirationMs: DAY_MS,
   verifiesTransactions: true,
+  tiering: null,
 }

@@ -11,6 +11,8 @@
 import type { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { awaitAll, isTransient, toDiskError } from '../disk-errors.ts'
+import { inheritProducers } from '../producers/log-start-snapshot.ts'
+import type { ProducerEntry } from '../producers/producer-entry.ts'
 import {
   loadSnapshot,
   removeSnapshots,
@@ -103,7 +105,7 @@ export class LogTruncator {
   }
 
   /** Removes everything and continues with an empty log at `offset`. */
-  restartAt(offset: number, done: () => void): void {
+  restartAt(offset: number, producers: readonly ProducerEntry[], done: () => void): void {
     this.#isPending = true
     this.#owner.whenIdle(() => {
       if (this.#log.isOffline) {
@@ -111,7 +113,7 @@ export class LogTruncator {
         return
       }
       const restart = (): void => {
-        restartLog(this.#log.state, this.#log.syncer, offset)
+        restartLog(this.#log.state, this.#log.syncer, offset, producers)
         this.#owner.clearCorruption()
       }
       this.#execute({ recoveryPoint: 0, removesFiles: false, truncate: restart }, done)
@@ -346,7 +348,12 @@ function shortenSegment(
 /**
  * Removes everything and continues with an empty log at `offset`. Syncs the directory. Throws `DiskError`.
  */
-function restartLog(state: LogState, syncer: LogSyncer, offset: number): void {
+function restartLog(
+  state: LogState,
+  syncer: LogSyncer,
+  offset: number,
+  producers: readonly ProducerEntry[] = [],
+): void {
   assertOffset(offset)
   const { segments, environment } = state
   removeSnapshots(state, snapshotOffsets(state))
@@ -355,11 +362,12 @@ function restartLog(state: LogState, syncer: LogSyncer, offset: number): void {
   const fresh = Segment.fresh(environment.files, state.dir, offset, environment.clock.wallMs())
   deleteSegmentFiles(state, old)
   segments.resetTo(fresh)
+  state.snapshotOffset = -1
+  // Before the segment exists, so that no crash leaves a log at this offset without its producers.
+  inheritProducers(state, producers, offset)
   fresh.createFile()
   environment.disk.syncDirectorySync(state.dir)
   state.epochs.clear()
-  state.producers.clear()
-  state.snapshotOffset = -1
   state.logStartOffset = offset
   state.logEndOffset = offset
   state.writtenOffset = offset

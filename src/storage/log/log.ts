@@ -13,7 +13,8 @@ import { type CleanupOwner, LogCleanup } from '../cleanup/log-cleanup.ts'
 import { retentionInputOf } from '../cleanup/retention.ts'
 import type { RetentionInput } from '../cleanup/retention-plan.ts'
 import { isTransient } from '../disk-errors.ts'
-import { lastSequenceOf } from '../producers/producer-entry.ts'
+import { lastSequenceOf, type ProducerEntry } from '../producers/producer-entry.ts'
+import { producersAsOf } from '../producers/producer-replay.ts'
 import { TransactionVerifications, type VerificationGuard } from '../producers/transaction-verification.ts'
 import { RecoveryPointTracker } from '../recovery/recovery-point.ts'
 import { rebuildIndexes } from '../segment/index-repair.ts'
@@ -30,6 +31,7 @@ import { LogWriter, type QueuedAppend } from './log-writer.ts'
 import { writeTopicId } from './metadata-files.ts'
 import type { LogCorruption, PartitionLog, ProducerDescription } from './partition-log.ts'
 import type {
+  AbortedRange,
   AbortedTransaction,
   EpochEndOffset,
   ReadOptions,
@@ -393,9 +395,34 @@ export class Log implements PartitionLog {
   }
 
   abortedTransactions(fromOffset: number, upperOffset: number): AbortedTransaction[] | null {
+    const found = this.abortedRanges(fromOffset, upperOffset)
+    return found?.map(({ producerId, firstOffset }) => ({ producerId, firstOffset })) ?? null
+  }
+
+  abortedRanges(fromOffset: number, upperOffset: number): AbortedRange[] | null {
+    return this.#tryRead(() => this.state.segments.abortedTransactions(fromOffset, upperOffset))
+  }
+
+  segmentAt(offset: number): { readonly baseOffset: number; readonly nextOffset: number } {
+    const { segments, logEndOffset } = this.state
+    const segment = segments.at(segments.indexOf(offset)) ?? segments.first
+    return { baseOffset: segment.baseOffset, nextOffset: segments.nextBaseOffset(segment) ?? logEndOffset }
+  }
+
+  closedSegmentSizes(offset: number): number[] {
+    return this.state.segments
+      .from(offset)
+      .slice(0, -1)
+      .map(({ sizeBytes }) => sizeBytes)
+  }
+
+  producersAt(offset: number): ProducerEntry[] | null {
+    return this.#tryRead(() => producersAsOf(this.state, offset))
+  }
+
+  #tryRead<T>(read: () => T): T | null {
     try {
-      const found = this.state.segments.abortedTransactions(fromOffset, upperOffset)
-      return found.map(({ producerId, firstOffset }) => ({ producerId, firstOffset }))
+      return read()
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       if (!isTransient(error)) this.#onDiskFailed(error)
@@ -415,8 +442,8 @@ export class Log implements PartitionLog {
     return this.#verifications.begin(producerId, producerEpoch, supportsEpochBump ? 0 : baseSequence, nowMs)
   }
 
-  retentionInput(nowMs: number): RetentionInput {
-    return retentionInputOf(this.state, this.corruption !== null, nowMs)
+  retentionInput(nowMs: number, verifies = false): RetentionInput {
+    return retentionInputOf(this.state, this.corruption !== null, nowMs, verifies)
   }
 
   recentRecordCount(nowMs: number): number {
@@ -449,8 +476,8 @@ export class Log implements PartitionLog {
     this.#truncator.truncateTo(offset, done)
   }
 
-  truncateFullyAndStartAt(offset: number, done: () => void): void {
-    this.#truncator.restartAt(offset, done)
+  truncateFullyAndStartAt(offset: number, done: () => void, producers: readonly ProducerEntry[] = []): void {
+    this.#truncator.restartAt(offset, producers, done)
   }
 
   /** Runs `callback` when no write or sync is in flight. The caller must prevent new appends. */

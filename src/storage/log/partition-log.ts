@@ -7,6 +7,7 @@
  */
 
 import type { RetentionInput } from '../cleanup/retention-plan.ts'
+import type { ProducerEntry } from '../producers/producer-entry.ts'
 import type { VerificationGuard } from '../producers/transaction-verification.ts'
 import type { PayloadStreams } from '../segment/payload-streams.ts'
 import type { AppendOptions, AppendOutcome } from './append-outcome.ts'
@@ -14,6 +15,7 @@ import type { LogConfig } from './log-config.ts'
 import type { LogListener } from './log-listener.ts'
 import type { PurgeMark } from './log-state.ts'
 import type {
+  AbortedRange,
   AbortedTransaction,
   EpochEndOffset,
   ReadOptions,
@@ -132,6 +134,15 @@ export interface PartitionLog {
   /** The aborted transactions that overlap [fromOffset, upperOffset). Null if the index cannot be read. */
   abortedTransactions(fromOffset: number, upperOffset: number): AbortedTransaction[] | null
 
+  /** The same, with the offsets of their markers. */
+  abortedRanges(fromOffset: number, upperOffset: number): AbortedRange[] | null
+  /** The offsets of the segment that holds `offset`, or of the nearest one. */
+  segmentAt(offset: number): { readonly baseOffset: number; readonly nextOffset: number }
+  /** The sizes of the closed segments that end above `offset`. */
+  closedSegmentSizes(offset: number): number[]
+  /** The state of the producers before `offset`, or null if it cannot be read. It is cheap at the base offset of a segment. */
+  producersAt(offset: number): ProducerEntry[] | null
+
   /** Returns null if the producer already has an open transaction here, which needs no verification. */
   beginVerification(
     producerId: bigint,
@@ -142,8 +153,8 @@ export interface PartitionLog {
   activeProducers(): ProducerDescription[]
   hasOpenTransaction(producerId: bigint, producerEpoch: number): boolean
 
-  /** What retention would decide on now. */
-  retentionInput(nowMs: number): RetentionInput
+  /** What retention would decide on now. `verifies` checks each timestamp against its batch when it is read. */
+  retentionInput(nowMs: number, verifies?: boolean): RetentionInput
   /** How far the log end offset has advanced in about the last minute. */
   recentRecordCount(nowMs: number): number
 
@@ -155,8 +166,8 @@ export interface PartitionLog {
    * false if the data to retain is corrupt: nothing is removed, and `corruption` is set.
    */
   truncateTo(offset: number, done: (truncated: boolean) => void): void
-  /** Removes everything and continues at `offset`. `done` is as for `truncateTo`. */
-  truncateFullyAndStartAt(offset: number, done: () => void): void
+  /** Removes everything and continues at `offset`, with the producers that precede it. `done` is as for `truncateTo`. */
+  truncateFullyAndStartAt(offset: number, done: () => void, producers?: readonly ProducerEntry[]): void
   /** Implements DeleteRecords. Returns false if `offset` is above the high watermark. */
   deleteRecordsBefore(offset: number): boolean
   /** Starts a new segment at the log end offset, unless the active segment is empty. */

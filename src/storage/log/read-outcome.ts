@@ -65,6 +65,20 @@ export interface ReadFailure {
   readonly message: string
 }
 
+/** A read that found nothing because its records are being loaded from tiered storage. */
+export interface PendingRead {
+  /** Null unless the last load has failed. */
+  readonly failure: unknown
+  /** Resolves when another read may find more. */
+  readonly retry: Promise<void>
+}
+
+/** A slice of the log, or of tiered storage. The latter comes with the aborted transactions that overlap it. */
+export interface TieredSlice extends LogSlice {
+  readonly aborted?: readonly AbortedTransaction[]
+  readonly pending?: PendingRead
+}
+
 export type ReadOutcome = LogSlice | ReadFailure
 
 /** The result of a timestamp lookup. */
@@ -79,6 +93,11 @@ export interface TimestampedOffset {
 export interface AbortedTransaction {
   readonly producerId: bigint
   readonly firstOffset: number
+}
+
+export interface AbortedRange extends AbortedTransaction {
+  /** The offset of the marker. */
+  readonly lastOffset: number
 }
 
 /** The end of a leader epoch. Both fields are -1 if the epoch is unknown. */

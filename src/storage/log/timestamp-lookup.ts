@@ -10,6 +10,7 @@ import { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { type ScanResult, scanInline, wholeBatch } from '../segment/batch-records.ts'
 import { matchesBatch, rebuildIndexes, verifiedMaxTimestampMs } from '../segment/index-repair.ts'
+import type { PayloadStreams } from '../segment/payload-streams.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { TimestampOffset } from '../segment/time-index.ts'
 import type { LogState } from './log-state.ts'
@@ -55,7 +56,7 @@ function* candidateBatches(buffers: readonly Buffer[], minTimestampMs: number): 
 
 /** Finds the first wanted record. Calls back synchronously unless a batch has to be streamed. */
 function firstIn(
-  log: SearchedLog,
+  log: Pick<SearchedLog, 'payloads'>,
   batches: Iterator<Buffer>,
   isWanted: (record: ScannedRecord) => boolean,
   done: LookupCallback,
@@ -80,6 +81,22 @@ function firstIn(
     return
   }
   done(null, null)
+}
+
+/** Like `findTimestamp`, among batches in memory. */
+export function findTimestampIn(
+  payloads: PayloadStreams,
+  batches: Buffer,
+  timestampMs: number,
+  startOffset: number,
+): Promise<TimestampedOffset | null> {
+  const isWanted = (record: ScannedRecord): boolean =>
+    record.timestampMs >= timestampMs && record.offset >= startOffset
+  return new Promise((resolve, reject) =>
+    firstIn({ payloads }, candidateBatches([batches], timestampMs), isWanted, (found, error) =>
+      error === null ? resolve(found) : reject(new Error(error)),
+    ),
+  )
 }
 
 /**

@@ -42,16 +42,16 @@ function syncSnapshot(state: LogState, offset: number): void {
   disk.syncDirectorySync(state.dir)
 }
 
-/**
- * Gives an empty future log the producer state that precedes its first batch, and syncs it. Throws
- * `DiskError`.
- */
-export function inheritProducers(future: LogState, entries: readonly ProducerEntry[]): void {
-  const offset = future.logEndOffset
-  future.producers.restore(entries, offset)
+/** Gives an empty log the producer state that precedes its first batch, and syncs it. Throws `DiskError`. */
+export function inheritProducers(
+  state: LogState,
+  entries: readonly ProducerEntry[],
+  offset = state.logEndOffset,
+): void {
+  state.producers.restore(entries, offset)
   if (entries.length === 0) return
-  writeSnapshot(future, offset, encodeProducerSnapshot(entries))
-  syncSnapshot(future, offset)
+  writeSnapshot(state, offset, encodeProducerSnapshot(entries))
+  syncSnapshot(state, offset)
 }
 
 /**

@@ -7,7 +7,7 @@
  *
  * A cluster writes only under its own backup id. It takes a new one after a restore, a recovery or a change of key.
  */
-import { compile, encodeToBuffer } from '../../protocol/codec/compile.ts'
+import { encodeToBuffer } from '../../protocol/codec/compile.ts'
 import type { Fields, StructValue } from '../../protocol/schema/field.ts'
 import type { Message } from '../../protocol/schema/message.ts'
 import {
@@ -18,7 +18,7 @@ import {
   type Manifest,
 } from '../../protocol/stored/backup.ts'
 import type { ObjectStore } from '../../runtime/objects/object-store.ts'
-import { type BlockCipher, openBlocks, sealBlock, UnreadableObject } from './blocks.ts'
+import { type BlockCipher, decodeObject, readBlocks, sealBlock } from './blocks.ts'
 
 const CATALOGS = 'backups/catalogs/'
 const CATALOG_KEY = /^backups\/catalogs\/([\w-]{22})\/\d{10}-\d{12}$/
@@ -30,6 +30,15 @@ export const backupKeys = {
     `${CATALOGS}${backupId}/${String(epoch).padStart(10, '0')}-${String(sequence).padStart(12, '0')}`,
   manifest: (backupId: string, id: string) => `backups/data/${backupId}/manifests/${id}`,
   pack: (backupId: string, id: string) => `backups/data/${backupId}/packs/${id}`,
+}
+
+/** With `objectKey`, the batches are in that object and not in a pack. */
+export interface StoredExtent extends Extent {
+  readonly objectKey?: string
+}
+
+export function keyOfExtent(backupId: string, { objectKey, packId }: StoredExtent): string {
+  return objectKey ?? backupKeys.pack(backupId, packId)
 }
 
 export class BackupStore {
@@ -64,12 +73,8 @@ export class BackupStore {
   }
 
   /** Returns buffers of whole batches, which the caller may modify. */
-  async readExtent(backupId: string, extent: Extent): Promise<Buffer[]> {
-    const key = backupKeys.pack(backupId, extent.packId)
-    const bytes = await this.objects.get(key, extent)
-    if (bytes === null) throw new UnreadableObject(key, 'is missing')
-    if (bytes.length < extent.sizeBytes) throw new UnreadableObject(key, 'is truncated')
-    return [...openBlocks(this.cipher, key, extent.position, bytes)]
+  readExtent(backupId: string, extent: StoredExtent): Promise<Buffer[]> {
+    return readBlocks(this, keyOfExtent(backupId, extent), extent)
   }
 
   #write(key: string, content: Buffer): Promise<void> {
@@ -77,10 +82,6 @@ export class BackupStore {
   }
 
   async #read<F extends Fields>(key: string, schema: Message<F>): Promise<StructValue<F>> {
-    const bytes = await this.objects.get(key)
-    if (bytes === null) throw new UnreadableObject(key, 'is missing')
-    const decoded = compile(schema, 0).decode(Buffer.concat([...openBlocks(this.cipher, key, 0, bytes)]))
-    if (!decoded.ok) throw new UnreadableObject(key, `is malformed: ${decoded.error.message}`)
-    return decoded.value
+    return decodeObject(key, schema, await readBlocks(this, key))
   }
 }

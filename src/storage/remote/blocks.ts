@@ -6,7 +6,11 @@
  * The checksum also covers the object's key and the block's position, so a block that was moved or an object that was renamed
  * is corrupt. Stores do not reliably check the checksums that they are given.
  */
+import { compile } from '../../protocol/codec/compile.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
+import type { Fields, StructValue } from '../../protocol/schema/field.ts'
+import type { Message } from '../../protocol/schema/message.ts'
+import type { ByteRange, ObjectStore } from '../../runtime/objects/object-store.ts'
 
 const FORMAT_VERSION = 1
 const MAGIC = 0x534c4f42
@@ -107,4 +111,26 @@ function contentOf(cipher: BlockCipher | null, objectKey: string, position: numb
   const content = cipher.decrypt(objectKey, contextOf(objectKey, position), payload)
   if (content === null) throw unreadable(`was altered in the block at byte ${position}`)
   return content
+}
+
+/** Reads an object, or a range of whole blocks of it. */
+export async function readBlocks(
+  { objects, cipher }: { readonly objects: ObjectStore; readonly cipher: BlockCipher | null },
+  key: string,
+  range?: ByteRange,
+): Promise<Buffer[]> {
+  const bytes = await objects.get(key, range)
+  if (bytes === null) throw new UnreadableObject(key, 'is missing')
+  if (bytes.length < (range?.sizeBytes ?? 0)) throw new UnreadableObject(key, 'is truncated')
+  return [...openBlocks(cipher, key, range?.position ?? 0, bytes)]
+}
+
+export function decodeObject<F extends Fields>(
+  key: string,
+  schema: Message<F>,
+  blocks: Buffer[],
+): StructValue<F> {
+  const decoded = compile(schema, 0).decode(Buffer.concat(blocks))
+  if (!decoded.ok) throw new UnreadableObject(key, `is malformed: ${decoded.error.message}`)
+  return decoded.value
 }

@@ -1,8 +1,7 @@
 /** Reads the record batches of a restore point in order, with read-ahead in bounded memory. */
 import { reportedElsewhere } from '../../common/errors.ts'
 import { BATCH_HEADER_BYTES, batchSizeBytes, isCrcValid, lastOffset } from '../../protocol/records/batch.ts'
-import type { Extent } from '../../protocol/stored/backup.ts'
-import { type BackupStore, backupKeys } from './backup-store.ts'
+import { type BackupStore, keyOfExtent, type StoredExtent } from './backup-store.ts'
 import { UnreadableObject } from './blocks.ts'
 
 const READS_AHEAD_MAX = 16
@@ -11,13 +10,13 @@ const BYTES_AHEAD_MAX = 32 * 1024 * 1024
 export class ExtentReader {
   readonly #store: BackupStore
   readonly #backupId: string
-  readonly #extents: readonly Extent[]
-  readonly #ahead: { readonly extent: Extent; readonly blocks: Promise<Buffer[]> }[] = []
+  readonly #extents: readonly StoredExtent[]
+  readonly #ahead: { readonly extent: StoredExtent; readonly blocks: Promise<Buffer[]> }[] = []
   #requestedCount = 0
   #bytesAhead = 0
 
   /** The caller will read `extents` in this order. They may belong to several partitions. */
-  constructor(store: BackupStore, backupId: string, extents: readonly Extent[]) {
+  constructor(store: BackupStore, backupId: string, extents: readonly StoredExtent[]) {
     this.#store = store
     this.#backupId = backupId
     this.#extents = extents
@@ -48,7 +47,7 @@ export function* batchesIn(block: Buffer): Generator<Buffer> {
 }
 
 /** Checks what the blocks' checksums cannot: that the batches were valid when they were uploaded. */
-export function checkBatches(backupId: string, extent: Extent, blocks: readonly Buffer[]): void {
+export function checkBatches(backupId: string, extent: StoredExtent, blocks: readonly Buffer[]): void {
   let nextOffset = extent.baseOffset
   for (const block of blocks) {
     for (const batch of batchesIn(block)) {
@@ -56,7 +55,7 @@ export function checkBatches(backupId: string, extent: Extent, blocks: readonly 
       const endOffset = isWhole && isCrcValid(batch, 0) ? lastOffset(batch, 0) + 1 : -1
       if (endOffset <= nextOffset || endOffset > extent.endOffset)
         throw new UnreadableObject(
-          backupKeys.pack(backupId, extent.packId),
+          keyOfExtent(backupId, extent),
           `has an invalid record batch at offset ${nextOffset}`,
         )
       nextOffset = endOffset

@@ -5,6 +5,8 @@ import type { AppendOrigin } from '../log/append-outcome.ts'
 export interface LogVolume {
   /** Producers are refused for lack of space. */
   readonly isFull: boolean
+  /** Producers will soon be refused unless space is freed, or already are. */
+  readonly isTight: boolean
   /** False once a new log would use the space that internal topics need. */
   readonly takesNewLogs: boolean
   /** An operation has been pending for a while, so a synchronous call might block the event loop. */
@@ -17,17 +19,21 @@ export interface LogVolume {
   admit(topic: string, origin: AppendOrigin, records: Buffer): string | null
   /** Runs `remove` after `delayMs`, or sooner if the disk is full. */
   scheduleRemoval(delayMs: number, remove: () => void): void
+  /** Runs the scheduled removals now. */
+  runRemovals(): void
 }
 
 /** For tools that open logs without running a node. */
 export function unmonitoredVolume(clock: Clock): LogVolume {
   return {
     isFull: false,
+    isTight: false,
     takesNewLogs: true,
     isSlow: false,
     isStalled: false,
     segmentBytesMax: Number.POSITIVE_INFINITY,
     admit: () => null,
     scheduleRemoval: (delayMs, remove) => void clock.schedule(delayMs, remove),
+    runRemovals() {},
   }
 }

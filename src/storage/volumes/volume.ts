@@ -69,6 +69,11 @@ export class Volume implements LogVolume {
     return this.#isFull
   }
 
+  get isTight(): boolean {
+    const marginBytes = Math.min(this.#totalBytes * limits.tightDiskShare, limits.tightDiskBytesMax)
+    return this.#isFull || this.#usableBytes < this.#resumeBytes + marginBytes
+  }
+
   get isSlow(): boolean {
     return this.stalls.stalledMs >= limits.diskSlowMs
   }
@@ -150,6 +155,10 @@ export class Volume implements LogVolume {
     this.#removals.add(removal)
   }
 
+  runRemovals(): void {
+    for (const removal of [...this.#removals]) this.#runRemoval(removal)
+  }
+
   #runRemoval(removal: PendingRemoval): void {
     removal.timer.cancel()
     this.#removals.delete(removal)
@@ -166,7 +175,7 @@ export class Volume implements LogVolume {
     this.#measure()
     const neededBytes = this.#isFull ? this.#resumeBytes : this.#reserveBytes
     this.#isFull = this.#usableBytes < neededBytes || this.#needsProbe
-    if (this.#isFull) for (const removal of [...this.#removals]) this.#runRemoval(removal)
+    if (this.#isFull) this.runRemovals()
     this.#maybeResizeFile()
   }
 

@@ -1,5 +1,5 @@
 /** The versions that a node announces in its Hello: the quorum protocol, controller APIs and features. */
-import { type FeatureRange, supportedFeatures } from '../../../coordination/metadata/features.ts'
+import { type FeatureRange, runnableFeatures } from '../../../coordination/metadata/features.ts'
 
 export interface VersionRange {
   readonly min: number
@@ -24,7 +24,7 @@ export interface NodeVersions {
 const QUORUM_PROTOCOL: VersionRange = { min: 1, max: 1 }
 
 export function ownVersions(apis: readonly ApiRange[] = []): NodeVersions {
-  return { protocol: QUORUM_PROTOCOL, apis, features: supportedFeatures }
+  return { protocol: QUORUM_PROTOCOL, apis, features: runnableFeatures }
 }
 
 /** Sluice 0.1.0 announces nothing. These are its versions, so they never change. */

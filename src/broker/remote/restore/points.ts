@@ -1,17 +1,18 @@
 /** Finds, opens and verifies the restore points in a bucket. It needs no cluster, and writes nothing. */
 import { unsupportedLevelProblem } from '../../../coordination/metadata/feature-support.ts'
-import { supportedFeatures } from '../../../coordination/metadata/features.ts'
+import { runnableFeatures } from '../../../coordination/metadata/features.ts'
 import { apply } from '../../../coordination/metadata/image/apply.ts'
 import { emptyImage, type MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import { partitionKey } from '../../../coordination/remote/cut.ts'
 import { isComplete } from '../../../coordination/remote/upload-plan.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Catalog, Manifest, RestorePoint } from '../../../protocol/stored/backup.ts'
-import { type BackupStore, backupKeys } from '../../../storage/remote/backup-store.ts'
+import { type BackupStore, backupKeys, type StoredExtent } from '../../../storage/remote/backup-store.ts'
 import { UnreadableObject } from '../../../storage/remote/blocks.ts'
 import { checkBatches, ExtentReader } from '../../../storage/remote/extent-reader.ts'
 import { metadataRecordOf } from '../../quorum/log/metadata-batches.ts'
 import { BackupError } from '../backup-error.ts'
+import { fetchWholeCopy } from './tiered-copies.ts'
 
 /** A live cluster may replace its catalog between the listing and the read. */
 const LISTINGS_MAX = 3
@@ -117,7 +118,7 @@ export async function openPoint(store: BackupStore, point: ListedPoint): Promise
   const applied = apply(emptyImage, manifest.metadata.map(metadataRecordOf))
   if (!applied.ok) throw malformed(applied.problem.reason)
   const { image } = applied
-  const unsupported = unsupportedLevelProblem(image, supportedFeatures, true)
+  const unsupported = unsupportedLevelProblem(image, runnableFeatures, true)
   if (unsupported !== null) throw new BackupError(errorCode.UNSUPPORTED_VERSION, unsupported)
 
   const copies = new Map(manifest.partitions.map((copy) => [partitionKey(copy), copy]))
@@ -130,13 +131,22 @@ export async function openPoint(store: BackupStore, point: ListedPoint): Promise
   return { point, manifest, image }
 }
 
+/** Those in tiered storage too. They are found once for all steps of a verification. */
+const verifiedExtents = new WeakMap<OpenedPoint, StoredExtent[]>()
+
 /** Reads a bounded part of the point's extents from the index `cursor` on. `nextCursor` is -1 after the last. */
 export async function verifyExtents(
   store: BackupStore,
-  { point, manifest }: OpenedPoint,
+  opened: OpenedPoint,
   cursor: number,
 ): Promise<{ readonly nextCursor: number; readonly verifiedBytes: number }> {
-  const all = manifest.partitions.flatMap(({ extents }) => extents)
+  const { point, manifest } = opened
+  const all = verifiedExtents.get(opened) ?? []
+  if (!verifiedExtents.has(opened))
+    for (const copy of manifest.partitions)
+      for (const extent of (await fetchWholeCopy(store, copy)).extents) all.push(extent)
+  verifiedExtents.set(opened, all)
+
   let nextCursor = cursor
   let verifiedBytes = 0
   while (nextCursor < Math.min(all.length, cursor + STEP_EXTENTS_MAX) && verifiedBytes < STEP_BYTES)

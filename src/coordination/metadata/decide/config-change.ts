@@ -13,6 +13,7 @@ import { type ConfigResource, configsOf, type MetadataImage, topicByName } from 
 import { keepsEligibleLeaders } from '../partitions/eligible-leaders.ts'
 import type { MetadataRecord } from '../record.ts'
 import { topicNameProblem } from '../topic-name.ts'
+import { topicTieringProblem } from './topic-tiering.ts'
 
 /** The new value of each config. Null deletes the config. */
 export type ConfigChanges = ReadonlyMap<string, string | null>
@@ -92,7 +93,7 @@ function resultingConfigsProblem(
   }
   switch (resource.type) {
     case configResourceType.topic:
-      return topicConfigProblem(after)
+      return topicConfigProblem(after) ?? topicTieringProblem(image, context, resource.name, after)
     case configResourceType.group:
       return groupConfigProblem(after, brokerLayers(image, context))
     case configResourceType.clientMetrics:

@@ -28,6 +28,7 @@ import { type PlacementBroker, placementBrokers, placePartitions } from '../part
 import type { MetadataRecord } from '../record.ts'
 import { defaultMinIsrRecords } from '../replication-defaults.ts'
 import { hasCollisionChars, metadataTopic, normalizeTopicName, topicNameProblem } from '../topic-name.ts'
+import { topicTieringProblem } from './topic-tiering.ts'
 
 export interface CreateTopicsContext extends NodeFacts {
   /** Fresh random ids, at least one for each topic of the request. */
@@ -112,7 +113,13 @@ function plannedPartitions(
   if (badName !== undefined) return badName
   const badConfig =
     valueSizeProblem(topic.configs.map(({ value }) => value)) ??
-    topicConfigProblem(topic.configs.map(({ name, value }) => [name, value] as const))
+    topicConfigProblem(topic.configs.map(({ name, value }) => [name, value] as const)) ??
+    topicTieringProblem(
+      image,
+      context,
+      topic.name,
+      new Map(topic.configs.map(({ name, value }) => [name, value ?? ''])),
+    )
   if (badConfig !== undefined) return badConfig
   const replicas =
     topic.assignments.length > 0

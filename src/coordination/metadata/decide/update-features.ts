@@ -145,7 +145,7 @@ function updateProblem(
 }
 
 /** Names a broker or voter that does not support the level, or of which that is unknown. */
-function nodeProblem(
+export function nodeProblem(
   image: MetadataImage,
   wanted: FeatureLevel,
   currentLevel: number,

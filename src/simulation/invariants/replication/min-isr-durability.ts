@@ -2,7 +2,8 @@
  * A record acknowledged with acks=all stays on at least `min.insync.replicas` disks.
  *
  * A replica counts as holding the record if its disk was replaced or its log is corrupt. A corrupt replica
- * truncates at the corruption and fetches the rest again, even if the other replicas are down.
+ * truncates at the corruption and fetches the rest again, even if the other replicas are down. A record that was dropped after
+ * its upload counts too.
  */
 import type { History } from '../../history.ts'
 import { batchAt } from '../batch-at.ts'
@@ -18,7 +19,7 @@ export function minIsrDurability(history: History): string[] {
   const replaced = new Set<string>()
   for (const { atMs, replicas } of observations) {
     const lacking = new Map<string, number>()
-    for (const { topic, partition, node, directoryId, batches, count, isIntact } of replicas) {
+    for (const { topic, partition, node, directoryId, batches, count, isIntact, startOffset } of replicas) {
       if (directoryId === null) continue
       const key = `${topic}-${partition}`
       const replica = `${key} on node ${node}`
@@ -27,6 +28,7 @@ export function minIsrDurability(history: History): string[] {
       lastSeen.set(replica, { directoryId, held: count > 0 || !isIntact })
       const endOffset = committedAt(committed.get(key) ?? [], atMs)
       if (endOffset === 0 || !isIntact || replaced.has(replica)) continue
+      if (topics.get(topic)?.isTiered && endOffset <= startOffset) continue
       if (batchAt(batches, endOffset - 1, count) !== undefined) continue
       if (isCorrupted(history, { topic, partition, node }, atMs)) continue
       const lack = (lacking.get(key) ?? 0) + 1

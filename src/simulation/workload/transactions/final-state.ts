@@ -122,7 +122,7 @@ export async function recordTransactions(
         topic,
         partition,
         node: node.id,
-        entries: entriesOf(node.segmentBytes(topic, partition)),
+        entries: entriesOf(node.wholeLog(topic, partition)),
       })
 }
 

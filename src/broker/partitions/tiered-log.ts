@@ -1,0 +1,171 @@
+/**
+ * A partition's records as clients see them: those in tiered storage, if it has any, and then those of its log.
+ *
+ * Replication knows only the log, whose start offset is the partition's local one.
+ */
+import type { TierState } from '../../coordination/remote/tier/tier-state.ts'
+import { errorCode } from '../../protocol/errors.ts'
+import { readFailure } from '../../storage/log/log-reader.ts'
+import type { PartitionLog } from '../../storage/log/partition-log.ts'
+import type {
+  AbortedTransaction,
+  ReadFailure,
+  ReadOptions,
+  TieredSlice,
+  TimestampedOffset,
+} from '../../storage/log/read-outcome.ts'
+
+export interface RemoteRecords {
+  /** See `TierReader.read`. */
+  read(manifestKey: string, offset: number, options: ReadOptions): TieredSlice | number
+  /** Rejects if the store fails or takes too long. */
+  findTimestamp(state: TierState, timestampMs: number, log: PartitionLog): Promise<TimestampedOffset | null>
+  /** A partition has a new `requestedStartOffset`. */
+  onStartRequested(): void
+}
+
+interface Replica {
+  readonly log: PartitionLog
+  readonly isLeader: boolean
+}
+
+type LookupCallback = (found: TimestampedOffset | null, error: string | null) => void
+
+export class TieredLog {
+  /** Null unless the partition is tiered. */
+  state: TierState | null = null
+  /** DeleteRecords waits until the state starts here. */
+  requestedStartOffset = 0
+  readonly #replica: Replica
+  readonly #remote: () => RemoteRecords | null
+
+  constructor(replica: Replica, remote: () => RemoteRecords | null) {
+    this.#replica = replica
+    this.#remote = remote
+  }
+
+  get logStartOffset(): number {
+    const { state } = this
+    const { logStartOffset } = this.#replica.log
+    if (state === null) return logStartOffset
+    // The log may have lost records to ordinary retention while its first state was being committed.
+    const isEmpty = state.manifestKey === null && this.#replica.isLeader
+    return isEmpty ? Math.max(state.startOffset, logStartOffset) : state.startOffset
+  }
+
+  /** Whether some records are only in tiered storage. */
+  get hasRemoteRecords(): boolean {
+    return this.logStartOffset < this.#replica.log.logStartOffset
+  }
+
+  /** Applies a committed state. */
+  follow(state: TierState | null): void {
+    const { log } = this.#replica
+    this.state = state
+    if (state !== null) log.deleteRecordsBefore(Math.min(state.startOffset, log.highWatermark))
+  }
+
+  /** As a follower. Only whole segments of a tiered partition go, so that the log starts where it has a producer snapshot. */
+  followLogStart(offset: number): void {
+    const { log } = this.#replica
+    const isExact = this.state === null || offset <= this.state.startOffset || offset >= log.logEndOffset
+    const startOffset = Math.min(offset, this.state?.startOffset ?? offset)
+    log.deleteRecordsBefore(isExact ? offset : Math.max(startOffset, log.segmentAt(offset).baseOffset))
+  }
+
+  /** As the leader. It has taken effect when `logStartOffset` says so. Returns false if `offset` is above the high watermark. */
+  deleteRecordsBefore(offset: number): boolean {
+    const { log } = this.#replica
+    if (this.state === null) return log.deleteRecordsBefore(offset)
+    if (offset > log.highWatermark) return false
+    this.requestedStartOffset = Math.max(this.requestedStartOffset, offset)
+    this.#remote()?.onStartRequested()
+    return true
+  }
+
+  /**
+   * The offset at which the log must start again before it may lead, or null. After an unclean election it may end below what
+   * was uploaded, or have other records there, and those offsets must not be assigned again.
+   */
+  requiredRestartOffset(): number | null {
+    const { log } = this.#replica
+    if (this.state === null || log.highWatermark >= this.state.endOffset) return null
+    const { endOffset, leaderEpoch } = this.state
+    const ownEpoch = log.leaderEpochOf(endOffset - 1)
+    const hasDiverged = leaderEpoch >= 0 && ownEpoch >= 0 && ownEpoch !== leaderEpoch
+    return log.logEndOffset < endOffset || hasDiverged ? endOffset : null
+  }
+
+  /** Like `PartitionLog.read`. It does not wait for the object store: such a slice is empty and `pending`. */
+  read(fromOffset: number, options: ReadOptions, done: (outcome: TieredSlice | ReadFailure) => void): void {
+    const { log } = this.#replica
+    const isRemote = fromOffset < log.logStartOffset && fromOffset >= this.logStartOffset
+    const found = isRemote ? this.#readRemotely(fromOffset, options) : fromOffset
+    if (typeof found !== 'number') {
+      done(found)
+      return
+    }
+
+    log.read(found, options, (outcome) => {
+      const wasDropped =
+        found < log.logStartOffset && this.hasRemoteRecords && fromOffset >= this.logStartOffset
+      if (!wasDropped) return done(outcome)
+      // The segment went during the read, and took its aborted transactions with it.
+      if (outcome.ok) outcome.release()
+      this.read(fromOffset, options, done)
+    })
+  }
+
+  /** Returns the offset at which the log continues if tiered storage has no batch from `fromOffset` on. */
+  #readRemotely(fromOffset: number, options: ReadOptions): TieredSlice | ReadFailure | number {
+    const { log, isLeader } = this.#replica
+    const remote = this.#remote()
+    // A follower's state may be older than its log start offset, and it would skip the records in between.
+    if (!isLeader || remote === null)
+      return readFailure(errorCode.NOT_LEADER_OR_FOLLOWER, 'only the leader reads from tiered storage')
+
+    const manifestKey = this.state?.manifestKey ?? null
+    let found: TieredSlice | number = fromOffset
+    while (manifestKey !== null && typeof found === 'number' && found < log.logStartOffset)
+      found = remote.read(manifestKey, found, options)
+    return typeof found === 'number' ? log.logStartOffset : found
+  }
+
+  /** Call in the turn of the read. Null if the index cannot be read. */
+  abortedIn({ aborted, baseOffset, nextOffset }: TieredSlice): readonly AbortedTransaction[] | null {
+    return aborted ?? this.#replica.log.abortedTransactions(baseOffset, nextOffset)
+  }
+
+  offsetForTimestamp(timestampMs: number, done: LookupCallback): void {
+    const { state } = this
+    const { log } = this.#replica
+    if (state === null) {
+      log.offsetForTimestamp(timestampMs, done)
+      return
+    }
+
+    const searchLocally = (): void =>
+      log.offsetForTimestamp(timestampMs, (found, error) => {
+        // Records that were uploaded and dropped during the search are in neither half of it.
+        if (log.logStartOffset > state.endOffset && this.state !== state)
+          this.offsetForTimestamp(timestampMs, done)
+        else done(found, error)
+      })
+    const remote = this.#remote()
+    if (state.maxTimestampMs < timestampMs || (!this.hasRemoteRecords && remote === null)) searchLocally()
+    else if (remote === null) done(null, 'tiered storage is not open')
+    else
+      remote.findTimestamp(state, timestampMs, log).then(
+        (found) => (found === null ? searchLocally() : done(found, null)),
+        (error: unknown) => done(null, String(error)),
+      )
+  }
+
+  offsetOfMaxTimestamp(done: LookupCallback): void {
+    this.#replica.log.offsetOfMaxTimestamp((local, error) => {
+      const remoteMs = this.hasRemoteRecords ? (this.state?.maxTimestampMs ?? -1) : -1
+      if (error !== null || remoteMs < Math.max(0, local?.timestampMs ?? 0)) done(local, error)
+      else this.offsetForTimestamp(remoteMs, (found, failure) => done(found ?? local, failure))
+    })
+  }
+}
