@@ -41,6 +41,7 @@ const COMBINATIONS = {
     security: { ...ON, passwordSecret: 'a', nodeCertificateSecret: 'b', serviceCertificateSecret: 'c' },
     objectStore: { url: 's3://bucket/prefix', region: 'eu-west-1', credentialsSecret: 'd', keySecret: 'e' },
     backup: ON,
+    tiering: ON,
     env: [{ name: 'SLUICE_LOG_LEVEL', value: 'warn' }],
     podAnnotations: { team: 'data' },
     storage: { className: 'fast' },

@@ -84,8 +84,8 @@ securityContext:
 {{- end }}
 
 {{/*
-Runs `script` as a Helm hook, with the rights of a node. Takes `root`, `name`, `hook` and `script`, and optionally `retries`,
-a `configMap` to mount and a `secret` for its environment.
+Runs `script` as a Helm hook, with the rights of a node. Takes `root`, `name`, `hook` and `script`, and optionally `weight`,
+`retries`, a `configMap` to mount and a `secret` for its environment.
 */}}
 {{- define "sluice.job" -}}
 apiVersion: batch/v1
@@ -95,6 +95,7 @@ metadata:
   labels: {{- include "sluice.labels" .root | nindent 4 }}
   annotations:
     helm.sh/hook: {{ .hook }}
+    helm.sh/hook-weight: {{ .weight | default 0 | quote }}
     helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
     helm.sh/hook-output-log-policy: hook-failed
 spec:

@@ -1,6 +1,6 @@
 {{- define "sluice.applyScript" -}}
-# Helm starts this while the pods may still be starting.
-until sluice cluster health; do sleep 2; done
+# The pods may still be starting. A broker that stays down must not block the file.
+until sluice cluster health || ((SECONDS > 120)); do sleep 2; done
 sluice apply --file /etc/sluice-job/cluster.json --execute {{- if .Values.apply.prune }} --prune{{ end }}
 {{- end }}
 
@@ -14,6 +14,7 @@ metadata:
 data:
   cluster.json: {{ toPrettyJson . | quote }}
 ---
+{{- /* The weight puts this after the job that unregisters removed brokers, which count as down until then. */}}
 {{- $job := dict "root" $ "name" "apply" "hook" "post-install,post-upgrade" "script" (include "sluice.applyScript" $) }}
-{{ include "sluice.job" (merge $job (dict "retries" 2 "configMap" $name "secret" $.Values.apply.secret)) }}
+{{ include "sluice.job" (merge $job (dict "weight" 1 "retries" 2 "configMap" $name "secret" $.Values.apply.secret)) }}
 {{- end }}
