@@ -8,6 +8,7 @@ import { expect, it } from 'vitest'
 import { nodeHttpClient } from '../../../src/runtime/node/http/client.ts'
 import { schemas, testSink } from '../../../src/services/connect/api/index.ts'
 import { s3Sink } from '../../../src/services/connect/connectors/s3/connector.ts'
+import { withBytes } from '../../services/connect/connectors/fake-servers.ts'
 import { TestClock } from '../../services/connect/test-clock.ts'
 import { struct } from '../../services/connect/values.ts'
 
@@ -99,13 +100,13 @@ export function s3Cases(server) {
         [`partition=0/${topic}+0+0000000002.json`]: [2],
       }
 
-      await using writer = await sink({ 'flush.size': '2' }, { http: { request } })
+      await using writer = await sink({ 'flush.size': '2' }, { http: withBytes(request) })
       await writer.put(records(0, 3))
       await writer.deleteTopic(topic)
       await writer.put(records(10, 14))
       await using restarted = await sink(
         { 'flush.size': '2' },
-        { http: { request }, committed: writer.committed },
+        { http: withBytes(request), committed: writer.committed },
       )
       await restarted.put(records(10, 14))
 

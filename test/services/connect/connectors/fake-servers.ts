@@ -5,27 +5,30 @@
 import { createHash } from 'node:crypto'
 import { AwsV4Signer } from 'aws4fetch'
 
+/** An HTTP client around a function that responds with text. */
+export const withBytes = (request) => ({
+  request,
+  async requestBytes(message) {
+    const response = await request(message)
+    return { ...response, body: Buffer.from(response.body) }
+  },
+})
+
 class FakeServer {
   requests = []
   emptyBody = ''
   intercept = (_request) => undefined
 
-  http = {
-    request: async (request) => {
-      this.requests.push(request)
-      if (!request.url.startsWith(`${this.url}/`)) throw new Error('connect ECONNREFUSED')
-      const {
-        status = 200,
-        body = this.emptyBody,
-        headers = {},
-      } = await (this.intercept(request) ?? this.respond(request))
-      return { status, headers, body: typeof body === 'string' ? body : JSON.stringify(body) }
-    },
-    requestBytes: async (request) => {
-      const response = await this.http.request(request)
-      return { ...response, body: Buffer.from(response.body) }
-    },
-  }
+  http = withBytes(async (request) => {
+    this.requests.push(request)
+    if (!request.url.startsWith(`${this.url}/`)) throw new Error('connect ECONNREFUSED')
+    const {
+      status = 200,
+      body = this.emptyBody,
+      headers = {},
+    } = await (this.intercept(request) ?? this.respond(request))
+    return { status, headers, body: typeof body === 'string' ? body : JSON.stringify(body) }
+  })
 }
 
 const refusal = (status, type, reason = '') => ({ status, error: { type, reason } })

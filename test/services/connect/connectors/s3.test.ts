@@ -11,7 +11,7 @@ import { Spool } from '../../../../src/services/connect/connectors/s3/spool.ts'
 import { range, readObjects, s3Cases } from '../../../integration/connectors/s3-suite.ts'
 import { TestClock } from '../test-clock.ts'
 import { struct } from '../values.ts'
-import { FakeS3, s3Error } from './fake-servers.ts'
+import { FakeS3, s3Error, withBytes } from './fake-servers.ts'
 import { at, BASE, MIB, start } from './s3-support.ts'
 
 describe('as against a real store', () => {
@@ -404,7 +404,7 @@ describe('uploads', () => {
   const validate = (configs, request) =>
     s3Sink.validate(parseConfig(s3Sink.config, { ...new FakeS3().config, ...BASE, ...configs }), {
       clock: new TestClock(),
-      http: { request },
+      http: withBytes(request),
     })
 
   it.each([
