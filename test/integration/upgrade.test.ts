@@ -1,6 +1,6 @@
 /** Rolling upgrades to this checkout from the two releases that call themselves 0.1.0. Both are built from git history. */
 import { execFile } from 'node:child_process'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import kafkajs, { type Admin, type Kafka } from 'kafkajs'
@@ -267,6 +267,37 @@ it(
     expect(await transactionVersion(cluster)).toBe(2)
     start.abort()
     await expect(rolledBack).rejects.toThrow('exited')
+  },
+  TEST_MS,
+)
+
+it.each([FIRST_RELEASE, SECOND_RELEASE])(
+  'tiers the records of %s, but only once its last node is upgraded',
+  async (release) => {
+    const bucket = mkdtempSync(join(releasesDirectory, 'bucket-'))
+    const upgraded = new Set<number>()
+    const tiering = { 'object.store.url': `file://${bucket}`, 'remote.log.storage.system.enable': 'true' }
+    const settingsOf = (node: number) => (upgraded.has(node) ? tiering : {})
+    const { cluster, restart, expectEverything } = await loadedRelease(release, { settingsOf })
+    // The releases accept and ignore the configs of tiered storage.
+    const configs = '--set remote.storage.enable=true --set local.retention.ms=1 --set segment.ms=1000'
+    expect(await sluice(cluster, `topic alter ${TOPIC} ${configs}`)).toMatchObject({ failed: false })
+
+    for (const node of [1, 2, 3]) {
+      expect(readdirSync(bucket, { recursive: true }).join()).not.toContain('.segment')
+      upgraded.add(node)
+      await restart(node, 'checkout')
+    }
+    await vi.waitFor(
+      () => {
+        for (const node of [1, 2, 3])
+          expect(readdirSync(join(cluster.dataDirectory(node), `${TOPIC}-0`))).not.toContain(
+            `${'0'.repeat(20)}.log`,
+          )
+      },
+      { ...WAIT, timeout: 90_000 },
+    )
+    await expectEverything([])
   },
   TEST_MS,
 )

@@ -10,6 +10,8 @@ export interface Mutation {
   readonly to: string
   /** The invariant that must report the bug. Without it, any violation or crash counts. */
   readonly invariant?: string
+  /** The seeds run with `--tiering`. */
+  readonly tiers?: boolean
 }
 
 export const mutations: readonly Mutation[] = [
@@ -460,5 +462,33 @@ export const mutations: readonly Mutation[] = [
     from: '    guard.check(broker)\n',
     to: '',
     invariant: 'writable during a lasting fault',
+  },
+  {
+    name: 'a tiered segment is dropped before its upload',
+    file: 'src/storage/cleanup/retention-plan.ts',
+    from: 'nextOffset <= Math.max(uploaded.endOffset, logStartOffset)',
+    to: 'nextOffset <= Math.max(uploaded.endOffset + 20, logStartOffset)',
+    tiers: true,
+  },
+  {
+    name: 'a tiered read lists no aborted transactions',
+    file: 'src/storage/remote/tier/tier-reader.ts',
+    from: '    return { ...slice, aborted }',
+    to: '    return { ...slice, aborted: aborted.slice(0, 0) }',
+    tiers: true,
+  },
+  {
+    name: 'a sweep deletes the tiered segments of a state',
+    file: 'src/coordination/remote/tier/sweep-plan.ts',
+    from: ': object.endOffset <= state.startOffset',
+    to: ': object.endOffset < state.endOffset',
+    tiers: true,
+  },
+  {
+    name: 'a read skips a tiered segment',
+    file: 'src/storage/remote/tier/tier-reader.ts',
+    from: 'segment.baseOffset > offset)\n      return segment?.baseOffset',
+    to: 'segment.baseOffset >= offset)\n      return segment?.endOffset',
+    tiers: true,
   },
 ]

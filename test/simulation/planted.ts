@@ -26,9 +26,9 @@ function plant(mutation: Mutation, copy: string): void {
 }
 
 /** Returns the seed's first violation, or null. */
-async function firstViolation(main: string, seed: number): Promise<string | null> {
+async function firstViolation(flags: readonly string[], seed: number): Promise<string | null> {
   try {
-    for await (const { violations } of resultsOf(main, [], seed, 1, 1)) return firstOf(violations)
+    for await (const { violations } of resultsOf(MAIN, flags, seed, 1, 1)) return firstOf(violations)
     return null
   } catch (error) {
     return `the run crashed: ${firstLine(String(error))}`
@@ -45,11 +45,12 @@ function firstLine(text: string): string {
 
 /** Caches whether each seed passes on the unmodified code. */
 class BaselineSeeds {
-  readonly #asked = new Map<number, Promise<boolean>>()
+  readonly #asked = new Map<string, Promise<boolean>>()
 
-  passes(seed: number): Promise<boolean> {
-    const known = this.#asked.get(seed) ?? firstViolation(MAIN, seed).then((result) => result === null)
-    this.#asked.set(seed, known)
+  passes(flags: readonly string[], seed: number): Promise<boolean> {
+    const key = `${flags} ${seed}`
+    const known = this.#asked.get(key) ?? firstViolation(flags, seed).then((result) => result === null)
+    this.#asked.set(key, known)
     return known
   }
 }
@@ -60,15 +61,16 @@ class BaselineSeeds {
  */
 async function seedsToCatch(
   main: string,
-  invariant: string | undefined,
+  { invariant, tiers }: Mutation,
   seedsMax: number,
   baseline: BaselineSeeds,
 ): Promise<Caught | null> {
+  const flags = tiers ? ['--tiering'] : []
   for (let next = 1; next <= seedsMax; ) {
     let seed = next - 1
     let violation: string | null = null
     try {
-      for await (const { violations } of resultsOf(main, [], next, seedsMax - next + 1, 1)) {
+      for await (const { violations } of resultsOf(main, flags, next, seedsMax - next + 1, 1)) {
         seed++
         violation = firstOf(
           violations.filter((one) => invariant === undefined || one.startsWith(`${invariant}: `)),
@@ -82,7 +84,7 @@ async function seedsToCatch(
       violation = `the run crashed: ${firstLine(String(error))}`
     }
     if (violation === null) return null
-    if (await baseline.passes(seed)) return { seeds: seed, violation }
+    if (await baseline.passes(flags, seed)) return { seeds: seed, violation }
     console.log(`seed ${seed} also fails without a planted bug`)
     next = seed + 1
   }
@@ -97,7 +99,7 @@ async function caughtWith(
   const copy = mkdtempSync(join(tmpdir(), 'sluice-planted-'))
   try {
     plant(mutation, copy)
-    return await seedsToCatch(join(copy, 'test/simulation/main.ts'), mutation.invariant, seedsMax, baseline)
+    return await seedsToCatch(join(copy, 'test/simulation/main.ts'), mutation, seedsMax, baseline)
   } finally {
     rmSync(copy, { recursive: true, force: true })
   }

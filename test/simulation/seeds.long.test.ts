@@ -47,3 +47,7 @@ it.each([1_000, 7_000])(
 it(`keeps every invariant in 10 seeds from ${derivedSeed()}`, { timeout: TIMEOUT_MS }, async () => {
   await expectNoViolations(derivedSeed(), 10)
 })
+
+it('keeps every invariant in 20 seeds with tiered topics', { timeout: TIMEOUT_MS }, async () => {
+  expect(await expectNoViolations(1, 20, true)).toContain('consumer of history')
+})

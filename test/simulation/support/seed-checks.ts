@@ -8,12 +8,13 @@ const DETERMINISM_FAULT_PHASE_MS = 80
 const NODES_MAX = 3
 
 /** Expects no violation in `count` seeds starting at `from`. Returns the workloads that ran, sorted. */
-export async function expectNoViolations(from: number, count: number): Promise<string[]> {
+export async function expectNoViolations(from: number, count: number, tiers = false): Promise<string[]> {
   const ran = new Set<string>()
   for (let seed = from; seed < from + count; seed++) {
     const { violations, acknowledged, loads } = await runSeed({
       seed,
       nodes: 3,
+      tiers,
       faultPhaseMs: SWEEP_FAULT_PHASE_MS,
       hostTurn: promiseTurn,
     })
