@@ -84,6 +84,12 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "There is no recent restore point. `sluice backup status` says why."
+      - alert: SluiceTieredStorageFailing
+        expr: sluice_tiered_failing > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "{{ $labels.instance }} cannot use tiered storage, so its disks may fill. `sluice cluster health` says why."
       - alert: SluiceUsageNotWritten
         expr: sluice_usage_unwritten_pages > 0
         for: 30m

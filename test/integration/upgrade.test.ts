@@ -279,15 +279,15 @@ it.each([FIRST_RELEASE, SECOND_RELEASE])(
     const tiering = { 'object.store.url': `file://${bucket}`, 'remote.log.storage.system.enable': 'true' }
     const settingsOf = (node: number) => (upgraded.has(node) ? tiering : {})
     const { cluster, restart, expectEverything } = await loadedRelease(release, { settingsOf })
-    // The releases accept and ignore the configs of tiered storage.
     const configs = '--set remote.storage.enable=true --set local.retention.ms=1 --set segment.ms=1000'
-    expect(await sluice(cluster, `topic alter ${TOPIC} ${configs}`)).toMatchObject({ failed: false })
+    const enable = () => sluice(cluster, `topic alter ${TOPIC} ${configs}`)
 
     for (const node of [1, 2, 3]) {
-      expect(readdirSync(bucket, { recursive: true }).join()).not.toContain('.segment')
+      expect(await enable()).toEqual({ failed: true, text: expect.stringMatching(/Tiered storage/i) })
       upgraded.add(node)
       await restart(node, 'checkout')
     }
+    expect(await enable()).toMatchObject({ failed: false })
     await vi.waitFor(
       () => {
         for (const node of [1, 2, 3])

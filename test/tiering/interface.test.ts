@@ -116,3 +116,11 @@ describe('the configs', () => {
     expect(queue.nowMs - readMs).toBeGreaterThan(2_500)
   })
 })
+
+it('sluice apply warns before it deletes tiered records', async () => {
+  using archive = await startEmpty()
+  const file =
+    'topics: [{ name: t, configs: { remote.storage.enable: false, remote.log.delete.on.disable: true } }]'
+  const { errors } = await archive.sluice('apply -f -', 1, file)
+  expect(errors).toContain('changing remote.storage.enable of topic t can remove records')
+})

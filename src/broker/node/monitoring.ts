@@ -5,7 +5,6 @@ import { runInSlices } from '../../runtime/slices.ts'
 import type { World } from '../../runtime/world.ts'
 import { brokerRequests } from '../coordinators/broker-request.ts'
 import type { BrokerServices } from '../handlers/common/services.ts'
-import { registerBackupMetrics } from '../monitoring/backup-metrics.ts'
 import { collectLag } from '../monitoring/consumer-lag.ts'
 import { MetadataChangeLog } from '../monitoring/metadata-change-log.ts'
 import {
@@ -14,6 +13,7 @@ import {
   collectReplicas,
   collectTopics,
 } from '../monitoring/partition-metrics.ts'
+import { registerRemoteMetrics } from '../monitoring/remote-metrics.ts'
 import { collectShareLag } from '../monitoring/share-lag.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 
@@ -69,7 +69,7 @@ export function startMonitoring(services: BrokerServices, quorum: ClusterQuorum)
     node_id: String(config.nodeId),
     cluster_id: quorum.clusterId,
   })
-  registerBackupMetrics(metrics, () => quorum.image, config, world.clock)
+  registerRemoteMetrics(metrics, () => quorum.image, config, world.clock)
   metrics.addCollector((scrape) => collect(scrape, services, quorum))
   quorum.listen(async (_image, { topicsDeleted }) => {
     for (const { name } of topicsDeleted) traffic.onTopicDeleted(name)

@@ -185,6 +185,7 @@ function planLayout(admin: Admin, wanted: WantedTopic, existing: ExistingTopic):
 function mayRemoveRecords(config: string, before: string, after: string | undefined): boolean {
   if (config === 'cleanup.policy')
     return after === undefined || after.split(',').some((policy) => !before.includes(policy))
+  if (config === 'remote.storage.enable') return before === 'true' && after !== 'true'
   if (config !== 'retention.ms' && config !== 'retention.bytes') return false
 
   const limitOf = (text: string): number => (Number(text) < 0 ? Number.POSITIVE_INFINITY : Number(text))

@@ -9,7 +9,7 @@ import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
 import { MemoryStore } from '../../../src/runtime/objects/memory-store.ts'
 import { pause } from '../../../src/runtime/waiting.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
-import { capturingTerminal } from '../../cli/simulated-terminal.ts'
+import { capturingTerminal, streamOf } from '../../cli/simulated-terminal.ts'
 
 export const URL = 's3://bucket/prod'
 export const KEYS = { '/key': Buffer.alloc(32, 1), '/other-key': Buffer.alloc(32, 2) }
@@ -79,9 +79,13 @@ export function createStage({
     imageOf: (nodeId = 1) => images.get(nodeId) ?? emptyImage,
 
     /** `--from` needs a stopped node, on whose machine the command runs. */
-    async sluice(words: string, nodeId = 1) {
+    async sluice(words: string, nodeId = 1, input = '') {
       const bootstrap = simulation.nodes.map(({ host }) => `${host}:9092`).join(',')
-      const { terminal, result } = capturingTerminal(words, { SLUICE_BOOTSTRAP: bootstrap })
+      const { terminal, result } = capturingTerminal(
+        words,
+        { SLUICE_BOOTSTRAP: bootstrap },
+        { readInput: () => streamOf(input) },
+      )
       const world = { ...simulation.client(`cli-${commandCount++}`).world, readFile: () => null }
       await run(
         runProgram({ terminal, world, openBucket: (_, keyFile) => bucketOn(nodeId, keyFile) }),

@@ -5,7 +5,7 @@ describe('unsupported static configs', () => {
   it.each([
     ['create.topic.policy.class.name', 'com.example.Policy'],
     ['alter.config.policy.class.name', 'com.example.Policy'],
-    ['remote.log.storage.system.enable', 'true'],
+    ['remote.log.storage.manager.class.name', 'com.example.Storage'],
     ['max.connections.per.ip.overrides', '127.0.0.1:0'],
     ['listener.name.plaintext.max.connections', '5'],
     ['zookeeper.connect', 'zookeeper:2181'],
@@ -14,7 +14,7 @@ describe('unsupported static configs', () => {
   })
 
   it.each([
-    ['remote.log.storage.system.enable', 'false'],
+    ['remote.log.storage.manager.class.name', ''],
     ['log.preallocate', 'true'],
     ['compression.lz4.level', '12'],
     ['replica.selector.class', 'com.example.Selector'],

@@ -18,7 +18,7 @@ describe('topicConfigProblem', () => {
     ).toEqual({ errorCode: 40, errorMessage: 'Unknown topic config name: zzz' })
   })
 
-  it('rejects null, a minimum lag above the maximum, and tiered storage', () => {
+  it('rejects null, and a minimum lag above the maximum', () => {
     expect(topicConfigProblem([['retention.ms', null]])?.errorMessage).toBe(
       'Null value not supported for topic configs: retention.ms',
     )
@@ -28,7 +28,6 @@ describe('topicConfigProblem', () => {
         ['max.compaction.lag.ms', '10'],
       ])?.errorMessage,
     ).toBe('conflict topic config setting min.compaction.lag.ms (100) > max.compaction.lag.ms (10)')
-    expect(topicConfigProblem([['remote.storage.enable', 'true']])?.errorCode).toBe(40)
   })
 
   it('accepts valid configs', () => {

@@ -106,7 +106,7 @@ it('lists only configs that the source refers to', () => {
     .map((path) => readFileSync(join(ROOT, 'src', path), 'utf8'))
     .join('')
   const builtFromParts =
-    /^(group\.(consumer|share|streams)\.(m..\.)?(heartbeat|session|delivery|partition|record)\..*|compression\.\w+\.level|ssl\.\w+\.type)$/
+    /^(group\.(consumer|share|streams)\.(m..\.)?(heartbeat|session|delivery|partition|record)\..*|compression\.\w+\.level|ssl\.\w+\.type|local\.retention\.\w+|remote\.log\.manager\.\w+\.max\..*)$/
   const names = Object.keys({ ...supportedBrokerConfigs, ...supportedTopicConfigs })
   expect(names.filter((name) => !builtFromParts.test(name) && !source.includes(`'${name}'`))).toEqual([])
 })

@@ -21,6 +21,7 @@ tests:
       - { series: 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{job="s",instance="a"}', values: 0.05x60 }
       - { series: 'sluice_usage_unwritten_pages{job="s",instance="a"}', values: 2x60 }
       - { series: 'sluice_backup_overdue{job="s",instance="a"}', values: 1x60 }
+      - { series: 'sluice_tiered_failing{job="s",instance="a"}', values: 1x60 }
       - { series: 'sluice_metrics_dropped_series{job="s",instance="a"}', values: 2x60 }
       - { series: 'kafka_consumergroup_lag_sum{job="s",instance="a",consumergroup="stuck",topic="t"}', values: 5x60 }
       - { series: 'kafka_consumergroup_current_offset_sum{job="s",instance="a",consumergroup="stuck",topic="t"}', values: 7x60 }
@@ -42,6 +43,7 @@ tests:
           - { labels: '{alertname="SluiceConsumerStalled"}', value: 1 }
           - { labels: '{alertname="SluiceEventLoopSaturated"}', value: 1 }
           - { labels: '{alertname="SluiceBackupOverdue"}', value: 1 }
+          - { labels: '{alertname="SluiceTieredStorageFailing"}', value: 1 }
           - { labels: '{alertname="SluiceUsageNotWritten"}', value: 1 }
           - { labels: '{alertname="SluiceSeriesDropped"}', value: 1 }
   - name: a rolling restart, and groups that are busy, idle or abandoned
@@ -63,6 +65,7 @@ tests:
       - { series: 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{job="s",instance="a"}', values: 0.5x60 }
       - { series: 'sluice_usage_unwritten_pages{job="s",instance="a"}', values: 0x60 }
       - { series: 'sluice_backup_overdue{job="s",instance="a"}', values: 0x60 }
+      - { series: 'sluice_tiered_failing{job="s",instance="a"}', values: 0x60 }
       - { series: 'sluice_metrics_dropped_series{job="s",instance="a"}', values: 0x60 }
       - { series: 'kafka_consumergroup_lag_sum{job="s",instance="a",consumergroup="busy",topic="t"}', values: 5x60 }
       - { series: 'kafka_consumergroup_current_offset_sum{job="s",instance="a",consumergroup="busy",topic="t"}', values: 0+9x60 }

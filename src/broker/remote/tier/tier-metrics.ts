@@ -40,7 +40,6 @@ export interface TierMetrics {
 export interface MeasuredTiers {
   ledPartitions(): Iterable<Partition>
   cachedBytes(): number
-  isFailing(): boolean
 }
 
 export function registerTierMetrics(metrics: MetricsRegistry, tiers: MeasuredTiers): TierMetrics {
@@ -62,9 +61,6 @@ export function registerTierMetrics(metrics: MetricsRegistry, tiers: MeasuredTie
     waiting(one).reduce((sum, size) => sum + size, 0),
   )
   metrics.gauge('sluice_tiered_cache_bytes', 'Memory of the cache of tiered records.', tiers.cachedBytes)
-  metrics.gauge('sluice_tiered_failing', '1 while uploads, reads or deletions of tiered records fail.', () =>
-    Number(tiers.isFailing()),
-  )
   return {
     copies: new RequestMetrics(metrics, 'copy', 'Uploads of segments'),
     fetches: new RequestMetrics(metrics, 'fetch', 'Reads from tiered storage'),

@@ -83,7 +83,6 @@ export class Tiering implements RemoteRecords {
     const metrics = registerTierMetrics(registry, {
       ledPartitions: () => this.#led.keys(),
       cachedBytes: () => reader.cachedBytes,
-      isFailing: () => committer.problem !== null,
     })
     const pacer = (kind: string): Pacer =>
       new Pacer(clock, () => settings.number(`remote.log.manager.${kind}.max.bytes.per.second`))

@@ -1,12 +1,14 @@
-/** The metrics of backups that every broker reports from the metadata, so that they outlive the backup leader. */
+/** The metrics of backups and tiered storage that every broker reports from the metadata, so that alerts always find them. */
+
 import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { backupStateOf } from '../../coordination/remote/backup-state.ts'
 import { type BackupStatus, backupStatus } from '../../coordination/remote/backup-status.ts'
+import { tierProblemOf } from '../../coordination/remote/tier/tier-state.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 
-export function registerBackupMetrics(
+export function registerRemoteMetrics(
   metrics: MetricsRegistry,
   image: () => MetadataImage,
   node: NodeFacts,
@@ -28,5 +30,8 @@ export function registerBackupMetrics(
     'sluice_backup_stored_bytes',
     'Record bytes that the restore points keep in the object store.',
     () => backupStateOf(image()).storedBytes,
+  )
+  metrics.gauge('sluice_tiered_failing', '1 while uploads, reads or deletions of tiered records fail.', () =>
+    Number(tierProblemOf(image(), node.nodeId) !== null),
   )
 }
