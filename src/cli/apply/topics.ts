@@ -1,4 +1,4 @@
-/** The `topics` of a cluster file. It never moves replicas, and plans no deletion of an internal or a service's topic. */
+/** The `topics` of a cluster file. It never moves replicas, and leaves internal topics and the services' topics alone. */
 import { ClientError } from '../../client/index.ts'
 import {
   Admin,
@@ -76,7 +76,11 @@ function readTopics(entries: FileValue): WantedTopic[] {
     const name = fields.name?.text() ?? source.fail('a topic needs a name')
     const problem = topicNameProblem(name)
     if (problem !== undefined) source.fail(problem)
-    if (isInternalTopic(name)) source.fail(`the brokers manage topic ${name}; remove it from the file`)
+    // More partitions or another cleanup.policy would lose the state that such a topic holds.
+    if (!isManaged(name))
+      source.fail(
+        `topic ${name} belongs to ${serviceOfTopic(name) ?? 'the brokers'}; remove it from the file`,
+      )
     checkUnique(normalizeTopicName(name), `topic ${name} is listed twice; "." and "_" count as the same`)
 
     return {

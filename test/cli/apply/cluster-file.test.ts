@@ -62,7 +62,8 @@ it.each([
   ['topics:\n  - name: a\n    partitions:', '3: partitions is empty'],
   ['topics:\n  - name: a.b\n  - name: a_b', '3: topic a_b is listed twice'],
   ['topics:\n  - name: a b', '2: Topic name is invalid'],
-  ['topics:\n  - name: __consumer_offsets', '2: the brokers manage'],
+  ['topics:\n  - name: __consumer_offsets', '2: topic __consumer_offsets belongs to the brokers'],
+  ['topics:\n  - name: _schemas', '2: topic _schemas belongs to the Schema Registry'],
   [
     'topics:\n  - name: a\n    configs:\n      retention.mss: 1',
     '4: "retention.mss" is not a topic config; did you mean retention.ms?',
