@@ -45,12 +45,13 @@ const PRIMITIVES = {
   bytes: { type: 'BYTE_ARRAY' },
 } as const satisfies Record<string, Type>
 
-/** Never BYTE_ARRAY, for which the writer stores zero as no bytes. Arrow and Java refuse that. */
+/**
+ * Never INT32 or INT64, whose scale parquet-avro drops: a MapReduce job would read 9.90 as 990. Never BYTE_ARRAY, for
+ * which the writer stores zero as no bytes. Arrow and Java refuse that.
+ */
 function decimalType({ precision, scale }: { precision: number; scale: number }): Type {
   if (precision > PRECISION_MAX) return PRIMITIVES.string
   const annotation = { converted_type: 'DECIMAL', precision, scale } as const
-  if (precision <= 9) return { type: 'INT32', ...annotation }
-  if (precision <= 18) return { type: 'INT64', ...annotation }
   const largest = new Decimal(10n ** BigInt(precision) - 1n)
   return { type: 'FIXED_LEN_BYTE_ARRAY', type_length: largest.toBytes().length, ...annotation }
 }
