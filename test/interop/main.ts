@@ -4,7 +4,7 @@
  *   npm run interop -- [--only NAME]
  *   npm run interop -- --peer HOST:PORT    runs the clients against another broker, to confirm the expected errors
  *
- * Each client commits, aborts and gets fenced. Each framework copies a topic exactly once while every node is killed in turn.
+ * Each client commits, aborts and gets fenced. Each framework copies a topic while every node is killed in turn (`--only StormApp`).
  * Four clients move a live group to KIP-848 and back (`--only migration`).
  * Sluice's consumer shares groups with Java and kafkajs consumers (`--only shared-group`).
  * Java's and librdkafka's share consumers and Kafka's share tools must do the same on Sluice and on Kafka (`--only share`).
@@ -12,14 +12,13 @@
  * A Streams application on the streams protocol loses an instance and its coordinator (`--only streams-protocol`).
  */
 
-import { execFile, spawn } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
-import { Producer } from '../../src/client/producer/producer.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { kafkaOf } from '../cluster/support/kafkajs-client.ts'
 import { CommittedReader } from '../faults/support/committed-reader.ts'
-import { conclude, pause, textArgument, until } from '../faults/support/script.ts'
-import { connectTo } from '../faults/support/test-client.ts'
+import { conclude, textArgument, until } from '../faults/support/script.ts'
+import { FRAMEWORKS, runFramework } from './frameworks.ts'
 import { runMigration } from './migration.ts'
 import { franzGo, java, librdkafka } from './programs.ts'
 import { runSaslClients } from './sasl.ts'
@@ -33,7 +32,6 @@ const CLIENTS = {
   librdkafka: { build: librdkafka, fencedWith: '_FENCED' },
   'franz-go': { build: franzGo, fencedWith: 'PRODUCER_FENCED' },
 }
-const FRAMEWORKS = ['StreamsApp', 'SpringApp', 'FlinkApp']
 
 const only = textArgument('only')
 const peer = textArgument('peer')
@@ -63,53 +61,11 @@ async function runClient(name: string, [command = '', ...args]: string[], fenced
   if (outcome !== `committed,successor; ${fencedWith}`) violations.push(`${name}: ${outcome}`)
 }
 
-async function runFramework(name: string, nodes: BrokerCluster): Promise<void> {
-  const [command = '', ...args] = java(name)
-  const [input, output] = [await createTopic(`${name}-in`, 3), await createTopic(`${name}-out`, 3)]
-  const app = spawn(command, [...args, bootstrap, input, output], { stdio: 'inherit' })
-  const reader = await CommittedReader.start(kafka, output)
-  // Not kafkajs: its idempotent producer loses track of its sequences when only some partitions of a send fail.
-  const client = connectTo(bootstrap, TIMEOUT_MS)
-  const producer = new Producer(client)
-  let sent = 0
-  const sendUntilCopied = async (): Promise<void> => {
-    const target = sent + 100
-    await until(`${name} copies records`, TIMEOUT_MS, async () => {
-      const messages = Array.from({ length: 10 }, () => Buffer.from(String(sent++))).map((value) => ({
-        key: value,
-        value,
-      }))
-      await producer.send(input, messages)
-      await pause(50)
-      return reader.values.length >= target || null
-    })
-  }
-  try {
-    await sendUntilCopied()
-    for (const node of [1, 2, 3]) {
-      await Promise.all([sendUntilCopied(), pause(50).then(() => nodes.kill(node))])
-      await sendUntilCopied()
-      await nodes.startNode(node)
-      await sendUntilCopied()
-    }
-    await until(
-      `${name} copies everything`,
-      TIMEOUT_MS,
-      async () => new Set(reader.values).size >= sent || null,
-    )
-    console.log(`${name}: ${sent} records in, ${reader.values.length} out, through three kills`)
-    if (reader.values.length !== sent) violations.push(`${name} wrote duplicates`)
-  } finally {
-    app.kill('SIGKILL')
-    await Promise.all([client.close(), reader.stop()])
-  }
-}
-
 try {
   for (const [name, { build, fencedWith }] of Object.entries(CLIENTS))
     if ((only ?? name) === name) await runClient(name, build(), fencedWith)
-  for (const name of FRAMEWORKS)
-    if (cluster !== null && (only ?? name) === name) await runFramework(name, cluster)
+  for (const name of Object.keys(FRAMEWORKS))
+    if (cluster !== null && (only ?? name) === name) violations.push(...(await runFramework(name, cluster)))
   if ((only ?? 'migration') === 'migration') violations.push(...(await runMigration(bootstrap)))
   if ((only ?? 'shared-group') === 'shared-group') violations.push(...(await runSharedGroups(bootstrap)))
 } finally {
