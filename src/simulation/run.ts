@@ -170,7 +170,11 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
     hooks: {
       tapPeers: (peers) => proposals.tap(quorum.tap(peers)),
       brokerOptions: (nodeId) => observeBrokerView(history, nowMs, nodeId),
-      ...(tiers && tieringHooks(() => tiering as SimulatedTiering, (nodeId) => observeBrokerView(history, nowMs, nodeId))),
+      ...(tiers &&
+        tieringHooks(
+          () => tiering as SimulatedTiering,
+          (nodeId) => observeBrokerView(history, nowMs, nodeId),
+        )),
     },
     hostTurn,
   })
@@ -281,7 +285,8 @@ class SeedRun {
   /** Starts the cluster, the workloads and the disk observer. */
   async start(loads: readonly Workload[], tiers: boolean): Promise<void> {
     await this.#simulation.start()
-    for (const topic of this.#topics) if (topic.policy !== 'internal') await this.#create(topic, tiers && canBeTiered(topic))
+    for (const topic of this.#topics)
+      if (topic.policy !== 'internal') await this.#create(topic, tiers && canBeTiered(topic))
     this.#watching = this.#watch()
     const run = (isReader: boolean, isOver: () => boolean): Promise<unknown> =>
       Promise.all(loads.filter((load) => load.isConsumer === isReader).map((load) => load.run(isOver)))

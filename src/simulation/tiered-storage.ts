@@ -1,4 +1,6 @@
 /** The object store of a simulation with tiered topics: its faults, the operator who enables tiering, and a reader of its own. */
+
+import type { BrokerOptions } from '../broker/node/broker.ts'
 import { ClientError } from '../client/index.ts'
 import { changeConfigs } from '../client/internal.ts'
 import type { MetadataImage } from '../coordination/metadata/image/image.ts'
@@ -11,13 +13,17 @@ import type { ObjectStores } from '../runtime/objects/object-store.ts'
 import { pause } from '../runtime/waiting.ts'
 import { decodeObject, openBlocks } from '../storage/remote/blocks.ts'
 import type { SimulationHooks } from './simulated-node.ts'
-import type { BrokerOptions } from '../broker/node/broker.ts'
 import type { Simulation } from './simulation.ts'
 import type { Workload } from './workload/workload.ts'
 
-
 const LOSSY = { lostResponseChance: 0.03, lateChance: 0.03 }
-const STORE_FAULTS: readonly StoreFaults[] = [{}, {}, LOSSY, { ...LOSSY, latencyMsMax: 300 }, { isDown: true }]
+const STORE_FAULTS: readonly StoreFaults[] = [
+  {},
+  {},
+  LOSSY,
+  { ...LOSSY, latencyMsMax: 300 },
+  { isDown: true },
+]
 const FAULT_MS_MAX = 2_500
 /** Half of the topics are tiered from their first record on. */
 const ENABLE_MS_MAX = [0, 3_000] as const

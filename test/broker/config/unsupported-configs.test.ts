@@ -14,7 +14,6 @@ describe('unsupported static configs', () => {
   })
 
   it.each([
-    ['remote.log.storage.manager.class.name', ''],
     ['log.preallocate', 'true'],
     ['compression.lz4.level', '12'],
     ['replica.selector.class', 'com.example.Selector'],

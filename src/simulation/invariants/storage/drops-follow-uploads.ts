@@ -14,7 +14,10 @@ export function dropsFollowUploads({ observations, topics, metadataStates }: His
       const uploadedOffset = tierStateOf(image, image.topicIds.get(topic) ?? '-', partition)?.endOffset ?? 0
       const replica = `${topic}-${partition} on node ${node}`
       if (startOffset > uploadedOffset && !violations.has(replica))
-        violations.set(replica, `${replica} began at ${startOffset} at ${atMs} ms, with ${uploadedOffset} uploaded`)
+        violations.set(
+          replica,
+          `${replica} began at ${startOffset} at ${atMs} ms, with ${uploadedOffset} uploaded`,
+        )
     }
   }
   return [...violations.values()]
