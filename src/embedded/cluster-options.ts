@@ -50,6 +50,8 @@ export interface TestClusterOptions {
   /** Seeds the random choices: ids, election timeouts and latencies. */
   readonly seed?: number
   readonly latency?: Latency
+  /** Gives the brokers an object store in memory, so that a topic can set `remote.storage.enable`. */
+  readonly tieredStorage?: boolean
 }
 
 /** Where nodes store data: in memory, or in a temporary directory that is removed when the cluster closes. */
@@ -65,6 +67,9 @@ const latencies = {
   /** Two continents. */
   wan: { minMs: 40, maxMs: 60 },
 } as const
+
+/** Every URL opens the store in memory. */
+const TIERING_CONFIGS = { 'object.store.url': 's3://memory', 'remote.log.storage.system.enable': 'true' }
 
 const NODES_MAX = 9
 const REPLICAS_MAX = 3
@@ -102,6 +107,7 @@ export function brokerConfigs(options: TestClusterOptions): Record<string, strin
     'log.cleaner.backoff.ms': '300000',
     // Its topic would appear in the middle of a test.
     'usage.metering.enable': 'false',
+    ...(options.tieredStorage && TIERING_CONFIGS),
     ...stringifyConfigs(options.configs ?? {}),
   }
 }

@@ -15,6 +15,7 @@ import type { Clock } from '../runtime/clock.ts'
 import type { HttpClient } from '../runtime/http-client.ts'
 import type { Log } from '../runtime/log.ts'
 import type { Network } from '../runtime/network.ts'
+import type { MemoryStore } from '../runtime/objects/memory-store.ts'
 import type { Random } from '../runtime/random.ts'
 import type { SeededRandom } from '../runtime/seeded-random.ts'
 import type { Tls } from '../runtime/tls.ts'
@@ -38,6 +39,8 @@ export interface NodeEnvironment {
   readonly tls: Tls
   readonly http: HttpClient
   readonly metricsExporter: MetricsExporter
+  /** Null without the option `tieredStorage`. */
+  readonly store: MemoryStore | null
   readonly calendar: Calendar
   readonly network: VirtualNetwork
   readonly peers: VirtualPeers
@@ -128,6 +131,7 @@ export class EmbeddedNode {
   #createIncarnation(): Incarnation {
     const { clock, hostTurn, realNetwork, calendar, network, peers, hostAt, logOf, brokerOptions } =
       this.#environment
+    const { store } = this.#environment
     const clocks = calendar.clocksOver(clock)
     const events = new LiveEvents(clocks.clock, hostTurn)
     const ends: HostIncarnation = { host: this.host, source: events }
@@ -144,6 +148,7 @@ export class EmbeddedNode {
         tls: this.#environment.tls,
         http: this.#environment.http,
         metricsExporter: this.#environment.metricsExporter,
+        ...(store && { objects: { open: ({ url }) => store.connect(clocks.clock, url) } }),
         peers: peers.of(ends),
         random: this.#environment.random.stream(`${this.host}-${this.#incarnationCount}`),
         log: logOf(this.id),

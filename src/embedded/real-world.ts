@@ -15,6 +15,7 @@ import { nodeNetwork } from '../runtime/node/network.ts'
 import { nodeRandom } from '../runtime/node/random.ts'
 import { temporaryDirectory } from '../runtime/node/temporary-directory.ts'
 import { nodeTls } from '../runtime/node/tls.ts'
+import { MemoryStore } from '../runtime/objects/memory-store.ts'
 import { SeededRandom } from '../runtime/seeded-random.ts'
 import { hostOf } from '../simulation/simulated-node.ts'
 import { VirtualLinks } from '../simulation/virtual-links.ts'
@@ -71,7 +72,8 @@ export class RealWorld implements ClusterWorld {
     this.#network = new VirtualNetwork(this.links, random.stream('network'))
     const voters = Array.from({ length: nodeCount(options) }, (_, index) => index + 1)
     this.#directory = storage === 'memory' ? null : temporaryDirectory('sluice-testing-')
-    const environment = this.#environment(random)
+    const store = options.tieredStorage ? new MemoryStore(clock, random.stream('store')) : null
+    const environment = this.#environment(random, store)
     this.nodes = voters.map(
       (id) =>
         new EmbeddedNode(
@@ -173,7 +175,7 @@ export class RealWorld implements ClusterWorld {
     return directoryStorage(createNodeDisk(), this.#directory.path, hostOf(id))
   }
 
-  #environment(random: SeededRandom): NodeEnvironment {
+  #environment(random: SeededRandom, store: MemoryStore | null): NodeEnvironment {
     const hosts = new Set<string>()
     const handlers = faultyHandlers(this.rules, (address) => hosts.has(address))
     return {
@@ -183,6 +185,7 @@ export class RealWorld implements ClusterWorld {
       tls: nodeTls,
       http: nodeHttpClient,
       metricsExporter: nodeMetricsExporter,
+      store,
       calendar: this.#calendar,
       network: this.#network,
       peers: new VirtualPeers(this.links),

@@ -164,6 +164,7 @@ const cluster = shape<TestClusterOptions & SecurityOptions & { storage: unknown;
   acls: optional(arrayOf(acl)),
   seed: optional(number),
   latency: optional(stringOr(latency)),
+  tieredStorage: optional(boolean),
   registry: optional(boolean),
   storage: optional(
     expecting('"memory" or "directory"', rule.oneOf('memory', 'directory', 'folder').accepts),

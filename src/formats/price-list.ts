@@ -11,13 +11,15 @@ import { decodeProperties } from '../common/properties.ts'
 import { escapeControls } from './escape-controls.ts'
 
 const PRICE_COLUMNS = ['per_gib_in', 'per_gib_out', 'per_gib_month'] as const
-const COLUMNS: readonly string[] = ['topic', ...PRICE_COLUMNS]
+/** Needed only for topics with tiered storage. */
+const REMOTE_COLUMN = 'per_gib_month_remote'
+const COLUMNS: readonly string[] = ['topic', ...PRICE_COLUMNS, REMOTE_COLUMN]
 const DELIMITERS = [',', ';', '\t', '|']
 const GIB = 2 ** 30
 /** A twelfth of a year, so that an hour costs the same in every month. */
 const MONTH_HOURS = 730
 
-type Prices = Readonly<Record<(typeof PRICE_COLUMNS)[number], number>>
+type Prices = Readonly<Record<(typeof PRICE_COLUMNS)[number], number> & { [REMOTE_COLUMN]?: number }>
 
 /** By topic name, or by a prefix followed by `*`. */
 export type PriceList = ReadonlyMap<string, Prices>
@@ -115,7 +117,8 @@ function parseRow(cells: readonly string[], names: readonly string[], delimiter:
   const topic = names.includes('topic') ? cellOf('topic') : '*'
   if (topic === '' || !/^[\w.-]*\*?$/.test(topic))
     throw new Error(`the topic ${quoted(topic)} is neither a name nor a prefix followed by *`)
-  const prices = PRICE_COLUMNS.map((name) => [name, parsePrice(cellOf(name), name, delimiter)])
+  const columns = names.includes(REMOTE_COLUMN) ? [...PRICE_COLUMNS, REMOTE_COLUMN] : PRICE_COLUMNS
+  const prices = columns.map((name) => [name, parsePrice(cellOf(name), name, delimiter)])
   return [topic, Object.fromEntries(prices) as Prices]
 }
 
@@ -148,7 +151,7 @@ export function parsePriceList(bytes: Buffer, onWarning?: (message: string) => v
 }
 
 /** The line that names the topic, or else the one with its longest prefix. */
-export function lineFor(list: PriceList, topic: string): string | null {
+function lineFor(list: PriceList, topic: string): string | null {
   if (list.has(topic)) return topic
   for (let length = topic.length; length >= 0; length--) {
     const pattern = `${topic.slice(0, length)}*`
@@ -157,13 +160,25 @@ export function lineFor(list: PriceList, topic: string): string | null {
   return null
 }
 
-export function costOf(list: PriceList, { topic, bytesIn, bytesOut, storedByteHours }: UsageRow): number {
+export function isPriced(list: PriceList, { topic, remoteByteHours }: UsageRow): boolean {
+  const prices = list.get(lineFor(list, topic) ?? '')
+  return prices !== undefined && (remoteByteHours === 0 || REMOTE_COLUMN in prices)
+}
+
+export function costOf(list: PriceList, row: UsageRow): number {
+  const { topic, bytesIn, bytesOut, storedByteHours, remoteByteHours } = row
   const prices = list.get(lineFor(list, topic) ?? '')
   if (prices === undefined)
     throw new Error(
       `the price file has no line for the topic ${quoted(topic)}. Add one, or one for the topic *`,
     )
-  const stored = (storedByteHours / MONTH_HOURS) * prices.per_gib_month
+  if (!isPriced(list, row))
+    throw new Error(
+      `the topic ${quoted(topic)} has bytes in tiered storage, for which the price file has no price. Add the column ${REMOTE_COLUMN}`,
+    )
+
+  const remotePrice = prices[REMOTE_COLUMN] ?? 0
+  const stored = (storedByteHours * prices.per_gib_month + remoteByteHours * remotePrice) / MONTH_HOURS
   return (bytesIn * prices.per_gib_in + bytesOut * prices.per_gib_out + stored) / GIB
 }
 

@@ -1,5 +1,5 @@
 /**
- * Carries an int64 between Sluice brokers in a tagged field. The tag is far above Kafka's, so other
+ * Carries an int64 between Sluice's brokers and clients in a tagged field. The tag is far above Kafka's, so other
  * implementations ignore it.
  */
 import type { UnknownTaggedField } from './schema/field.ts'

@@ -59,6 +59,7 @@ describe('price files', () => {
         bytesIn: 2 ** 30,
         bytesOut: 2 ** 30,
         storedByteHours: 730 * 2 ** 30,
+        remoteByteHours: 0,
       })
     expect(['ax', 'ab', 'abc'].map(cost)).toEqual([1, 2, 113])
     expect(() => cost('b')).toThrow(/no line for the topic "b"/)

@@ -8,6 +8,13 @@ interface Finding {
   readonly message: string
 }
 
+interface OldestSegment {
+  readonly newestMs: number
+  readonly isActive: boolean
+  /** Says why `retention.bytes` keeps it. */
+  readonly bySize: string
+}
+
 /** Clocks differ a little, so only a timestamp further ahead is remarkable. */
 const CLOCK_SKEW_MS = 60_000
 
@@ -26,14 +33,15 @@ function explainPlan(
   return null
 }
 
-function explainLimits(input: RetentionInput, newestMs: number): readonly [RetentionCause, string] {
-  const { config, segments, nowMs } = input
+/** Why the configs keep a segment that is not due. */
+export function explainLimits(
+  { config, nowMs }: RetentionInput,
+  { newestMs, isActive, bySize }: OldestSegment,
+): readonly [RetentionCause, string] {
   if (!config.deletes)
     return ['retention-compact-only', 'stays, because cleanup.policy does not include delete']
   if (config.retentionMs < 0 && config.retentionBytes < 0)
     return ['retention-unlimited', 'stays, because retention.ms and retention.bytes are both -1']
-  const restBytes = segments.slice(1).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
-  const bySize = `the later segments hold ${restBytes} of the ${config.retentionBytes} bytes of retention.bytes`
   if (config.retentionMs < 0) return ['retention-within-size', `stays, because ${bySize}`]
   const ageMs = nowMs - newestMs
   const expiry = `expires in ${durationText(config.retentionMs - ageMs)}${config.retentionBytes < 0 ? '' : `, and ${bySize}`}`
@@ -43,18 +51,24 @@ function explainLimits(input: RetentionInput, newestMs: number): readonly [Reten
       `has a timestamp ${durationText(-ageMs)} in the future, so it ${expiry}`,
     ]
   const age = `Its newest record is ${durationText(Math.max(0, ageMs))} old, so it ${expiry}`
-  return segments.length === 1
+  return isActive
     ? ['retention-active-segment', `is the active segment, and every write postpones its deletion. ${age}`]
     : ['retention-not-expired', `is deleted as a whole. ${age}`]
 }
 
 /** Empty for an empty log. */
 export function explainRetention(input: RetentionInput, checkIntervalMs: number): Finding[] {
-  const [oldest] = input.segments
+  const [oldest, ...later] = input.segments
   if (oldest === undefined || oldest.nextOffset === oldest.baseOffset) return []
+
+  const restBytes = later.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
   const [cause, text] =
     explainPlan(input, checkIntervalMs) ??
-    explainLimits(input, oldest.maxTimestampMs >= 0 ? oldest.maxTimestampMs : oldest.modifiedMs)
+    explainLimits(input, {
+      newestMs: oldest.maxTimestampMs >= 0 ? oldest.maxTimestampMs : oldest.modifiedMs,
+      isActive: later.length === 0,
+      bySize: `the later segments hold ${restBytes} of the ${input.config.retentionBytes} bytes of retention.bytes`,
+    })
   const message = `The oldest segment (offsets ${oldest.baseOffset} to ${oldest.nextOffset - 1}) ${text}`
   return [{ cause, message }]
 }

@@ -1,14 +1,19 @@
 /**
  * DescribeLogDirs (35), versions 1–5: each log directory with its replicas, their sizes, its free space
  * (KIP-113, KIP-827) and whether it is cordoned (KIP-1066). A failed directory gets KAFKA_STORAGE_ERROR.
+ *
+ * A size is that of the local log, as in Kafka. A tiered partition also has its size in the object store, in a tagged field.
  */
 
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
+import { type TierState, tierStateOf } from '../../coordination/remote/tier/tier-state.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type DescribeLogDirsRequest,
   type DescribeLogDirsResponseInput,
   describeLogDirs,
 } from '../../protocol/messages/describe-log-dirs.ts'
+import { writeTaggedInt64 } from '../../protocol/tagged-int64.ts'
 import { METADATA_TOPIC } from '../../storage/directories/directory-inspection.ts'
 import type {
   DirectoryDescription,
@@ -31,22 +36,30 @@ function wantedReplicas(request: DescribeLogDirsRequest): (replica: ReplicaDescr
   return (replica) => wanted.has(`${replica.topic}\0${replica.partition}`)
 }
 
-function topicsOf(replicas: readonly ReplicaDescription[]): Topic[] {
+function tierOf(image: MetadataImage, { topic, partition }: ReplicaDescription): TierState | null {
+  const topicId = image.topicIds.get(topic)
+  return topicId === undefined ? null : tierStateOf(image, topicId, partition)
+}
+
+function topicsOf(image: MetadataImage, replicas: readonly ReplicaDescription[]): Topic[] {
   const byTopic = new Map<string, Topic['partitions'][number][]>()
   for (const replica of replicas) {
     const partitions = byTopic.get(replica.topic) ?? []
     byTopic.set(replica.topic, partitions)
+    const tier = tierOf(image, replica)
     partitions.push({
       partitionIndex: replica.partition,
       partitionSize: BigInt(replica.sizeBytes),
       offsetLag: BigInt(replica.offsetLag),
       isFutureKey: replica.isFuture,
+      ...(tier !== null && { _unknownTaggedFields: writeTaggedInt64(tier.sizeBytes) }),
     })
   }
   return [...byTopic].map(([name, partitions]) => ({ name, partitions }))
 }
 
 function resultOf(
+  image: MetadataImage,
   directory: DirectoryDescription,
   wanted: (replica: ReplicaDescription) => boolean,
   isCordoned: boolean,
@@ -54,7 +67,7 @@ function resultOf(
   return {
     errorCode: directory.isOffline ? errorCode.KAFKA_STORAGE_ERROR : 0,
     logDir: directory.path,
-    topics: topicsOf(directory.replicas.filter(wanted)),
+    topics: topicsOf(image, directory.replicas.filter(wanted)),
     totalBytes: BigInt(directory.totalBytes),
     usableBytes: BigInt(directory.usableBytes),
     isCordoned,
@@ -78,6 +91,8 @@ export const describeLogDirsHandler = serve(describeLogDirs, access, (request, c
     errorCode: 0,
     results: logs
       .describe()
-      .map((directory) => resultOf(directory, wanted, cordoned.includes(idOf.get(directory.path) ?? ''))),
+      .map((directory) =>
+        resultOf(quorum.image, directory, wanted, cordoned.includes(idOf.get(directory.path) ?? '')),
+      ),
   })
 })

@@ -1,5 +1,7 @@
 /** Explain (1003): Sluice's API for `sluice explain`. It reports this broker's history, leaders and coordinators. */
+
 import { committedOffset } from '../../coordination/groups/state.ts'
+import { tierProblemOf } from '../../coordination/remote/tier/tier-state.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   EXPLAIN_PARTITIONS_MAX,
@@ -10,7 +12,9 @@ import {
 import { recentWindowStartMs } from '../../runtime/history/recent-values.ts'
 import { explainReplication } from '../explain/replication.ts'
 import { explainRetention } from '../explain/retention.ts'
+import { explainTiering } from '../explain/tiering.ts'
 import { openProducerOf, openTransactions } from '../explain/transactions.ts'
+import type { Partition } from '../partitions/partition.ts'
 import { denialCode, needs } from './common/access.ts'
 import { type AccessTo, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
@@ -39,6 +43,24 @@ function withWireTime<Event extends { readonly timeMs: number }>(event: Event) {
   return { ...event, timeMs: BigInt(event.timeMs) }
 }
 
+function explainStorage(broker: BrokerServices, { log, records }: Partition, nowMs: number) {
+  const { settings, quorum, config } = broker
+  const { state } = records
+  const { tiering } = log.config
+  const input = log.retentionInput(nowMs)
+  if (state === null || tiering === null)
+    return explainRetention(input, settings.number('log.retention.check.interval.ms'))
+
+  return explainTiering({
+    state,
+    tiering,
+    input,
+    lastStableOffset: log.lastStableOffset,
+    problem: tierProblemOf(quorum.image, config.nodeId),
+    taskIntervalMs: settings.number('remote.log.manager.task.interval.ms'),
+  })
+}
+
 function leaderOf(broker: BrokerServices, id: TopicPartition, nowMs: number): ExplainResponse['leaders'] {
   const partition = broker.partitions.byName(id.topic, id.partition)
   if (typeof partition === 'number' || partition.leaderError(-1) !== 0) return []
@@ -50,12 +72,13 @@ function leaderOf(broker: BrokerServices, id: TopicPartition, nowMs: number): Ex
       throttle: broker.partitions.replication.leaderThrottle,
       monotonicMs: broker.world.clock.monotonicMs(),
     }),
-    ...explainRetention(log.retentionInput(nowMs), broker.settings.number('log.retention.check.interval.ms')),
+    ...explainStorage(broker, partition, nowMs),
   ]
   return [
     {
       ...id,
       logStartOffset: BigInt(partition.records.logStartOffset),
+      localStartOffset: partition.records.hasRemoteRecords ? BigInt(log.logStartOffset) : -1n,
       lastStableOffset: BigInt(log.lastStableOffset),
       highWatermark: BigInt(log.highWatermark),
       recentRecords: BigInt(log.recentRecordCount(nowMs)),

@@ -142,9 +142,13 @@ export class UsageMetering {
     // After a long pause of this process, other brokers have led its partitions and counted that time.
     const durationMs = Math.min(nowMs - this.#sampledMs, 2 * limits.usageSampleMs)
     this.#sampledMs = nowMs
-    for (const { topic, isLeader, log } of this.#services.partitions.all())
-      if (isLeader && log.sizeBytes > 0 && !isInternalTopic(topic))
-        this.#meter.addStored(topic, log.sizeBytes, durationMs)
+
+    for (const { topic, isLeader, log, records } of this.#services.partitions.all()) {
+      if (!isLeader || isInternalTopic(topic)) continue
+      const remoteBytes = records.state?.sizeBytes ?? 0
+      if (log.sizeBytes > 0) this.#meter.addStored(topic, log.sizeBytes, durationMs)
+      if (remoteBytes > 0) this.#meter.addRemote(topic, remoteBytes, durationMs)
+    }
   }
 
   #scheduleFlush(): void {

@@ -45,6 +45,7 @@ import { addConsumeCommand } from '../records/consume.ts'
 import { addProduceCommand } from '../records/produce.ts'
 import { confirmDeletion, shownRows } from '../service-state.ts'
 import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
+import { fetchSizes, SIZE_COLUMNS } from './sizes.ts'
 
 interface CreateFlags extends ClusterFlags {
   readonly partitions?: number
@@ -60,6 +61,10 @@ interface AlterFlags extends ChangeFlags, ReassignmentFlags {
 interface SelectionFlags extends ClusterFlags {
   readonly internal?: boolean
   readonly regex?: boolean
+}
+
+interface ListFlags extends SelectionFlags {
+  readonly sizes?: boolean
 }
 
 interface DeleteFlags extends SelectionFlags {
@@ -81,13 +86,16 @@ function addList(topic: Command, context: CliContext): void {
   )
     .option('--internal', 'include internal topics, and those of the services')
     .option('-r, --regex', 'the patterns are regular expressions for whole names')
-    .action((patterns: string[], flags: SelectionFlags) =>
+    .option('--sizes', 'show the bytes of one replica on disk, and those in tiered storage')
+    .action((patterns: string[], flags: ListFlags) =>
       withCluster(context, flags, async (cluster) => {
         const matches = nameMatcher(
           patterns.length === 0 ? ['*'] : patterns,
           flags.regex && patterns.length > 0,
         )
         const topics = await describeTopics(cluster, null)
+        const partitions = topics.flatMap((info) => info.partitions)
+        const sizesOf = flags.sizes ? await fetchSizes(context, cluster, partitions) : null
         const rows = topics
           .filter((info) => flags.internal === true || !info.isInternal)
           .filter((info) => matches(info.name ?? ''))
@@ -96,11 +104,13 @@ function addList(topic: Command, context: CliContext): void {
             partitions: info.partitions.length,
             replicas: info.partitions[0]?.replicaNodes.length ?? 0,
             service: serviceOfTopic(info.name ?? '') ?? undefined,
+            ...sizesOf?.(info.name ?? '', info.partitions),
           }))
         const isHidden = (row: (typeof rows)[number]): boolean =>
           row.service !== undefined && !patterns.includes(row.topic ?? '')
         const shown = shownRows(context.terminal, flags, 'topic', rows, isHidden)
-        await printRows(context.terminal, flags.output, shown, ['topic', 'partitions', 'replicas'])
+        const columns = ['topic', 'partitions', 'replicas', ...(flags.sizes ? SIZE_COLUMNS : [])]
+        await printRows(context.terminal, flags.output, shown, columns)
       }),
     )
 }
@@ -169,8 +179,13 @@ function addDescribe(topic: Command, context: CliContext): void {
   ).action((name: string, flags: ClusterFlags) =>
     withCluster(context, flags, async (cluster) => {
       const [described] = await describeTopics(cluster, [name])
+      const partitions = await describePartitions(cluster, name)
+      const configs = await changedConfigs(cluster, name)
+      const isTiered = configs?.some((one) => one.name === 'remote.storage.enable' && one.value === 'true')
+      const sizesOf = isTiered ? await fetchSizes(context, cluster, partitions) : null
+
       const rows = await Promise.all(
-        (await describePartitions(cluster, name)).map(async (partition) => ({
+        partitions.map(async (partition) => ({
           partition: partition.partitionIndex,
           leader: partition.leaderId,
           leaderEpoch: partition.leaderEpoch,
@@ -184,6 +199,7 @@ function addDescribe(topic: Command, context: CliContext): void {
           lastKnownElrIds: partition.lastKnownElr ?? [],
           startOffset: await offsetOf(cluster, name, partition, EARLIEST),
           endOffset: await offsetOf(cluster, name, partition, LATEST),
+          ...sizesOf?.(name, [partition]),
         })),
       )
       const columns = [
@@ -196,8 +212,9 @@ function addDescribe(topic: Command, context: CliContext): void {
         'lastKnownElr',
         'startOffset',
         'endOffset',
+        ...(isTiered ? SIZE_COLUMNS : []),
       ]
-      const configs = await changedConfigs(cluster, name)
+
       if (flags.output !== 'table') {
         const shared = { topic: name, topicId: described?.topicId ?? null, configs }
         await printRows(

@@ -29,6 +29,7 @@ type PricedRow = UsageRow & { readonly cost: number }
 type Pricing = (rows: readonly UsageRow[]) => PricedRow[]
 
 const AMOUNTS = ['bytesIn', 'bytesOut', 'storedByteHours'] as const
+const REMOTE = 'remoteByteHours'
 const COST_DECIMALS = 6
 
 const withoutCost: Pricing = (rows) => rows.map((row) => ({ ...row, cost: 0 }))
@@ -54,10 +55,11 @@ async function readPricing({ world, terminal }: CliContext, path: string): Promi
 
 /** Rounds only the sums. */
 function sumOf(rows: readonly PricedRow[], hasCost: boolean): Row {
-  const sum = (name: (typeof AMOUNTS)[number] | 'cost'): number =>
+  const sum = (name: (typeof AMOUNTS)[number] | typeof REMOTE | 'cost'): number =>
     rows.reduce((total, row) => total + row[name], 0)
   return {
     ...Object.fromEntries(AMOUNTS.map((name) => [name, Math.round(sum(name))])),
+    [REMOTE]: Math.round(sum(REMOTE)),
     ...(hasCost && { cost: Number(sum('cost').toFixed(COST_DECIMALS)) }),
   }
 }
@@ -80,7 +82,9 @@ async function print(
 ): Promise<void> {
   const hasCost = flags.prices !== undefined
   const names: NameColumn[] = flags.by === undefined ? ['topic', 'principal'] : [flags.by]
-  const columns = [...names, ...AMOUNTS, ...(hasCost ? ['cost'] : [])]
+  const hasRemote = priced.some((row) => row[REMOTE] > 0)
+  // The optional column comes last, so that it shifts no other in a spreadsheet.
+  const columns = [...names, ...AMOUNTS, ...(hasCost ? ['cost'] : []), ...(hasRemote ? [REMOTE] : [])]
   const rows = summarize(priced, names, hasCost)
   if (flags.output === 'csv') await terminal.write(csv(rows, columns))
   else if (flags.output !== 'table') await printRows(terminal, flags.output, rows, columns)
@@ -105,7 +109,10 @@ export function addUsageCommand(program: Command, context: CliContext): void {
     )
     .option('--to <time>', 'end of the period, which is not included (default: the end of this hour)')
     .addOption(new Option('--by <name>', 'sum per topic or per principal').choices(['topic', 'principal']))
-    .option('--prices <file>', 'CSV with the columns topic, per_gib_in, per_gib_out and per_gib_month')
+    .option(
+      '--prices <file>',
+      'CSV with the columns topic, per_gib_in, per_gib_out, per_gib_month and, for tiered storage, per_gib_month_remote',
+    )
   withConnectionFlags(command, context).addOption(outputOption().choices(['table', 'json', 'jsonl', 'csv']))
   command.action((flags: UsageFlags) =>
     withCluster(context, flags, async (cluster) => {

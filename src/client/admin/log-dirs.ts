@@ -1,6 +1,8 @@
 /** Admin operations on the log directories of brokers (KIP-113). */
+
 import { errorName } from '../../protocol/errors.ts'
 import { alterReplicaLogDirs as alterReplicaLogDirsApi } from '../../protocol/messages/alter-replica-log-dirs.ts'
+import { readTaggedInt64 } from '../../protocol/tagged-int64.ts'
 import type { ClientErrorCode } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 import type { TopicPartition } from '../types.ts'
@@ -9,7 +11,10 @@ import { logDirectories } from './cluster.ts'
 import { toBroker } from './routes.ts'
 
 export interface LogDirReplica extends TopicPartition {
+  /** On the broker's disk. */
   readonly sizeBytes: number
+  /** In tiered storage, which all replicas share. Null if the partition is not tiered, and with Kafka. */
+  readonly remoteBytes: number | null
   readonly offsetLag: number
   /** The replica is being copied into this directory. */
   readonly isFuture: boolean
@@ -54,6 +59,7 @@ export async function describeLogDirs(
               topic: name,
               partition: replica.partitionIndex,
               sizeBytes: Number(replica.partitionSize),
+              remoteBytes: numberOrNull(readTaggedInt64(replica._unknownTaggedFields) ?? -1n),
               offsetLag: Number(replica.offsetLag),
               isFuture: replica.isFutureKey,
             })),

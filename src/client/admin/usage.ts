@@ -17,8 +17,10 @@ export interface UsageRow {
   readonly principal: string | null
   readonly bytesIn: number
   readonly bytesOut: number
-  /** Of one replica. A topic's storage is divided among its producers by their bytes. */
+  /** On disk, of one replica. A topic's storage is divided among its producers by their bytes. */
   readonly storedByteHours: number
+  /** In tiered storage, which holds one copy for all replicas. It is divided in the same way. */
+  readonly remoteByteHours: number
 }
 
 export interface UsageReport {
@@ -73,12 +75,13 @@ export async function describeUsage(cluster: Cluster, period: UsagePeriod): Prom
   const unflushed = brokerIds.filter((_, index) => flushed[index]?.errorCode !== errorCode.NONE)
   return {
     rows: response.rows
-      .map(({ topic, principal, bytesIn, bytesOut, storedByteHours }) => ({
+      .map(({ topic, principal, bytesIn, bytesOut, storedByteHours, remoteByteHours }) => ({
         topic,
         principal,
         bytesIn,
         bytesOut,
         storedByteHours,
+        remoteByteHours,
       }))
       .sort((a, b) => compare(a.topic, b.topic) || compare(a.principal ?? '', b.principal ?? '')),
     isEnabled: flushed.every((one) => one?.isEnabled !== false),

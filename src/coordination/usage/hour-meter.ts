@@ -47,6 +47,10 @@ export class HourMeter {
     this.#rowToChange(topic, null).storedByteHours += (bytes * durationMs) / HOUR_MS
   }
 
+  addRemote(topic: string, bytes: number, durationMs: number): void {
+    this.#rowToChange(topic, null).remoteByteHours += (bytes * durationMs) / HOUR_MS
+  }
+
   /** Copies of the pages that have changed since the last call. */
   takeChangedPages(): UsagePage[] {
     return this.#pages.flatMap((page, index) => {
@@ -75,7 +79,10 @@ export class HourMeter {
       page = { rows: [], hasChanged: false }
       this.#pages.push(page)
     }
-    const slot = { page, row: { topic, principal, bytesIn: 0, bytesOut: 0, storedByteHours: 0 } }
+    const slot = {
+      page,
+      row: { topic, principal, bytesIn: 0, bytesOut: 0, storedByteHours: 0, remoteByteHours: 0 },
+    }
     page.rows.push(slot.row)
     this.#slots.set(topic, ofTopic.set(principal, slot))
     if (principal !== null) this.#pairCount++

@@ -14,6 +14,8 @@ export interface UsageRow {
   readonly bytesIn: number
   readonly bytesOut: number
   readonly storedByteHours: number
+  /** In tiered storage. Pages of earlier releases lack it. */
+  readonly remoteByteHours: number
 }
 
 export interface UsagePage {
@@ -28,9 +30,16 @@ const FORMAT_VERSION = 0
 const isAmount = (value: unknown): boolean => Number.isFinite(value) && (value as number) >= 0
 
 function isRow(value: unknown): boolean {
-  const { topic, principal, bytesIn, bytesOut, storedByteHours } = (value ?? {}) as Partial<UsageRow>
+  const {
+    topic,
+    principal,
+    bytesIn,
+    bytesOut,
+    storedByteHours,
+    remoteByteHours = 0,
+  } = (value ?? {}) as Partial<UsageRow>
   const hasNames = typeof topic === 'string' && (principal === null || typeof principal === 'string')
-  return hasNames && [bytesIn, bytesOut, storedByteHours].every(isAmount)
+  return hasNames && [bytesIn, bytesOut, storedByteHours, remoteByteHours].every(isAmount)
 }
 
 export function isPage(value: unknown): value is UsagePage {
@@ -48,7 +57,8 @@ export function decodePage(bytes: Buffer): UsagePage | null {
   try {
     const value: { readonly version?: unknown } = JSON.parse(bytes.toString())
     if (value.version !== FORMAT_VERSION || !isPage(value)) return null
-    return { hourMs: value.hourMs, id: value.id, rows: value.rows }
+    const rows = value.rows.map((row) => ({ ...row, remoteByteHours: row.remoteByteHours ?? 0 }))
+    return { hourMs: value.hourMs, id: value.id, rows }
   } catch {
     return null
   }

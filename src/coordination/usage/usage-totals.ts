@@ -9,7 +9,7 @@ export class UsageTotals {
     return this.#rowCount
   }
 
-  add({ topic, principal, bytesIn, bytesOut, storedByteHours }: UsageRow): void {
+  add({ topic, principal, bytesIn, bytesOut, storedByteHours, remoteByteHours }: UsageRow): void {
     const ofTopic = this.#byTopic.get(topic) ?? new Map<string | null, UsageRow>()
     const sum = ofTopic.get(principal)
     if (sum === undefined) this.#rowCount++
@@ -19,6 +19,7 @@ export class UsageTotals {
       bytesIn: bytesIn + (sum?.bytesIn ?? 0),
       bytesOut: bytesOut + (sum?.bytesOut ?? 0),
       storedByteHours: storedByteHours + (sum?.storedByteHours ?? 0),
+      remoteByteHours: remoteByteHours + (sum?.remoteByteHours ?? 0),
     })
     this.#byTopic.set(topic, ofTopic)
   }
@@ -31,12 +32,17 @@ export class UsageTotals {
     for (const ofTopic of this.#byTopic.values()) {
       const rows = [...ofTopic.values()]
       const stored = ofTopic.get(null)?.storedByteHours ?? 0
+      const remote = ofTopic.get(null)?.remoteByteHours ?? 0
       const produced = rows.reduce((sum, row) => sum + row.bytesIn, 0)
       yield produced === 0
         ? rows
         : rows
             .filter(({ principal }) => principal !== null)
-            .map((row) => ({ ...row, storedByteHours: (stored * row.bytesIn) / produced }))
+            .map((row) => ({
+              ...row,
+              storedByteHours: (stored * row.bytesIn) / produced,
+              remoteByteHours: (remote * row.bytesIn) / produced,
+            }))
     }
   }
 }

@@ -1,5 +1,7 @@
 /** Builds a simulated cluster. It is apart from `startSimulation`, whose declarations must not import the broker's types. */
+
 import type { Cluster, ClusterOptions } from '../../client/internal.ts'
+import { MemoryStore } from '../../runtime/objects/memory-store.ts'
 import { hostOf } from '../../simulation/simulated-node.ts'
 import { Simulation } from '../../simulation/simulation.ts'
 import { EPOCH_MS } from '../../simulation/virtual-clock.ts'
@@ -24,6 +26,7 @@ class VirtualWorld implements ClusterWorld {
   readonly history: EventHistory
   readonly rules = new FaultRules()
   readonly #calendar: Calendar
+  #store: MemoryStore | null = null
 
   constructor(options: TestClusterOptions, turn: () => Promise<void>) {
     const count = nodeCount(options)
@@ -37,12 +40,20 @@ class VirtualWorld implements ClusterWorld {
       hooks: {
         brokerOptions: () => ({ handlers, ...this.history.brokerHooks }),
         wrapClocks: (machine) => this.#calendar.clocksOver(machine),
+        ...(options.tieredStorage && {
+          objects: (clock) => ({ open: ({ url }) => this.#openStore().connect(clock, url) }),
+        }),
       },
       hostTurn: turn,
     })
     this.nodes = this.simulation.nodes.map((node) => new VirtualNode(node))
     this.#calendar = new Calendar(this.simulation.clientClock(), () => this.simulation.pass(SETTLE_MS))
     if (options.latency !== undefined) this.simulation.links.delays = delaysOf(options)
+  }
+
+  #openStore(): MemoryStore {
+    this.#store ??= new MemoryStore(this.simulation.clientClock(), this.simulation.random.stream('store'))
+    return this.#store
   }
 
   get links(): VirtualLinks {

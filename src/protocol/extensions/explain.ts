@@ -47,6 +47,8 @@ export const explain = api({
         /** The producer that holds back the last stable offset, or -1. */
         openProducerId: int64(),
         openProducerIdleMs: int64(),
+        /** The records below it are only in tiered storage. -1 if there are none. */
+        localStartOffset: int64({ tag: 0, default: -1n }),
       }),
       { default: [] },
     ),
@@ -113,3 +115,11 @@ export type RetentionCause =
   | 'retention-active-segment'
   | 'retention-not-expired'
   | 'retention-within-size'
+  | 'retention-local'
+  | 'retention-tiered-due'
+
+export type TieringCause =
+  | 'tiering-failing'
+  | 'tiering-pending'
+  | 'tiering-unstable'
+  | 'tiering-copy-disabled'

@@ -16,6 +16,7 @@ const rows = array(
     bytesIn: float64(),
     bytesOut: float64(),
     storedByteHours: float64(),
+    remoteByteHours: float64({ tag: 0, default: 0 }),
   }),
   { default: [] },
 )

@@ -45,7 +45,7 @@ it('describes the brokers, the quorum, the features and the log directories', as
   const [directory, ...others] = await admin.describeLogDirs([2])
   expect([directory, others]).toMatchObject([{ brokerId: 2, error: null, isCordoned: false }, []])
   const replica = directory.replicas.find(({ topic }) => topic === 't')
-  expect(replica).toEqual({ ...at(0), sizeBytes: 69, offsetLag: 0, isFuture: false })
+  expect(replica).toEqual({ ...at(0), sizeBytes: 69, remoteBytes: null, offsetLag: 0, isFuture: false })
   await admin.alterReplicaLogDirs([{ ...at(0), brokerId: 2, path: directory.path }])
   await expect(admin.alterReplicaLogDirs([{ ...at(0), brokerId: 2, path: '/none' }])).rejects.toMatchObject({
     code: 'LOG_DIR_NOT_FOUND',

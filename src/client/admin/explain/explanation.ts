@@ -1,5 +1,10 @@
 /** The results of `sluice explain`, and the remedy for each cause. */
-import type { GroupCause, ReplicationCause, RetentionCause } from '../../../protocol/extensions/explain.ts'
+import type {
+  GroupCause,
+  ReplicationCause,
+  RetentionCause,
+  TieringCause,
+} from '../../../protocol/extensions/explain.ts'
 
 type TransactionCause =
   | 'transaction-open'
@@ -20,7 +25,13 @@ type LagCause =
   | 'too-few-partitions'
   | 'hot-partition'
 
-export type Cause = GroupCause | ReplicationCause | RetentionCause | TransactionCause | LagCause
+export type Cause =
+  | GroupCause
+  | ReplicationCause
+  | RetentionCause
+  | TieringCause
+  | TransactionCause
+  | LagCause
 
 export interface Finding {
   /** A stable name for scripts. A newer broker may report causes that `Cause` lacks. */
@@ -98,6 +109,16 @@ const REMEDIES: Readonly<Record<Cause, string | null>> = {
   'retention-active-segment': 'Lower segment.ms or segment.bytes if old records must be deleted sooner.',
   'retention-not-expired': 'Lower retention.ms if it should be deleted sooner.',
   'retention-within-size': 'Lower retention.bytes, which applies to each partition, or segment.bytes.',
+  'retention-local':
+    'To free disk space, lower local.retention.ms or local.retention.bytes, and segment.bytes. That deletes no record.',
+  'retention-tiered-due': 'Wait for the next run, or lower remote.log.manager.task.interval.ms.',
+
+  'tiering-failing':
+    'Check the bucket, the network and the object.store configs. Uploads and reads resume by themselves. Until then, watch `sluice log dirs`, and grow a disk that fills up.',
+  'tiering-pending':
+    'If this lasts while the store works, check the network and remote.log.manager.copy.max.bytes.per.second.',
+  'tiering-unstable': 'End the open transaction, or bring the missing replicas back.',
+  'tiering-copy-disabled': 'Set remote.log.copy.disable=false to upload them.',
 
   'transaction-open':
     'The producer must commit or abort, or the transaction times out. Restarting the producer aborts it at once.',

@@ -59,6 +59,8 @@ export function explainLag(facts: LagFacts, id: TopicPartition): Finding[] {
   const lag = Number(leader.highWatermark) - offset
   const blocked = leader.findings.find(({ cause }) => cause === 'under-min-isr')
   if (lag <= 0) return blocked ? [findingOf(id, blocked.cause, blocked.message)] : []
+  const outage = leader.findings.find(({ cause }) => cause === 'tiering-failing')
+  if (outage && offset < leader.localStartOffset) return [findingOf(id, outage.cause, outage.message)]
   // A committed offset can trail the last stable offset by the marker of the previous transaction.
   if (offset + 1 >= Number(leader.lastStableOffset)) return transactionFindings(facts.brokers, leader)
   if (facts.group.state !== 'Stable') return []

@@ -123,8 +123,10 @@ const partitionView = s.named(
     isr: integers,
     startOffset: integerOrNull,
     endOffset: integerOrNull,
-    /** Of the largest replica. */
+    /** On disk, of the largest replica. */
     sizeBytes: integerOrNull,
+    /** In tiered storage. Null if the partition is not tiered. */
+    remoteBytes: integerOrNull,
   }),
 )
 export type PartitionView = s.Infer<typeof partitionView>
@@ -143,6 +145,8 @@ export const topicSummary = s.object({
   /** The distance between the first and last offsets, which includes compacted records and transaction markers. */
   recordCount: integerOrNull,
   sizeBytes: integerOrNull,
+  /** In tiered storage. Null if a partition is not tiered. */
+  remoteBytes: integerOrNull,
 })
 export type TopicSummary = s.Infer<typeof topicSummary>
 
@@ -375,6 +379,7 @@ const usageRow = s.object({
   bytesIn: s.integer,
   bytesOut: s.integer,
   storedByteHours: s.integer,
+  remoteByteHours: s.integer,
   /** Null without a price for the topic. */
   cost: s.nullable(s.number),
   service,

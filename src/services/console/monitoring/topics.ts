@@ -24,20 +24,21 @@ export interface TopicsSnapshot {
 const REGISTRY_TOPIC = '_schemas'
 
 /** By partition name. */
-type Amounts = Readonly<Record<'starts' | 'ends' | 'sizes', ReadonlyMap<string, number>>>
+type Amounts = Readonly<Record<'starts' | 'ends' | 'sizes' | 'remoteSizes', ReadonlyMap<string, number>>>
 
 export const isUserTopic = ({ isInternal, service }: TopicView): boolean => !isInternal && !service
 
-function sizesOf(directories: readonly LogDir[]): Map<string, number> {
+function sizesOf(directories: readonly LogDir[], field: 'sizeBytes' | 'remoteBytes'): Map<string, number> {
   const sizes = new Map<string, number>()
   for (const replica of directories.flatMap(({ replicas }) => replicas)) {
     const name = partitionName(replica)
-    sizes.set(name, Math.max(sizes.get(name) ?? 0, replica.sizeBytes))
+    const bytes = replica[field]
+    if (bytes !== null) sizes.set(name, Math.max(sizes.get(name) ?? 0, bytes))
   }
   return sizes
 }
 
-function topicView(metadata: TopicMetadata, { starts, ends, sizes }: Amounts): TopicView {
+function topicView(metadata: TopicMetadata, { starts, ends, sizes, remoteSizes }: Amounts): TopicView {
   const topic = metadata.name ?? ''
   const partitions = metadata.partitions
     .map(({ partitionIndex: partition, leaderId, replicaNodes, isrNodes }): PartitionView => {
@@ -50,6 +51,7 @@ function topicView(metadata: TopicMetadata, { starts, ends, sizes }: Amounts): T
         startOffset: starts.get(name) ?? null,
         endOffset: ends.get(name) ?? null,
         sizeBytes: sizes.get(name) ?? null,
+        remoteBytes: remoteSizes.get(name) ?? null,
       }
     })
     .sort((a, b) => a.partition - b.partition)
@@ -69,6 +71,7 @@ function topicView(metadata: TopicMetadata, { starts, ends, sizes }: Amounts): T
       ),
     ),
     sizeBytes: sumOrNull(partitions.map(({ sizeBytes }) => sizeBytes)),
+    remoteBytes: sumOrNull(partitions.map(({ remoteBytes }) => remoteBytes)),
     partitions,
   }
 }
@@ -123,7 +126,12 @@ export async function loadTopics(cluster: Cluster, names: readonly string[] | nu
     availableOffsets(admin, led, 'earliest'),
     succeeded(admin.describeLogDirs(brokerIds, ONCE)),
   ])
-  const amounts = { starts, ends, sizes: sizesOf(directories) }
+  const amounts = {
+    starts,
+    ends,
+    sizes: sizesOf(directories, 'sizeBytes'),
+    remoteSizes: sizesOf(directories, 'remoteBytes'),
+  }
   const topics = found.map((topic) => topicView(topic, amounts)).sort((a, b) => (a.name < b.name ? -1 : 1))
   return { timeMs, clusterId: response.clusterId, brokers: brokerViews(cluster, topics, directories), topics }
 }

@@ -2,7 +2,7 @@
 
 import type { UsageRow } from '../../../client/index.ts'
 import { csv } from '../../../formats/csv.ts'
-import { costOf, lineFor, type PriceList } from '../../../formats/price-list.ts'
+import { costOf, isPriced, type PriceList } from '../../../formats/price-list.ts'
 import { serviceOfTopic } from '../../../formats/service-state.ts'
 import { Verbatim } from '../../common/http/api/routes.ts'
 import { HttpError } from '../../common/http/errors.ts'
@@ -25,13 +25,13 @@ async function usageView({ admin, input }: Call<UsageInput>, prices: PriceList |
     topic: by === 'principal' ? null : topic,
     principal: by === 'topic' ? null : principal,
   })
-  const costOrNull = (row: UsageRow) =>
-    prices && lineFor(prices, row.topic) !== null ? costOf(prices, row) : null
+  const costOrNull = (row: UsageRow) => (prices && isPriced(prices, row) ? costOf(prices, row) : null)
   const rows = [...Map.groupBy(report.rows, (row) => JSON.stringify(namesOf(row))).values()].map((group) => ({
     ...namesOf(group[0] as UsageRow),
     bytesIn: sum(group.map(({ bytesIn }) => bytesIn)),
     bytesOut: sum(group.map(({ bytesOut }) => bytesOut)),
     storedByteHours: Math.round(sum(group.map(({ storedByteHours }) => storedByteHours))),
+    remoteByteHours: Math.round(sum(group.map(({ remoteByteHours }) => remoteByteHours))),
     cost: sumOrNull(group.map(costOrNull)),
     service: by === 'principal' ? null : serviceOfTopic(group[0]?.topic ?? ''),
   }))
@@ -42,9 +42,10 @@ export function addUsageRoutes(add: AddEndpoint, prices: PriceList | null): void
   add('usage', (call) => usageView(call, prices))
   add('usage/export', async (call) => {
     const { rows } = await usageView(call, prices)
+    const hasRemote = rows.some(({ remoteByteHours }) => remoteByteHours > 0)
     call.reply
       .type('text/csv; charset=utf-8')
       .header('content-disposition', 'attachment; filename="usage.csv"')
-    return new Verbatim(csv(rows, COLUMNS))
+    return new Verbatim(csv(rows, hasRemote ? [...COLUMNS, 'remoteByteHours'] : COLUMNS))
   })
 }

@@ -7,7 +7,7 @@ import { Empty, Notice } from '../ui/states.tsx'
 
 const ITEMS_MAX = 200
 /** These only say why retention keeps a segment. */
-const AS_CONFIGURED = /^retention-(not|within|compact|unlimited|active)/
+const AS_CONFIGURED = /^retention-(not|within|compact|unlimited|active|local)/
 
 function Item({ finding, timeMs }: { readonly finding: Finding; readonly timeMs?: number }) {
   const { cause, topic, partition, message, remedy } = finding

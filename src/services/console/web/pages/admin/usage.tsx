@@ -24,7 +24,9 @@ const costText = (cost: number | null): string => (cost === null ? UNKNOWN : mon
 const storageText = (byteHours: number | null): string =>
   byteHours === null ? UNKNOWN : `${bytes(byteHours)}·h`
 
-function columnsOf(by: string, hasPrices: boolean): Column<Row>[] {
+const hasTiered = (rows: readonly Row[]): boolean => rows.some(({ remoteByteHours }) => remoteByteHours > 0)
+
+function columnsOf(by: string, hasPrices: boolean, rows: readonly Row[]): Column<Row>[] {
   const amount = (
     title: string,
     field: keyof Omit<Row, 'topic' | 'principal' | 'service'>,
@@ -43,6 +45,7 @@ function columnsOf(by: string, hasPrices: boolean): Column<Row>[] {
     amount('In', 'bytesIn', bytes),
     amount('Out', 'bytesOut', bytes),
     amount('Storage', 'storedByteHours', storageText),
+    ...(hasTiered(rows) ? [amount('Tiered storage', 'remoteByteHours', storageText)] : []),
     ...(hasPrices ? [amount('Cost', 'cost', costText)] : []),
   ]
 }
@@ -52,7 +55,7 @@ function Totals({
 }: {
   readonly usage: UsageView
 }) {
-  const total = (field: 'bytesIn' | 'bytesOut' | 'storedByteHours' | 'cost') =>
+  const total = (field: 'bytesIn' | 'bytesOut' | 'storedByteHours' | 'remoteByteHours' | 'cost') =>
     sumOf(rows, (row) => row[field])
   return (
     <>
@@ -68,13 +71,17 @@ function Totals({
       )}
       {!hasPrices && <Notice tone="info">To see costs, set the console's config usage.price.file.</Notice>}
       {hasPrices && rows.some(({ cost }) => cost === null) && (
-        <Notice tone="warning">The price file lacks some topics, so the cost is incomplete.</Notice>
+        <Notice tone="warning">
+          The price file lacks some topics{hasTiered(rows) && ' or the column per_gib_month_remote'}, so the
+          cost is incomplete.
+        </Notice>
       )}
       <Figures
         items={{
           In: bytes(total('bytesIn')),
           Out: bytes(total('bytesOut')),
           Storage: storageText(total('storedByteHours')),
+          ...(hasTiered(rows) && { 'Tiered storage': storageText(total('remoteByteHours')) }),
           ...(hasPrices && { Cost: costText(total('cost')) }),
         }}
       />
@@ -128,7 +135,7 @@ export function UsagePage() {
             <Table
               label="Usage"
               rows={rows.filter(({ service }) => showsInternal || service === null)}
-              columns={columnsOf(by, hasPrices)}
+              columns={columnsOf(by, hasPrices, rows)}
               keyOf={({ topic, principal }) => `${topic} ${principal}`}
               empty={<Empty title="No usage in this period" />}
             />

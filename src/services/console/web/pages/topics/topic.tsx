@@ -18,9 +18,9 @@ import { ProduceDialog } from '../records/produce.tsx'
 import { Records } from '../records/records.tsx'
 import { AddPartitions, DeleteTopic, EmptyTopic } from './topic-dialogs.tsx'
 import { TopicSchemas } from './topic-schemas.tsx'
-import { TopicHealth } from './topics.tsx'
+import { TIERED_COLUMN, TopicHealth } from './topics.tsx'
 
-function partitionColumns({ partitions }: TopicView): Column<PartitionView>[] {
+function partitionColumns({ partitions, remoteBytes }: TopicView): Column<PartitionView>[] {
   const largest = partitions.reduce((max, { sizeBytes }) => Math.max(max, sizeBytes ?? 0), 0)
   return [
     { title: 'Partition', width: 100, value: ({ partition }) => partition },
@@ -33,12 +33,13 @@ function partitionColumns({ partitions }: TopicView): Column<PartitionView>[] {
     { title: 'Start offset', kind: 'number', isOptional: true, value: ({ startOffset }) => startOffset },
     { title: 'End offset', kind: 'number', value: ({ endOffset }) => endOffset },
     {
-      title: 'Size',
+      title: remoteBytes === null ? 'Size' : 'Local',
       kind: 'number',
       isOptional: true,
       value: ({ sizeBytes }) => sizeBytes,
       cell: ({ sizeBytes }) => <Meter share={(sizeBytes ?? 0) / largest}>{bytes(sizeBytes)}</Meter>,
     },
+    ...(remoteBytes === null ? [] : [TIERED_COLUMN]),
   ]
 }
 
@@ -142,7 +143,9 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab: 
             <Figures
               items={{
                 Records: count(topic.recordCount),
-                Size: bytes(topic.sizeBytes),
+                ...(topic.remoteBytes === null
+                  ? { Size: bytes(topic.sizeBytes) }
+                  : { Local: bytes(topic.sizeBytes), Tiered: bytes(topic.remoteBytes) }),
                 Partitions: count(topic.partitionCount),
                 'Replication factor': count(topic.replicationFactor),
                 Retention: retentionText(retention),

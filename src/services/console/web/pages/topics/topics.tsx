@@ -59,6 +59,15 @@ const COLUMNS: readonly Column<TopicSummary>[] = [
   },
 ]
 
+export const TIERED_COLUMN: Column<Pick<TopicSummary, 'remoteBytes'>> = {
+  title: 'Tiered',
+  kind: 'number',
+  width: 110,
+  isOptional: true,
+  value: ({ remoteBytes }) => remoteBytes,
+  cell: ({ remoteBytes }) => bytes(remoteBytes),
+}
+
 export function TopicsPage() {
   const query = useApi('topics', {}, { refreshMs: 5_000 })
   const showsInternal = useShowsInternal()
@@ -66,6 +75,7 @@ export function TopicsPage() {
   const rows = query.data?.filter(
     ({ name, isInternal, service }) => (showsInternal || !(isInternal || service)) && matches(name),
   )
+  const hasTiered = query.data?.some(({ remoteBytes }) => remoteBytes !== null)
   const tools = (
     <>
       <SearchBox label="Search topics" />
@@ -89,7 +99,7 @@ export function TopicsPage() {
             <Table
               label="Topics"
               rows={rows ?? []}
-              columns={COLUMNS}
+              columns={hasTiered ? [...COLUMNS, TIERED_COLUMN] : COLUMNS}
               keyOf={({ name }) => name}
               empty={empty}
             />
