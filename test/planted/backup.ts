@@ -1,6 +1,6 @@
 /** One-line bugs that each break one invariant of restore points. */
 const seeds = ['test/backup/seeds.long.test.ts']
-const commands = ['test/backup/commands.test.ts']
+const commands = ['test/backup/restores.test.ts']
 
 export const bugs = [
   {

@@ -91,7 +91,10 @@ function withKafkasDefaults(
     ...result,
     // Kafka does not have these configs.
     configs: result.configs
-      .filter(({ name }) => !/^(balancer|disk|observability|usage)\./.test(name))
+      .filter(
+        ({ name }) =>
+          !/^(backup|balancer|disk|object.store|observability|remote.log.cache|usage)\./.test(name),
+      )
       .map((row) => {
         const value = KAFKAS_DEFAULTS[row.name]
         if (value === undefined) return row
