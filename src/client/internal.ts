@@ -42,7 +42,14 @@ export { GROUP_TYPES } from './admin/group-types/group-details.ts'
 export { alterPositions, type GroupPosition, lagOf, listPositions } from './admin/group-types/positions.ts'
 export { describeGroup, fetchGroupType, type GroupDescription, listAllGroups } from './admin/groups.ts'
 export { clusterHealth, healthProblems } from './admin/health.ts'
-export { addNode, cordon, drainPlan, removeNode, replicationFactorPlan } from './admin/node-changes.ts'
+export {
+  addNode,
+  awaitDrained,
+  cordon,
+  drainPlan,
+  removeNode,
+  replicationFactorPlan,
+} from './admin/node-changes.ts'
 export { deleteRecords, type ListOffsetsOptions, listOffsets } from './admin/offsets.ts'
 export { alterEntityQuotas, listQuotas } from './admin/quotas.ts'
 export { formatReassignments, parseReassignments } from './admin/reassignment/file.ts'

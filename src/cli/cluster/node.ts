@@ -5,7 +5,15 @@
  * and unregisters it, which also deletes its cordon.
  */
 import { type Command, Option } from 'commander'
-import { addNode, cordon, describeBrokers, drainPlan, quorumOf, removeNode } from '../../client/internal.ts'
+import {
+  addNode,
+  awaitDrained,
+  cordon,
+  describeBrokers,
+  drainPlan,
+  quorumOf,
+  removeNode,
+} from '../../client/internal.ts'
 import {
   type CliContext,
   type ClusterFlags,
@@ -78,6 +86,12 @@ function addDrain(parent: Command, context: CliContext): void {
             `Warning: broker ${node} is unavailable and was not cordoned. It may receive new replicas if it restarts.\n`,
           )
         await runReassignmentPlan(cluster, context, flags, await drainPlan(cluster, node), true)
+
+        // Scripts stop the broker after an exit code of 0.
+        if (flags.execute === true && flags.wait !== false && !(await awaitDrained(cluster, node)))
+          throw new Error(
+            `broker ${node} still holds replicas, because a reassignment was cancelled or it received new ones; keep it running, and repeat the command`,
+          )
       }),
     )
 }

@@ -2,7 +2,7 @@
  * The steps for adding and removing nodes: promote to voter, cordon, drain, and unregister.
  *
  * Each step is safe to repeat when its outcome is unknown. If a node is not ready for a step, the step
- * reports that instead of waiting.
+ * reports that instead of waiting. Only `awaitDrained` waits.
  */
 
 import type { Cluster } from '../cluster.ts'
@@ -26,6 +26,9 @@ import {
 import { describeTopics } from './topics.ts'
 
 const POLL_MS = 50
+const DRAIN_POLL_MS = 500
+/** Covers a controller failover, and a broker whose metadata is behind the controller's. */
+const DRAIN_PATIENCE_MS = 60_000
 
 /**
  * Promotes a node to voter at the given address. Returns false if it is not an observer of the quorum yet.
@@ -123,11 +126,36 @@ async function targetPlacements(cluster: Cluster): Promise<PlacedPartition[]> {
   })
 }
 
+async function holdsReplicas(cluster: Cluster, node: number): Promise<boolean> {
+  const topics = await describeTopics(cluster, null)
+  return topics.some(({ partitions }) => partitions.some(({ replicaNodes }) => replicaNodes.includes(node)))
+}
+
+async function isLosingReplicas(cluster: Cluster, node: number): Promise<boolean> {
+  const topics = await listReassignments(cluster)
+  return topics.some(({ partitions }) => partitions.some((one) => one.removingReplicas.includes(node)))
+}
+
+/**
+ * Waits until a node has no replicas, also for the reassignments that `drainPlan` found in progress. Returns false
+ * if it keeps one that no reassignment removes.
+ */
+export async function awaitDrained(cluster: Cluster, node: number): Promise<boolean> {
+  const holds = (check: typeof holdsReplicas): Promise<boolean> =>
+    cluster.retrying(() => check(cluster, node), DRAIN_PATIENCE_MS)
+
+  let idleMs = 0
+  while (await holds(holdsReplicas)) {
+    idleMs = (await holds(isLosingReplicas)) ? 0 : idleMs + DRAIN_POLL_MS
+    if (idleMs > DRAIN_PATIENCE_MS) return false
+    await cluster.pause(DRAIN_POLL_MS)
+  }
+  return true
+}
+
 /** Removes a stopped node from the quorum and unregisters it. Returns false if it still has replicas. */
 export async function removeNode(cluster: Cluster, node: number): Promise<boolean> {
-  const topics = await describeTopics(cluster, null)
-  if (topics.some(({ partitions }) => partitions.some(({ replicaNodes }) => replicaNodes.includes(node))))
-    return false
+  if (await holdsReplicas(cluster, node)) return false
   const { quorum } = await quorumOf(cluster)
   const voter = quorum.currentVoters.find(({ replicaId }) => replicaId === node)
   if (voter !== undefined) await removeVoter(cluster, node, voter.replicaDirectoryId)
