@@ -15,7 +15,9 @@ import {
   topicNameProblem,
 } from '../../coordination/metadata/topic-name.ts'
 import { serviceOfTopic } from '../../formats/service-state.ts'
+import type { Terminal } from '../../runtime/terminal.ts'
 import { warnOfIneffective, withoutUnits } from '../cluster/config-changes.ts'
+import { warn } from '../output.ts'
 import { REPLICA_CONFIGS } from '../topics/reassignments.ts'
 import { duplicateGuard, type FileValue, suggestionFor } from './file-value.ts'
 import { type Change, type Planning, type Section, type Step, validated } from './section.ts'
@@ -196,11 +198,29 @@ function mayRemoveRecords(config: string, before: string, after: string | undefi
   return after === undefined || limitOf(after) < limitOf(before)
 }
 
-function planConfigs(admin: Admin, wanted: WantedTopic, existing: ExistingConfigs, prune: boolean): Step[] {
+/** The unlisted configs that `--prune` resets. Records must not go because a file omits a line. */
+function configsToReset(terminal: Terminal, { name, configs }: WantedTopic, own: Configs): string[] {
+  const unlisted = Object.entries(own).filter(([config]) => !Object.hasOwn(configs, config))
+  return unlisted.flatMap(([config, value]) => {
+    if (!mayRemoveRecords(config, value, undefined)) return [config]
+    warn(
+      terminal,
+      `topic ${name} keeps ${config}=${value}, because the default could remove records; write the value that you want in the file`,
+    )
+    return []
+  })
+}
+
+function planConfigs(
+  admin: Admin,
+  wanted: WantedTopic,
+  existing: ExistingConfigs,
+  { terminal, flags }: Planning,
+): Step[] {
   const { source, name, configs } = wanted
   const beforeOf = (config: string): string => existing.effective[config]?.value ?? ''
   const set = Object.entries(configs).filter(([config, value]) => existing.own[config] !== value)
-  const unset = prune ? Object.keys(existing.own).filter((config) => !Object.hasOwn(configs, config)) : []
+  const unset = flags.prune ? configsToReset(terminal, wanted, existing.own) : []
   const changed = [...set.map(([config]) => config), ...unset]
   if (changed.length === 0) return []
 
@@ -225,7 +245,8 @@ function planDeletion(admin: Admin, name: string): Step {
   }
 }
 
-async function planTopics(entries: FileValue, { terminal, cluster, flags }: Planning): Promise<Step[]> {
+async function planTopics(entries: FileValue, planning: Planning): Promise<Step[]> {
+  const { terminal, cluster, flags } = planning
   const admin = new Admin(cluster)
   const wanted = readTopics(entries)
   const listed = new Set(wanted.map(({ name }) => name))
@@ -240,7 +261,7 @@ async function planTopics(entries: FileValue, { terminal, cluster, flags }: Plan
     const layout = existing.get(topic.name)
     const current = configs.get(topic.name)
     if (layout === undefined || current === undefined) steps.push(planCreation(admin, topic))
-    else steps.push(...planLayout(admin, topic, layout), ...planConfigs(admin, topic, current, !!flags.prune))
+    else steps.push(...planLayout(admin, topic, layout), ...planConfigs(admin, topic, current, planning))
   }
 
   // The broker's validation reports the unknown ones.

@@ -139,7 +139,6 @@ it('removes only with --prune, only in the sections of the file, and warns befor
   expect(await planIn(world, smaller)).toEqual(updates)
   expect(await planIn(world, smaller, '--prune')).toEqual([
     ...updates,
-    'update topic orders: cleanup.policy: compact,delete -> default',
     'delete user zoë: password for SCRAM-SHA-256, SCRAM-SHA-512',
     'delete acl User:zoë: ALLOW User:zoë READ on Group:LITERAL:billing from *',
   ])
@@ -149,7 +148,7 @@ it('removes only with --prune, only in the sections of the file, and warns befor
     'user root stays',
     'keys of topic orders move',
     'changing retention.ms',
-    'changing cleanup.policy',
+    'topic orders keeps cleanup.policy=compact,delete',
   ])
     expect(errors).toContain(warning)
   expect(JSON.parse(await exportOf(world, '-o json'))).toMatchObject({
@@ -163,6 +162,19 @@ it('removes only with --prune, only in the sections of the file, and warns befor
   ).not.toContain('Warning')
   expect(await planIn(world, 'quotas: []\n...', '--prune --execute')).toHaveLength(1)
   expect(await exportOf(world, 'quotas')).toBe('quotas: []\n...\n')
+})
+
+it('resets no config whose default could remove records, unless the file has the new value', async () => {
+  const kept = { 'cleanup.policy': 'compact', 'retention.ms': -1, 'retention.bytes': -1 }
+  const topics = [{ name: 'a', configs: { ...kept, 'max.message.bytes': 500 } }]
+  await using world = await startSimulation({ topics })
+
+  expect(await planIn(world, '{ topics: [{ name: a }] }', '--prune --execute')).toEqual([
+    'update topic a: max.message.bytes: 500 -> default',
+  ])
+  expect(JSON.parse(await exportOf(world, '-o json')).topics[0].configs).toEqual(kept)
+  const explicit = '{ topics: [{ name: a, configs: { cleanup.policy: delete } }] }'
+  expect((await applyIn(world, explicit, '--prune --execute')).errors).toContain('changing cleanup.policy')
 })
 
 it('deletes a topic only when its name is confirmed, and never an internal or a service topic', async () => {
