@@ -99,6 +99,20 @@ describe('the producer', () => {
     ])
   })
 
+  it.each([false, true])('reports a failed send before flush resolves, with tracing %s', async (isTraced) => {
+    if (isTraced) registerSdk()
+    const { cluster, producer, send } = await startTraced()
+    await send('in', { value: 'a' })
+    cluster.fail('Produce', { code: 'INVALID_RECORD', topic: 'in' })
+
+    const outcomes = []
+    producer
+      .send('in', { value: 'b' })
+      .then(() => outcomes.push('sent'))
+      .catch(({ code }) => outcomes.push(code))
+    expect(await cluster.settled(producer.flush().then(() => [...outcomes]))).toEqual(['INVALID_RECORD'])
+  })
+
   it('marks only the records that failed', async () => {
     const spans = registerSdk()
     const test = await startTraced([{ name: 'in', configs: { 'max.message.bytes': '500' } }])

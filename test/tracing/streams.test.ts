@@ -91,3 +91,20 @@ it('blames the input of a record that the broker refuses, although each attempt 
   expect(parentOf(spans('send dead')[0])).toBe(SPAN_ID)
   expect(headerText((await test.read('dead'))[0], 'traceparent')).toBe(traceparentOf(spans('send dead')[0]))
 })
+
+it("adds no context to a record that it would push over the topic's limit", async () => {
+  const spans = registerSdk()
+  const test = await startTraced(['in', { name: 'out', configs: { 'max.message.bytes': '1000' } }])
+  const values = [900, 10].map((length) => JSON.stringify('x'.repeat(length)))
+  await test.store(
+    'in',
+    values.map((value) => ({ key: 'a', value })),
+  )
+  start(test, (stream) => stream, { onError: 'skip' })
+  await test.cluster.advance('20s')
+
+  expect((await test.read('out')).map(headersOf)).toEqual([
+    [],
+    [['traceparent', traceparentOf(spans('send out').at(-1))]],
+  ])
+})

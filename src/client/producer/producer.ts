@@ -163,7 +163,9 @@ export class Producer {
 
   /** Sends the buffered records at once, and resolves when each has its outcome. Their sends report any failures. */
   flush(options?: CallOptions): Promise<void> {
-    return abortable(this.#sender.flush(), options?.signal)
+    const flushed = this.#sender.flush()
+    // A traced send settles one microtask later. Its handlers must still run before the caller of `flush` continues.
+    return abortable(this.#tracer?.isEnabled ? flushed.then() : flushed, options?.signal)
   }
 
   /** A stream of `ProducerRecord`s that finishes when all are acknowledged. It does not close the producer. */

@@ -131,7 +131,9 @@ export class RecordWriter {
     for (let start = 0; start < records.length; start += CHUNK_LENGTH) {
       if (!this.#producer.hasRoom) await this.#producer.ready()
       const chunk = records.slice(start, start + CHUNK_LENGTH)
-      const sending = tracer?.isEnabled ? traceSend(tracer, topic, chunk, send) : send(chunk)
+      const sending = tracer?.isEnabled
+        ? traceSend(tracer, topic, chunk, (traced) => send(this.#fitting(topic, traced, chunk)))
+        : send(chunk)
       const sent = sending.then(onSent, (error: unknown) => {
         for (const refusal of refusalsIn(error))
           if (this.#limits.of(topic).remember(chunk[refusal.index] as ProducerRecord, refusal.error))
@@ -142,6 +144,18 @@ export class RecordWriter {
       void reportedElsewhere(sent)
       this.#sends.push(sent)
     }
+  }
+
+  /** A record that its trace headers could push over the topic's limit is sent as it was. */
+  #fitting(
+    topic: string,
+    traced: readonly ProducerRecord[],
+    originals: readonly ProducerRecord[],
+  ): ProducerRecord[] {
+    const limits = this.#limits.of(topic)
+    return traced.map((record, index) =>
+      limits.surelyFits(record) ? record : (originals[index] as ProducerRecord),
+    )
   }
 
   async #begin(): Promise<Transaction | null> {

@@ -16,6 +16,9 @@ type Part = string | Uint8Array | null | undefined
 
 /** Long enough to repeat the uncommitted work. Afterwards the broker decides again, because its reason may have gone. */
 const REMEMBER_MS = 60_000
+/** Upper bounds of the framing: a record's own fields, and the length before each of its parts. */
+const RECORD_FRAMING_BYTES = 26
+const PART_FRAMING_BYTES = 5
 
 function partsOf({ key, value, headers = [] }: ProducerRecord): Part[] {
   const own: readonly { key: string; value: Part }[] = Array.isArray(headers) ? headers : []
@@ -73,6 +76,15 @@ export class TopicLimits {
       return
     const reason = `it has ${size} bytes, and the topic's max.message.bytes is ${this.#messageBytesMax}`
     throw new RefusedWriteError(this.#topic, 'MESSAGE_TOO_LARGE', reason)
+  }
+
+  /** Unlike `check`, this errs towards false. */
+  surelyFits(record: ProducerRecord): boolean {
+    const bytes = partsOf(record).reduce(
+      (sum, part) => sum + PART_FRAMING_BYTES + Buffer.byteLength(part ?? ''),
+      0,
+    )
+    return BATCH_HEADER_BYTES + RECORD_FRAMING_BYTES + bytes <= this.#messageBytesMax
   }
 
   /** For a store's entry. It copies nothing unless the entry is large. */
