@@ -30,6 +30,7 @@ const COMBINATIONS = {
     security: ON,
     racks: ON,
     antiAffinity: 'required',
+    config: { 'super.users': 'User:ops' },
     external: {
       ...ON,
       type: 'LoadBalancer',
@@ -112,6 +113,12 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     expect(JSON.parse(dashboard.data['sluice.json']).uid).toBe('sluice')
   })
 
+  it("adds the user's super users to those that the nodes and services need", async () => {
+    expect((await render('secure')).match(/super\.users=.*/g)).toEqual([
+      'super.users=User:admin;User:sluice-services;User:CN=sluice-node;User:ops',
+    ])
+  })
+
   it('generates no secret that is supplied', async () => {
     expect(await objectsOf('secure', 'Secret')).toHaveLength(4)
     expect(await objectsOf('supplied', 'Secret')).toEqual([])
@@ -126,6 +133,11 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     [{ external: { ...ON, type: 'LoadBalancer' } }, 'external.host must contain {id}'],
     [{ external: ON, security: ON }, 'external.host is required'],
     [{ security: { nodeCertificateSecret: 'a' } }, 'set both'],
+    [{ security: { passwordSecret: 'a' } }, 'need security.enabled=true'],
+    [{ security: { ...ON, nodeSubject: 'CN=other' } }, 'needs security.nodeCertificateSecret'],
+    [{ security: ON, config: { 'authorizer.class.name': '' } }, 'remove authorizer.class.name'],
+    [{ external: { ...ON, loadBalancerSourceRanges: ['10.0.0.0/8'] } }, 'does not restrict a NodePort'],
+    [{ external: { ...ON, type: 'LoadBalancer', host: 'kafka-{id}' } }, 'a load balancer needs security'],
   ])('refuses %j', async (values, message) => {
     await expect(helm(['template'], values)).rejects.toThrow(message)
   })

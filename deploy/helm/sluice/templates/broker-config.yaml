@@ -38,6 +38,7 @@ data:
     sasl.enabled.mechanisms=SCRAM-SHA-512
     authorizer.class.name=org.apache.kafka.metadata.authorizer.StandardAuthorizer
     super.users=User:admin;User:sluice-services;User:{{ $security.nodeSubject }}
+    {{- with get .Values.config "super.users" }};{{ replace "\\" "\\\\" . }}{{ end }}
     {{- end }}
     {{- with .Values.objectStore }}
     {{- range $key, $value := pick . "url" "region" "endpoint" }}
@@ -55,7 +56,7 @@ data:
     {{- if .Values.tiering.enabled }}
     remote.log.storage.system.enable=true
     {{- end }}
-    {{- range $key, $value := .Values.config }}
+    {{- range $key, $value := $security.enabled | ternary (omit .Values.config "super.users") .Values.config }}
     {{ $key }}={{ include "sluice.configValue" $value | replace "\\" "\\\\" }}
     {{- end }}
 

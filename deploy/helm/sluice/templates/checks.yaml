@@ -20,11 +20,28 @@
   {{- if and .enabled $values.security.enabled (not .host) }}
     {{- fail "external.host is required with security.enabled: the brokers' certificate must name it" }}
   {{- end }}
+  {{- if and .enabled (eq .type "NodePort") .loadBalancerSourceRanges }}
+    {{- fail "external.loadBalancerSourceRanges needs external.type=LoadBalancer: it does not restrict a NodePort" }}
+  {{- end }}
+  {{- if and .enabled (eq .type "LoadBalancer") (not $values.security.enabled) (not .loadBalancerSourceRanges) }}
+    {{- fail "a load balancer needs security.enabled or external.loadBalancerSourceRanges: anyone who reaches it could read and delete every topic" }}
+  {{- end }}
 {{- end }}
 
 {{- with $values.security }}
   {{- if ne (empty .nodeCertificateSecret) (empty .serviceCertificateSecret) }}
     {{- fail "set both security.nodeCertificateSecret and security.serviceCertificateSecret, or neither: they must trust each other" }}
+  {{- end }}
+  {{- if and (not .enabled) (or .passwordSecret .nodeCertificateSecret) }}
+    {{- fail "the Secrets in security need security.enabled=true: without it the cluster has no TLS and no logins" }}
+  {{- end }}
+  {{- if and (not .nodeCertificateSecret) (ne .nodeSubject "CN=sluice-node") }}
+    {{- fail "security.nodeSubject needs security.nodeCertificateSecret: the generated certificate has the subject CN=sluice-node" }}
+  {{- end }}
+  {{- range $key := list "authorizer.class.name" "listener.name.replication.ssl.client.auth" }}
+    {{- if and $values.security.enabled (hasKey $values.config $key) }}
+      {{- fail (printf "remove %s from config: security.enabled sets it" $key) }}
+    {{- end }}
   {{- end }}
 {{- end }}
 
