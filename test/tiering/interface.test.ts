@@ -1,5 +1,6 @@
 /** The configs and offsets of KIP-405, KIP-950 and KIP-1023. */
 import { describe, expect, it } from 'vitest'
+import { decideUpdateTiers } from '../../src/coordination/remote/tier/update-tiers.ts'
 import { createArchive, range, SWEPT_MS, startArchive, startEmpty, TIERED } from './support/archive.ts'
 
 const INVALID = { code: 'INVALID_CONFIG' }
@@ -56,6 +57,22 @@ describe('the configs', () => {
       { type: 'topic', name: 't', delete: ['remote.storage.enable'] },
     ])
     await expect(archive.run(removed)).rejects.toMatchObject(INVALID)
+  })
+
+  it('keep the state of an enabled topic from a leader that takes it for disabled', async () => {
+    using archive = await startArchive()
+    const image = archive.imageOf()
+    const topicId = image.topicIds.get('t')
+    const { leaderEpoch } = image.topics.get(topicId).partitions.get(0)
+    const change = {
+      topicId,
+      partition: 0,
+      leaderEpoch,
+      before: JSON.stringify(archive.stateOf()),
+      after: null,
+    }
+    const request = { brokerId: 1, ownerId: null, releasesOwner: false, problem: null, changes: [change] }
+    expect(decideUpdateTiers(image, request, {}, 1_000).records).toEqual([])
   })
 
   it('refuse tiering on brokers without it', async () => {

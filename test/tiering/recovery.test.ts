@@ -1,6 +1,9 @@
 /** Tiered partitions after the loss of a disk, of the ISR, of the quorum, and of the whole cluster. */
 import { describe, expect, it } from 'vitest'
 import { recover } from '../../src/broker/node/recover.ts'
+import { topicByName } from '../../src/coordination/metadata/image/image.ts'
+import { errorName } from '../../src/protocol/errors.ts'
+import { deleteRecords } from '../../src/protocol/messages/delete-records.ts'
 import { DATA } from '../../src/simulation/simulated-node.ts'
 import { URL } from '../backup/support/stage.ts'
 import { createArchive, RECORD_BYTES, range, SWEPT_MS, startArchive, startEmpty } from './support/archive.ts'
@@ -107,6 +110,69 @@ describe('an uploaded offset is not assigned again', () => {
     await simulation.pass(SWEPT_MS)
     expect(await archive.numbers()).toEqual([...range(0, 40), 100])
   })
+
+  it.each([
+    ['has seen', true],
+    ['has missed', false],
+  ])('after a recovery from a node that %s the retry of a failed upload', async (_, hasSeen) => {
+    const settings = { 'remote.log.manager.task.interval.ms': '30000' }
+    using archive = await startEmpty({ nodes: 3, settings })
+    const { simulation, store, run } = archive
+    const survivor = simulation.node(3)
+    await archive.until(() => archive.stateOf(3) !== null)
+    if (!hasSeen) await run(survivor.stop())
+
+    // The first manifest is stored and never committed. The retry has the same revision and more segments.
+    store.onChanged = (key) => {
+      if (key.endsWith('.manifest')) store.faults = { isDown: true }
+    }
+    await archive.write(0, 15)
+    await archive.until(() => store.faults.isDown === true)
+    await archive.write(15, 35)
+    await simulation.pass(3_000)
+    store.onChanged = () => {}
+    store.faults = {}
+    await archive.until(() => archive.stateOf(hasSeen ? 3 : 1).endOffset === 30)
+    expect(archive.keys('.manifest')).toHaveLength(2)
+
+    if (hasSeen) await run(survivor.stop())
+    for (const id of [1, 2]) simulation.node(id).wipe()
+    await run(survivor.offline((world) => recover(world, { directories: [DATA], keep: [], execute: true })))
+    await simulation.start()
+    await archive.write(100, 101, { via: archive.client.producer() })
+    expect(await archive.numbers()).toEqual([...range(0, 30), 100])
+  })
+})
+
+describe('a DeleteRecords request that was never committed', () => {
+  it('does not delete the records that take its offsets after an unclean election', async () => {
+    const configs = { 'unclean.leader.election.enable': 'true', 'min.insync.replicas': '1' }
+    using archive = await startEmpty({ ...PAIR, configs })
+    const { simulation, run } = archive
+    await archive.until(() => archive.stateOf() !== null)
+    await archive.write(0, 2)
+    await run(simulation.node(2).stop())
+    await archive.write(2, 6)
+
+    for (const id of [2, 3]) {
+      simulation.links.cut(simulation.node(1).host, simulation.node(id).host)
+      simulation.links.cut(simulation.node(id).host, simulation.node(1).host)
+    }
+    const topics = [{ name: 't', partitions: [{ partitionIndex: 0, offset: 6n }] }]
+    const response = await run(archive.cluster.request(1, deleteRecords, { topics, timeoutMs: 100 }))
+    expect(errorName(response.topics[0].partitions[0].errorCode)).toBe('REQUEST_TIMED_OUT')
+    await run(simulation.node(2).start())
+    await archive.until(() => topicByName(archive.imageOf(2), 't').partitions.get(0).leader === 2)
+    // Until the former leader has fenced itself, it would take the records.
+    await simulation.pass(15_000)
+    await archive.write(100, 105, { via: archive.client.producer() })
+
+    simulation.links.heal()
+    await untilInSync(archive, [1, 2])
+    await run(simulation.node(2).stop())
+    await simulation.pass(2_000)
+    expect(await archive.numbers()).toEqual([0, 1, ...range(100, 105)])
+  })
 })
 
 describe('a backup', () => {
@@ -132,6 +198,23 @@ describe('a backup', () => {
     await next.run(next.admin.deleteTopics(['t']))
     await next.simulation.pass(2 * SWEPT_MS)
     expect(next.keys('.segment')).toEqual(expect.arrayContaining(archive.keys('.segment')))
+  })
+
+  it('restores a cluster that outlives the manifest of its source', async () => {
+    using archive = await startArchive(BACKED_UP)
+    await archive.json('backup create')
+    using next = createArchive({ seed: 2, objects: archive.store.objects })
+    await next.sluice(`restore --from ${URL} --data-dir ${DATA} --execute`)
+    await next.simulation.start()
+    await next.simulation.pass(2_000)
+
+    // A source that is alive replaces it with its next upload, long before any record expires.
+    next.store.objects.delete(archive.stateOf().manifestKey)
+    await next.run(next.simulation.node(1).stop())
+    await next.simulation.start()
+    await next.write(55, 85)
+    await next.untilLocalStart(70)
+    expect(await next.numbers()).toEqual(range(0, 85))
   })
 
   it.each([

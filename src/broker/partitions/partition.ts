@@ -344,6 +344,8 @@ export class Partition implements LogListener {
     done: () => void,
   ): void {
     this.#isTruncating = true
+    // Other records may take the offsets that an uncommitted DeleteRecords request meant.
+    this.records.requestedStartOffset = 0
     truncate(this.#log, () => {
       this.#isTruncating = false
       this.#maybeBecomeLeader(nowMs())

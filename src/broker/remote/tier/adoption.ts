@@ -11,8 +11,23 @@ import {
   withManifest,
   withStart,
 } from '../../../coordination/remote/tier/tier-state.ts'
-import { parseTierKeys, type RemoteSegment, tierKeys } from '../../../protocol/stored/tier.ts'
+import {
+  parseTierKeys,
+  type RemoteSegment,
+  type TierObject,
+  tierKeys,
+} from '../../../protocol/stored/tier.ts'
 import type { TierEnvironment } from './environment.ts'
+
+/** The state's own manifest and the later ones, grouped by revision, newest first. */
+function candidateManifests(keys: readonly string[], state: TierState): Iterable<TierObject[]> {
+  const isLater = ({ generation, revision }: TierObject): boolean =>
+    generation > state.generation || (generation === state.generation && revision > state.revision)
+  const manifests = parseTierKeys(keys)
+    .filter((object) => object.isManifest && (object.key === state.manifestKey || isLater(object)))
+    .sort((a, b) => b.generation - a.generation || b.revision - a.revision)
+  return Map.groupBy(manifests, ({ generation, revision }) => `${generation}/${revision}`).values()
+}
 
 /** Returns the state to continue with. */
 export async function adoptUploads(env: TierEnvironment, tiered: TieredPartition): Promise<TierState> {
@@ -24,18 +39,23 @@ export async function adoptUploads(env: TierEnvironment, tiered: TieredPartition
   const isPresent = (segment: RemoteSegment): boolean =>
     !segment.directory.startsWith(prefix) || present.has(tierKeys.segment(segment))
 
-  const isCandidate = ({ generation, revision }: Pick<TierState, 'generation' | 'revision'>): boolean =>
-    generation > state.generation || (generation === state.generation && revision >= state.revision)
-  const manifests = parseTierKeys(keys)
-    .filter((object) => object.isManifest && isCandidate(object))
-    .sort((a, b) => b.generation - a.generation || b.revision - a.revision)
-  for (const { key, generation, revision } of manifests) {
+  const continueFrom = async ({ key, generation, revision }: TierObject): Promise<TierState | null> => {
     const segments = await env.store.readManifest(key)
     // Retention has deleted segments at the start. One that is missing at the end belonged to a failed attempt.
     const first = segments[segments.findLastIndex((segment) => !isPresent(segment)) + 1]
-    if (first === undefined) continue
+    if (first === undefined) return null
     const base = generation === state.generation ? state : { ...emptyTier(0), generation }
     return withStart({ ...withManifest(base, revision, key, segments), isUnsure: false }, first.baseOffset)
+  }
+
+  for (const attempts of candidateManifests(keys, state)) {
+    // Any attempt at a revision may be the committed one, and the longest has all of its offsets.
+    let longest: TierState | null = null
+    for (const attempt of attempts) {
+      const adopted = await continueFrom(attempt)
+      if (adopted !== null && adopted.endOffset > (longest?.endOffset ?? -1)) longest = adopted
+    }
+    if (longest !== null) return longest
   }
 
   const sure = { ...state, isUnsure: false }

@@ -57,7 +57,9 @@ export class TierTask {
       return () => this.#applyRetention(state)
     const boundOffset = log.segmentAt(log.lastStableOffset).baseOffset
     const uploads = tiering.copies && !compacts && boundOffset > state.endOffset
-    return uploads ? () => this.#upload(state, boundOffset) : null
+    if (uploads) return () => this.#upload(state, boundOffset)
+    const isInherited = state.manifestKey?.startsWith(tierKeys.owner(this.#env.owner.id)) === false
+    return isInherited ? () => this.#copyManifest(state) : null
   }
 
   /** Needs only the controller, and may run beside a step. */
@@ -130,6 +132,12 @@ export class TierTask {
       boundOffset,
     }).run()
     await this.#commitManifest(state, ownerId, [...before, ...added])
+  }
+
+  /** A restored cluster begins with a manifest of its source, which deletes it after its next upload. */
+  async #copyManifest(state: TierState): Promise<void> {
+    const ownerId = await this.#env.owner.check()
+    await this.#commitManifest(state, ownerId, await this.#env.reader.fetchManifest(state.manifestKey))
   }
 
   async #commitManifest(base: TierState, ownerId: string, segments: readonly RemoteSegment[]): Promise<void> {

@@ -176,7 +176,6 @@ export class Tiering implements RemoteRecords {
   #commitStarts(): void {
     this.#isStartRequested = false
     for (const [{ records, log }, { task, deletions }] of this.#led) {
-      // The request may be from an earlier epoch, before an unclean election shortened the log.
       const offset = Math.min(records.requestedStartOffset, log.highWatermark)
       if (offset > (records.state?.startOffset ?? offset) && this.#isDue(deletions))
         void this.#run(deletions, () => task.commitStart(offset))

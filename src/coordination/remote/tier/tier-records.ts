@@ -1,17 +1,22 @@
 /** The states of tiered partitions that a cluster starts with after a recovery or a restore. */
 import type { PartitionCopy } from '../../../protocol/stored/backup.ts'
-import { configResourceType } from '../../configs/definition.ts'
 import { TIERING_FEATURE } from '../../metadata/features.ts'
-import { configsOf, type MetadataImage } from '../../metadata/image/image.ts'
+import type { MetadataImage } from '../../metadata/image/image.ts'
 import type { MetadataRecord } from '../../metadata/record.ts'
-import { emptyTier, type TierState, tierOwnerOf, tierStateOf, tierStateRecord } from './tier-state.ts'
+import {
+  emptyTier,
+  isTieringEnabled,
+  type TierState,
+  tierOwnerOf,
+  tierStateOf,
+  tierStateRecord,
+} from './tier-state.ts'
 
 /** The lost voters may have committed uploads that this image lacks, even the first ones of a partition. */
 export function* recoveredTierRecords(image: MetadataImage): Generator<MetadataRecord> {
   if (tierOwnerOf(image) === null) return
   for (const { id, name, partitions } of image.topics.values()) {
-    const enabled = configsOf(image, { type: configResourceType.topic, name }).get('remote.storage.enable')
-    const fallback = enabled?.trim().toLowerCase() === 'true' ? emptyTier(0) : null
+    const fallback = isTieringEnabled(image, name) ? emptyTier(0) : null
     for (const partition of partitions.keys()) {
       const state = tierStateOf(image, id, partition) ?? fallback
       if (state !== null) yield tierStateRecord(id, partition, { ...state, isUnsure: true })

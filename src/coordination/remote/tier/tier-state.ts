@@ -5,6 +5,7 @@
  * suffix: no replica drops a segment before a committed state covers it.
  */
 import { type RemoteSegment, tierKeys } from '../../../protocol/stored/tier.ts'
+import { configResourceType } from '../../configs/definition.ts'
 import { configsOf, type MetadataImage } from '../../metadata/image/image.ts'
 import type { MetadataRecord } from '../../metadata/record.ts'
 
@@ -99,6 +100,11 @@ export function directoryOf(ownerId: string, { topicId, partition, state }: Tier
 export function tierStateOf(image: MetadataImage, topicId: string, partition: number): TierState | null {
   const text = configsOf(image, { type: TIER_RESOURCE_TYPE, name: topicId }).get(String(partition))
   return text === undefined ? null : JSON.parse(text)
+}
+
+export function isTieringEnabled(image: MetadataImage, topic: string): boolean {
+  const configs = configsOf(image, { type: configResourceType.topic, name: topic })
+  return configs.get('remote.storage.enable')?.trim().toLowerCase() === 'true'
 }
 
 /** Includes those of deleted topics, until the sweeper has removed them. */

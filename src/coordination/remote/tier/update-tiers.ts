@@ -14,6 +14,7 @@ import type { MetadataImage } from '../../metadata/image/image.ts'
 import type { MetadataRecord } from '../../metadata/record.ts'
 import {
   encodeTierState,
+  isTieringEnabled,
   OWNER_CONFIG,
   type TierState,
   tieredPartitions,
@@ -39,7 +40,12 @@ function changeError(image: MetadataImage, brokerId: number, change: Change): nu
   if (encodeTierState(tierStateOf(image, topicId, partition)) !== before)
     return errorCode.INVALID_UPDATE_VERSION
 
-  const assigned = image.topics.get(topicId)?.partitions.get(partition)
+  const topic = image.topics.get(topicId)
+  // A removal deletes records, and the broker's view of the topic's configs may be behind.
+  if (after === null && topic !== undefined && isTieringEnabled(image, topic.name))
+    return errorCode.INVALID_UPDATE_VERSION
+
+  const assigned = topic?.partitions.get(partition)
   if (assigned === undefined) return after === null ? errorCode.NONE : errorCode.UNKNOWN_TOPIC_ID
   const isLeader = assigned.leader === brokerId && assigned.leaderEpoch === leaderEpoch
   return isLeader ? errorCode.NONE : errorCode.FENCED_LEADER_EPOCH
