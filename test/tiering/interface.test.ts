@@ -114,6 +114,17 @@ describe('the configs', () => {
     await archive.until(async () => expect(await archive.offsetAt(-2)).toBe(60))
   })
 
+  it('report a topic that the default of the cluster has made compacted', async () => {
+    using archive = await startArchive()
+    await archive.run(
+      archive.admin.alterConfigs([{ type: 'broker', name: '', set: { 'log.cleanup.policy': 'compact' } }]),
+    )
+    await archive.write(55, 65)
+    await archive.until(async () =>
+      expect(await archive.warnings()).toEqual([expect.stringContaining('cleanup.policy=delete')]),
+    )
+  })
+
   it('throttle uploads and reads', async () => {
     const rate = '1000000'
     const settings = {

@@ -81,6 +81,30 @@ describe('an uploaded offset is not assigned again', () => {
     expect(await archive.numbers()).toEqual([...range(0, 30), 100, 101])
   })
 
+  it('after a second unclean election brings back other records at uploaded offsets', async () => {
+    const configs = {
+      'unclean.leader.election.enable': 'true',
+      'min.insync.replicas': '1',
+      'local.retention.bytes': '-2',
+    }
+    using archive = await startEmpty({ ...PAIR, configs })
+    const { simulation, store, run } = archive
+    await archive.write(0, 5)
+    await run(simulation.node(2).stop())
+    store.faults = { isDown: true }
+    await archive.write(5, 25)
+    await run(simulation.node(1).stop())
+
+    store.faults = {}
+    await run(simulation.node(2).start())
+    await archive.write(105, 115, { via: archive.client.producer() })
+    await archive.until(async () => (await archive.offsetAt(-6)) === 10)
+    await run(simulation.node(2).stop())
+    await run(simulation.node(1).start())
+    await archive.until(async () => (await archive.partition()).leader === 1)
+    expect(await archive.numbers()).toEqual([...range(0, 5), ...range(105, 110)])
+  })
+
   it('after the only replica lost its disk', async () => {
     using archive = await startArchive({ nodes: 3 })
     archive.simulation.node(1).wipe()
@@ -173,6 +197,25 @@ describe('a DeleteRecords request that was never committed', () => {
     await simulation.pass(2_000)
     expect(await archive.numbers()).toEqual([0, 1, ...range(100, 105)])
   })
+})
+
+it('a recovery keeps the objects before a missing one', async () => {
+  using archive = await startArchive({ nodes: 3 })
+  const { simulation, store, run } = archive
+  const [key] = archive.keys('.20-30.segment')
+  const body = store.objects.get(key)
+  store.objects.delete(key)
+  await run(simulation.node(1).stop())
+  for (const id of [2, 3]) simulation.node(id).wipe()
+  await run(
+    simulation.node(1).offline((world) => recover(world, { directories: [DATA], keep: [], execute: true })),
+  )
+  await simulation.start()
+  await simulation.pass(SWEPT_MS)
+  expect(await archive.warnings()).toContainEqual(expect.stringContaining(key))
+
+  store.objects.set(key, body)
+  expect(await archive.numbers()).toEqual(range(0, 55))
 })
 
 describe('a backup', () => {

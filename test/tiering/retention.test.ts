@@ -168,6 +168,19 @@ describe('a sweep', () => {
     await second.until(() => expect(second.keys('.segment')).toEqual(first.keys('.segment')))
   })
 
+  it('continues past a partition whose manifest is corrupt', async () => {
+    using archive = await startArchive({ replicas: [[1], [1]] })
+    const { admin, simulation, store, run } = archive
+    await archive.write(0, 25, { partition: 1 })
+    await archive.untilLocalStart(10, 1)
+    store.objects.set(archive.stateOf().manifestKey, Buffer.alloc(100))
+    store.objects.delete(archive.keys('.40-50.segment')[0])
+    await run(simulation.node(1).stop())
+    await simulation.start()
+    await run(admin.deleteRecords([{ topic: 't', partition: 1, offset: 25 }]))
+    await archive.until(() => expect(archive.storedRanges()).toEqual(ALL.slice(0, 4)))
+  })
+
   it('reports objects that someone else deleted', async () => {
     using archive = await startArchive()
     const [key] = archive.keys('.10-20.segment')

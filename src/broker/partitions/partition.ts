@@ -4,12 +4,14 @@
  * The metadata image decides who leads. Each leader epoch gets its own `PartitionLeader`. Pending acks fail
  * when the epoch ends, because the next leader may truncate their records.
  */
+
 import {
   fullReplicaRefusal,
   type Impairments,
   NO_IMPAIRMENTS,
   replicaImpairment,
 } from '../../coordination/health/impairments.ts'
+import { RECOVERING } from '../../coordination/metadata/partitions/partition-change.ts'
 import type { TierState } from '../../coordination/remote/tier/tier-state.ts'
 import { isOutdated } from '../../coordination/replication/follower-progress.ts'
 import type { LogSummary } from '../../coordination/replication/log-verification.ts'
@@ -432,7 +434,7 @@ export class Partition implements LogListener {
     const { corruption, isOffline } = this.#log
     if (this.#tier === undefined || corruption !== null || isOffline) return true
     if (this.records.state?.isUnsure) return false
-    const offset = this.records.requiredRestartOffset()
+    const offset = this.records.requiredRestartOffset(this.#assigned.leaderRecoveryState === RECOVERING)
     if (offset === null || this.#restartedEpoch === this.leaderEpoch) return offset === null
 
     const { topic, index: partition } = this

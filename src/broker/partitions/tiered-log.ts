@@ -87,10 +87,12 @@ export class TieredLog {
    * The offset at which the log must start again before it may lead, or null. After an unclean election it may end below what
    * was uploaded, or have other records there, and those offsets must not be assigned again.
    */
-  requiredRestartOffset(): number | null {
+  requiredRestartOffset(isElectedUncleanly: boolean): number | null {
     const { log } = this.#replica
-    if (this.state === null || log.highWatermark >= this.state.endOffset) return null
+    if (this.state === null) return null
     const { endOffset, leaderEpoch } = this.state
+    // Only an unclean election can bring back committed records that others have replaced.
+    if ((isElectedUncleanly ? log.logStartOffset : log.highWatermark) >= endOffset) return null
     const ownEpoch = log.leaderEpochOf(endOffset - 1)
     const hasDiverged = leaderEpoch >= 0 && ownEpoch >= 0 && ownEpoch !== leaderEpoch
     return log.logEndOffset < endOffset || hasDiverged ? endOffset : null

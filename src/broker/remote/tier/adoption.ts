@@ -41,9 +41,10 @@ export async function adoptUploads(env: TierEnvironment, tiered: TieredPartition
 
   const continueFrom = async ({ key, generation, revision }: TierObject): Promise<TierState | null> => {
     const segments = await env.store.readManifest(key)
-    // Retention has deleted segments at the start. One that is missing at the end belonged to a failed attempt.
-    const first = segments[segments.findLastIndex((segment) => !isPresent(segment)) + 1]
-    if (first === undefined) return null
+    // Retention has deleted segments at the start, and one that is missing at the end belonged to a failed attempt. A gap in
+    // between stays, and the sweep reports it.
+    const first = segments.find(isPresent)
+    if (first === undefined || !segments.slice(-1).every(isPresent)) return null
     const base = generation === state.generation ? state : { ...emptyTier(0), generation }
     return withStart({ ...withManifest(base, revision, key, segments), isUnsure: false }, first.baseOffset)
   }

@@ -35,6 +35,8 @@ interface Findings {
   /** No restore point can need these. */
   readonly orphans: TierObject[]
   readonly missing: string[]
+  /** Of manifests that cannot be read. The other partitions are still swept. */
+  readonly failures: unknown[]
 }
 
 export class Sweeper {
@@ -62,11 +64,17 @@ export class Sweeper {
     if (all.length === 0 && objects.length === 0) await committer.send({ ownerId, releasesOwner: true })
     if (ownerId === null) return
 
-    const { expired, orphans, missing } = await this.#examine(ownerId, objects, tiered, appliedOffset)
+    const { expired, orphans, missing, failures } = await this.#examine(
+      ownerId,
+      objects,
+      tiered,
+      appliedOffset,
+    )
     const pins = expired.length === 0 ? null : await this.#fetchPins()
     const isFree = (object: TierObject): boolean =>
       !pins?.get(partitionKey(object))?.some((state) => isPinned(object, state))
     await this.#delete([...expired.filter(isFree), ...orphans])
+    if (failures.length > 0) throw failures[0]
     if (missing.length > 0)
       throw new Error(
         `${missing.length} objects were deleted from ${store.objects.url}, such as ${missing[0]}. Put them back, and check the bucket's lifecycle rules`,
@@ -79,14 +87,16 @@ export class Sweeper {
     tiered: readonly TieredPartition[],
     metadataOffset: number,
   ): Promise<Findings> {
-    const findings: Findings = { expired: [], orphans: [], missing: [] }
+    const findings: Findings = { expired: [], orphans: [], missing: [], failures: [] }
     const byPartition = Map.groupBy(objects, partitionKey)
     for (const one of tiered) {
       const own = byPartition.get(partitionKey(one)) ?? []
       byPartition.delete(partitionKey(one))
       if (one.state.isUnsure) continue
       for (const object of expiredObjects(own, one.state, metadataOffset)) findings.expired.push(object)
-      await this.#compareWithManifest(directoryOf(ownerId, one), own, one.state, findings)
+      await this.#compareWithManifest(directoryOf(ownerId, one), own, one.state, findings).catch(
+        (error: unknown) => findings.failures.push(error),
+      )
       await nextTurn(this.#env.services.world.clock)
     }
 
@@ -121,10 +131,10 @@ export class Sweeper {
 
   async #delete(unneeded: readonly TierObject[]): Promise<void> {
     const { store, metrics } = this.#env
-    // Manifests go first, so that a recovery finds none whose segments are gone.
+    // Manifests go first, and then the oldest segments, so that a recovery finds no gap.
     const due = unneeded
       .filter(({ key }) => this.#condemned.has(key))
-      .sort((a, b) => Number(b.isManifest) - Number(a.isManifest))
+      .sort((a, b) => a.baseOffset - b.baseOffset)
     this.#condemned = new Set(unneeded.map(({ key }) => key))
 
     for (let index = 0; index < due.length; index += DELETES_AT_ONCE)

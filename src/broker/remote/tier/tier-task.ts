@@ -23,6 +23,13 @@ import { SegmentUpload } from './segment-upload.ts'
 
 type Step = () => Promise<void>
 
+/** A topic's own configs cannot have both, but a default of the cluster can change beneath it. */
+function refuseCompacted(): Promise<void> {
+  return Promise.reject(
+    new Error('A tiered topic is compacted because of log.cleanup.policy. Set cleanup.policy=delete for it'),
+  )
+}
+
 export class TierTask {
   readonly #env: TierEnvironment
   readonly #partition: Partition
@@ -50,14 +57,14 @@ export class TierTask {
     if (this.#env.owner.id === null) return () => this.#env.owner.claim()
     if (state?.isUnsure) return () => this.#adopt(state)
     if (!isLeader || log.isOffline) return null
-    if (state === null) return compacts ? null : () => this.#create()
+    if (state === null) return compacts ? refuseCompacted : () => this.#create()
 
     if (log.logStartOffset > state.endOffset) return () => this.#skipGap()
     if (this.#env.services.world.calendar.monotonicMs() >= this.#retentionDueMs)
       return () => this.#applyRetention(state)
     const boundOffset = log.segmentAt(log.lastStableOffset).baseOffset
-    const uploads = tiering.copies && !compacts && boundOffset > state.endOffset
-    if (uploads) return () => this.#upload(state, boundOffset)
+    if (tiering.copies && boundOffset > state.endOffset)
+      return compacts ? refuseCompacted : () => this.#upload(state, boundOffset)
     const isInherited = state.manifestKey?.startsWith(tierKeys.owner(this.#env.owner.id)) === false
     return isInherited ? () => this.#copyManifest(state) : null
   }
