@@ -26,7 +26,7 @@ function queueOn(cache: ReadAheadCache, counts: { reads: number; borrowed: numbe
   async function fetchOne(): Promise<Reservation> {
     const request = { memberId: 'a', maxRecords: 1, batchSize: 1, isRecordLimit: true }
     const reservation = new Reservation(new Acquisition(state, request, RULES))
-    await reader.read(log, false, { sizeBytesMax: 1_000, isFirst: true }, reservation)
+    await reader.read({ log, records: log }, false, { sizeBytesMax: 1_000, isFirst: true }, reservation)
     return reservation
   }
   return { reader, fetchOne }

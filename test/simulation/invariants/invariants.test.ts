@@ -183,6 +183,15 @@ const breaks: readonly (readonly [string, (history: History) => void])[] = [
     // Node 3 has left the ISR by then, and two disks are enough.
     (history) => history.observations.push(observationOf(41, [batch(0, 2), batch(2)], [1, 2])),
   ],
+  [
+    'segments are dropped only after their upload',
+    (history) => {
+      history.topics.set('t', { ...history.topics.get('t'), isTiered: true })
+      const observation = observationOf(41, [batch(0, 2), batch(2)], [1, 2, 3])
+      const replicas = observation.replicas.map((replica) => ({ ...replica, startOffset: 2 }))
+      history.observations.push({ ...observation, replicas })
+    },
+  ],
   ['no unclean elections', (history) => elect(history, [1, 2], 3)],
   [
     'no acks from stale leaders',
