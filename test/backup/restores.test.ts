@@ -98,6 +98,16 @@ describe('sluice restore', () => {
     expect(valuesOf(await next.read('orders'))[0]).toEqual(['first', 'second', 'third'])
   })
 
+  it('leaves no file to be deleted later, for which the command would wait', async () => {
+    using shop = await startShop()
+    await shop.run(shop.admin.deleteRecords([{ topic: 'orders', partition: 0, offset: 2 }]))
+    await json(shop, 'backup create')
+    using next = successorOf(shop)
+    await json(next, `${RESTORE} --execute`)
+    await next.simulation.pass(100)
+    expect(JSON.stringify(next.simulation.node(1).disk.list(`${DATA}/orders-0`))).not.toContain('.deleted')
+  })
+
   it('refuses a directory with data', async () => {
     using shop = await startShop()
     await shop.run(shop.simulation.node(1).stop())

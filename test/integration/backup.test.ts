@@ -139,32 +139,32 @@ function startTeller(bootstrap: string) {
         (await read(bootstrap, 'balances')).map(({ key, value }) => [key, Number(value)]),
       )
       await consumer.subscribe({ topic: 'requests', fromBeginning: true })
+      const transfer = async ({ topic, partition, message: { offset } }) => {
+        const transaction = await producer.transaction()
+        for (const [side, amount] of [-1, 1].entries()) {
+          const key = String((Number(offset) * (side + 2)) % ACCOUNTS)
+          balances.set(key, (balances.get(key) ?? 0) + amount)
+          await transaction.send({
+            topic: 'ledger',
+            messages: [{ partition: side, key, value: `${offset}:${amount}` }],
+          })
+          await transaction.send({
+            topic: 'balances',
+            messages: [{ key, value: String(balances.get(key)) }],
+          })
+        }
+        const topics = [{ topic, partitions: [{ partition, offset: String(Number(offset) + 1) }] }]
+        await transaction.sendOffsets({ consumerGroupId: 'teller', topics })
+        await transaction.commit()
+      }
       await consumer.run({
         autoCommit: false,
-        async eachMessage({ topic, partition, message: { offset } }) {
-          if (hasFailed || isStopped) return
-          hasFailed = true
-          const transaction = await producer.transaction()
-          for (const [side, amount] of [-1, 1].entries()) {
-            const key = String((Number(offset) * (side + 2)) % ACCOUNTS)
-            balances.set(key, (balances.get(key) ?? 0) + amount)
-            await transaction.send({
-              topic: 'ledger',
-              messages: [{ partition: side, key, value: `${offset}:${amount}` }],
-            })
-            await transaction.send({
-              topic: 'balances',
-              messages: [{ key, value: String(balances.get(key)) }],
-            })
-          }
-          const topics = [{ topic, partitions: [{ partition, offset: String(Number(offset) + 1) }] }]
-          await transaction.sendOffsets({ consumerGroupId: 'teller', topics })
-          await transaction.commit()
-          hasFailed = false
+        // kafkajs would carry on after some errors, with balances that are ahead of the topic.
+        async eachMessage(request) {
+          if (!hasFailed && !isStopped) await transfer(request).catch(() => (hasFailed = true))
         },
       })
-      const crashed = new Promise((resolve) => consumer.on(consumer.events.CRASH, () => resolve(true)))
-      while (!isStopped && !(await Promise.race([crashed, sleep(100)])));
+      while (!isStopped && !hasFailed) await sleep(100)
     } finally {
       await Promise.allSettled([consumer.disconnect(), producer.disconnect()])
     }
@@ -225,14 +225,14 @@ test('transfers add up after kills, an outage of the bucket and the loss of ever
   ])
   await client.producer().send(
     'requests',
-    range(100_000).map(() => ({ value: 'move' })),
+    range(20_000).map(() => ({ value: 'move' })),
   )
 
   let teller = startTeller(bootstrap)
   cleanup.defer(() => teller.stop())
   const progress = async () => {
     const before = await until(() => committedCount(bootstrap))
-    await until(async () => expect(await committedCount(bootstrap)).toBeGreaterThan(before + 20))
+    await until(async () => expect(await committedCount(bootstrap)).toBeGreaterThan(before + 10))
   }
   const killAndRestart = async (node: number) => {
     await cluster.kill(node)

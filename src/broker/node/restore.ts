@@ -88,7 +88,11 @@ export async function restoreNode(
   settings.follow(opened.image)
   const manager = new LogManager(world, {
     directories: [directory],
-    configOf: (topic) => (topic === METADATA_TOPIC ? metadataLogConfig : settings.logConfig(topic)),
+    configOf: (topic) => ({
+      ...(topic === METADATA_TOPIC ? metadataLogConfig : settings.logConfig(topic)),
+      // Nothing reads these logs, and the process would wait for the delay.
+      fileDeleteDelayMs: 0,
+    }),
     openFilesMax: OPEN_FILES_MAX,
     checkpointIntervalMs: CHECKPOINT_INTERVAL_MS,
   })
