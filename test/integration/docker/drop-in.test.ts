@@ -64,6 +64,8 @@ describe.skipIf(!hasDocker)('the image', { timeout: 180_000 }, () => {
   it('runs under @testcontainers/kafka', async () => {
     const container = await new KafkaContainer(IMAGE).start()
     onTestFinished(async () => void (await container.stop()))
+    // Without a wait strategy, `start()` resolves before the module's script has started the broker.
+    await waitUntilHealthy(container.getId())
     const bootstrap = `${container.getHost()}:${container.getMappedPort(9093)}`
     await produce(bootstrap)
     expect(await consume(bootstrap)).toEqual(['first'])

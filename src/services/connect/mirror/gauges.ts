@@ -2,6 +2,7 @@
 
 import type { Client, TopicPartition } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
+import { blameOf } from '../../../common/failures.ts'
 import { pause } from '../../../runtime/waiting.ts'
 import type { SourceTaskContext } from '../api/index.ts'
 
@@ -18,21 +19,26 @@ const UPDATE_INTERVAL_MS = 1_000
 /** Fetches report the end too, but not for a halted partition, and not while the task is stuck. */
 const LOOKUP_INTERVAL_MS = 5_000
 
+/** Repeats the lookup until it succeeds. The consumer retries in silence, so a watch on this is what reports an outage of the source. */
 async function lookUpEnds(
   context: SourceTaskContext,
   { admin }: Client,
   partitions: readonly Gauged[],
 ): Promise<void> {
-  try {
-    const sources = partitions.map(({ source }) => source)
-    const lookup = admin.listOffsets(sources, 'latest', { isolation: 'read_committed' })
-    const ends = await context.watch('the source cluster', lookup)
-    for (const [index, partition] of partitions.entries()) partition.sourceEnd = ends[index]?.offset ?? 0
-    context.setWarning('lag', null)
-  } catch (error) {
-    if (!context.signal.aborted)
+  const { clock, signal } = context
+  const sources = partitions.map(({ source }) => source)
+  while (!signal.aborted)
+    try {
+      const ends = await admin.listOffsets(sources, 'latest', { isolation: 'read_committed' })
+      for (const [index, partition] of partitions.entries()) partition.sourceEnd = ends[index]?.offset ?? 0
+      return context.setWarning('lag', null)
+    } catch (error) {
+      if (signal.aborted) return
       context.setWarning('lag', `The lag may be higher than shown: ${messageOf(error)}`)
-  }
+      // A refusal concerns one topic, and the fetch halts that.
+      if (blameOf(error) !== 'transient') return
+      await pause(clock, LOOKUP_INTERVAL_MS, signal)
+    }
 }
 
 function update(context: SourceTaskContext, partitions: readonly Gauged[]): void {
@@ -53,5 +59,7 @@ export function startGauges(context: SourceTaskContext, source: Client, partitio
   }
   update(context, partitions)
   void every(UPDATE_INTERVAL_MS, () => update(context, partitions))
-  void every(LOOKUP_INTERVAL_MS, () => lookUpEnds(context, source, partitions))
+  void every(LOOKUP_INTERVAL_MS, () =>
+    context.watch('the source cluster', lookUpEnds(context, source, partitions)),
+  )
 }

@@ -105,6 +105,24 @@ it('counts the lag from the committed position, and reports a stall, while the t
   expect((await readMetric(running, 'problems')).filter((line) => !line.endsWith(' 0'))).toEqual([])
 })
 
+it('reports a stall without a break for as long as the source is down', async () => {
+  await using clusters = await startClusters({ records: { t: ['a'] } })
+  const { virtual, a } = clusters
+  const running = await clusters.mirror()
+  await running.until({ safe: true })
+  await a.cluster.kill(1)
+  await virtual.pass(25_000)
+  for (let seconds = 0; seconds < 60; seconds += 3) {
+    await virtual.pass(3_000)
+    expect(await readMetric(running, 'problems')).toContainEqual(expect.stringMatching(/,0,stalled 1$/))
+  }
+
+  await a.cluster.restart(1)
+  await virtual.until(async () =>
+    expect((await readMetric(running, 'problems')).filter((line) => !line.endsWith(' 0'))).toEqual([]),
+  )
+})
+
 describe.each([1, 10])('with a refresh every %i s', (seconds) => {
   async function start() {
     const clusters = await startClusters({ records: { t: ['a', 'b'], u: ['a'] } })
