@@ -73,6 +73,32 @@ describe('a fetch', () => {
   })
 })
 
+describe('read-ahead', () => {
+  /** One tiered segment with 120 records in 12 blocks. */
+  async function startLarge() {
+    const archive = await startEmpty({ configs: { 'segment.bytes': '12050000' } })
+    await archive.write(0, 135)
+    await archive.untilLocalStart(120)
+    return archive
+  }
+
+  it('loads several blocks with each request', async () => {
+    using archive = await startLarge()
+    const before = archive.store.requestCounts.get
+    expect(await archive.numbers()).toEqual(range(0, 135))
+    // The index, the first block and two spans.
+    expect(archive.store.requestCounts.get - before).toBe(4)
+  })
+
+  it('serves the blocks around one that is altered', async () => {
+    using archive = await startLarge()
+    archive.store.objects.get(archive.keys('.0-120.segment')[0])[3_500_000] ^= 1
+    const results = []
+    for (const offset of [9, 19, 29, 39, 49]) results.push(...(await archive.fetch([offset])).results)
+    expect(results).toEqual(['records', 'records', 'records', 'KAFKA_STORAGE_ERROR', 'records'])
+  })
+})
+
 describe('tiered records', () => {
   it('are hidden if their transaction was aborted, wherever its marker is', async () => {
     using archive = await startEmpty()

@@ -113,16 +113,21 @@ function contentOf(cipher: BlockCipher | null, objectKey: string, position: numb
   return content
 }
 
+/** Returns bytes that are not verified yet. */
+export async function readRange(objects: ObjectStore, key: string, range?: ByteRange): Promise<Buffer> {
+  const bytes = await objects.get(key, range)
+  if (bytes === null) throw new UnreadableObject(key, 'is missing')
+  if (bytes.length < (range?.sizeBytes ?? 0)) throw new UnreadableObject(key, 'is truncated')
+  return bytes
+}
+
 /** Reads an object, or a range of whole blocks of it. */
 export async function readBlocks(
   { objects, cipher }: { readonly objects: ObjectStore; readonly cipher: BlockCipher | null },
   key: string,
   range?: ByteRange,
 ): Promise<Buffer[]> {
-  const bytes = await objects.get(key, range)
-  if (bytes === null) throw new UnreadableObject(key, 'is missing')
-  if (bytes.length < (range?.sizeBytes ?? 0)) throw new UnreadableObject(key, 'is truncated')
-  return [...openBlocks(cipher, key, range?.position ?? 0, bytes)]
+  return [...openBlocks(cipher, key, range?.position ?? 0, await readRange(objects, key, range))]
 }
 
 export function decodeObject<F extends Fields>(

@@ -10,12 +10,15 @@ import { emptySlice } from '../../log/log-reader.ts'
 import type { ReadOptions, TieredSlice, TimestampedOffset } from '../../log/read-outcome.ts'
 import { findTimestampIn } from '../../log/timestamp-lookup.ts'
 import type { PayloadStreams } from '../../segment/payload-streams.ts'
+import { UnreadableObject } from '../blocks.ts'
 import { LoadCache, type Lookup } from './load-cache.ts'
 import type { TierStore } from './tier-store.ts'
 
 /** With a store that responds in 50 ms, this many blocks in flight are enough for 300 MB/s. */
 const BLOCKS_AHEAD = 16
 export const BLOCK_BYTES = 1024 * 1024
+/** Read-ahead requests about this much at a time. Stores charge by the request, and some read a chunk of this size for any range. */
+const SPAN_BYTES = 8 * BLOCK_BYTES
 const BLOCK_LOADS_MAX = 64
 const METADATA_LOADS_MAX = 32
 /** The share of the cache's size that manifests and indexes each get on top, unless more are in use. */
@@ -53,6 +56,16 @@ function firstAbove(items: readonly { readonly endOffset: number }[], offset: nu
 
 function blockKey(segment: RemoteSegment, { position }: IndexedBlock): string {
   return `${segment.id}@${position}`
+}
+
+/** Groups the blocks that end above `offset` by the multiple of `SPAN_BYTES` at which they start. */
+function* spansFrom(blocks: readonly IndexedBlock[], offset: number): Generator<IndexedBlock[]> {
+  for (let start = firstAbove(blocks, offset), end = start; start < blocks.length; start = end) {
+    const { position } = blocks[start] as IndexedBlock
+    const endPosition = position - (position % SPAN_BYTES) + SPAN_BYTES
+    while ((blocks[end]?.position ?? endPosition) < endPosition) end++
+    yield blocks.slice(start, end)
+  }
 }
 
 async function whenLoaded<T>(lookUp: () => Lookup<T>, signal?: AbortSignal): Promise<T> {
@@ -154,13 +167,38 @@ export class TierReader {
       // Later indexes load meanwhile, because a small segment may have only one block.
       if ('pending' in index) blocksLeft -= Math.ceil(segment.recordBytes / BLOCK_BYTES)
       else
-        for (const block of index.value.blocks) {
-          if (block.endOffset <= offset) continue
-          const load = (): Promise<Buffer> => this.#loadBlock(segment, block)
-          if (blocksLeft-- <= 0 || !this.#blocks.prefetch(blockKey(segment, block), block.sizeBytes, load))
-            return
+        for (const span of spansFrom(index.value.blocks, offset)) {
+          if (blocksLeft <= 0 || !this.#prefetch(segment, span)) return
+          blocksLeft -= span.length
         }
       if (blocksLeft <= 0) return
+    }
+  }
+
+  /** Loads the blocks that the cache lacks with one request. Returns false if there is no room for all of them. */
+  #prefetch(segment: RemoteSegment, span: readonly IndexedBlock[]): boolean {
+    const admitted: IndexedBlock[] = []
+    let request: Promise<readonly Buffer[] | null> | undefined
+    const load = async (block: IndexedBlock): Promise<Buffer> => {
+      const index = admitted.push(block) - 1
+      // The request starts in a later microtask, when the cache has admitted the other blocks.
+      request ??= Promise.resolve().then(() => this.#loadSpan(segment, admitted))
+      return (await request)?.[index] ?? (await this.#loadBlock(segment, block))
+    }
+    return span.every((block) =>
+      this.#blocks.prefetch(blockKey(segment, block), block.sizeBytes, () => load(block)),
+    )
+  }
+
+  /** Returns null if a block is unreadable, because that must not keep the others from being served. */
+  async #loadSpan(segment: RemoteSegment, blocks: readonly IndexedBlock[]): Promise<Buffer[] | null> {
+    const { store, load } = this.#options
+    const sizeBytes = blocks.reduce((sum, block) => sum + block.sizeBytes, 0)
+    try {
+      return await load(sizeBytes, () => store.readSpan(segment, blocks))
+    } catch (error) {
+      if (error instanceof UnreadableObject) return null
+      throw error
     }
   }
 

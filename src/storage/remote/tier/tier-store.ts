@@ -9,7 +9,7 @@ import {
   tierManifest,
 } from '../../../protocol/stored/tier.ts'
 import type { ObjectStore } from '../../../runtime/objects/object-store.ts'
-import { type BlockCipher, decodeObject, readBlocks, sealBlock } from '../blocks.ts'
+import { type BlockCipher, decodeObject, openBlocks, readBlocks, readRange, sealBlock } from '../blocks.ts'
 
 export class TierStore {
   readonly objects: ObjectStore
@@ -50,6 +50,22 @@ export class TierStore {
   async readBlock(segment: RemoteSegment, block: IndexedBlock): Promise<Buffer> {
     const [batches] = await readBlocks(this, tierKeys.segment(segment), block)
     return batches as Buffer
+  }
+
+  /** Like `readBlock` for ascending blocks, with one request. Each result has memory of its own, so that it can be evicted alone. */
+  async readSpan(segment: RemoteSegment, blocks: readonly IndexedBlock[]): Promise<Buffer[]> {
+    const key = tierKeys.segment(segment)
+    const start = (blocks[0] as IndexedBlock).position
+    const last = blocks.at(-1) as IndexedBlock
+    const bytes = await readRange(this.objects, key, {
+      position: start,
+      sizeBytes: last.position + last.sizeBytes - start,
+    })
+    return blocks.map(({ position, sizeBytes }) => {
+      const block = Buffer.from(bytes.subarray(position - start, position - start + sizeBytes))
+      const [batches] = openBlocks(this.cipher, key, position, block)
+      return batches as Buffer
+    })
   }
 
   #write(key: string, content: Buffer): Promise<void> {
