@@ -9,7 +9,7 @@ import { compile } from './codec/compile.ts'
 import { Reader } from './codec/reader.ts'
 import { Writer } from './codec/writer.ts'
 import { apiByKey } from './messages/index.ts'
-import type { Fields, StructInput, StructValue } from './schema/field.ts'
+import type { Fields, RecordsRegion, StructInput, StructValue } from './schema/field.ts'
 import { type Api, hasVersion, isFlexible } from './schema/message.ts'
 import { catchWireFault, type Decoded, WireFault } from './wire-error.ts'
 
@@ -60,19 +60,19 @@ function skipTags(reader: Reader): void {
 }
 
 /** Encodes a response frame with its size prefix. Throws `EncodeError`. */
-export function encodeResponse<Q extends Fields, R extends Fields>(
+export function encodeResponse<Q extends Fields, R extends Fields, Region extends RecordsRegion = never>(
   api: Api<Q, R>,
   version: number,
   correlationId: number,
   body: StructInput<R>,
-): Buffer[] {
+): (Buffer | NoInfer<Region>)[] {
   const writer = new Writer()
   writer.int32(0, 'size')
   writer.int32(correlationId, 'correlationId')
   if (responseHeaderVersion(api, version) === 1) writer.uvarint(0)
   compile(api.response, version).encode(body, writer)
   writer.patchInt32(0, writer.sizeBytes - 4)
-  return writer.finish()
+  return writer.finish<Region>()
 }
 
 /** Encodes a request frame with its size prefix. */

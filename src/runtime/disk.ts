@@ -40,9 +40,28 @@ export class DiskError extends Error {
 
 export type OpenMode = 'read' | 'read-write' | 'create' | 'create-exclusive'
 
+/** The cached pages of an open file. */
+export interface PageCache {
+  /** Whether the range can be read without waiting for the disk. False if that is unknown. */
+  holds(position: number, length: number): boolean
+  /** `sendfile`. Returns the number of bytes that the socket took, which is 0 if it is full or the call failed. */
+  send(socketDescriptor: number, position: number, length: number): number
+}
+
+/** Bytes that a connection sends from a file, which must stay open until they are sent. */
+export interface FileRegion {
+  readonly file: DiskFile
+  readonly position: number
+  readonly length: number
+  /** False once the bytes may have changed. The connection then closes instead of sending them. */
+  isIntact(): boolean
+}
+
 /** An open file. A read past the end is short, and a write past the end extends the file. */
 export interface DiskFile {
   readonly path: string
+  /** Absent where the system calls are. */
+  readonly pageCache?: PageCache | undefined
   sizeBytes(): number
   /** Returns the number of bytes read, which is 0 at the end of the file. */
   readSync(target: Buffer, targetStart: number, length: number, position: number): number

@@ -139,6 +139,10 @@ export const limits = {
   cutOffConnectionMs: 5_000,
   /** Largest single read from a log. */
   readChunkBytes: 1024 * KiB,
+  /** A smaller range of a log costs less to copy than to send with `sendfile`. */
+  regionBytesMin: 128 * KiB,
+  /** `sendfile` needs one read for each batch header, which costs more than copying smaller batches. */
+  regionBatchBytesMin: 32 * KiB,
   /** Free read buffers kept for reuse. */
   readPoolBytesMax: 32 * MiB,
   /** Count and memory of the latest appends that are cached for tailing readers. */

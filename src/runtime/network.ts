@@ -4,6 +4,7 @@
  * The receiver supplies the read buffers, so a record batch reaches the disk without a copy. The owner of a
  * connection applies backpressure with `unsentBytes` and `pause`.
  */
+import type { FileRegion } from './disk.ts'
 
 export interface Receiver {
   /** Called before each read. The buffer must not be empty. */
@@ -29,6 +30,8 @@ export interface Connection {
    * For data that was never sent, that happens after `closed`.
    */
   write(buffers: readonly Buffer[], sent?: () => void): void
+  /** Like `write`. Absent if the bytes must pass through memory, as with TLS. */
+  writeWithRegions?(parts: readonly (Buffer | FileRegion)[], sent: () => void): void
   /** Bytes passed to `write` that the kernel has not accepted yet. */
   readonly unsentBytes: number
   pause(): void

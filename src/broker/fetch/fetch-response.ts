@@ -39,7 +39,7 @@ function partitionResponse(
         firstOffset: BigInt(aborted.firstOffset),
       })) ?? null,
     preferredReadReplica: part.preferredReadReplica,
-    records: part.buffers,
+    records: part.records,
   }
   if (leaders !== null && LEADER_CHANGED.has(part.errorCode)) {
     const { topic: name, topicId, index } = wanted

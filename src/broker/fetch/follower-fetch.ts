@@ -85,6 +85,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
       maxBytes: this.#maxBytes,
       readCommitted: false,
       byTopicId: call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS,
+      acceptsRegions: call.connection.sendsRegions,
       reader: {
         kind: 'replica',
         replicaError: (partition, wanted) => this.#replicaError(partition, wanted),

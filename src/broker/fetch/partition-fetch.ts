@@ -6,6 +6,7 @@
  * result holds pooled buffers until `release`.
  */
 import { errorCode } from '../../protocol/errors.ts'
+import type { FileRegion } from '../../runtime/disk.ts'
 import type {
   AbortedTransaction,
   OversizedBatchGate,
@@ -27,7 +28,7 @@ export interface FetchedPartition {
   readonly logStartOffset: number
   /** Null unless the isolation level is read_committed. */
   readonly abortedTransactions: readonly AbortedTransaction[] | null
-  readonly buffers: readonly Buffer[]
+  readonly records: readonly (Buffer | FileRegion)[]
   readonly sizeBytes: number
   /** The truncation point, if the fetcher's log has diverged from this one (KIP-595). */
   readonly divergingEpoch: { readonly epoch: number; readonly endOffset: number } | null
@@ -55,6 +56,8 @@ export interface FetchParams {
   readonly readCommitted: boolean
   readonly byTopicId: boolean
   readonly reader: FetchReader
+  /** The connection can send records from their file. */
+  readonly acceptsRegions?: boolean
   /** Followers have none: there are few of them, and replication must not wait for consumers. */
   readonly gate?: OversizedBatchGate
 }
@@ -97,7 +100,7 @@ export function emptyPart(wanted: FetchTarget, code: number): FetchedPartition {
     lastStableOffset: -1,
     logStartOffset: -1,
     abortedTransactions: null,
-    buffers: [],
+    records: [],
     sizeBytes: 0,
     divergingEpoch: null,
     preferredReadReplica: NO_PREFERRED_REPLICA,
@@ -314,6 +317,7 @@ class FetchRead {
         upperBoundOffset,
         atLeastOneBatch: this.#sizeBytes === 0,
         gate: this.#sizeBytes === 0 ? this.#params.gate : undefined,
+        acceptsRegion: this.#params.acceptsRegions,
         skipsEmptyBatches: reader.kind === 'consumer',
       },
       (outcome) => {
@@ -356,7 +360,7 @@ class FetchRead {
       lastStableOffset: this.#lastStableOffset(partition),
       logStartOffset: this.#sourceOf(partition).logStartOffset,
       abortedTransactions: this.#params.readCommitted ? aborted : null,
-      buffers: slice?.buffers ?? [],
+      records: slice?.region === undefined ? (slice?.buffers ?? []) : [slice.region],
       sizeBytes: slice?.sizeBytes ?? 0,
       divergingEpoch: found.divergingEpoch ?? null,
       preferredReadReplica: found.preferredReadReplica ?? NO_PREFERRED_REPLICA,

@@ -7,6 +7,7 @@
  * request, so other connections are unaffected.
  */
 
+import { assert } from '../../common/assert.ts'
 import { SlotSet } from '../../common/slot-set.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -16,7 +17,7 @@ import type { Connection } from '../../runtime/network.ts'
 import { ANONYMOUS } from '../../security/security-protocol.ts'
 import type { OversizedBatches } from '../../storage/log/oversized-batches.ts'
 import type { SaslSession } from '../security/sasl-session.ts'
-import { Exchange, type ExchangeOwner } from './exchange.ts'
+import { Exchange, type ExchangeOwner, type ResponsePart } from './exchange.ts'
 import { FrameReceiver } from './frame-receiver.ts'
 import type { LargeRequest, LargeRequestAdmission } from './large-request-admission.ts'
 import type { MemoryBudget } from './memory-budget.ts'
@@ -254,6 +255,10 @@ export class ClientConnection implements ExchangeOwner {
     this.#host.memory.release(sizeBytes)
   }
 
+  get sendsRegions(): boolean {
+    return this.socket.writeWithRegions !== undefined
+  }
+
   get isMemoryExhausted(): boolean {
     return this.#host.memory.exhausted
   }
@@ -392,7 +397,7 @@ export class ClientConnection implements ExchangeOwner {
 
   #flush(): void {
     if (this.#closed) return
-    const buffers: Buffer[] = []
+    const buffers: ResponsePart[] = []
     const sentCallbacks: Array<() => void> = []
     let completed = 0
     let sizeBytes = 0
@@ -414,17 +419,25 @@ export class ClientConnection implements ExchangeOwner {
     this.updateFlowControl()
   }
 
-  #send(buffers: Buffer[], sizeBytes: number, sentCallbacks: Array<() => void>): void {
+  #send(parts: ResponsePart[], sizeBytes: number, sentCallbacks: Array<() => void>): void {
     const { memory, metrics, clock } = this.#host
     metrics.bytesOut.add(sizeBytes)
     if (this.socket.unsentBytes === 0) this.#recordProgress(clock.monotonicMs())
     this.#writtenBytes += sizeBytes
-    this.socket.write(buffers, () => {
+    const onSent = (): void => {
       this.#recordProgress(clock.monotonicMs())
       memory.release(sizeBytes)
       for (const callback of sentCallbacks) callback()
       this.#startQueued()
-    })
+    }
+    if (parts.every((part) => part instanceof Uint8Array)) this.socket.write(parts, onSent)
+    else {
+      assert(
+        this.socket.writeWithRegions !== undefined,
+        'a response has a region that its connection cannot send',
+      )
+      this.socket.writeWithRegions(parts, onSent)
+    }
   }
 
   /** Pauses or resumes reading, according to the limits. */

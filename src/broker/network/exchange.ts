@@ -4,7 +4,11 @@
  * The exchange owns the request's memory. Code that points into the frame, such as a pending log write, must
  * finish before `releaseFrame`. An exchange completes exactly once.
  */
+import type { FileRegion } from '../../runtime/disk.ts'
 import type { Slab } from './slab-pool.ts'
+
+/** A region requires a connection that `sendsRegions`. */
+export type ResponsePart = Buffer | FileRegion
 
 export interface ExchangeOwner {
   completed(exchange: Exchange): void
@@ -16,7 +20,7 @@ export class Exchange {
   readonly receivedMs: number
   readonly #owner: ExchangeOwner
   #slab: Slab | null
-  #response: readonly Buffer[] | null = null
+  #response: readonly ResponsePart[] | null = null
   #sent: (() => void) | undefined
 
   constructor(owner: ExchangeOwner, frame: Buffer, slab: Slab, receivedMs: number) {
@@ -27,7 +31,7 @@ export class Exchange {
     slab.retain()
   }
 
-  get response(): readonly Buffer[] | null {
+  get response(): readonly ResponsePart[] | null {
     return this.#response
   }
 
@@ -53,7 +57,7 @@ export class Exchange {
    * `response` is empty for a request that gets none. `sent` is called when the socket has taken the bytes or
    * has closed.
    */
-  complete(response: readonly Buffer[], sent?: () => void): void {
+  complete(response: readonly ResponsePart[], sent?: () => void): void {
     if (this.#response !== null) throw new Error('The request was already completed')
     this.#response = response
     this.#sent = sent

@@ -14,14 +14,16 @@ import { decodeRequestHeader, encodeResponse, type RequestHeader } from '../../p
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { leaveGroup } from '../../protocol/messages/leave-group.ts'
 import { produce } from '../../protocol/messages/produce.ts'
+import type { Fields } from '../../protocol/schema/field.ts'
 import type { Api } from '../../protocol/schema/message.ts'
+import type { FileRegion } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
 import type { World } from '../../runtime/world.ts'
 import type { RecordsMemory } from '../../storage/log/append-outcome.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
-import type { Exchange } from '../network/exchange.ts'
+import type { Exchange, ResponsePart } from '../network/exchange.ts'
 import type { Call, Handler, SupportedApi } from './call.ts'
 import type { RequestContext, RequestInterceptor } from './interceptor.ts'
 import { requestBudget } from './request-budgets.ts'
@@ -122,9 +124,14 @@ class DispatchedCall<Services extends DispatcherServices> implements Call<unknow
 
   /** Sends a response that the interceptors have already seen. */
   replyIntercepted(body: unknown, sent?: () => void): void {
-    let response: Buffer[]
+    let response: ResponsePart[]
     try {
-      response = encodeResponse(this.api, this.apiVersion, this.#correlationId, body as never)
+      response = encodeResponse<Fields, Fields, FileRegion>(
+        this.api,
+        this.apiVersion,
+        this.#correlationId,
+        body as never,
+      )
     } catch (error) {
       this.#fail(error, sent)
       return
@@ -154,7 +161,7 @@ class DispatchedCall<Services extends DispatcherServices> implements Call<unknow
     return () => this.#exchange.releaseFrame()
   }
 
-  #complete(response: Buffer[], sent?: () => void): void {
+  #complete(response: ResponsePart[], sent?: () => void): void {
     for (const interceptor of this.#interceptors) interceptor.onComplete?.(this)
     this.#exchange.complete(response, sent)
   }

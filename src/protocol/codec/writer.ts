@@ -7,7 +7,7 @@
  * `finish()`. It throws `EncodeError` for an invalid value, which indicates a bug in the caller.
  */
 import { protocolLimits } from '../limits.ts'
-import type { UnknownTaggedField } from '../schema/field.ts'
+import type { RecordsInput, RecordsRegion, UnknownTaggedField } from '../schema/field.ts'
 import { isUuid, ZERO_UUID } from '../uuid.ts'
 import { EncodeError } from '../wire-error.ts'
 import { float64Bits, highWord, int64Bits, lowWord, wordBits } from './bits.ts'
@@ -24,7 +24,7 @@ let idleSlab: Slab | null = null
 /** Records that are not copied, and the offset in the written bytes at which they belong. */
 interface UncopiedRecords {
   readonly offset: number
-  readonly buffer: Buffer
+  readonly buffer: Buffer | RecordsRegion
 }
 
 /** Strings up to this length take an ASCII fast path. */
@@ -57,14 +57,17 @@ export class Writer {
     return this.#position - this.#start + this.#uncopiedBytes
   }
 
-  /** Returns the chunks of the message in order. The writer must not be used again. */
-  finish(): Buffer[] {
-    const chunks: Buffer[] = []
+  /**
+   * Returns the chunks of the message in order. The writer must not be used again. A caller that passed regions
+   * as records names their type.
+   */
+  finish<Region extends RecordsRegion = never>(): (Buffer | NoInfer<Region>)[] {
+    const chunks: (Buffer | Region)[] = []
     let from = this.#start
     for (const { offset, buffer } of this.#uncopied ?? []) {
       const to = this.#start + offset
       if (to > from) chunks.push(this.#buffer.subarray(from, to))
-      chunks.push(buffer)
+      chunks.push(buffer as Buffer | Region)
       from = to
     }
     if (this.#position > from) chunks.push(this.#buffer.subarray(from, this.#position))
@@ -234,13 +237,13 @@ export class Writer {
   }
 
   /** Records with an int32 length. Large ones are not copied. */
-  records32(value: Buffer | readonly Buffer[], field: string): void {
+  records32(value: RecordsInput, field: string): void {
     this.#word32(recordsSizeBytes(value, field))
     this.#records(value)
   }
 
   /** Records with a compact length. */
-  compactRecords(value: Buffer | readonly Buffer[], field: string): void {
+  compactRecords(value: RecordsInput, field: string): void {
     this.uvarint(recordsSizeBytes(value, field) + 1)
     this.#records(value)
   }
@@ -304,13 +307,13 @@ export class Writer {
     return true
   }
 
-  #records(value: Buffer | readonly Buffer[]): void {
+  #records(value: RecordsInput): void {
     if (Array.isArray(value)) for (const buffer of value) this.#writeRecords(buffer)
     else this.#writeRecords(value as Buffer)
   }
 
-  #writeRecords(buffer: Buffer): void {
-    if (buffer.length <= protocolLimits.recordsCopySizeBytesMax) {
+  #writeRecords(buffer: Buffer | RecordsRegion): void {
+    if (buffer instanceof Uint8Array && buffer.length <= protocolLimits.recordsCopySizeBytesMax) {
       this.raw(buffer)
       return
     }
@@ -385,7 +388,7 @@ export class Writer {
   }
 }
 
-function recordsSizeBytes(value: Buffer | readonly Buffer[], field: string): number {
+function recordsSizeBytes(value: RecordsInput, field: string): number {
   if (value instanceof Uint8Array) return value.length
   if (!Array.isArray(value)) throw wrongValue(field, 'records', value)
   let sizeBytes = 0

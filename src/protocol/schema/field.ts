@@ -126,7 +126,13 @@ export const uuid = scalar<string>('uuid')
 /** Decoded as a copy. */
 export const bytes = scalar<Buffer>('bytes')
 /** Decoded as a view of the received buffer, and encoded without a copy. */
-export const records = scalar<Buffer, Buffer | readonly Buffer[]>('records')
+/** Records that are not in memory. The writer encodes their length, and returns the object among its chunks. */
+export interface RecordsRegion {
+  readonly position: number
+  readonly length: number
+}
+export type RecordsInput = Buffer | readonly (Buffer | RecordsRegion)[]
+export const records = scalar<Buffer, RecordsInput>('records')
 
 /** An array of a type without options, or of a struct. */
 export function array<V, I, const O extends FieldOptions<readonly V[]> = Record<never, never>>(

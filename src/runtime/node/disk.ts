@@ -16,11 +16,13 @@ import {
   type DiskFile,
   type FileStatus,
   type OpenMode,
+  type PageCache,
 } from '../disk.ts'
 import { type Log, silentLog } from '../log.ts'
 import { systemErrorCode } from '../system-error.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { FileRemoval } from './file-removal.ts'
+import { systemCalls } from './sendfile/system-calls.ts'
 
 /** IOV_MAX on Linux. */
 const BUFFERS_PER_CALL_MAX = 1024
@@ -103,6 +105,15 @@ class NodeDiskFile implements DiskFile {
   constructor(path: string, descriptor: number) {
     this.path = path
     this.#descriptor = descriptor
+  }
+
+  get pageCache(): PageCache | undefined {
+    const calls = systemCalls()
+    if (calls === null) return undefined
+    return {
+      holds: (position, length) => calls.isCached(this.#descriptor, position, length),
+      send: (socket, position, length) => calls.sendfile(socket, this.#descriptor, position, length),
+    }
   }
 
   sizeBytes(): number {

@@ -7,8 +7,10 @@
  */
 import { type AddressInfo, createServer, Socket, type SocketConstructorOpts } from 'node:net'
 import { networkInterfaces } from 'node:os'
+import type { FileRegion } from '../disk.ts'
 import type { Connection, HttpHandler, Listener, Network, Receiver } from '../network.ts'
 import { listeningInterface } from './listening-interface.ts'
+import { RegionSender } from './sendfile/region-sender.ts'
 
 /** Undocumented fields of a socket's native handle, checked before use. */
 interface NativeHandle {
@@ -35,6 +37,9 @@ class NodeConnection implements Connection {
   #closed = false
   /** The `sent` callbacks of dropped writes, deferred until after `closed`. */
   #unsent: (() => void)[] = []
+  /** Null until the first region. */
+  #regions: RegionSender | null = null
+  #endsWhenDrained = false
 
   constructor(socket: Socket) {
     this.#socket = socket
@@ -58,7 +63,9 @@ class NodeConnection implements Connection {
     if (accepted !== null) this.#socket = accepted
     else this.#socket.on('data', (chunk: Buffer) => copyInto(receiver, chunk))
     const socket = this.#socket
-    socket.on('drain', () => receiver.drained())
+    socket.on('drain', () => {
+      if (!this.#regions?.isBusy) receiver.drained()
+    })
     socket.on('error', (error) => {
       this.#error = error
     })
@@ -73,13 +80,12 @@ class NodeConnection implements Connection {
   }
 
   write(buffers: readonly Buffer[], sent?: () => void): void {
-    const socket = this.#socket
-    // Node.js also calls back for a dropped write, and does so before it emits 'close'.
-    const onWritten = (): void => {
-      if (sent === undefined) return
-      if (socket.destroyed && !this.#closed) this.#unsent.push(sent)
-      else sent()
+    if (this.#regions?.isBusy) {
+      this.#regions.write(buffers, sent)
+      return
     }
+    const socket = this.#socket
+    const onWritten = (): void => this.#onWritten(sent)
     if (socket.destroyed || buffers.length === 0) {
       onWritten()
       return
@@ -92,7 +98,26 @@ class NodeConnection implements Connection {
     if (last > 0) socket.uncork()
   }
 
+  writeWithRegions(parts: readonly (Buffer | FileRegion)[], sent: () => void): void {
+    this.#regions ??= new RegionSender(this.#socket, {
+      onWritten: (callback) => this.#onWritten(callback),
+      onDrained: () => (this.#endsWhenDrained ? this.#socket.end() : this.#receiver?.drained()),
+    })
+    this.#regions.write(parts, sent)
+  }
+
+  /** Node.js also calls back for a dropped write, and does so before it emits 'close'. */
+  #onWritten(sent: (() => void) | undefined): void {
+    if (sent === undefined) return
+    if (this.#socket.destroyed && !this.#closed) this.#unsent.push(sent)
+    else sent()
+  }
+
   get unsentBytes(): number {
+    return this.#socketQueueBytes + (this.#regions?.queuedBytes ?? 0)
+  }
+
+  get #socketQueueBytes(): number {
     const socket = this.#socket
     const { writableLength } = socket
     if (writableLength === 0) return 0
@@ -111,7 +136,8 @@ class NodeConnection implements Connection {
   }
 
   end(): void {
-    this.#socket.end()
+    if (this.#regions?.isBusy) this.#endsWhenDrained = true
+    else this.#socket.end()
   }
 
   destroy(): void {

@@ -128,7 +128,7 @@ export function selectBatches(chunk: Buffer, length: number, options: SelectionO
 }
 
 /** Checks the header only. */
-function isBatchAt(chunk: Buffer, at: number): boolean {
+export function isBatchAt(chunk: Buffer, at: number): boolean {
   return (
     batchSizeBytes(chunk, at) >= BATCH_HEADER_BYTES &&
     magicOf(chunk, at) === MAGIC &&

@@ -4,12 +4,15 @@
  * The tail is in the page cache and is read synchronously. Older data is read asynchronously, and data from
  * before startup has its checksums verified on first read. A corrupt batch is never served. Leading batches
  * that compaction emptied are skipped if records follow, so a consumer never stalls on them.
+ *
+ * A reader that continues through large, committed batches gets a region of the file instead, if it accepts one.
  */
 import { errorCode } from '../../protocol/errors.ts'
-import { BATCH_HEADER_BYTES, baseOffset } from '../../protocol/records/batch.ts'
+import { BATCH_HEADER_BYTES, baseOffset, batchSizeBytes } from '../../protocol/records/batch.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { isTransient } from '../disk-errors.ts'
+import { ReadCursors } from '../segment/read-cursors.ts'
 import type { Segment } from '../segment/segment.ts'
 import { validPrefixEnd } from '../segment/segment-scan.ts'
 import { type ChunkEnd, selectBatches } from './batch-selection.ts'
@@ -22,6 +25,7 @@ import {
   type ReadOptions,
   type ReadOutcome,
 } from './read-outcome.ts'
+import { selectRegion } from './region-selection.ts'
 
 export interface ReaderOwner {
   /** A batch at or after `offset` is corrupt. The log serves nothing from that offset on. */
@@ -98,6 +102,8 @@ class ReadJob {
   #isExact: boolean
   /** The offset of the index entry that gave the position, until a batch confirms it. Otherwise -1. */
   #indexedOffset = -1
+  /** The previous read ended here, and had large batches. */
+  readonly #expectsLargeBatches: boolean
   #neededBytes = 0
   #skippedEmpty = false
   readonly #buffers: Buffer[] = []
@@ -117,13 +123,16 @@ class ReadJob {
     this.#nextOffset = fromOffset
     const { segments } = reader.state
     this.#segment = segments.at(Math.max(0, segments.indexOf(fromOffset))) ?? segments.active
-    this.#position = reader.cursors.find(fromOffset, this.#segment)
-    this.#isExact = this.#position >= 0
+    const cursor = reader.cursors.find(fromOffset, this.#segment)
+    this.#position = cursor?.position ?? -1
+    this.#isExact = cursor !== undefined
+    this.#expectsLargeBatches = cursor?.hadLargeBatches === true
   }
 
   /** Reads chunks until the result is full or the upper bound is reached. */
   run(): void {
     try {
+      if (this.#finishWithRegion()) return
       if (this.#position < 0) {
         const entry = this.#segment.offsetIndex.floor(this.#fromOffset)
         this.#position = entry.position
@@ -153,6 +162,34 @@ class ReadJob {
     } catch (error) {
       this.#fail(error)
     }
+  }
+
+  /** Returns false if the batches must be read. */
+  #finishWithRegion(): boolean {
+    if (!this.#options.acceptsRegion || !this.#expectsLargeBatches || this.#sizeBytes > 0) return false
+    const { state, cursors } = this.#reader
+    const segment = this.#segment
+    const position = this.#position
+    const selected = selectRegion(segment, {
+      position,
+      fromOffset: this.#fromOffset,
+      boundOffset: this.#bound,
+      segmentEndOffset: state.segments.nextBaseOffset(segment) ?? state.logEndOffset,
+      sizeBytesMax: this.#options.sizeBytesMax,
+    })
+    // A socket holds on to the file's pages, and a truncation changes them in place. So they must be committed.
+    if (selected === null || selected.nextOffset > state.highWatermark) return false
+
+    const { sizeBytes, nextOffset } = selected
+    cursors.remember({ offset: nextOffset, segment, position: position + sizeBytes, hadLargeBatches: true })
+    if (position <= segment.verifiedBytes)
+      segment.verifiedBytes = Math.max(segment.verifiedBytes, position + sizeBytes)
+    if (nextOffset >= this.#bound) state.hasTailReader = true
+    const isIntact = (): boolean => state.truncationCount === this.#truncationCount
+    const region = { file: segment.log.pin(), position, length: sizeBytes, isIntact }
+    const slice = { buffers: [], region, sizeBytes, baseOffset: this.#fromOffset, nextOffset }
+    this.#done(borrowedSlice(slice, () => segment.log.unpin()))
+    return true
   }
 
   #enterNextSegment(): boolean {
@@ -293,7 +330,12 @@ class ReadJob {
       } else this.#done(emptySlice(this.#fromOffset))
       return
     }
-    this.#reader.cursors.remember(this.#nextOffset, this.#segment, this.#position)
+    this.#reader.cursors.remember({
+      offset: this.#nextOffset,
+      segment: this.#segment,
+      position: this.#position,
+      hadLargeBatches: batchSizeBytes(this.#buffers[0] as Buffer, 0) >= limits.regionBatchBytesMin,
+    })
     const acquired = this.#acquired
     const { buffers } = this.#reader.state.environment
     if (this.#nextOffset >= this.#bound) this.#reader.state.hasTailReader = true
@@ -344,43 +386,5 @@ class ReadJob {
     }
     if (!isTransient(error)) this.#reader.owner.diskFailed(error)
     this.#done(readFailure(errorCode.KAFKA_STORAGE_ERROR, error.message))
-  }
-}
-
-const CURSORS_MAX = 8
-
-interface Cursor {
-  readonly offset: number
-  readonly segment: Segment
-  readonly position: number
-}
-
-/**
- * Caches the file positions at which recent reads ended, so that sequential readers need no index lookup.
- *
- * A few entries suffice for the followers and consumers at the tail. The oldest entry is overwritten.
- */
-class ReadCursors {
-  #cursors: Cursor[] = []
-  #next = 0
-
-  /** The position in `segment` at which to continue reading from `offset`, or -1 if unknown. */
-  find(offset: number, segment: Segment): number {
-    for (const cursor of this.#cursors) {
-      if (cursor.offset === offset && cursor.segment === segment) return cursor.position
-    }
-    return -1
-  }
-
-  remember(offset: number, segment: Segment, position: number): void {
-    const same = this.#cursors.findIndex((cursor) => cursor.offset === offset && cursor.segment === segment)
-    if (same >= 0) return
-    this.#cursors[this.#next] = { offset, segment, position }
-    this.#next = (this.#next + 1) % CURSORS_MAX
-  }
-
-  clear(): void {
-    this.#cursors = []
-    this.#next = 0
   }
 }

@@ -4,6 +4,7 @@
  * The buffers are borrowed. The caller must not modify them, must call `release` exactly once, and must not
  * use them afterwards.
  */
+import type { FileRegion } from '../../runtime/disk.ts'
 
 export interface OversizedBatchGate {
   /** Called before memory is allocated for a batch above the size limit. If it refuses, the result is empty. */
@@ -27,12 +28,16 @@ export interface ReadOptions {
   readonly skipsEmptyBatches: boolean
   /** Also reads below the log start offset, while the segments exist. */
   readonly includesDeleted?: boolean
+  /** The caller only sends the batches, and can do so from a file. */
+  readonly acceptsRegion?: boolean | undefined
 }
 
 export interface LogSlice {
   readonly ok: true
   /** Consecutive whole batches. Empty if there are none between the offset and the bound. */
   readonly buffers: readonly Buffer[]
+  /** With `acceptsRegion`, this may hold the batches instead of `buffers`. */
+  readonly region?: FileRegion
   readonly sizeBytes: number
   /**
    * The base offset of the first batch, which may be below the requested offset. If empty, the requested

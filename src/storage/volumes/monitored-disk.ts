@@ -44,6 +44,10 @@ class MonitoredFile implements DiskFile {
     this.#volume = volume
   }
 
+  get pageCache(): DiskFile['pageCache'] {
+    return this.#file.pageCache
+  }
+
   sizeBytes(): number {
     return this.#file.sizeBytes()
   }

@@ -1,0 +1,51 @@
+/** Consumers and followers read large batches from real brokers, with and without `sendfile`. */
+import { createHash, randomBytes } from 'node:crypto'
+import { readdirSync, readFileSync } from 'node:fs'
+import { describe, expect, it, onTestFinished, vi } from 'vitest'
+import { hasPrerequisite } from '../support/prerequisites.ts'
+import { BrokerCluster } from './support/broker-cluster.ts'
+import { kafkaOf, readTopic } from './support/kafkajs-client.ts'
+
+const WITHOUT_KOFFI = `--import=${new URL('../support/without-koffi.js', import.meta.url)}`
+const digest = (bytes: Buffer) => createHash('sha256').update(bytes).digest('hex')
+
+function logDigest(cluster: BrokerCluster, node: number): string {
+  const directory = `${cluster.dataDirectory(node)}/large-0`
+  const segments = readdirSync(directory).filter((name) => name.endsWith('.log'))
+  return digest(Buffer.concat(segments.sort().map((name) => readFileSync(`${directory}/${name}`))))
+}
+
+describe.skipIf(!hasPrerequisite('Linux', process.platform === 'linux')).each([true, false])(
+  'koffi installed: %s',
+  (hasKoffi) => {
+    it('serves the same bytes to a consumer and to a follower that catches up', async () => {
+      if (!hasKoffi) vi.stubEnv('NODE_OPTIONS', WITHOUT_KOFFI)
+      const cluster = await BrokerCluster.start({ settings: { 'log.segment.bytes': String(8 * 1024 ** 2) } })
+      onTestFinished(async () => {
+        vi.unstubAllEnvs()
+        await cluster.close()
+      })
+      const kafka = kafkaOf(cluster)
+      const [admin, producer] = [kafka.admin(), kafka.producer()]
+      await Promise.all([admin.connect(), producer.connect()])
+      const replicaAssignment = [{ partition: 0, replicas: [1, 2, 3] }]
+      await admin.createTopics({ topics: [{ topic: 'large', replicaAssignment }] })
+      await admin.disconnect()
+
+      const values = Array.from({ length: 200 }, (_, index) => randomBytes(60_000 + index * 701))
+      for (const [index, value] of values.entries()) {
+        if (index === 1) await cluster.kill(3, 'SIGTERM')
+        await producer.send({ topic: 'large', messages: [{ value }] })
+      }
+      await producer.disconnect()
+      await cluster.startNode(3)
+
+      const received = await readTopic(kafka, 'large', values.length)
+      expect(received.map(({ message }) => digest(message.value))).toEqual(values.map(digest))
+      await vi.waitFor(() => expect(logDigest(cluster, 3)).toBe(logDigest(cluster, 1)), 30_000)
+      // The binding loads when the first region is considered.
+      const libraries = readFileSync(`/proc/${cluster.node(1).process.pid}/maps`, 'utf8')
+      expect(libraries.includes('koffi')).toBe(hasKoffi)
+    })
+  },
+)
