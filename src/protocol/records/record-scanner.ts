@@ -5,6 +5,7 @@
  * skips the bytes, so a chunk may end anywhere and no record is ever buffered. It allocates nothing per record.
  */
 import { baseOffset, baseTimestamp, hasLogAppendTime, maxTimestamp, recordCount } from './batch.ts'
+import { PlainRecords, type RecordFilter } from './plain-records.ts'
 import { ShortVarints } from './short-varints.ts'
 
 /** The scanner reuses this object: it is valid only during the visitor's call. */
@@ -22,6 +23,10 @@ export interface ScannedRecord {
 }
 
 export interface RecordVisitor {
+  /** The scanner may skip the records that pass this filter, which is much faster than visiting them. */
+  readonly skips?: RecordFilter | undefined
+  /** Called after some records were skipped, with the max timestamp of all that were. */
+  onSkipped?(maxTimestampMs: number): void
   /** Called when the record's index, timestamp and positions are known. */
   onRecordStart?(record: Readonly<ScannedRecord>): void
   /** Called for each piece of a key, in order. */
@@ -65,6 +70,7 @@ export class RecordScanner {
     end: 0,
   }
   readonly #cursor = new ShortVarints()
+  readonly #plainRecords: PlainRecords | null
   #scannedBytes = 0
   /** The next field, which starts after `#skipBytes`. */
   #field = LENGTH
@@ -84,6 +90,9 @@ export class RecordScanner {
     this.#baseOffset = baseOffset(batch, 0)
     this.#baseTimestampMs = baseTimestamp(batch, 0)
     this.#logAppendTimeMs = hasLogAppendTime(batch, 0) ? maxTimestamp(batch, 0) : null
+    const { skips } = visitor
+    const maySkip = skips !== undefined && this.#baseOffset === 0 && this.#logAppendTimeMs === null
+    this.#plainRecords = maySkip ? new PlainRecords(skips, this.#count, this.#baseTimestampMs) : null
   }
 
   /** The total size of the chunks pushed so far. */
@@ -96,7 +105,7 @@ export class RecordScanner {
     const { length } = chunk
     let at = 0
     while (at < length && !this.#isStopped) {
-      const wholeEnd = this.#field === LENGTH && this.#weight === 0 ? this.#scanWholeRecord(chunk, at) : -1
+      const wholeEnd = this.#field === LENGTH && this.#weight === 0 ? this.#scanWholeRecords(chunk, at) : -1
       if (wholeEnd >= 0) at = wholeEnd
       else if (this.#skipBytes > 0) {
         const skipped = Math.min(this.#skipBytes, length - at)
@@ -120,6 +129,16 @@ export class RecordScanner {
     if (this.#field !== LENGTH || this.#weight !== 0) return `Record ${this.#record.index} is truncated.`
     if (this.#record.index === this.#count) return null
     return `The batch declares ${this.#count} records but contains ${this.#record.index}.`
+  }
+
+  /** Skips as many records as the visitor allows, or else visits one. Returns their end, or -1. */
+  #scanWholeRecords(chunk: Buffer, start: number): number {
+    const plain = this.#plainRecords
+    const end = plain?.skip(chunk, start, this.#record.index) ?? start
+    if (plain === null || end === start) return this.#scanWholeRecord(chunk, start)
+    this.#record.index = plain.index
+    this.#visitor.onSkipped?.(plain.maxTimestampMs)
+    return end
   }
 
   /**

@@ -6,6 +6,7 @@
 
 import { errorCode } from '../../protocol/errors.ts'
 import { BatchField, NO_TIMESTAMP, refreshCrc } from '../../protocol/records/batch.ts'
+import type { RecordFilter } from '../../protocol/records/plain-records.ts'
 import type { RecordVisitor, ScannedRecord } from '../../protocol/records/record-scanner.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { BatchInfo } from '../segment/batch-info.ts'
@@ -27,6 +28,8 @@ export interface RecordCheck extends Required<Pick<RecordVisitor, 'onRecordStart
 
 /** Inspects one batch, whose base offset is 0. */
 export class RecordValidator implements RecordVisitor {
+  /** Only records that `onRecord` would accept pass. A further check must see every record. */
+  readonly skips: RecordFilter | undefined
   readonly #config: LogConfig
   readonly #earliestMs: number
   readonly #latestMs: number
@@ -44,6 +47,12 @@ export class RecordValidator implements RecordVisitor {
     this.#latestMs = isCreateTime ? nowMs + config.timestampAfterMaxMs : Number.POSITIVE_INFINITY
     this.#recordsBefore = recordsBefore
     this.#check = check
+    const filter = { requiresKey: config.compacts, earliestMs: this.#earliestMs, latestMs: this.#latestMs }
+    this.skips = check === undefined ? filter : undefined
+  }
+
+  onSkipped(maxTimestampMs: number): void {
+    if (maxTimestampMs > this.#maxTimestampMs) this.#maxTimestampMs = maxTimestampMs
   }
 
   onRecordStart(record: Readonly<ScannedRecord>): void {
