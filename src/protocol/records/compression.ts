@@ -8,7 +8,7 @@ import { constants, createGunzip, type Gunzip, gunzipSync, gzipSync, type ZlibRe
 import { type CompressionFailure, catchCodecFailure } from './codec-failure.ts'
 import { compressLz4, decompressLz4, decompressLz4Into } from './lz4.ts'
 import { ReusableDecoder } from './reusable-decoder.ts'
-import { compressSnappy, decompressSnappy } from './snappy.ts'
+import { compressSnappy, decompressSnappy, decompressSnappyInto } from './snappy.ts'
 import { compressZstd, decompressZstd, tryDecompressZstdInto } from './zstd.ts'
 
 export type CompressionCodec = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
@@ -81,6 +81,7 @@ export function decompress(
 /** Like `decompress` with the size of `target` as its limit. Where it can, it returns a view of `target`. */
 export function decompressInto(codec: CompressionCodec, bytes: Buffer, target: Buffer): Decompressed {
   if (codec === 'lz4') return outcome(decompressLz4Into(bytes, target))
+  if (codec === 'snappy') return outcome(decompressSnappyInto(bytes, target))
   let decoded: Buffer | null = null
   if (codec === 'gzip') decoded = gzipDecoder.decodeInto(bytes, target)
   else if (codec === 'zstd') decoded = tryDecompressZstdInto(bytes, target)

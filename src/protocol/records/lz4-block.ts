@@ -1,5 +1,5 @@
 /**
- * Measures and decodes one LZ4 block.
+ * Measures one LZ4 block, and decodes it where `block-decoders.ts` cannot.
  *
  * The native package is not used for this: it allocates its output, and collecting those buffers costs more than
  * it saves. The decoder never reads past the block or writes past the target. It returns -1 for a block that would require that.

@@ -5,6 +5,7 @@
  * header checksum (KIP-57); that is accepted on request. Content and block checksums are verified when present.
  */
 import { loadLz4 } from '../lazy-modules.ts'
+import { decodeBlockInWasm } from './block-decoders.ts'
 import { CodecError, type CompressionFailure, catchCodecFailure } from './codec-failure.ts'
 import { decodeLz4Block, lz4BlockSizeBytes } from './lz4-block.ts'
 import { Xxhash32, xxhash32 } from './xxhash32.ts'
@@ -76,7 +77,7 @@ export function decompressLz4Into(bytes: Buffer, target: Buffer): Buffer | Compr
     const start = sizeBytes
     const end = isPlain
       ? start + data.copy(target, start)
-      : decodeLz4Block(data, 0, data.length, target, start, isLinked ? 0 : start)
+      : decodeBlockInto(data, target, start, isLinked ? 0 : start)
     if (end < 0 || (isPlain && end - start < data.length)) {
       const contentBytes = isPlain ? data.length : lz4BlockSizeBytes(data, 0, data.length)
       throw new CodecError(start + contentBytes > target.length ? 'too-large' : 'corrupt')
@@ -140,9 +141,15 @@ function* decodeFrame(bytes: Buffer, hasMagic0Checksum: boolean, decode: BlockDe
 function decodeBlock(block: Buffer, contentBytes: number, history: Buffer): Buffer {
   const target = Buffer.allocUnsafe(history.length + contentBytes)
   history.copy(target)
-  ensure(decodeLz4Block(block, 0, block.length, target, history.length, 0) === target.length)
+  ensure(decodeBlockInto(block, target, history.length, 0) === target.length)
   // Copied, so that a small block does not keep its history in memory.
   return history.length === 0 ? target : Buffer.from(target.subarray(history.length))
+}
+
+/** A block with a history stays in JavaScript. Linked blocks are rare, and each would need 64 KiB copied in. */
+function decodeBlockInto(block: Buffer, target: Buffer, position: number, windowStart: number): number {
+  const end = position === windowStart ? decodeBlockInWasm('lz4', block, target, position) : null
+  return end ?? decodeLz4Block(block, 0, block.length, target, position, windowStart)
 }
 
 function readHeader(

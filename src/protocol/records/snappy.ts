@@ -1,9 +1,11 @@
 /**
  * Snappy as Kafka's clients write it: in the framing of snappy-java, or as one raw block.
  *
- * A block starts with its decompressed size. That size is checked before the native package allocates it.
+ * A block starts with its decompressed size. That size is checked before memory is allocated for it. The native
+ * package compresses, and decodes what `block-decoders.ts` cannot.
  */
 import { loadSnappy } from '../lazy-modules.ts'
+import { decodeBlockInWasm } from './block-decoders.ts'
 import { CodecError, type CompressionFailure, catchCodecFailure } from './codec-failure.ts'
 
 /** 0x82 "SNAPPY" 0. Two int32 values follow: the version and the minimum compatible version. */
@@ -15,6 +17,8 @@ const GROWTH_MAX = 22
 
 export interface SnappyBlock {
   readonly bytes: Buffer
+  /** The size of the varint that declares `contentBytes`. */
+  readonly headerBytes: number
   readonly contentBytes: number
 }
 
@@ -35,17 +39,49 @@ export function* encodeSnappyBlocks(bytes: Buffer): Generator<Buffer> {
 
 /** Decompresses framed or raw input to at most `sizeBytesMax` bytes. */
 export function decompressSnappy(bytes: Buffer, sizeBytesMax: number): Buffer | CompressionFailure {
-  return catchCodecFailure(() => {
-    const blocks = [...splitSnappyBlocks(bytes)]
-    if (blocks.reduce((sum, block) => sum + block.contentBytes, 0) > sizeBytesMax)
-      throw new CodecError('too-large')
-    const parts = blocks.map(decodeSnappyBlock)
-    return parts.length === 1 ? (parts[0] as Buffer) : Buffer.concat(parts)
-  })
+  return decodeBlocks(bytes, sizeBytesMax, Buffer.allocUnsafe)
+}
+
+/** Like `decompressSnappy`, but the result is a view of `target`. */
+export function decompressSnappyInto(bytes: Buffer, target: Buffer): Buffer | CompressionFailure {
+  return decodeBlocks(bytes, target.length, (sizeBytes) => target.subarray(0, sizeBytes))
 }
 
 /** Throws `CodecError`. */
-export function decodeSnappyBlock({ bytes }: SnappyBlock): Buffer {
+export function decodeSnappyBlock(block: SnappyBlock): Buffer {
+  const target = Buffer.allocUnsafe(block.contentBytes)
+  decodeBlockInto(block, target)
+  return target
+}
+
+function decodeBlocks(
+  bytes: Buffer,
+  sizeBytesMax: number,
+  allocate: (sizeBytes: number) => Buffer,
+): Buffer | CompressionFailure {
+  return catchCodecFailure(() => {
+    const blocks = [...splitSnappyBlocks(bytes)]
+    const sizeBytes = blocks.reduce((sum, block) => sum + block.contentBytes, 0)
+    if (sizeBytes > sizeBytesMax) throw new CodecError('too-large')
+
+    const target = allocate(sizeBytes)
+    let position = 0
+    for (const block of blocks) {
+      decodeBlockInto(block, target.subarray(position, position + block.contentBytes))
+      position += block.contentBytes
+    }
+    return target
+  })
+}
+
+/** Fills all of `target`, which has the size that the block declares, or throws. */
+function decodeBlockInto({ bytes, headerBytes }: SnappyBlock, target: Buffer): void {
+  const end =
+    decodeBlockInWasm('snappy', bytes.subarray(headerBytes), target, 0) ?? decodeNatively(bytes).copy(target)
+  if (end !== target.length) throw new CodecError('corrupt')
+}
+
+function decodeNatively(bytes: Buffer): Buffer {
   // A binary that is missing must not pass for corrupt data.
   const { uncompressSync } = loadSnappy()
   try {
@@ -76,7 +112,7 @@ function measureBlock(bytes: Buffer): SnappyBlock {
     const byte = bytes[at] as number
     contentBytes += (byte & 0x7f) * 2 ** (7 * at)
     if (contentBytes > bytes.length * GROWTH_MAX) break
-    if (byte < 0x80) return { bytes, contentBytes }
+    if (byte < 0x80) return { bytes, headerBytes: at + 1, contentBytes }
   }
   throw new CodecError('corrupt')
 }
