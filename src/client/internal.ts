@@ -19,6 +19,7 @@ export { byTopicAndPartition, existingOnly, numberOrNull, ONCE } from './admin/b
 export {
   alterReassignments,
   describeBrokers,
+  describedHosts,
   isCordoned,
   listReassignments,
   logDirectories,

@@ -7,6 +7,8 @@ import type { QuorumConfig } from './quorum-config.ts'
 export interface BrokerConfig {
   readonly nodeId: number
   readonly rack: string | null
+  /** `broker.host.id`; null makes the broker a host of its own. */
+  readonly hostId: string | null
   /** The client listeners. Empty on a dedicated controller. */
   readonly listeners: readonly Endpoint[]
   /** The protocol of each of `listeners`, by name. */

@@ -80,6 +80,7 @@ function buildConfig(
   return {
     nodeId,
     rack: statics.get('broker.rack') ?? null,
+    hostId: hostIdOf(statics, problems),
     quorum,
     ...listeners,
     ...storageConfig(entries, quorum, readFile, diagnostics),
@@ -96,6 +97,16 @@ function checkSilenceTimeout(statics: ReadonlyMap<string, string>, problems: str
   const minMs = limits.followerSilenceMsMin
   if (text !== undefined && !(/^\d{1,9}$/.test(text) && Number(text) >= minMs))
     problems.push(`replica.silence.timeout.ms: "${text}" is not an integer from ${minMs} to 999999999`)
+}
+
+function hostIdOf(statics: ReadonlyMap<string, string>, problems: string[]): string | null {
+  const text = statics.get('broker.host.id')?.trim()
+  if (!text) return null
+  if (!/^[\w.:-]{1,255}$/.test(text))
+    problems.push(
+      `broker.host.id: "${text}" is not a name of up to 255 letters, digits and the characters . _ : -`,
+    )
+  return text
 }
 
 function nodeIdOf(statics: ReadonlyMap<string, string>, problems: string[]): number {

@@ -20,6 +20,7 @@ import {
 import { SAME_AS_TOTAL } from '../../coordination/configs/tiering-rules.ts'
 import { booleanValue, listValue, numberValue, textValue } from '../../coordination/configs/typed-value.ts'
 import { brokerLayers } from '../../coordination/metadata/config-layers.ts'
+import { hostCount } from '../../coordination/metadata/hosts.ts'
 import { configsOf, emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { LeaderSettings } from '../../coordination/replication/partition-leader.ts'
 import { type Scope, scopeOf } from '../../coordination/schemas/schema-ids.ts'
@@ -56,7 +57,7 @@ export class Settings {
 
   /** Applies the dynamic configs of the image. */
   follow(image: MetadataImage): void {
-    if (image.configs === this.#image.configs && image.brokers.size === this.#image.brokers.size) return
+    if (image.configs === this.#image.configs && hostCount(image) === hostCount(this.#image)) return
     this.#image = image
     this.#layers = this.#layersOf(image)
     this.#defaultLogConfig = null

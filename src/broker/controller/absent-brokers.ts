@@ -4,7 +4,9 @@
  * The voter list does not include roles. A controller that is also a broker assumes the same of the other voters,
  * unless a voter runs for some time without registering.
  */
+
 import { DEFAULT_REPLICAS } from '../../coordination/metadata/config-layers.ts'
+import { hostCount } from '../../coordination/metadata/hosts.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { MetadataQuorum, QuorumReplica } from '../quorum/metadata-quorum.ts'
 
@@ -24,7 +26,7 @@ export class AbsentBrokers {
     this.#clock = clock
   }
 
-  /** Empty unless the cluster needs them to count three brokers. */
+  /** Empty unless the cluster needs them to count three hosts. */
   get ids(): number[] {
     return this.#unregisteredVoters().map(({ id }) => id)
   }
@@ -50,10 +52,11 @@ export class AbsentBrokers {
 
   #unregisteredVoters(): QuorumReplica[] {
     const { brokers } = this.#quorum.image
-    if (brokers.size >= DEFAULT_REPLICAS) return []
+    const hosts = hostCount(this.#quorum.image)
+    if (hosts >= DEFAULT_REPLICAS) return []
     const voters = this.#quorum.status.voters.filter(
       ({ id }) => !brokers.has(id) && !this.#dedicatedControllers.has(id),
     )
-    return brokers.size + voters.length >= DEFAULT_REPLICAS ? voters : []
+    return hosts + voters.length >= DEFAULT_REPLICAS ? voters : []
   }
 }

@@ -7,6 +7,7 @@ import { decideAllocateProducerIds } from '../../coordination/metadata/decide/al
 import { decideAssignReplicasToDirs } from '../../coordination/metadata/decide/assign-replicas-to-dirs.ts'
 import { decideBrokerHeartbeat } from '../../coordination/metadata/decide/broker-heartbeat.ts'
 import { decideRegisterBroker } from '../../coordination/metadata/decide/register-broker.ts'
+import { declaredHost, hostCount, hostsOf } from '../../coordination/metadata/hosts.ts'
 import { defaultMinIsrRecords } from '../../coordination/metadata/replication-defaults.ts'
 import { allocateProducerIds } from '../../protocol/messages/allocate-producer-ids.ts'
 import { assignReplicasToDirs } from '../../protocol/messages/assign-replicas-to-dirs.ts'
@@ -32,7 +33,9 @@ const registrationDecision = decisionCommand(brokerRegistration, {
       relaxesFlushing: readRelaxedFlush(request._unknownTaggedFields),
     })
     const isNew = reply.errorCode === 0 && !image.brokers.has(request.brokerId)
-    const defaults = isNew ? defaultMinIsrRecords(image, node, image.brokers.size + 1) : []
+    const hostId = declaredHost(request.features)
+    const addsHost = isNew && ![...hostsOf(image).values()].some((known) => known === hostId)
+    const defaults = addsHost ? defaultMinIsrRecords(image, node, hostCount(image) + 1) : []
     return { records: [...records, ...defaults], reply }
   },
   errorResponse: (_request, errorCode) => ({ throttleTimeMs: 0, errorCode, brokerEpoch: -1n }),

@@ -6,10 +6,12 @@
 
 import { type Impairment, type Impairments, impairmentsOf } from '../../coordination/health/impairments.ts'
 import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
+import { hostWarnings } from '../../coordination/metadata/describe/host-warnings.ts'
 import {
   type PartitionHealth,
   partitionHealth,
 } from '../../coordination/metadata/describe/partition-health.ts'
+import { hostsOf } from '../../coordination/metadata/hosts.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import {
   describeLeaderImbalance,
@@ -25,6 +27,7 @@ import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 
 export interface NodeHealth {
   readonly nodeId: number
+  readonly hostId: string | null
   readonly isBroker: boolean
   readonly isVoter: boolean
   readonly isUp: boolean
@@ -117,6 +120,7 @@ export class ClusterHealth {
       const broker = image.brokers.get(nodeId)
       return {
         nodeId,
+        hostId: hostsOf(image).get(nodeId) ?? null,
         isBroker: broker !== undefined,
         isVoter: voters.includes(nodeId),
         isUp: broker?.fenced !== true && !downVoters.includes(nodeId),
@@ -134,6 +138,7 @@ export class ClusterHealth {
       partitions: unhealthy,
       warnings: [
         ...this.#warnings(image, impairments),
+        ...hostWarnings(image, voters),
         ...backupWarnings(image, backup),
         ...tierWarnings(image),
       ],

@@ -1,4 +1,5 @@
 /** As the leader of a partition: why replicas are outside the ISR or impaired, and what that means for clients. */
+
 import { type Impairments, replicaImpairment } from '../../coordination/health/impairments.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { durationText } from '../../protocol/durations.ts'
@@ -64,8 +65,12 @@ export function explainReplication(partition: Partition, facts: ReplicationFacts
   ]
   const spare = partition.leader?.spareReplicas ?? 0
   if (spare >= 0) return findings
+  const shortfall =
+    partition.leader?.isrHostCount === isr.length
+      ? `The ISR has ${isr.length} of the ${isr.length - spare} replicas that min.insync.replicas requires. `
+      : 'The ISR is below min.insync.replicas, because replicas on one host count once. '
   const message =
-    `The ISR has ${isr.length} of the ${isr.length - spare} replicas that min.insync.replicas requires. ` +
+    shortfall +
     `Writes with acks=all fail, and consumers cannot read past offset ${partition.log.highWatermark}`
   return [{ cause: 'under-min-isr', message }, ...findings]
 }

@@ -5,9 +5,11 @@
  * The broker registers again if the controller no longer knows that epoch. Only the controller decides
  * whether the broker is fenced.
  */
+
 import type { BrokerReport } from '../../coordination/health/broker-report.ts'
 import { SLUICE_BROKER_MARKER } from '../../coordination/metadata/feature-support.ts'
 import { runnableFeatures, supportedFeatures } from '../../coordination/metadata/features.ts'
+import { hostMarker } from '../../coordination/metadata/hosts.ts'
 import { errorCode, errorName } from '../../protocol/errors.ts'
 import {
   type BrokerHeartbeatRequest,
@@ -240,13 +242,15 @@ export class BrokerLifecycle {
         port,
         securityProtocol: securityProtocols.indexOf(config.securityProtocols.get(name) ?? 'PLAINTEXT'),
       })),
-      features: [...(config.tiersLogs ? runnableFeatures : supportedFeatures), SLUICE_BROKER_MARKER].map(
-        ({ name, min, max }) => ({
-          name,
-          minSupportedVersion: min,
-          maxSupportedVersion: max,
-        }),
-      ),
+      features: [
+        ...(config.tiersLogs ? runnableFeatures : supportedFeatures),
+        SLUICE_BROKER_MARKER,
+        ...(config.hostId === null ? [] : [hostMarker(config.hostId)]),
+      ].map(({ name, min, max }) => ({
+        name,
+        minSupportedVersion: min,
+        maxSupportedVersion: max,
+      })),
       rack: config.rack,
       isMigratingZkBroker: false,
       logDirs: directoryIds,

@@ -1,9 +1,11 @@
 /** Logs each config warning when it starts to apply. */
+
 import {
   type ConfiguredNode,
   configWarnings,
   unreplicatedTopicWarnings,
 } from '../../coordination/metadata/config-warnings.ts'
+import { hostCount } from '../../coordination/metadata/hosts.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { Log } from '../../runtime/log.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
@@ -18,7 +20,7 @@ export function logConfigWarnings(
   let checked: MetadataImage | null = null
   let logged: readonly string[] = []
   const check = (image: MetadataImage): void => {
-    const hasResized = image.brokers.size !== checked?.brokers.size
+    const hasResized = checked === null || hostCount(image) !== hostCount(checked)
     if (!hasResized && image.configs === checked?.configs) return
     checked = image
     const warnings = configWarnings(image, node)

@@ -1,4 +1,5 @@
 /** What a partition receives from the registry that creates it, and from the fetches of its followers. */
+import type { Hosts } from '../../common/hosts.ts'
 import type { Impairments } from '../../coordination/health/impairments.ts'
 import type { TierState } from '../../coordination/remote/tier/tier-state.ts'
 import type { LeaderPartition, LeaderSettings } from '../../coordination/replication/partition-leader.ts'
@@ -23,6 +24,8 @@ export interface PartitionOptions<Self> {
   readonly setAside?: (partition: Self) => void
   /** The impairments in the current metadata. */
   readonly impairments?: () => Impairments
+  /** The hosts in the current metadata. */
+  readonly hosts?: () => Hosts
   /** Whether the topic is being filled from a restore point. */
   readonly isRestoring?: () => boolean
   /** Without it, the partition is never tiered. */

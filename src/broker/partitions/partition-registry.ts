@@ -6,8 +6,10 @@
  * partitions up. The registry also passes clock ticks and broker changes to the partition leaders.
  */
 
+import { type Hosts, NO_HOSTS } from '../../common/hosts.ts'
 import { impairmentsOf, NO_IMPAIRMENTS } from '../../coordination/health/impairments.ts'
 import { TIERING_FEATURE } from '../../coordination/metadata/features.ts'
+import { hostsOf } from '../../coordination/metadata/hosts.ts'
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import {
   configsOf,
@@ -107,6 +109,7 @@ export class PartitionRegistry {
   #restores = NO_BACKUP.restores
   /** The epochs of brokers that are neither fenced nor in controlled shutdown. */
   #brokerEpochs: ReadonlyMap<number, bigint> = new Map()
+  #hosts: Hosts = NO_HOSTS
   /** Partitions with more than one replica. Only these need ticks. */
   readonly #replicated = new Set<Partition>()
   #tick: Timer | null = null
@@ -271,6 +274,7 @@ export class PartitionRegistry {
     for (const broker of image.brokers.values())
       if (!broker.fenced && !broker.inControlledShutdown) epochs.set(broker.id, broker.epoch)
     this.#brokerEpochs = epochs
+    this.#hosts = hostsOf(image)
     for (const partition of this.#replicated) partition.onBrokersChanged(epochs)
   }
 
@@ -386,6 +390,7 @@ export class PartitionRegistry {
         ? new UnverifiedLog(this.#nodeId, this.#store.lostRecords(log), this.#events)
         : null,
       setAside: (replaced) => this.#setAside(replaced),
+      hosts: () => this.#hosts,
       impairments: () => this.#impairments,
       isRestoring: () => this.#restores.some((restore) => restore.topicId === topicId),
       tier: {

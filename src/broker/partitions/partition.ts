@@ -49,6 +49,7 @@ export class Partition implements LogListener {
   #assigned: LeaderPartition
   #settings: LeaderSettings
   #brokerEpochs: ReadonlyMap<number, bigint>
+  readonly #hosts: PartitionOptions<Partition>['hosts']
   #isRemoved = false
   readonly #nodeId: number
   readonly #requests: ControllerRequests
@@ -81,6 +82,7 @@ export class Partition implements LogListener {
     this.#unverified = options.unverified ?? null
     this.#setAside = options.setAside
     this.#impairments = options.impairments ?? (() => NO_IMPAIRMENTS)
+    this.#hosts = options.hosts
     this.#isRestoring = options.isRestoring
     this.#tier = options.tier
     this.records = new TieredLog(this, () => options.tier?.remote() ?? null)
@@ -420,6 +422,7 @@ export class Partition implements LogListener {
       epochStartOffset: log.logEndOffset,
       highWatermark: log.highWatermark,
       nowMs,
+      hosts: this.#hosts,
       isImpaired: (replica) => replicaImpairment(this.#impairments(), this.#assigned, replica) !== undefined,
     })
     this.#assignLeaderEpoch()

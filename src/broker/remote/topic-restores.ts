@@ -1,7 +1,9 @@
 /** The backup leader's part of restoring topics into a running cluster: it creates them, and has their leaders import. */
+
 import { messageOf } from '../../common/errors.ts'
 import { configResourceType } from '../../coordination/configs/definition.ts'
 import { replicaTargetOf } from '../../coordination/metadata/decide/grow-topics.ts'
+import { hostCount } from '../../coordination/metadata/hosts.ts'
 import { configsOf, type TopicImage } from '../../coordination/metadata/image/image.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import type { TopicRestore } from '../../coordination/remote/backup-state.ts'
@@ -54,7 +56,7 @@ export async function beginRestore(
     id: topicId,
     name,
     numPartitions: source.partitions.size,
-    replicationFactor: Math.min(replicaTargetOf(saved, source.id), quorum.image.brokers.size),
+    replicationFactor: Math.min(replicaTargetOf(saved, source.id), hostCount(quorum.image)),
     configs: Array.from(configs, ([key, value]) => ({ name: key, value })),
   }
   const sizeBytes = sizeOf(copies.flatMap((copy) => [...copy.extents, savedTierOf(copy) ?? { sizeBytes: 0 }]))

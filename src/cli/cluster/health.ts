@@ -24,7 +24,10 @@ function sortedPartitions({ partitions }: DescribeHealthResponse): DescribeHealt
 }
 
 function healthText(health: DescribeHealthResponse, problems: readonly string[]): string {
-  const nodes = health.nodes.map((node) => ({
+  const byHost = Map.groupBy(health.nodes, ({ nodeId, hostId }) => hostId ?? nodeId)
+  const hasHosts = health.nodes.some(({ hostId }) => hostId !== null)
+  const nodes = [...byHost.values()].flat().map((node) => ({
+    host: node.hostId,
     node: node.nodeId,
     roles: [node.isBroker && 'broker', node.isVoter && 'voter'].filter(Boolean).join(),
     state: [
@@ -58,7 +61,7 @@ function healthText(health: DescribeHealthResponse, problems: readonly string[])
   ]
   return [
     `${verdict.join('\n')}\n`,
-    table(nodes, ['node', 'roles', 'state', 'outOfSync', 'safeToRestart']),
+    table(nodes, [...(hasHosts ? ['host'] : []), 'node', 'roles', 'state', 'outOfSync', 'safeToRestart']),
     ...(partitions.length > 0 ? [table(partitions, ['topic', 'partition', 'state', 'replicas', 'isr'])] : []),
     ...(omitted > 0 ? [`${countOf(omitted, 'partition')} not listed; -o json has more\n`] : []),
   ].join('\n')

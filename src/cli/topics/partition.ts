@@ -5,6 +5,7 @@ import {
   Admin,
   type Cluster,
   describeBrokers,
+  describedHosts,
   describeTopics,
   listReassignments,
   ONCE,
@@ -63,8 +64,9 @@ async function buildPlan(
       if (!partitions.some(({ partitionIndex }) => partitionIndex === wanted))
         throw new Error(`topic ${name} has no partition ${wanted}`)
   const chosen = placesOf(named).filter(({ partition }) => flags.partitions?.includes(partition) ?? true)
-  if (flags.exactly !== true) return planMoves(chosen, to, (broker) => to.includes(broker), placesOf(all))
-  return chosen.map((placed) => ({ ...placed, target: to }))
+  if (flags.exactly === true) return chosen.map((placed) => ({ ...placed, target: to }))
+  const hosts = describedHosts(await describeBrokers(cluster))
+  return planMoves(chosen, to, (broker) => to.includes(broker), placesOf(all), hosts)
 }
 
 async function readPlan(cluster: Cluster, { terminal }: CliContext, path: string): Promise<PartitionMove[]> {

@@ -1,4 +1,5 @@
 /** The cluster, its quorum, features and reassignments as the plain values that `Admin` returns. */
+import { readHostId } from '../../protocol/extensions/host-tag.ts'
 import type { Cluster } from '../cluster.ts'
 import type { TopicPartition } from '../types.ts'
 import { byTopicAndPartition, numberOrNull } from './batch.ts'
@@ -10,6 +11,8 @@ export interface BrokerDetails {
   readonly host: string
   readonly port: number
   readonly rack: string | null
+  /** Sluice's `broker.host.id`, if the broker declares one. A partition has at most one replica on a host. */
+  readonly hostId?: string
   readonly isFenced: boolean
 }
 
@@ -53,7 +56,10 @@ export interface OngoingReassignment extends TopicPartition {
 export async function clusterDetails(cluster: Cluster): Promise<ClusterDetails> {
   const { clusterId, controllerId } = await cluster.retrying(() => cluster.refresh([]))
   const brokers = (await describeBrokers(cluster))
-    .map(({ brokerId, host, port, rack, isFenced }) => ({ id: brokerId, host, port, rack, isFenced }))
+    .map(({ brokerId, host, port, rack, isFenced, _unknownTaggedFields }) => {
+      const hostId = readHostId(_unknownTaggedFields)
+      return { id: brokerId, host, port, rack, ...(hostId !== null && { hostId }), isFenced }
+    })
     .sort((a, b) => a.id - b.id)
   return { clusterId, controllerId: numberOrNull(controllerId), brokers }
 }

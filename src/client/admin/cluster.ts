@@ -5,7 +5,9 @@
  * controller's message. `alterReassignments` only starts reassignments, and `listReassignments` reports their progress.
  */
 
+import { type Hosts, hostsOfBrokers } from '../../common/hosts.ts'
 import { errorCode } from '../../protocol/errors.ts'
+import { readHostId } from '../../protocol/extensions/host-tag.ts'
 import { computedAssignmentTag } from '../../protocol/extensions/index.ts'
 import { addRaftVoter } from '../../protocol/messages/add-raft-voter.ts'
 import { alterPartitionReassignments } from '../../protocol/messages/alter-partition-reassignments.ts'
@@ -49,6 +51,12 @@ export async function describeBrokers(cluster: Cluster): Promise<DescribeCluster
     if (response.errorCode !== 0) throw brokerError(response.errorCode, 'the cluster', response.errorMessage)
     return response.brokers
   })
+}
+
+export function describedHosts(brokers: DescribeClusterResponse['brokers']): Hosts {
+  return hostsOfBrokers(
+    brokers.map((one) => ({ id: one.brokerId, hostId: readHostId(one._unknownTaggedFields) })),
+  )
 }
 
 /** The metadata quorum as its leader sees it. */

@@ -26,9 +26,20 @@ export interface HealthFacts
   readonly unwritableCount?: number
   readonly nodes: readonly {
     readonly nodeId: number
+    readonly hostId?: string | null
     readonly isUp: boolean
     readonly impairments?: readonly { readonly message: string }[]
   }[]
+}
+
+/** The nodes of a host that is down as a whole are one problem. */
+function downProblems(nodes: HealthFacts['nodes']): string[] {
+  return [...Map.groupBy(nodes, ({ nodeId, hostId }) => hostId ?? nodeId)].flatMap(([host, members]) => {
+    const down = members.filter(({ isUp }) => !isUp).map(({ nodeId }) => nodeId)
+    return down.length > 1 && down.length === members.length
+      ? [`Host ${host} is down, with nodes ${down.join(', ')}.`]
+      : down.map((nodeId) => `Node ${nodeId} is down.`)
+  })
 }
 
 /** One sentence per problem. Empty if the cluster is healthy. */
@@ -37,7 +48,7 @@ export function healthProblems(health: HealthFacts): string[] {
     count === 0 ? [] : [`${count} ${count === 1 ? 'partition is' : 'partitions are'} ${text}.`]
   return [
     ...(health.quorumProblem === null ? [] : [health.quorumProblem]),
-    ...health.nodes.filter(({ isUp }) => !isUp).map(({ nodeId }) => `Node ${nodeId} is down.`),
+    ...downProblems(health.nodes),
     ...health.nodes.flatMap(({ nodeId, impairments = [] }) =>
       impairments.map(({ message }) => `Node ${nodeId} is impaired: ${message}.`),
     ),

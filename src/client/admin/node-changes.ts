@@ -9,6 +9,7 @@ import type { Cluster } from '../cluster.ts'
 import {
   addVoter,
   describeBrokers,
+  describedHosts,
   isCordoned,
   listReassignments,
   quorumOf,
@@ -76,7 +77,7 @@ export async function drainPlan(cluster: Cluster, node: number): Promise<Partiti
   )
   const held = placed.filter(({ replicas }) => replicas.includes(node))
   // Replace only this node. The other replicas stay, even on cordoned brokers.
-  return planMoves(held, others, (broker) => broker !== node, placed)
+  return planMoves(held, others, (broker) => broker !== node, placed, describedHosts(registered))
 }
 
 /** Plans a topic's change to `factor` replicas, assuming that the reassignments in progress complete. */
@@ -92,6 +93,7 @@ export async function replicationFactorPlan(
   const racks = new Map(registered.map(({ brokerId, rack }) => [brokerId, rack]))
   const brokers = {
     candidates: await takingReplicas(cluster, registered),
+    hosts: describedHosts(registered),
     rackOf: (broker: number) => racks.get(broker) ?? null,
   }
   return planReplicationFactor(

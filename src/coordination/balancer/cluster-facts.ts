@@ -2,6 +2,7 @@
 
 import type { ReportLoadRequest } from '../../protocol/extensions/report-load.ts'
 import { impairmentsOf, isWhollyImpaired } from '../health/impairments.ts'
+import { hostsOf } from '../metadata/hosts.ts'
 import type { MetadataImage, PartitionImage } from '../metadata/image/image.ts'
 import { NO_LEADER } from '../metadata/partitions/partition-change.ts'
 import { isCordoned } from '../metadata/partitions/placement.ts'
@@ -113,6 +114,7 @@ export function* clusterFacts(
     return {
       id,
       rack: image.brokers.get(id)?.rack ?? null,
+      hostId: hostsOf(image).get(id),
       state: observations.lostBrokers.has(id) ? 'lost' : isAvailable ? 'available' : 'unavailable',
       capacityBytes: capacityBytes > 0 ? capacityBytes : Number.POSITIVE_INFINITY,
       usedBytes: (hasNoRoom ? capacityBytes : Number(report?.usedBytes ?? 0n)) + (pendingBytes.get(id) ?? 0),

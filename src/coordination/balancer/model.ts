@@ -3,6 +3,8 @@
 export interface BrokerFacts {
   readonly id: number
   readonly rack: string | null
+  /** Absent if the broker declares none. */
+  readonly hostId?: string | undefined
   /** Only an `available` broker receives replicas or leaderships. A `lost` one has been away for too long. */
   readonly state: 'available' | 'unavailable' | 'lost'
   /** Over all log directories, including other users of the disks. The capacity is infinite if it is unknown. */
@@ -25,6 +27,7 @@ export interface PartitionFacts {
 
 export type MoveReason =
   | 'lost broker'
+  | 'host'
   | 'rack'
   | 'disk'
   | 'topic spread'
@@ -130,22 +133,26 @@ export class ClusterModel {
     )
   }
 
-  /** Whether the broker lacks the partition, and stays `margins` below the disk limit with `addedBytes` more. */
-  accepts(
-    to: ModelBroker,
-    partition: ModelPartition,
-    margins: number,
-    addedBytes = partition.facts.sizeBytes,
-  ): boolean {
+  /** The same for the broker's host. */
+  sharesHost(partition: ModelPartition, from: ModelBroker, { facts: { hostId } }: ModelBroker): boolean {
+    return (
+      hostId !== undefined &&
+      partition.replicas.some((id) => id !== from.facts.id && this.broker(id).facts.hostId === hostId)
+    )
+  }
+
+  /** Whether `to` and its host lack the partition once it has left `from`, and `to` stays `margins` below the disk limit. */
+  accepts(partition: ModelPartition, from: ModelBroker, to: ModelBroker, margins: number): boolean {
+    if (partition.replicas.includes(to.facts.id) || this.sharesHost(partition, from, to)) return false
     const bytesMax = to.facts.capacityBytes * (this.limits.diskShareMax - margins * DISK_MARGIN)
-    return to.usedBytes + addedBytes <= bytesMax && !partition.replicas.includes(to.facts.id)
+    return to.usedBytes + partition.facts.sizeBytes <= bytesMax
   }
 
   /** Whether the move keeps what the goals for racks and disks have achieved. */
   mayMove(partition: ModelPartition, from: ModelBroker, to: ModelBroker): boolean {
     const { mobility } = partition.facts
     const isPinned = mobility === 'none' || (mobility === 'repair' && from.facts.isFull !== true)
-    if (isPinned || !this.accepts(to, partition, 2)) return false
+    if (isPinned || !this.accepts(partition, from, to, 2)) return false
     return !this.sharesRack(partition, from, to) || this.sharesRack(partition, from, from)
   }
 

@@ -1,7 +1,7 @@
 /** Plans where replicas should be. Each goal keeps what the goals before it have achieved. */
 import { evenLeaders } from './goals/leaders.ts'
 import { evenBytes, evenReplicaCounts, spreadTopics } from './goals/load.ts'
-import { relieveDisks, replaceLostBrokers, spreadOverRacks } from './goals/placement.ts'
+import { relieveDisks, replaceLostBrokers, spreadOverHosts, spreadOverRacks } from './goals/placement.ts'
 import {
   type BalancerLimits,
   type BrokerFacts,
@@ -47,6 +47,7 @@ export interface PlanInput {
 
 const REASONS: readonly MoveReason[] = [
   'lost broker',
+  'host',
   'rack',
   'disk',
   'topic spread',
@@ -56,6 +57,7 @@ const REASONS: readonly MoveReason[] = [
 ]
 const GOALS: readonly Goal[] = [
   replaceLostBrokers,
+  spreadOverHosts,
   spreadOverRacks,
   relieveDisks,
   spreadTopics,

@@ -4,9 +4,11 @@
  * A plan is only a proposal. Each move is checked against the current image, and dropped if the cluster has changed.
  * A reassignment removes a replica only after its successor is in sync, so redundancy never drops.
  */
+
 import { coordinationLimits } from '../limits.ts'
 import type { NodeFacts } from '../metadata/config-layers.ts'
 import type { MetadataDecision } from '../metadata/decision.ts'
+import { colocatedPair, hostsOf } from '../metadata/hosts.ts'
 import type { MetadataImage, PartitionImage, TopicImage } from '../metadata/image/image.ts'
 import { topicElection } from '../metadata/partitions/election-rules.ts'
 import { changePartition, type PartitionTarget } from '../metadata/partitions/partition-change.ts'
@@ -93,6 +95,7 @@ class Step {
         ? mobility !== 'none' && removing.every((id) => this.#facts.lostBrokers.has(id))
         : mobility === 'any' || (mobility === 'repair' && isRelief)
     if (!mayMove || !adding.every((id) => takesReplicas(image, id))) return 'stale'
+    if (colocatedPair(hostsOf(image), move.after, move.before) !== undefined) return 'stale'
     this.#reassign(topic, move.partition, partition, move.after)
     if (adding.length > 0) {
       this.records.push(markRecord(topic.id, move.partition, 'moving'))
@@ -107,8 +110,8 @@ class Step {
   }
 
   #reassign(topic: TopicImage, index: number, partition: PartitionImage, target: readonly number[]): void {
-    const { insyncReplicasMin } = topicElection(this.#image, this.#facts.node, topic.name)
-    this.#change(topic, index, partition, planReassignment(partition, target, insyncReplicasMin))
+    const { insyncReplicasMin, hosts } = topicElection(this.#image, this.#facts.node, topic.name)
+    this.#change(topic, index, partition, planReassignment(partition, target, insyncReplicasMin, hosts))
   }
 
   /** Also elects the preferred leader if it is in sync. */

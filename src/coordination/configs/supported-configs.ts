@@ -29,6 +29,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
     'Rate at which a broker copies the replicas that the balancer moves to it.',
   'broker.heartbeat.interval.ms': "Time between a broker's heartbeats to the controller.",
   'broker.id': 'Older name of `node.id`.',
+  'broker.host.id':
+    'Name of the machine, for brokers that share one. A partition has at most one replica on a host.',
   'broker.rack': 'Failure domain across which replicas are spread.',
   'broker.session.timeout.ms': 'Time without a heartbeat after which a broker is fenced.',
   'cluster.id': 'Id that new directories are formatted with and existing ones must match.',

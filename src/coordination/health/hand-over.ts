@@ -16,7 +16,7 @@ import { type TopicElection, topicElection } from '../metadata/partitions/electi
 import { changePartition, NO_LEADER } from '../metadata/partitions/partition-change.ts'
 import { Successors } from '../metadata/partitions/successors.ts'
 import type { MetadataRecord } from '../metadata/record.ts'
-import { insyncReplicasNeeded } from '../replication/insync-replicas.ts'
+import { spareReplicas } from '../replication/insync-replicas.ts'
 import {
   hasImpairment,
   type Impairments,
@@ -74,15 +74,16 @@ function relievedIsr(
   if (leader === NO_LEADER || !isr.some(impairmentOf)) return null
 
   const isHealthy = (id: number): boolean => rules.isActive(id) && impairmentOf(id) === undefined
-  const needed = insyncReplicasNeeded(partition, rules.insyncReplicasMin)
+  const isEnough = (members: readonly number[]): boolean =>
+    spareReplicas(partition, members, rules.insyncReplicasMin, rules.hosts) >= 0
   const healthy = isr.filter(isHealthy)
-  if (healthy.length >= needed) return healthy
+  if (isEnough(healthy)) return healthy
   // A leader with a full disk stays: it still serves reads, and a successor would have to refuse writes too.
   if (healthy.length > 0) return impairmentOf(leader)?.cause === 'disk-full' ? null : isr
 
   // The followers cannot catch up with a leader that they cannot reach. An eligible one has every committed record.
   const isCutOff = impairmentOf(leader)?.cause === 'broker-unreachable'
-  const canRecover = eligibleLeaderReplicas.some(isHealthy) && replicas.filter(isHealthy).length >= needed
+  const canRecover = eligibleLeaderReplicas.some(isHealthy) && isEnough(replicas.filter(isHealthy))
   return isCutOff && canRecover ? [] : null
 }
 

@@ -3,6 +3,7 @@
  *
  * Every decision uses the same precedence (`configs/resolve.ts`). Some defaults depend on the cluster size.
  */
+
 import { hasFlag } from '../balancer/marks.ts'
 import { brokerDefinition, configResourceType, topicDefinitions } from '../configs/definition.ts'
 import {
@@ -12,9 +13,10 @@ import {
   resolveBrokerConfig,
   resolveTopicConfig,
 } from '../configs/resolve.ts'
+import { hostCount } from './hosts.ts'
 import { configsOf, type MetadataImage } from './image/image.ts'
 
-/** The default replication factor of a cluster with at least this many brokers. */
+/** The default replication factor of a cluster with at least this many hosts. */
 export const DEFAULT_REPLICAS = 3
 
 function clusterDefaults(image: MetadataImage): ConfigLookup {
@@ -23,7 +25,7 @@ function clusterDefaults(image: MetadataImage): ConfigLookup {
       // A cluster that began with release 0.1.0 may still have nodes that know neither.
       if (name === 'balancer.enable' || name === 'usage.metering.enable')
         return hasFlag(image, 'default') ? 'true' : undefined
-      const isReplicated = name === 'default.replication.factor' && image.brokers.size >= DEFAULT_REPLICAS
+      const isReplicated = name === 'default.replication.factor' && hostCount(image) >= DEFAULT_REPLICAS
       return isReplicated ? String(DEFAULT_REPLICAS) : undefined
     },
   }

@@ -1,9 +1,11 @@
 /** Finds configs that have no effect or that put acknowledged records at risk. Each warning names its remedy. */
+
 import { brokerDefinition, configResourceType } from '../configs/definition.ts'
 import { relaxesFlushing } from '../configs/flush-policy.ts'
 import { numberValue } from '../configs/typed-value.ts'
 import { dynamicBrokerConfigWarning, topicConfigWarning } from '../configs/unsupported-configs.ts'
 import { brokerConfig, brokerLayers, DEFAULT_REPLICAS, type NodeFacts } from './config-layers.ts'
+import { hostCount } from './hosts.ts'
 import type { MetadataImage } from './image/image.ts'
 import { isInternalTopic } from './topic-name.ts'
 
@@ -24,13 +26,13 @@ export function configWarnings(image: MetadataImage, node: ConfiguredNode): stri
   ]
 }
 
-/** Warns of topics with a single replica, which were typically created before the cluster had three brokers. */
+/** Warns of topics with a single replica, which were typically created before the cluster had three hosts. */
 export function unreplicatedTopicWarnings(image: MetadataImage, node: NodeFacts): string[] {
   if (numberValue(brokerConfig(image, node, 'default.replication.factor')) === 1) return []
   const topics = [...image.topics.values()]
     .filter(({ name, partitions }) => !isInternalTopic(name) && partitions.get(0)?.replicas.length === 1)
     .map(({ name }) => name)
-  if (topics.length === 0 || image.brokers.size < DEFAULT_REPLICAS) return []
+  if (topics.length === 0 || hostCount(image) < DEFAULT_REPLICAS) return []
   return [
     `Topics with replication factor 1 lose their records if one disk fails: ${listTopics(topics)}. ` +
       `To add replicas, run: sluice topic alter TOPIC --replication-factor ${DEFAULT_REPLICAS} --execute`,
@@ -74,7 +76,7 @@ function* unsupportedDynamics(image: MetadataImage): Generator<string> {
 }
 
 function* lowMinIsr(image: MetadataImage, node: NodeFacts): Generator<string> {
-  if (image.brokers.size < DEFAULT_REPLICAS || node.statics.get(MIN_ISR) !== undefined) return
+  if (hostCount(image) < DEFAULT_REPLICAS || node.statics.get(MIN_ISR) !== undefined) return
   if (numberValue(brokerConfig(image, node, MIN_ISR)) > 1) return
   yield `The cluster has ${MIN_ISR}=1, so acks=all can succeed with a single copy. ` +
     `To require two, run: sluice config alter "" -t broker --set ${MIN_ISR}=2`

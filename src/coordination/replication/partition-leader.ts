@@ -6,7 +6,9 @@
  * that epoch ends. The high watermark does not advance while the ISR is below its minimum (KIP-966). With one
  * replica it equals the persisted offset.
  */
+
 import { assert } from '../../common/assert.ts'
+import { countHosts, type Hosts, NO_HOSTS } from '../../common/hosts.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   applyFetch,
@@ -16,7 +18,7 @@ import {
   markCaughtUp,
   unknownFollower,
 } from './follower-progress.ts'
-import { insyncReplicasNeeded } from './insync-replicas.ts'
+import { spareReplicas } from './insync-replicas.ts'
 
 /** A partition in the committed metadata. */
 export interface LeaderPartition {
@@ -131,6 +133,7 @@ export class PartitionLeader {
   #brokerEpochs: ReadonlyMap<number, bigint> = new Map()
   readonly #silent = new Set<number>()
   readonly #isImpaired: (replica: number) => boolean
+  readonly #hosts: () => Hosts
 
   constructor(options: {
     readonly nodeId: number
@@ -149,7 +152,10 @@ export class PartitionLeader {
     readonly nowMs: number
     /** Whether the metadata says that the replica cannot work. The next tick notices a change. */
     readonly isImpaired?: (replica: number) => boolean
+    /** The hosts in the current metadata. */
+    readonly hosts?: (() => Hosts) | undefined
   }) {
+    this.#hosts = options.hosts ?? (() => NO_HOSTS)
     this.#isImpaired = options.isImpaired ?? (() => false)
     this.#nodeId = options.nodeId
     this.#partition = options.partition
@@ -184,11 +190,17 @@ export class PartitionLeader {
     return this.#partition.isr.length < this.#partition.replicas.length
   }
 
+  get isrHostCount(): number {
+    return countHosts(this.#hosts(), this.#partition.isr)
+  }
+
   /** The ISR size minus its minimum. acks=all is rejected while this is negative. */
   get spareReplicas(): number {
-    return (
-      this.#partition.isr.length - insyncReplicasNeeded(this.#partition, this.#settings.insyncReplicasMin)
-    )
+    return this.#spareIn(this.#partition.isr)
+  }
+
+  #spareIn(members: readonly number[]): number {
+    return spareReplicas(this.#partition, members, this.#settings.insyncReplicasMin, this.#hosts())
   }
 
   /** Undefined if the broker is not a follower. */
@@ -305,8 +317,8 @@ export class PartitionLeader {
     const { isr, replicas, addingReplicas = [] } = this.#partition
     const kept = isr.filter((replica) => !this.#silent.has(replica) || !this.#isBehind(replica))
     const majority = Math.floor((replicas.length - addingReplicas.length) / 2) + 1
-    const needed = insyncReplicasNeeded(this.#partition, this.#settings.insyncReplicasMin)
-    if (kept.length === isr.length || kept.length < Math.max(majority, needed)) return NO_EFFECTS
+    const isEnough = countHosts(this.#hosts(), kept) >= majority && this.#spareIn(kept) >= 0
+    if (kept.length === isr.length || !isEnough) return NO_EFFECTS
     return this.#propose(kept, 'silent')
   }
 

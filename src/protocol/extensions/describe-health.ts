@@ -5,7 +5,7 @@ import { api } from '../schema/message.ts'
 export const describeHealth = api({
   key: 1_002,
   name: 'DescribeHealth',
-  versions: [0, 2],
+  versions: [0, 3],
   flexibleSince: 0,
   listeners: ['broker', 'controller'],
   request: {},
@@ -25,6 +25,8 @@ export const describeHealth = api({
         outOfSyncCount: int32(),
         restartObstacle: string({ nullable: true }),
         impairments: array(struct({ cause: string(), message: string() }), { since: 1, default: [] }),
+        /** Null if the node declares no host. */
+        hostId: string({ since: 3, nullable: true, default: null, ignorable: true }),
       }),
       { default: [] },
     ),

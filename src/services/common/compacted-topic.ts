@@ -1,6 +1,7 @@
 /** Creates the topic that holds a service's state, or checks that an existing one cannot lose it. */
 
 import { type Client, ClientError } from '../../client/index.ts'
+import { replicationFactorMax } from '../../common/hosts.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Log } from '../../runtime/log.ts'
 import { pause, timeoutSignal } from '../../runtime/waiting.ts'
@@ -21,7 +22,7 @@ function unless(code: string): (error: unknown) => null {
 async function create({ admin }: Client, topic: CompactedTopic, log: Log): Promise<void> {
   const { name } = topic
   const { brokers } = await admin.describeCluster()
-  const replicationFactor = Math.min(topic.replicationFactor, brokers.length)
+  const replicationFactor = Math.min(topic.replicationFactor, replicationFactorMax(brokers))
   const configs = { 'cleanup.policy': 'compact' }
   const created = await admin
     .createTopics([{ name, partitions: topic.partitions ?? 1, replicationFactor, configs }])

@@ -4,9 +4,11 @@
  * A new topic gets at most one replica for each registered broker, so that a service also runs on a single node. It keeps
  * that number when more brokers join.
  */
+
 import { Gauge, type Registry } from 'prom-client'
 import type { Client, TopicDetails } from '../../client/index.ts'
 import { messageOf } from '../../common/errors.ts'
+import { replicationFactorMax } from '../../common/hosts.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Log } from '../../runtime/log.ts'
 import { repeat } from '../../runtime/waiting.ts'
@@ -43,10 +45,10 @@ export function watchReplicas(
     new Gauge({ name: METRIC, help, labelNames: ['topic'], registers: [metrics] })
   const warnings = new Map<string, string | null>()
 
-  const checkOne = async ({ name, replicationFactor }: StateTopic, brokerCount: number): Promise<void> => {
+  const checkOne = async ({ name, replicationFactor }: StateTopic, factorMax: number): Promise<void> => {
     const [details] = await client.admin.describeTopics([name])
     if (details === undefined) return
-    const wanted = Math.min(replicationFactor, brokerCount)
+    const wanted = Math.min(replicationFactor, factorMax)
     const warning = describeMissingReplicas(details, wanted)
     gauge.set({ topic: name }, Math.max(0, wanted - replicationFactorOf(details)))
     if (warning !== null && warning !== warnings.get(name)) log.warn(warning)
@@ -54,7 +56,7 @@ export function watchReplicas(
   }
   const checkAll = async (): Promise<void> => {
     const { brokers } = await client.admin.describeCluster()
-    await Promise.all(topics.map((topic) => checkOne(topic, brokers.length)))
+    await Promise.all(topics.map((topic) => checkOne(topic, replicationFactorMax(brokers))))
   }
   // The service reports an outage or a missing topic by itself.
   const check = (): void =>

@@ -3,6 +3,7 @@
 import { AdminError, type TopicDetails, type TopicPartition } from '../../client/index.ts'
 import { Admin, type Cluster, Condition, existingOnly, partitionName } from '../../client/internal.ts'
 import { bestEffort, messageOf } from '../../common/errors.ts'
+import { replicationFactorMax } from '../../common/hosts.ts'
 import type { StreamsConfig } from '../runtime/options.ts'
 import type { Status } from '../runtime/status.ts'
 import { isInternal, topicOf } from '../topology/graph.ts'
@@ -185,7 +186,7 @@ export class TopicWatch {
     const { config, status } = this.#parts
     const { brokers } = await this.#admin.describeCluster()
     const wanted = config.wantedReplicas ?? config.replicationFactor ?? REPLICAS_WANTED
-    const possible = Math.min(wanted, brokers.length)
+    const possible = Math.min(wanted, replicationFactorMax(brokers))
     for (const topic of [...this.#internal, manifestTopicOf(config.applicationId)]) {
       const count = Math.min(...(topics.get(topic)?.partitions.map(({ replicas }) => replicas.length) ?? []))
       if (count >= possible) continue

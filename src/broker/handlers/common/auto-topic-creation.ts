@@ -5,6 +5,7 @@
  * callers get the same topic.
  */
 
+import { replicationFactorMax } from '../../../common/hosts.ts'
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { placementBrokers } from '../../../coordination/metadata/partitions/placement.ts'
 import { USAGE_TOPIC } from '../../../coordination/metadata/topic-name.ts'
@@ -109,10 +110,10 @@ function usageTopic(broker: BrokerServices): TopicSpec {
 }
 
 function cappedReplicationFactor({ settings, quorum }: BrokerServices, config: string): number {
-  return Math.min(settings.number(config), Math.max(1, placementBrokers(quorum.image).length))
+  return Math.min(settings.number(config), Math.max(1, replicationFactorMax(placementBrokers(quorum.image))))
 }
 
-/** Kafka's definition of `__transaction_state`, with the replication factor capped at the number of brokers. */
+/** Kafka's definition of `__transaction_state`, with the replication factor capped at the number of hosts. */
 function transactionsTopic(broker: BrokerServices): TopicSpec {
   const { settings } = broker
   const replicationFactor = cappedReplicationFactor(broker, 'transaction.state.log.replication.factor')
@@ -170,7 +171,7 @@ function shareStateTopic(broker: BrokerServices): TopicSpec {
 }
 
 /**
- * Kafka's definition of `__consumer_offsets`, with the replication factor capped at the number of brokers.
+ * Kafka's definition of `__consumer_offsets`, with the replication factor capped at the number of hosts.
  */
 export function offsetsTopic(broker: BrokerServices): TopicSpec {
   const { settings } = broker

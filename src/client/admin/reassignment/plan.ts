@@ -2,9 +2,11 @@
  * Plans reassignments, as a pure function so that a plan can be shown before it is executed.
  *
  * Replicas that may stay keep their place and order, which minimizes copying. A new replica goes to the
- * broker with the fewest replicas. If the preferred leader must change, the broker that leads the fewest
+ * broker with the fewest replicas, on a host that has none of the partition.
+ * If the preferred leader must change, the broker that leads the fewest
  * partitions takes over.
  */
+import { countHosts, type Hosts, NO_HOSTS, sharesHost } from '../../../common/hosts.ts'
 import type { TopicMetadata } from '../../cluster.ts'
 
 export interface PlacedPartition {
@@ -18,7 +20,7 @@ export interface PartitionMove extends PlacedPartition {
   readonly target: readonly number[]
 }
 
-/** A partition has more replicas than there are eligible brokers. */
+/** A partition has more replicas than there are eligible brokers, or hosts of such brokers. */
 export class TooFewBrokers extends Error {}
 
 export function placesOf(topics: readonly TopicMetadata[]): PlacedPartition[] {
@@ -40,6 +42,7 @@ export function planMoves(
   candidates: readonly number[],
   mayStay: (broker: number) => boolean,
   all: readonly PlacedPartition[],
+  hosts: Hosts = NO_HOSTS,
 ): PartitionMove[] {
   const held = new Counts(all.flatMap(({ replicas }) => replicas))
   const led = new Counts(all.flatMap(({ replicas }) => replicas.slice(0, 1)))
@@ -48,18 +51,15 @@ export function planMoves(
     const { topic, partition, replicas } = placed
     const staying = replicas.filter(mayStay)
     if (staying.length === replicas.length) continue
-    const free = new Set(candidates.filter((broker) => !staying.includes(broker)))
-    const left = staying.length + free.size
+    const free = candidates.filter((broker) => !sharesHost(hosts, broker, staying))
+    const left = staying.length + countHosts(hosts, free)
     if (left < replicas.length)
       throw new TooFewBrokers(
-        `${topic}-${partition} has ${replicas.length} replicas, but only ${left} brokers are left for them`,
+        `${topic}-${partition} has ${replicas.length} replicas, but only ${left} ${unitOf(hosts)} are left for them`,
       )
     const added: number[] = []
-    while (staying.length + added.length < replicas.length) {
-      const chosen = held.addToLeast([...free])
-      free.delete(chosen)
-      added.push(chosen)
-    }
+    while (staying.length + added.length < replicas.length)
+      added.push(held.addToLeast(free.filter((broker) => !sharesHost(hosts, broker, added))))
     const [leader = -1] = replicas
     // Keep the preferred leader if it stays. Otherwise pick the least loaded one among the candidates.
     const next = staying.includes(leader)
@@ -77,9 +77,14 @@ export function planMoves(
 export function planReplicationFactor(
   partitions: readonly PlacedPartition[],
   factor: number,
-  brokers: { readonly candidates: readonly number[]; rackOf(broker: number): string | null },
+  brokers: {
+    readonly candidates: readonly number[]
+    readonly hosts?: Hosts
+    rackOf(broker: number): string | null
+  },
   all: readonly PlacedPartition[],
 ): PartitionMove[] {
+  const { hosts = NO_HOSTS } = brokers
   const changing = partitions.filter(({ replicas }) => replicas.length !== factor)
   const kept = new Set(changing.map(({ topic, partition }) => `${partition} ${topic}`))
   // Followers that may be dropped count only once they are chosen.
@@ -93,10 +98,13 @@ export function planReplicationFactor(
     const isGrowing = replicas.length < factor
     const target = isGrowing ? [...replicas] : replicas.slice(0, 1)
     while (target.length < factor) {
-      const free = (isGrowing ? brokers.candidates : replicas).filter((broker) => !target.includes(broker))
+      const isOnFreeHost = (broker: number): boolean => !sharesHost(hosts, broker, target)
+      const others = replicas.filter((broker) => !target.includes(broker))
+      // Lowering the factor must work for replicas that already share a host.
+      const free = isGrowing ? brokers.candidates.filter(isOnFreeHost) : preferring(others, isOnFreeHost)
       if (free.length === 0)
         throw new TooFewBrokers(
-          `${topic}-${partition} cannot have ${factor} replicas on ${target.length} available brokers`,
+          `${topic}-${partition} cannot have ${factor} replicas on ${target.length} available ${unitOf(hosts)}`,
         )
       const usable = preferring(free, (broker) => brokers.candidates.includes(broker))
       const racks = target.map((broker) => brokers.rackOf(broker))
@@ -104,6 +112,10 @@ export function planReplicationFactor(
     }
     return { ...placed, target }
   })
+}
+
+function unitOf(hosts: Hosts): string {
+  return hosts.size === 0 ? 'brokers' : 'hosts'
 }
 
 function preferring(brokers: readonly number[], isPreferred: (broker: number) => boolean): readonly number[] {

@@ -1,4 +1,4 @@
-/** The goals that protect data: no replica on a lost broker, replicas in different racks, and no full disk. */
+/** The goals that protect data: no replica on a lost broker, replicas on different hosts and racks, and no full disk. */
 import {
   type ClusterModel,
   closestInSize,
@@ -19,7 +19,7 @@ function bestDestination(
   const sharesRack = (broker: ModelBroker): number => Number(model.sharesRack(partition, from, broker))
   let best: ModelBroker | undefined
   for (const to of model.available) {
-    if (!model.accepts(to, partition, margins)) continue
+    if (!model.accepts(partition, from, to, margins)) continue
     const order =
       best &&
       (sharesRack(to) - sharesRack(best) ||
@@ -40,6 +40,21 @@ export function* replaceLostBrokers(model: ClusterModel): Generator<void, void> 
       if (to !== undefined) model.move(partition, from, to, 'lost broker')
       yield
     }
+  }
+}
+
+/** Placement never puts two replicas on one host, but brokers may declare their host after they have got replicas. */
+export function* spreadOverHosts(model: ClusterModel): Generator<void, void> {
+  if (model.available.every(({ facts }) => facts.hostId === undefined)) return
+  for (const partition of model.partitions) {
+    if (partition.facts.mobility === 'none' || partition.facts.mobility === 'repair') continue
+    // The preferred leader comes last, so that it stays.
+    for (const from of partition.replicas.toReversed().map((id) => model.broker(id))) {
+      if (!model.sharesHost(partition, from, from)) continue
+      const to = bestDestination(model, partition, from, 1)
+      if (to !== undefined) model.move(partition, from, to, 'host')
+    }
+    yield
   }
 }
 

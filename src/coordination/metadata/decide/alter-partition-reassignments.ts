@@ -22,6 +22,7 @@ import { assignmentProblem } from '../partitions/new-partition.ts'
 import { changePartition } from '../partitions/partition-change.ts'
 import {
   isReassigning,
+  originalReplicas,
   planCancellation,
   planReassignment,
   type Reassignment,
@@ -83,11 +84,11 @@ function alterReassignment(
   const partition = topic.partitions.get(index)
   if (partition === undefined) return unknown(`Unable to find partition ${topic.name}:${index}.`)
   const rules = topicElection(image, node, topic.name)
-  const { insyncReplicasMin } = rules
+  const { insyncReplicasMin, hosts } = rules
   const reassignment =
     replicas === null
-      ? planCancellation(partition, insyncReplicasMin)
-      : planReassignment(partition, replicas, insyncReplicasMin)
+      ? planCancellation(partition, insyncReplicasMin, hosts)
+      : planReassignment(partition, replicas, insyncReplicasMin, hosts)
   const problem =
     replicas === null
       ? (cancelProblem(partition) ??
@@ -131,7 +132,7 @@ function targetProblem(
   replicas: readonly number[],
   allowsFactorChange: boolean,
 ): Problem | null {
-  const problem = assignmentProblem(image, replicas, undefined)
+  const problem = assignmentProblem(image, replicas, undefined, originalReplicas(partition))
   if (problem !== undefined) return problem
   const factor = partition.replicas.length - partition.addingReplicas.length
   if (allowsFactorChange || replicas.length === factor) return null

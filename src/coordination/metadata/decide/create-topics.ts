@@ -21,6 +21,7 @@ import { coordinationLimits } from '../../limits.ts'
 import { isProblem, mutationQuotaExceeded, type Problem } from '../../problem.ts'
 import { brokerConfig, brokerLayers, DEFAULT_REPLICAS, type NodeFacts } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
+import { hostCount } from '../hosts.ts'
 import { type MetadataImage, type PartitionImage, topicByName } from '../image/image.ts'
 import { partitionRecord } from '../image/snapshot.ts'
 import { assignmentProblem, newPartition, noActiveReplicaProblem } from '../partitions/new-partition.ts'
@@ -78,8 +79,8 @@ export function decideCreateTopics(
     if (!request.validateOnly) records.push(...topicRecords(topic, topicId, partitions))
     topics.push(createdTopic(image, topic, topicId, partitions, context))
   }
-  const brokerCount = image.brokers.size + absentBrokers(image, context).length
-  if (records.length > 0) records.unshift(...defaultMinIsrRecords(image, context, brokerCount))
+  const hosts = hostCount(image) + absentBrokers(image, context).length
+  if (records.length > 0) records.unshift(...defaultMinIsrRecords(image, context, hosts))
   return { records, reply: { throttleTimeMs: 0, topics } }
 }
 

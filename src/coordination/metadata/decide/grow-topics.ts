@@ -6,10 +6,12 @@
  * reassigned.
  */
 
+import { sharesHost } from '../../../common/hosts.ts'
 import { numberValue } from '../../configs/typed-value.ts'
 import type { NodeFacts } from '../config-layers.ts'
 import { brokerConfig } from '../config-layers.ts'
 import type { MetadataDecision } from '../decision.ts'
+import { hostsOf } from '../hosts.ts'
 import {
   configsOf,
   type MetadataImage,
@@ -105,7 +107,7 @@ function grow(
 }
 
 /**
- * Picks an active broker without a replica of the partition. Prefers an unused rack, then the fewest
+ * Picks an active broker on a host without a replica of the partition. Prefers an unused rack, then the fewest
  * replicas.
  */
 function bestBroker(
@@ -116,7 +118,7 @@ function bestBroker(
   const racks = new Set(replicas.map((id) => image.brokers.get(id)?.rack ?? null))
   let best: { readonly id: number; readonly newRack: boolean; readonly replicaCount: number } | undefined
   for (const broker of image.brokers.values()) {
-    if (!isActive(broker) || isCordoned(broker) || replicas.includes(broker.id)) continue
+    if (!isActive(broker) || isCordoned(broker) || sharesHost(hostsOf(image), broker.id, replicas)) continue
     const newRack = broker.rack !== null && !racks.has(broker.rack)
     const replicaCount = (image.loads.get(broker.id)?.replicas ?? 0) + (added.get(broker.id) ?? 0)
     const isBetter =

@@ -1,10 +1,13 @@
 /** DescribeCluster (KIP-700): lists the brokers and the node that accepts admin requests. */
+
 import { errorCode } from '../../../protocol/errors.ts'
+import { writeHostId } from '../../../protocol/extensions/host-tag.ts'
 import type {
   DescribeClusterRequest,
   DescribeClusterResponseInput,
 } from '../../../protocol/messages/describe-cluster.ts'
 import { authorizedOperationsOmitted } from '../../authorized-operations.ts'
+import { hostsOf } from '../hosts.ts'
 import type { MetadataImage } from '../image/image.ts'
 import { isActive } from '../partitions/new-partition.ts'
 import type { MetadataView } from './describe-metadata.ts'
@@ -33,7 +36,14 @@ export function describeCluster(
   for (const broker of image.brokers.values()) {
     const endpoint = clientEndpoint(broker, view)
     if (endpoint === undefined || !(isActive(broker) || request.includeFencedBrokers)) continue
-    brokers.push({ brokerId: broker.id, ...endpoint, rack: broker.rack, isFenced: broker.fenced })
+    const hostId = hostsOf(image).get(broker.id)
+    brokers.push({
+      brokerId: broker.id,
+      ...endpoint,
+      rack: broker.rack,
+      isFenced: broker.fenced,
+      ...(hostId !== undefined && { _unknownTaggedFields: writeHostId(hostId) }),
+    })
   }
   return {
     throttleTimeMs: 0,

@@ -2,7 +2,9 @@
 
 import { numberValue } from '../../configs/typed-value.ts'
 import { type Impairments, impairmentsOf, replicaImpairment } from '../../health/impairments.ts'
+import { spareReplicas } from '../../replication/insync-replicas.ts'
 import { type NodeFacts, topicConfig } from '../config-layers.ts'
+import { hostsOf } from '../hosts.ts'
 import type { MetadataImage, PartitionImage } from '../image/image.ts'
 import { NO_LEADER } from '../partitions/partition-change.ts'
 import { isInternalTopic } from '../topic-name.ts'
@@ -43,9 +45,9 @@ function isUnwritable(topic: string, partition: PartitionImage, impairments: Imp
   })
 }
 
-function stateOf({ leader, isr }: PartitionImage, insyncMin: number, hasObstacle: boolean): PartitionState {
+function stateOf({ leader }: PartitionImage, spare: number, hasObstacle: boolean): PartitionState {
   if (leader === NO_LEADER) return 'offline'
-  if (isr.length < insyncMin) return 'under-min-isr'
+  if (spare < 0) return 'under-min-isr'
   return hasObstacle ? 'unwritable' : 'under-replicated'
 }
 
@@ -54,6 +56,7 @@ export function partitionHealth(
   node: NodeFacts,
   impairments: Impairments = impairmentsOf(image),
 ): PartitionHealth {
+  const hosts = hostsOf(image)
   const unhealthy: UnhealthyPartition[] = []
   const outOfSyncCounts = new Map<number, number>()
   const dependentCounts = new Map<number, number>()
@@ -62,16 +65,18 @@ export function partitionHealth(
   }
   for (const { name, partitions } of image.topics.values())
     for (const [index, partition] of partitions) {
-      const { replicas, isr, leader, addingReplicas } = partition
+      const { replicas, isr, leader } = partition
       const missing = missingReplicas(partition)
       const hasObstacle = isUnwritable(name, partition, impairments)
       if (leader !== NO_LEADER && missing.length === 0 && !hasObstacle) continue
       const configured = numberValue(topicConfig(image, node, name, 'min.insync.replicas'))
-      const insyncMin = Math.min(configured, replicas.length - addingReplicas.length)
-      const state = stateOf(partition, insyncMin, hasObstacle)
+      const spareIn = (members: readonly number[]): number =>
+        spareReplicas(partition, members, configured, hosts)
+      const state = stateOf(partition, spareIn(isr), hasObstacle)
       unhealthy.push({ topic: name, partition: index, state, replicas, isr })
       count(outOfSyncCounts, missing)
-      if (leader !== NO_LEADER && missing.length > 0 && isr.length <= insyncMin) count(dependentCounts, isr)
+      const isNeeded = (id: number): boolean => spareIn(isr.filter((other) => other !== id)) < 0
+      if (leader !== NO_LEADER && missing.length > 0) count(dependentCounts, isr.filter(isNeeded))
     }
   unhealthy.sort((a, b) => partitionStates.indexOf(a.state) - partitionStates.indexOf(b.state))
   return { unhealthy, outOfSyncCounts, dependentCounts }

@@ -4,9 +4,11 @@
  * They are read once per decision. `partition-change.ts` runs the elections.
  */
 
+import type { Hosts } from '../../../common/hosts.ts'
 import { booleanValue, numberValue } from '../../configs/typed-value.ts'
 import { impairmentsOf } from '../../health/impairments.ts'
 import { type NodeFacts, topicConfig } from '../config-layers.ts'
+import { hostsOf } from '../hosts.ts'
 import type { MetadataImage } from '../image/image.ts'
 import { keepsEligibleLeaders } from './eligible-leaders.ts'
 import { directoryOn, isActive, isStopping } from './new-partition.ts'
@@ -17,6 +19,7 @@ export type TopicElection = Pick<
   'isActive' | 'impairments' | 'insyncReplicasMin' | 'keepsEligible' | 'directoryOf'
 > & {
   readonly isStopping: (broker: number) => boolean
+  readonly hosts: Hosts
   /** `unclean.leader.election.enable` */
   readonly allowsUnclean: boolean
 }
@@ -28,6 +31,7 @@ export function topicElection(image: MetadataImage, node: NodeFacts, topic: stri
     impairments: impairmentsOf(image),
     isStopping: (broker) => isStopping(image.brokers.get(broker)),
     insyncReplicasMin: numberValue(topicConfig(image, node, topic, 'min.insync.replicas')),
+    hosts: hostsOf(image),
     keepsEligible: keepsEligibleLeaders(image),
     directoryOf: (broker) => directoryOn(image.brokers.get(broker)),
     allowsUnclean: booleanValue(topicConfig(image, node, topic, 'unclean.leader.election.enable')),

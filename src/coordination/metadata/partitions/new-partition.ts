@@ -8,6 +8,7 @@ import { errorCode } from '../../../protocol/errors.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import { impairmentsOf, isWhollyImpaired } from '../../health/impairments.ts'
 import type { Problem } from '../../problem.ts'
+import { colocatedPair, hostsOf } from '../hosts.ts'
 import type { BrokerImage, MetadataImage, PartitionImage } from '../image/image.ts'
 
 /** The broker will choose the replica's log directory (KIP-858). */
@@ -49,11 +50,15 @@ export function directoryOn(broker: BrokerImage | undefined): string {
   return only !== undefined && others.length === 0 ? only : DIRECTORY_UNASSIGNED
 }
 
-/** Validates a manual replica assignment. `factor` is the required replication factor, if known. */
+/**
+ * Validates a manual replica assignment. `factor` is the required replication factor, if known, and `current` has the
+ * replicas of a partition that exists.
+ */
 export function assignmentProblem(
   image: MetadataImage,
   replicas: readonly number[],
   factor: number | undefined,
+  current: readonly number[] = [],
 ): Problem | undefined {
   if (replicas.length === 0)
     return invalidAssignment('The manual partition assignment includes an empty replica list.')
@@ -68,6 +73,13 @@ export function assignmentProblem(
       return invalidAssignment(`The manual partition assignment includes the broker ${id} more than once.`)
     }
     seen.add(id)
+  }
+  const hosts = hostsOf(image)
+  const pair = colocatedPair(hosts, replicas, current)
+  if (pair !== undefined) {
+    return invalidAssignment(
+      `The manual partition assignment includes brokers ${pair.join(' and ')}, which both run on host ${hosts.get(pair[0])}. Each replica needs a host of its own.`,
+    )
   }
   if (factor !== undefined && replicas.length !== factor) {
     const others = `which have ${factor} replica(s).`

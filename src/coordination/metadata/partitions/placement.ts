@@ -1,19 +1,24 @@
 /**
  * Assigns the replicas of new partitions to brokers.
  *
- * A partition's replicas go to different racks while unused racks remain. Each topic is spread by itself, and the
+ * A partition's replicas always go to different hosts, and to different racks while unused racks remain.
+ * Each topic is spread by itself, and the
  * brokers' totals break ties, so many small topics balance as well as a few large ones. The second replica varies,
  * because it takes over from the leader. Fenced brokers are chosen last and never lead. The result is deterministic.
  */
 
+import { replicationFactorMax } from '../../../common/hosts.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { impairmentsOf, isWhollyImpaired } from '../../health/impairments.ts'
 import type { Problem } from '../../problem.ts'
+import { hostsOf } from '../hosts.ts'
 import type { BrokerImage, MetadataImage } from '../image/image.ts'
 
 export interface PlacementBroker {
   readonly id: number
   readonly rack: string | null
+  /** Absent if the broker declares none. */
+  readonly hostId?: string | undefined
   readonly fenced: boolean
   /** The broker's leader and replica counts before this placement. */
   readonly leaders: number
@@ -37,6 +42,7 @@ export function placementBrokers(image: MetadataImage): PlacementBroker[] {
     brokers.push({
       id: broker.id,
       rack: broker.rack,
+      hostId: hostsOf(image).get(broker.id),
       fenced: broker.fenced || broker.inControlledShutdown,
       leaders: load?.leaders ?? 0,
       replicas: load?.replicas ?? 0,
@@ -89,6 +95,9 @@ function placementProblem(
   brokers: readonly PlacementBroker[],
   replicationFactor: number,
 ): string | undefined {
+  const hostCount = replicationFactorMax(brokers)
+  if (replicationFactor > hostCount && hostCount < brokers.length)
+    return `Each replica needs a host of its own, and the ${brokers.length} brokers that accept replicas run on ${hostCount} host(s). Lower the replication factor or add hosts.`
   if (replicationFactor > brokers.length) {
     const reason = `because only ${brokers.length} broker(s) are registered`
     return `The target replication factor of ${replicationFactor} cannot be reached ${reason} or some brokers have all their log directories cordoned.`
@@ -101,6 +110,7 @@ function placementProblem(
 interface Tally {
   readonly id: number
   readonly rack: string | null
+  readonly hostId?: string | undefined
   readonly fenced: boolean
   leaders: number
   replicas: number
@@ -142,9 +152,11 @@ function placeOne(tallies: readonly Tally[], replicationFactor: number): number[
   const chosen = [leader]
   const rackUses = ({ rack }: Tally): number =>
     rack === null ? 0 : chosen.reduce((uses, other) => uses + Number(other.rack === rack), 0)
+  const isHostTaken = (tally: Tally): boolean =>
+    chosen.some((other) => other === tally || (tally.hostId !== undefined && other.hostId === tally.hostId))
   while (chosen.length < replicationFactor) {
     const follower = best(
-      inTurn((tally) => !chosen.includes(tally)),
+      inTurn((tally) => !isHostTaken(tally)),
       (a, b) =>
         fencedLast(a, b) ||
         rackUses(a) - rackUses(b) ||

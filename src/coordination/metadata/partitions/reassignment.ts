@@ -1,4 +1,5 @@
 /** Plans a partition's replica sets when a reassignment starts or is cancelled (KIP-455). */
+import { countHosts, type Hosts, NO_HOSTS } from '../../../common/hosts.ts'
 import type { PartitionImage } from '../image/image.ts'
 
 /** The replica sets of a partition during a reassignment. */
@@ -14,7 +15,7 @@ export function isReassigning(partition: PartitionImage): boolean {
 }
 
 /** The assignment from before the current reassignment. */
-function originalReplicas(partition: PartitionImage): readonly number[] {
+export function originalReplicas(partition: PartitionImage): readonly number[] {
   return partition.replicas.filter((id) => !partition.addingReplicas.includes(id))
 }
 
@@ -37,6 +38,7 @@ export function planReassignment(
   partition: PartitionImage,
   target: readonly number[],
   insyncReplicasMin: number,
+  hosts: Hosts = NO_HOSTS,
 ): Reassignment {
   const original = originalReplicas(partition)
   const ascending = (ids: readonly number[]): number[] => [...ids].sort((a, b) => a - b)
@@ -44,7 +46,8 @@ export function planReassignment(
   const upToDate = [...partition.isr, ...partition.eligibleLeaderReplicas]
   // Count only ISR members. An ELR member may be permanently down, so it cannot justify dropping other
   // replicas.
-  const isEnough = partition.isr.filter((id) => !isUnwanted(id)).length >= insyncReplicasMin
+  const staying = partition.isr.filter((id) => !isUnwanted(id))
+  const isEnough = countHosts(hosts, staying) >= insyncReplicasMin
   const kept = isEnough ? [] : upToDate.filter(isUnwanted)
   const addingReplicas = ascending([...target.filter((id) => !original.includes(id)), ...kept])
   const removingReplicas = ascending([...original.filter((id) => !target.includes(id)), ...kept])
@@ -57,9 +60,13 @@ export function planReassignment(
  * Reverts to the original assignment. If no original replica is in the ISR, all of them become the ISR, and
  * records that only the adding replicas have are lost.
  */
-export function planCancellation(partition: PartitionImage, insyncReplicasMin: number): Reassignment {
+export function planCancellation(
+  partition: PartitionImage,
+  insyncReplicasMin: number,
+  hosts: Hosts = NO_HOSTS,
+): Reassignment {
   const replicas = originalReplicas(partition)
   if (replicas.some((id) => partition.isr.includes(id)))
-    return planReassignment(partition, replicas, insyncReplicasMin)
+    return planReassignment(partition, replicas, insyncReplicasMin, hosts)
   return { isr: replicas, replicas, addingReplicas: [], removingReplicas: [] }
 }

@@ -5,6 +5,7 @@
  */
 
 import { abortable } from '../../../client/internal.ts'
+import { replicationFactorMax } from '../../../common/hosts.ts'
 import { Resources } from '../../../common/resources.ts'
 import { pause } from '../../../runtime/waiting.ts'
 import { ensureCompactedTopic } from '../../common/compacted-topic.ts'
@@ -77,7 +78,7 @@ async function createStateTopics({ flow, target }: Link, { log }: ConnectorConte
   await createIfMissing(target.admin, {
     name: pageTopic,
     partitions: 1,
-    replicationFactor: Math.min(STATE_REPLICAS, brokers.length),
+    replicationFactor: Math.min(STATE_REPLICAS, replicationFactorMax(brokers)),
     configs,
   })
   await target.admin.alterConfigs([{ type: 'topic', name: pageTopic, set: configs }])

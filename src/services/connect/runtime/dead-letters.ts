@@ -1,7 +1,9 @@
 /** The dead letter topic, and how a sink writes the records that it could not process to it, as they were consumed. */
+
 import type { ConsumerRecord, HeadersInput, Producer } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { blameOf } from '../../../common/failures.ts'
+import { replicationFactorMax } from '../../../common/hosts.ts'
 import { describeMissingReplicas } from '../../common/state-replicas.ts'
 import { scrub } from '../config/secrets.ts'
 import type { Step } from './pipeline.ts'
@@ -23,7 +25,7 @@ export async function createDeadLetterTopic(env: TaskEnvironment): Promise<void>
   if (name === '') return
   const { admin } = env.context.client
   const wanted = env.config.sink['errors.deadletterqueue.topic.replication.factor']
-  const possible = Math.min(wanted, (await admin.describeCluster()).brokers.length)
+  const possible = Math.min(wanted, replicationFactorMax((await admin.describeCluster()).brokers))
   const found = await createIfMissing(admin, {
     name,
     partitions: 1,

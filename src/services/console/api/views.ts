@@ -45,6 +45,8 @@ const brokerView = s.named(
     /** Null for a broker that is only known as a replica. */
     address: stringOrNull,
     rack: stringOrNull,
+    /** Only if the broker declares its host, and the user may describe the cluster. */
+    hostId: s.optional(s.string),
     isUp: s.boolean,
     replicaCount: s.integer,
     leaderCount: s.integer,

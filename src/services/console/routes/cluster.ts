@@ -52,12 +52,16 @@ async function clusterView({ session }: Call): Promise<ClusterView> {
     clusterHealth(session.cluster, consoleLimits.healthTimeoutMs).catch(orNull),
   ])
   const down = new Set(health?.nodes.filter(({ isUp }) => !isUp).map(({ nodeId }) => nodeId))
+  const brokers = snapshot.brokers.map((broker) => {
+    const hostId = health?.nodes.find(({ nodeId }) => nodeId === broker.id)?.hostId
+    return { ...broker, ...(hostId && { hostId }), isUp: broker.isUp && !down.has(broker.id) }
+  })
   const topics = snapshot.topics.filter(({ isInternal }) => !isInternal)
   return {
     clusterId: snapshot.clusterId,
     problems: health === null ? visibleProblems(snapshot) : healthProblems(health),
     isPartial: health === null && session.user !== null,
-    brokers: snapshot.brokers.map((broker) => ({ ...broker, isUp: broker.isUp && !down.has(broker.id) })),
+    brokers: [...Map.groupBy(brokers, ({ id, hostId }) => hostId ?? id).values()].flat(),
     topicCount: topics.length,
     partitionCount: sum(topics.map(({ partitionCount }) => partitionCount)),
     serviceTopicCount: topics.filter(({ service }) => service !== null).length,

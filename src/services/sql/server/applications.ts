@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import type { Client, PartitionOffset } from '../../../client/index.ts'
 import type { Cluster } from '../../../client/internal.ts'
 import { messageOf } from '../../../common/errors.ts'
+import { replicationFactorMax } from '../../../common/hosts.ts'
 import type { Log } from '../../../runtime/log.ts'
 import type { StreamsEvent } from '../../../streams/runtime/events.ts'
 import type { StreamsOptions } from '../../../streams/runtime/options.ts'
@@ -107,7 +108,7 @@ export class Applications {
       commitIntervalMs: numberOf('commit.interval.ms') ?? 100,
       standbyReplicas: consume === undefined ? numberOf('num.standby.replicas') : 0,
       idleTimeoutMs: numberOf('ksql.idle.timeout.ms'),
-      replicationFactor: Math.min(this.#config.replicationFactor, brokers.length),
+      replicationFactor: Math.min(this.#config.replicationFactor, replicationFactorMax(brokers)),
       wantedReplicas: this.#config.replicationFactor,
       maxFutureMs: maxFutureMs === undefined ? undefined : Number(maxFutureMs),
       onError: failurePolicy(environment),

@@ -66,12 +66,15 @@ const BROKER_COLUMNS: readonly Column<BrokerView>[] = [
   },
 ]
 
+const HOST_COLUMN: Column<BrokerView> = { title: 'Host', width: 130, value: ({ hostId }) => hostId ?? null }
+
+/** The server lists the brokers of a host together. */
 export function BrokerTable({ brokers }: { readonly brokers: readonly BrokerView[] }) {
   return (
     <Table
       label="Brokers"
       rows={brokers}
-      columns={BROKER_COLUMNS}
+      columns={brokers.some(({ hostId }) => hostId) ? [HOST_COLUMN, ...BROKER_COLUMNS] : BROKER_COLUMNS}
       keyOf={({ id }) => id}
       empty={<Empty title="No brokers" />}
     />
