@@ -23,9 +23,17 @@ export interface Server extends Measurable {
   close(): Promise<void>
 }
 
-export function cpuSecondsOf(pid: number | undefined): number {
+export function cpuTimesOf(pid: number | undefined): { userSeconds: number; systemSeconds: number } {
   const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? []
-  return (Number(fields[11]) + Number(fields[12])) / TICKS_PER_SECOND
+  return {
+    userSeconds: Number(fields[11]) / TICKS_PER_SECOND,
+    systemSeconds: Number(fields[12]) / TICKS_PER_SECOND,
+  }
+}
+
+export function cpuSecondsOf(pid: number | undefined): number {
+  const { userSeconds, systemSeconds } = cpuTimesOf(pid)
+  return userSeconds + systemSeconds
 }
 
 function started(name: string, child: ChildProcess, directory: string): Promise<Server> {

@@ -10,10 +10,14 @@ import { createAuthority, issueCertificate } from '../../src/security/tls/certif
 import { freePort } from '../../test/cluster/support/free-port.ts'
 import { kafkaClassPath } from '../../test/integration/client-kafka.ts'
 import { megabytes } from '../process-usage.ts'
-import { cpuSecondsOf } from '../servers.ts'
+import { cpuSecondsOf, cpuTimesOf } from '../servers.ts'
 import { type Endpoint, Link } from './link.ts'
 
-export type Product = 'Sluice' | 'Kafka'
+export interface Product {
+  readonly name: string
+  /** The entry point of a build of Sluice. Null for Kafka. */
+  readonly program: string | null
+}
 
 export interface Cluster {
   readonly product: Product
@@ -25,12 +29,17 @@ export interface Cluster {
   readonly startMs: number
   /** Summed over the nodes. */
   cpuSeconds(): number
+  userSeconds(): number
   residentMegabytes(): number
   close(): Promise<void>
 }
 
 const CLUSTER_ID = 'AAAAAAAAQACAAAAAAAAAAQ'
-const SLUICE = resolve(import.meta.dirname, '../../bin/sluice.js')
+export const SLUICE: Product = {
+  name: 'Sluice',
+  program: resolve(import.meta.dirname, '../../bin/sluice.js'),
+}
+export const KAFKA: Product = { name: 'Kafka', program: null }
 /** The defaults of kafka-server-start.sh. */
 const JVM = [
   ...['-Xmx1G', '-Xms1G', '-server', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=20'],
@@ -63,7 +72,7 @@ function propertiesOf(
     'process.roles': 'broker,controller',
     'node.id': id,
     // A single Sluice node needs no controller listener.
-    ...(product === 'Sluice' && ports.length === 1 ? { listeners } : quorum),
+    ...(product.program !== null && ports.length === 1 ? { listeners } : quorum),
     'advertised.listeners': listeners,
     'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT',
     'log.dirs': join(directory, `data-${id}`),
@@ -77,8 +86,8 @@ function propertiesOf(
 }
 
 async function commandOf(product: Product, file: string): Promise<string[]> {
-  if (product === 'Sluice')
-    return [process.execPath, SLUICE, 'start', '--config', file, '--set', 'log.level=error']
+  if (product.program !== null)
+    return [process.execPath, product.program, 'start', '--config', file, '--set', 'log.level=error']
   const java = ['-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp', await kafkaClassPath()]
   execFileSync('java', [...java, 'kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', file])
   return ['java', ...JVM, ...java, 'kafka.Kafka', file]
@@ -136,6 +145,7 @@ export async function startCluster(product: Product, count: number, hasTls = fal
     tls: { port: ports[0].tls, ca: authority.certificate },
     startMs: performance.now() - startedMs,
     cpuSeconds: () => children.reduce((sum, { pid }) => sum + cpuSecondsOf(pid), 0),
+    userSeconds: () => children.reduce((sum, { pid }) => sum + cpuTimesOf(pid).userSeconds, 0),
     residentMegabytes: () => children.reduce((sum, child) => sum + megabytes({ child }, 'VmRSS'), 0),
     async close() {
       process.off('exit', kill).off('exit', remove)

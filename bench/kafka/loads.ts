@@ -7,9 +7,9 @@ import type { CompressionCodec } from '../../src/protocol/records/compression.ts
 import { check, decode, frameOf, type Link } from './link.ts'
 import { endOffsets, type Leader, type Topic, withLink } from './topic.ts'
 
-export const RECORD_BYTES = 1_024
-/** Just under 64 KiB. */
-export const BATCH_RECORDS = 63
+/** Batches of just under 64 KiB. */
+export const LARGE_RECORDS = { recordBytes: 1_024, batchRecords: 63 }
+export const SMALL_RECORDS = { recordBytes: 100, batchRecords: 590 }
 const MIB = 1024 ** 2
 
 export interface ProduceLoad {
@@ -19,10 +19,12 @@ export interface ProduceLoad {
   readonly inFlight: number
   readonly codec: CompressionCodec
   readonly batches: number
+  readonly recordBytes: number
+  readonly batchRecords: number
 }
 
 /** JSON lines with random ids and amounts, which compress like application logs. */
-function batchOf(compression: CompressionCodec): Buffer {
+function batchOf({ codec, recordBytes, batchRecords }: ProduceLoad): Buffer {
   let seed = 1
   const next = (bound: number): number => {
     seed = (seed * 48_271) % 2_147_483_647
@@ -35,17 +37,17 @@ function batchOf(compression: CompressionCodec): Buffer {
       status: ['created', 'paid', 'shipped', 'returned'][next(4)],
       amount: next(100_000) / 100,
     })
-  const records = Array.from({ length: BATCH_RECORDS }, () => ({
+  const records = Array.from({ length: batchRecords }, () => ({
     key: null,
-    value: Buffer.from(Array.from({ length: 20 }, line).join('\n')).subarray(0, RECORD_BYTES),
+    value: Buffer.from(Array.from({ length: 20 }, line).join('\n')).subarray(0, recordBytes),
     timestampMs: Date.now(),
   }))
-  return buildBatch(records, { compression })
+  return buildBatch(records, { compression: codec })
 }
 
 /** Sends one batch per request, to each leader's partitions in turn. Resolves with the acknowledged records. */
 export async function produceAll({ name, leaders }: Topic, load: ProduceLoad): Promise<number> {
-  const records = batchOf(load.codec)
+  const records = batchOf(load)
   let sent = 0
   const toLeader = ({ endpoint, partitions }: Leader): Promise<unknown>[] => {
     const frames = partitions.map((index) =>
@@ -69,7 +71,7 @@ export async function produceAll({ name, leaders }: Topic, load: ProduceLoad): P
     )
   }
   await Promise.all(leaders.flatMap(toLeader))
-  return load.batches * BATCH_RECORDS
+  return load.batches * load.batchRecords
 }
 
 /** Returns the offset after the last whole batch. Kafka may end a response with part of one. */

@@ -4,12 +4,14 @@
  * - Words select the scenarios that have a row whose name contains one of them.
  * - `--rounds N` (3) follow one unmeasured turn of each scenario.
  * - `--warm-up SECONDS` (60) of load precede them, and twice that on three nodes.
+ * - `--baseline FILE` compares with the `bin/sluice.js` of another build instead of Kafka.
  * - `--chart FILE` writes the ratios as SVG.
  */
 import { writeFileSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { awaitQuiet, type Cluster, startCluster } from './cluster.ts'
-import { chart, type Result, TABLE_HEAD, tableRow } from './report.ts'
+import { awaitQuiet, type Cluster, KAFKA, SLUICE, startCluster } from './cluster.ts'
+import { measureFloor } from './floor.ts'
+import { chart, type Result, tableHead, tableRow } from './report.ts'
 import { type Scenario, scenarios, warmUp } from './scenarios.ts'
 
 const { values: options, positionals: words } = parseArgs({
@@ -17,6 +19,7 @@ const { values: options, positionals: words } = parseArgs({
   options: {
     rounds: { type: 'string', default: '3' },
     'warm-up': { type: 'string', default: '60' },
+    baseline: { type: 'string' },
     chart: { type: 'string' },
   },
 })
@@ -27,26 +30,30 @@ const selected = scenarios.filter(
   ({ rows }) => words.length === 0 || rows.some(({ name }) => words.some((word) => name.includes(word))),
 )
 if (selected.length === 0) throw new Error(`No row contains ${words.join(' or ')}`)
+const peer = options.baseline === undefined ? KAFKA : { name: 'Baseline', program: options.baseline }
 // Exiting runs the handlers that stop the brokers.
 for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1))
 
 async function measure(scenario: Scenario, clusters: readonly Cluster[]): Promise<Result[]> {
-  const results: Result[] = scenario.rows.map((row) => ({ ...row, values: { Sluice: [], Kafka: [] } }))
+  const results: Result[] = scenario.rows.map((row) => ({ ...row, samples: [[], []], floors: [] }))
   for (const cluster of clusters) await scenario.turn(cluster, true)
-  for (let round = 0; round < rounds; round++)
+  for (let round = 0; round < rounds; round++) {
     for (const cluster of round % 2 === 0 ? clusters : clusters.toReversed()) {
       await awaitQuiet(clusters)
       for (const [index, value] of (await scenario.turn(cluster, false)).entries())
-        results[index].values[cluster.product].push(value)
+        results[index].samples[clusters.indexOf(cluster)].push(value)
     }
+    for (const { floorGigabytes, floors } of results)
+      if (floorGigabytes !== undefined) floors.push(await measureFloor(floorGigabytes))
+  }
   return results
 }
 
 const all: Result[] = []
-console.log(TABLE_HEAD)
+console.log(tableHead([SLUICE, peer]))
 for (const [nodes, group] of Map.groupBy(selected, (scenario) => scenario.nodes)) {
   const hasTls = nodes === 1
-  const clusters = [await startCluster('Sluice', nodes, hasTls), await startCluster('Kafka', nodes, hasTls)]
+  const clusters = [await startCluster(SLUICE, nodes, hasTls), await startCluster(peer, nodes, hasTls)]
   for (const cluster of clusters) await warmUp(cluster, warmUpSeconds * (nodes === 1 ? 1_000 : 2_000))
   for (const scenario of group)
     for (const result of await measure(scenario, clusters)) {

@@ -1,29 +1,44 @@
 /** Prints the results as a Markdown table, and draws the ratios as a chart. */
 import { median } from '../percentile.ts'
 import type { Product } from './cluster.ts'
-import type { Row } from './scenarios.ts'
+import type { Row, Sample } from './scenarios.ts'
 
 export interface Result extends Row {
-  /** One value per round. */
-  readonly values: Record<Product, number[]>
+  /** Sluice's and its peer's, with one sample per round. */
+  readonly samples: readonly [Sample[], Sample[]]
+  readonly floors: number[]
 }
 
-/** Sluice's advantage, from the medians. Below 1 Kafka is ahead. */
-function ratioOf({ unit, values }: Result): number {
-  const ratio = median(values.Kafka) / median(values.Sluice)
+const totalOf = (sample: Sample): number => (typeof sample === 'number' ? sample : sample.total)
+
+/** Sluice's advantage, from the medians. Below 1 its peer is ahead. */
+function ratioOf({ unit, samples: [own, peers] }: Result): number {
+  const ratio = median(peers.map(totalOf)) / median(own.map(totalOf))
   return unit === 'MB/s' ? 1 / ratio : ratio
 }
 
 const rounded = (value: number): string =>
   value >= 100 ? Math.round(value).toLocaleString('en-US') : value.toFixed(value >= 10 ? 1 : 2)
 
-export const TABLE_HEAD = '| | Unit | Sluice | Kafka | Ratio |\n|---|---|--:|--:|--:|'
+export function tableHead(products: readonly Product[]): string {
+  const columns = products.map(({ name }) => `${name} | User + system`).join(' | ')
+  return `| | Unit | ${columns} | Floor | Ratio |\n|---|---|--:|--:|--:|--:|--:|--:|`
+}
+
+function cells(samples: readonly Sample[]): string {
+  const totals = samples.map(totalOf)
+  const spread = `${rounded(median(totals))} (${rounded(Math.min(...totals))}–${rounded(Math.max(...totals))})`
+  const times = samples.filter((sample) => typeof sample !== 'number')
+  if (times.length === 0) return `${spread} |`
+  const user = median(times.map((time) => time.user))
+  const system = median(times.map((time) => time.total - time.user))
+  return `${spread} | ${user.toFixed(2)} + ${system.toFixed(2)}`
+}
 
 export function tableRow(result: Result): string {
-  const cell = (values: number[]): string =>
-    `${rounded(median(values))} (${rounded(Math.min(...values))}–${rounded(Math.max(...values))})`
-  const { name, unit, values } = result
-  return `| ${name} | ${unit} | ${cell(values.Sluice)} | ${cell(values.Kafka)} | ${ratioOf(result).toFixed(1)} |`
+  const { name, unit, samples, floors } = result
+  const floor = floors.length === 0 ? '' : `${rounded(median(floors))} `
+  return `| ${name} | ${unit} | ${samples.map(cells).join(' | ')} | ${floor}| ${ratioOf(result).toFixed(1)} |`
 }
 
 const WIDTH = 860

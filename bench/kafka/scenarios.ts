@@ -5,20 +5,25 @@ import { holdMemory } from '../held-memory.ts'
 import { endToEnd } from '../latency.ts'
 import { type Cluster, startCluster } from './cluster.ts'
 import { decode, frameOf } from './link.ts'
-import { BATCH_RECORDS, consume, type ProduceLoad, produceAll, RECORD_BYTES, verify } from './loads.ts'
+import { consume, LARGE_RECORDS, type ProduceLoad, produceAll, SMALL_RECORDS, verify } from './loads.ts'
 import { createTopic, type Durability, deleteTopic, type Topic, withLink } from './topic.ts'
 
 export interface Row {
   readonly name: string
   /** Less is better, except for MB/s. */
   readonly unit: 'CPU s/GB' | 'MB/s' | 'ms' | 'MB'
+  /** Set if the row compares with passing this much through a socket into a file. */
+  readonly floorGigabytes?: number | undefined
 }
+
+/** A CPU time comes with its part in user space. The kernel's part varies far more between runs. */
+export type Sample = number | { readonly total: number; readonly user: number }
 
 export interface Scenario {
   readonly nodes: 1 | 3
   readonly rows: readonly Row[]
   /** The warm-up turn may differ in length. */
-  turn(cluster: Cluster, isWarmUp: boolean): Promise<number[]>
+  turn(cluster: Cluster, isWarmUp: boolean): Promise<Sample[]>
 }
 
 interface Throughput extends Partial<ProduceLoad> {
@@ -46,8 +51,8 @@ async function onTopic(
   cluster: Cluster,
   partitions: number,
   durability: Durability,
-  use: (topic: Topic) => Promise<number[]>,
-): Promise<number[]> {
+  use: (topic: Topic) => Promise<Sample[]>,
+): Promise<Sample[]> {
   const topic = await createTopic(cluster, partitions, durability)
   const values = await use(topic)
   await deleteTopic(cluster, topic)
@@ -55,9 +60,13 @@ async function onTopic(
 }
 
 async function timed(cluster: Cluster, work: () => Promise<unknown>) {
-  const [cpuBefore, startedMs] = [cluster.cpuSeconds(), performance.now()]
+  const [cpuBefore, userBefore, startedMs] = [cluster.cpuSeconds(), cluster.userSeconds(), performance.now()]
   await work()
-  return { cpuSeconds: cluster.cpuSeconds() - cpuBefore, seconds: (performance.now() - startedMs) / 1_000 }
+  return {
+    cpuSeconds: cluster.cpuSeconds() - cpuBefore,
+    userSeconds: cluster.userSeconds() - userBefore,
+    seconds: (performance.now() - startedMs) / 1_000,
+  }
 }
 
 function throughput(options: Throughput): Scenario {
@@ -69,17 +78,19 @@ function throughput(options: Throughput): Scenario {
     inFlight: 5,
     codec: 'none',
     batches: BATCHES[nodes],
+    ...LARGE_RECORDS,
     ...options,
   }
-  const records = load.batches * BATCH_RECORDS
-  const gigabytes = (records * RECORD_BYTES) / 1e9
+  const records = load.batches * load.batchRecords
+  const gigabytes = (records * load.recordBytes) / 1e9
+  const hasFloor = nodes === 1 && load.codec === 'none' && !options.tls && tailReaders === 0
   const rows: Row[] = [
-    { name: options.cpu, unit: 'CPU s/GB' },
+    { name: options.cpu, unit: 'CPU s/GB', floorGigabytes: hasFloor ? gigabytes : undefined },
     { name: options.rate, unit: 'MB/s' },
     { name: options.fetchCpu, unit: 'CPU s/GB' },
   ]
   const isReported = (_: unknown, index: number): boolean => rows[index].name !== undefined
-  const run = async (cluster: Cluster, plain: Topic): Promise<number[]> => {
+  const run = async (cluster: Cluster, plain: Topic): Promise<Sample[]> => {
     const topic = options.tls
       ? { ...plain, leaders: [{ ...plain.leaders[0], endpoint: cluster.tls }] }
       : plain
@@ -91,9 +102,9 @@ function throughput(options: Throughput): Scenario {
     )
     const read = await timed(cluster, () => verify(topic, records))
     return [
-      written.cpuSeconds / gigabytes,
+      { total: written.cpuSeconds / gigabytes, user: written.userSeconds / gigabytes },
       (gigabytes * 1_000) / written.seconds,
-      read.cpuSeconds / gigabytes,
+      { total: read.cpuSeconds / gigabytes, user: read.userSeconds / gigabytes },
     ]
   }
   return {
@@ -163,11 +174,13 @@ export const scenarios: readonly Scenario[] = [
   footprint,
   throughput({ partitions: 1, acks: 1, cpu: 'Produce, 1 partition, acks=1' }),
   throughput({ cpu: 'Produce, 10 partitions, acks=all', fetchCpu: 'Fetch history from the page cache' }),
+  throughput({ ...SMALL_RECORDS, cpu: 'Produce, 100 B records' }),
   throughput({ partitions: 100, acks: 1, cpu: 'Produce, 100 partitions, acks=1' }),
   throughput({ partitions: 100, cpu: 'Produce, 100 partitions, acks=all' }),
   throughput({ connections: 1, inFlight: 1, acks: 1, cpu: 'Produce, one request in flight' }),
   throughput({ tailReaders: 3, cpu: 'Produce, with three consumers at the tail' }),
   throughput({ codec: 'lz4', cpu: 'Produce with lz4' }),
+  throughput({ codec: 'snappy', cpu: 'Produce with snappy' }),
   throughput({ codec: 'zstd', cpu: 'Produce with zstd' }),
   throughput({ tls: true, cpu: 'Produce over TLS', fetchCpu: 'Fetch over TLS' }),
   throughput({ durability: 'sync', batches: 4_000, rate: 'Produce, both syncing' }),
@@ -182,7 +195,14 @@ export const scenarios: readonly Scenario[] = [
 
 /** Produces and reads back, until the JIT compilers have had the given time. */
 export async function warmUp(cluster: Cluster, forMs: number): Promise<void> {
-  const load: ProduceLoad = { acks: -1, connections: 2, inFlight: 2, codec: 'none', batches: 4_000 }
+  const load: ProduceLoad = {
+    acks: -1,
+    connections: 2,
+    inFlight: 2,
+    codec: 'none',
+    batches: 4_000,
+    ...LARGE_RECORDS,
+  }
   for (const untilMs = performance.now() + forMs; performance.now() < untilMs; ) {
     const topic = await createTopic(cluster, 6, 'no sync')
     await verify(topic, await produceAll(topic, load))

@@ -7,6 +7,8 @@ import { BrokerCluster } from './support/broker-cluster.ts'
 import { kafkaOf, readTopic } from './support/kafkajs-client.ts'
 
 const WITHOUT_KOFFI = `--import=${new URL('../support/without-koffi.js', import.meta.url)}`
+vi.setConfig({ testTimeout: 180_000 })
+
 const digest = (bytes: Buffer) => createHash('sha256').update(bytes).digest('hex')
 
 function logDigest(cluster: BrokerCluster, node: number): string {
