@@ -14,8 +14,8 @@ vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 })
 const ROOT = resolve(import.meta.dirname, '../..')
 const README = readFileSync(join(ROOT, 'README.md'), 'utf8')
 const OLDEST_NODE = '20.19.0'
-/** Includes the 23 MB of the optional RocksDB binding. */
-const SLUICE_BUDGET = { megabytes: 105, packages: 180 }
+/** Includes the optional RocksDB binding and koffi. */
+const SLUICE_BUDGET = { megabytes: 112, packages: 180 }
 const CLIENT_BUDGET = { megabytes: 8, packages: 12 }
 const LISTENING = /^listening on (\S+)\n/m
 const CODECS = ['none', 'gzip', 'snappy', 'lz4', 'zstd']
