@@ -44,8 +44,11 @@ const startBroker: StartBroker = async (options) => {
     await runLocalCluster(terminal, nodeProcesses, options, services)
     return
   }
-  const { startBrokerProcess } = await import('./launch/broker-process.ts')
-  await startBrokerProcess(terminal, options, services)
+  const { loadNodeConfig, startBrokerProcess } = await import('./launch/broker-process.ts')
+  const { maybeRunHost } = await import('./launch/host-process.ts')
+  const loaded = loadNodeConfig(terminal, options)
+  await maybeRunHost({ terminal, world }, nodeProcesses, options, loaded.config, services)
+  await startBrokerProcess(terminal, options, services, loaded)
 }
 
 const startService: StartService = async (name, options) => {

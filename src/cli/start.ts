@@ -11,6 +11,8 @@ export interface StartOptions {
   readonly overrides: readonly (readonly [string, string])[]
   /** With more than one, each node runs in a child process. */
   readonly nodes: number
+  /** The brokers to run on this host. Null keeps the stored number, or one. */
+  readonly brokers: number | 'auto' | null
   /** The services to run beside the nodes. */
   readonly services: readonly ServiceName[]
   /** Runs `sluice demo` after the services. */
@@ -25,6 +27,7 @@ interface Flags {
   readonly config?: string
   readonly quorum?: string
   readonly nodes?: number
+  readonly brokers?: number | 'auto'
   readonly with?: ServiceName[]
   readonly demo?: boolean
   readonly roles?: string
@@ -66,12 +69,21 @@ function nodeCount(text: string): number {
   return nodes
 }
 
+function brokerCount(text: string): number | 'auto' {
+  if (text === 'auto') return text
+  if (!/^[1-9]\d*$/.test(text) || Number(text) > limits.hostBrokersMax)
+    throw new InvalidArgumentError(`expected auto, or a number from 1 to ${limits.hostBrokersMax}.`)
+  return Number(text)
+}
+
 function startOptionsOf(file: string | undefined, flags: Flags): StartOptions {
-  const { nodes = 1, config = file ?? null } = flags
+  const { nodes = 1, brokers = null, config = file ?? null } = flags
   if (file !== undefined && flags.config !== undefined)
     throw new Error(`two properties files are named, ${file} and ${flags.config}; name one`)
   if (nodes > 1 && flags.rack !== undefined)
     throw new Error('--rack describes a single node and cannot be combined with --nodes')
+  if (nodes > 1 && brokers !== null)
+    throw new Error('--nodes imitates several hosts and cannot be combined with --brokers')
   const hasDemo = flags.demo === true
   // The brokers would only warn of an unknown config, and the console would run unmasked.
   if (flags.set?.some(([name]) => name.startsWith('mask.')))
@@ -80,7 +92,7 @@ function startOptionsOf(file: string | undefined, flags: Flags): StartOptions {
     )
 
   const services = flags.with ?? (hasDemo ? parseServiceNames('all') : [])
-  return { configFile: config, overrides: overridesOf(flags), nodes, services, hasDemo }
+  return { configFile: config, overrides: overridesOf(flags), nodes, brokers, services, hasDemo }
 }
 
 export function addStartCommand(program: Command, start: (options: StartOptions) => Promise<void>): void {
@@ -106,6 +118,11 @@ export function addStartCommand(program: Command, start: (options: StartOptions)
       '--nodes <n>',
       'run a cluster of n nodes on this machine, on consecutive ports starting at --listen',
       nodeCount,
+    )
+    .option(
+      '--brokers <n|auto>',
+      'run n brokers on this host, to use more cores; a lower number drains the others (default: as before, or 1)',
+      brokerCount,
     )
     .option('--with <services>', 'also run these services, separated by commas, or all', parseServiceNames)
     .option('--demo', 'also run the demo, and all services unless --with names some')

@@ -32,7 +32,10 @@ function fail(terminal: Terminal, problems: readonly string[]): never {
   return terminal.exit(1)
 }
 
-function load(terminal: Terminal, { configFile, overrides }: StartOptions): LoadedConfig & { ok: true } {
+export function loadNodeConfig(
+  terminal: Terminal,
+  { configFile, overrides }: StartOptions,
+): LoadedConfig & { ok: true } {
   const sources = {
     file: configFile,
     environment: terminal.environment,
@@ -81,8 +84,8 @@ export async function startBrokerProcess(
   terminal: Terminal,
   options: StartOptions,
   services: LocalServices,
+  loaded: LoadedConfig & { ok: true } = loadNodeConfig(terminal, options),
 ): Promise<void> {
-  const loaded = load(terminal, options)
   const { config } = loaded
   const logThreshold = { level: logLevel(terminal, config.statics.get('log.level')) }
   const log = await createNodeLog(logThreshold, terminal.errorIsTerminal, { nodeId: config.nodeId })

@@ -12,6 +12,15 @@ export const limits = {
   configFileBytesMax: 4 * 1024 * 1024,
   /** Nodes that `sluice start --nodes` runs on one machine. */
   localNodesMax: 9,
+  /** Brokers that `sluice start --brokers` runs on one host, and what `auto` allows for each. */
+  hostBrokersMax: 32,
+  autoBrokerCpus: 2,
+  autoBrokerMemoryBytes: 1024 * MiB,
+  /** The restarts of such a broker. The back-off starts again after it has run for `brokerStableMs`. */
+  brokerRestartBackoff: { initialMs: 500, maxMs: 30_000 },
+  brokerStableMs: 60_000,
+  brokerFailedStartsMax: 5,
+  brokerRemovalBackoff: { initialMs: 1_000, maxMs: 60_000 },
   /** The smallest memory limit of a container in which a node or a service starts. */
   nodeMemoryBytesMin: 256 * MiB,
   serviceMemoryBytesMin: 128 * MiB,

@@ -17,7 +17,11 @@ export interface Processes {
    * Starts this program with other arguments. The child has `SLUICE_SUPERVISED=true`, and its standard input ends when this
    * process does, even after SIGKILL.
    */
-  start(programArguments: readonly string[], listener: ProcessListener): StartedProcess
+  start(
+    programArguments: readonly string[],
+    listener: ProcessListener,
+    environment?: Readonly<Record<string, string>>,
+  ): StartedProcess
 }
 
 /**

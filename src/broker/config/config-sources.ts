@@ -47,6 +47,8 @@ export function mergeSources(
 }
 
 function isConflict(previous: ConfigEntry, entry: ConfigEntry, environment: Environment): boolean {
+  // `sluice start --brokers` overrides what differs between its brokers.
+  if (entry.origin === COMMAND_LINE && environment.SLUICE_HOST_BROKERS !== undefined) return false
   // `sluice start --nodes` shifts the ports of the configured listeners for each node.
   const ignoresPorts = entry.name === 'listeners' && environment.SLUICE_SUPERVISED === 'true'
   const compared = ({ value }: ConfigEntry): string => (ignoresPorts ? value.replace(/:\d+/g, '') : value)

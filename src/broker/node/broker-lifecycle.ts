@@ -268,6 +268,9 @@ export class BrokerLifecycle {
     const { voters } = config.quorum
     const own = voters.find(({ id }) => id === config.nodeId)
     if (own !== undefined) return own.host
+    // The voter of a standalone host has a wildcard, which tells clients to keep the address that they connected to.
+    const local = config.hostId === null ? undefined : voters.find(({ host }) => isWildcardHost(host))
+    if (local !== undefined) return local.host
     const probes = voters.map(async ({ host, port }) => {
       const connection = await world.network.connect(host, port, ADDRESS_PROBE_TIMEOUT_MS)
       connection.destroy()

@@ -10,9 +10,20 @@ const HEAP_SHARE_MAX = 0.6
 
 let cached: ContainerLimits | null = null
 
+/** The brokers of `sluice start --brokers` get equal shares. */
 export function containerLimits(): ContainerLimits {
-  cached ??= { memoryBytes: memoryLimit(), cpus: cpuQuota(readHostFile) }
+  const shares = Math.max(1, Number(process.env.SLUICE_HOST_BROKERS) || 1)
+  cached ??= { memoryBytes: Math.floor(memoryLimit() / shares), cpus: cpuQuota(readHostFile) / shares }
   return cached
+}
+
+/** The container's limits, or the size of the machine where there are none. */
+export function machineLimits(): ContainerLimits {
+  const { memoryBytes, cpus } = containerLimits()
+  return {
+    memoryBytes: Math.min(memoryBytes, os.totalmem()),
+    cpus: Math.min(cpus, os.availableParallelism()),
+  }
 }
 
 /** Without a limit, Node.js reports 0 or a number beyond the machine's memory. */

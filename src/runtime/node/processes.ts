@@ -4,11 +4,11 @@ import { createInterface } from 'node:readline'
 import type { Processes } from '../processes.ts'
 
 export const nodeProcesses: Processes = {
-  start(programArguments, listener) {
+  start(programArguments, listener, environment) {
     const [, program = ''] = process.argv
     const child = spawn(process.execPath, [...process.execArgv, program, ...programArguments], {
       stdio: ['pipe', 'pipe', 'inherit'],
-      env: { ...process.env, SLUICE_SUPERVISED: 'true' },
+      env: { ...process.env, ...environment, SLUICE_SUPERVISED: 'true' },
     })
     createInterface({ input: child.stdout }).on('line', (line) => listener.onLine(line))
     let spawnError: string | undefined

@@ -1,0 +1,88 @@
+/**
+ * The file in which `sluice start --brokers` records the brokers of a host.
+ *
+ * It makes a later start run every broker that may hold replicas, whatever that start asks for.
+ */
+import { messageOf } from '../../common/errors.ts'
+import { type Disk, joinPath } from '../../runtime/disk.ts'
+import { limits } from '../../runtime/limits.ts'
+import { replaceFileSync } from '../../storage/atomic-file.ts'
+import type { ReadFile } from './config-entry.ts'
+
+/** In each directory of the first broker, this one holds those of the others. No partition can have this name. */
+export const BROKERS_DIRECTORY = 'brokers'
+const LAYOUT_FILE = 'host.json'
+const VERSION = 1
+
+export interface StoredBroker {
+  readonly id: number
+  readonly listeners: readonly string[]
+  readonly directories: readonly string[]
+  /** The broker may have been cordoned in order to remove it. */
+  readonly isDraining: boolean
+}
+
+export interface HostLayout {
+  readonly hostId: string
+  /** The number of brokers that was asked for. `brokers` is longer until the others are drained. */
+  readonly count: number
+  readonly brokers: readonly StoredBroker[]
+}
+
+/** Null if no directory has a layout. Throws if one is invalid. */
+export function readLayout(logDirectories: readonly string[], readFile: ReadFile): HostLayout | null {
+  for (const directory of logDirectories) {
+    const path = joinPath(directory, BROKERS_DIRECTORY, LAYOUT_FILE)
+    const content = readIfUsable(path, readFile)
+    if (content === null) continue
+    try {
+      return decodeLayout(content)
+    } catch (error) {
+      throw new Error(
+        `${path} is invalid: ${messageOf(error)}. Repair it, or delete it and start with the highest --brokers that this host has had`,
+      )
+    }
+  }
+  return null
+}
+
+/** The broker reports a failed directory, and may run without it. */
+function readIfUsable(path: string, readFile: ReadFile): Buffer | null {
+  try {
+    return readFile(path)
+  } catch {
+    return null
+  }
+}
+
+function decodeLayout(content: Buffer): HostLayout {
+  const { version, hostId, count, brokers } = JSON.parse(content.toString()) ?? {}
+  if (version !== VERSION) throw new Error(`its version is not ${VERSION}`)
+  const isValid =
+    typeof hostId === 'string' &&
+    Array.isArray(brokers) &&
+    brokers.length <= limits.hostBrokersMax &&
+    brokers.every((broker) => Number.isInteger(broker?.id)) &&
+    Number.isInteger(count) &&
+    count >= 1 &&
+    count <= brokers.length
+  if (!isValid) throw new Error('hostId, count and brokers do not describe a host')
+  return { hostId, count, brokers }
+}
+
+/** Writes a copy to each directory, so that the layout survives the loss of a disk. Throws if none takes it. */
+export function writeLayout(disk: Disk, logDirectories: readonly string[], layout: HostLayout): void {
+  const content = Buffer.from(`${JSON.stringify({ version: VERSION, ...layout }, null, 2)}\n`)
+  const failures: string[] = []
+  for (const directory of logDirectories) {
+    try {
+      disk.makeDirectory(joinPath(directory, BROKERS_DIRECTORY))
+      disk.syncDirectorySync(directory)
+      replaceFileSync(disk, joinPath(directory, BROKERS_DIRECTORY, LAYOUT_FILE), content)
+    } catch (error) {
+      failures.push(messageOf(error))
+    }
+  }
+  if (failures.length === logDirectories.length)
+    throw new Error(`cannot store the brokers of this host: ${failures.join('; ')}`)
+}

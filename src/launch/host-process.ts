@@ -1,0 +1,70 @@
+/** Decides whether `sluice start` runs several brokers on this host, and connects their supervisor to the process. */
+import type { BrokerConfig } from '../broker/config/broker-config.ts'
+import { DEFAULT_LISTENER } from '../broker/config/endpoints.ts'
+import { readLayout, writeLayout } from '../broker/config/host-layout.ts'
+import { brokerCountOf, type HostBroker, planHost } from '../broker/config/host-plan.ts'
+import { brokerRemoval } from '../cli/cluster/broker-removal.ts'
+import type { CliContext } from '../cli/context.ts'
+import type { StartOptions } from '../cli/start.ts'
+import { limits } from '../runtime/limits.ts'
+import { containerLimits, machineLimits } from '../runtime/node/cgroup.ts'
+import { createNodeDisk } from '../runtime/node/disk.ts'
+import { readHostFile } from '../runtime/node/host-files.ts'
+import type { Processes } from '../runtime/processes.ts'
+import { checkMemoryLimit } from './container-fit.ts'
+import { clusterGreeting, connectable } from './greeting.ts'
+import { HostSupervisor } from './host-supervisor.ts'
+import type { LocalServices } from './local-services.ts'
+
+function argumentsOf({ configFile, overrides }: StartOptions, broker: HostBroker): string[] {
+  const configs = [...overrides, ...broker.configs].flatMap(([name, value]) => ['--set', `${name}=${value}`])
+  return ['start', ...(configFile === null ? [] : ['--config', configFile]), ...configs]
+}
+
+/** Returns at once if the node is a single broker, which the caller then runs. Otherwise it ends the process when done. */
+export async function maybeRunHost(
+  context: CliContext,
+  processes: Processes,
+  options: StartOptions,
+  config: BrokerConfig,
+  services: LocalServices,
+): Promise<void> {
+  const { terminal, world } = context
+  if (terminal.environment.SLUICE_HOST_BROKERS !== undefined) return
+  const stored = readLayout(config.logDirectories, readHostFile)
+  const count = brokerCountOf(options.brokers, stored, machineLimits())
+  if (count === 1 && (stored?.brokers.length ?? 1) === 1) return
+
+  const plan = planHost(config, count, stored)
+  checkMemoryLimit(containerLimits(), { nodes: plan.brokers.length, services: options.services.length })
+  const environment = { SLUICE_HOST_BROKERS: String(plan.brokers.length) }
+  const addresses = plan.brokers.slice(0, count).map(({ listeners }) => listeners[0] ?? DEFAULT_LISTENER)
+  const bootstrap = addresses.map(connectable)
+  const isSecured = config.securityProtocols.get(addresses[0]?.name ?? '') !== 'PLAINTEXT'
+  const disk = createNodeDisk()
+
+  const supervisor = new HostSupervisor(plan, stored, {
+    clock: world.clock,
+    terminal,
+    removal: brokerRemoval(context, bootstrap.join()),
+    spawn: (broker, listener) => processes.start(argumentsOf(options, broker), listener, environment),
+    store: (layout) => writeLayout(disk, config.logDirectories, layout),
+    async startServices() {
+      if (!(await services.start(bootstrap, isSecured))) return false
+      await terminal.write(clusterGreeting(addresses, isSecured) + services.greeting)
+      return true
+    },
+    stopServices: () => services.stop(),
+  })
+
+  // A terminal and a parent process such as npm may both deliver one Ctrl-C.
+  let signalledMs = Number.NEGATIVE_INFINITY
+  const onSignal = (): void => {
+    if (world.clock.monotonicMs() - signalledMs <= limits.duplicateSignalMs) return
+    signalledMs = world.clock.monotonicMs()
+    supervisor.stop()
+  }
+  terminal.onSignal('SIGINT', onSignal)
+  terminal.onSignal('SIGTERM', onSignal)
+  terminal.exit(await supervisor.run())
+}

@@ -1,0 +1,103 @@
+/** `sluice start --brokers` with real processes: a single node grows, loses a broker and its supervisor, and shrinks again. */
+import { spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
+import { readFileSync } from 'node:fs'
+import { expect, it, onTestFinished, vi } from 'vitest'
+import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
+import { PROGRAM } from '../cluster/support/broker-process.ts'
+import { freePortWith } from '../cluster/support/free-port.ts'
+
+const WAIT = { timeout: 60_000, interval: 50 }
+
+function start(flags: readonly string[]) {
+  const child = spawn(process.execPath, [PROGRAM, 'start', ...flags], { stdio: ['ignore', 'pipe', 'pipe'] })
+  onTestFinished(() => void child.kill('SIGKILL'))
+  let output = ''
+  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk))
+  // The brokers inherit standard error, so it closes only when the last of them has exited.
+  const closed = once(child, 'close')
+  return {
+    child,
+    printed: (pattern: RegExp) => vi.waitFor(() => expect(output).toMatch(pattern), WAIT),
+    async end(signal: NodeJS.Signals) {
+      child.kill(signal)
+      return (await closed)[0]
+    },
+  }
+}
+
+function brokerPid(supervisorPid: number, id: number): number {
+  const children = readFileSync(`/proc/${supervisorPid}/task/${supervisorPid}/children`, 'utf8')
+  return Number(
+    children
+      .trim()
+      .split(' ')
+      .find((pid) => readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(`node.id=${id}`)),
+  )
+}
+
+it.runIf(process.platform === 'linux')(
+  'keeps every record while the number of brokers changes',
+  { timeout: 240_000 },
+  async () => {
+    const directory = temporaryDirectory('sluice-host-')
+    onTestFinished(() => directory.remove())
+    const port = await freePortWith([0, 1, 2, 1000])
+    const flags = [
+      '--listen',
+      String(port),
+      '--data-dir',
+      directory.path,
+      '--set',
+      'offsets.topic.num.partitions=2',
+    ]
+    const cli = (line: string, input = '') =>
+      spawnSync(process.execPath, [PROGRAM, ...line.split(' '), '--bootstrap', `127.0.0.1:${port}`], {
+        input,
+        encoding: 'utf8',
+      })
+    const nodes = () => JSON.parse(cli('cluster health -o json').stdout).nodes
+    const values = Array.from({ length: 60 }, (_, index) => `value ${index}`)
+    const read = (topic: string) => cli(`consume ${topic} --from-beginning`).stdout.trim().split('\n').sort()
+
+    const single = start(flags)
+    await single.printed(/point any Kafka client/)
+    expect(cli('produce old', 'kept\n').status).toBe(0)
+    expect(await single.end('SIGTERM')).toBe(0)
+
+    const grown = start([...flags, '--brokers', '3'])
+    await grown.printed(/point any Kafka client/)
+    expect(nodes()).toMatchObject(
+      [1, 1001, 2001].map((nodeId) => ({ nodeId, hostId: 'host-1', isVoter: nodeId === 1, isUp: true })),
+    )
+    expect(cli('topic create copies --replication-factor 2').stderr).toContain('run on 1 host(s)')
+    expect(cli('topic create spread --partitions 6').status).toBe(0)
+    for (const partition of [0, 1, 2])
+      expect(
+        cli(
+          `produce spread --partition ${partition}`,
+          values.filter((_, index) => index % 3 === partition).join('\n'),
+        ).status,
+      ).toBe(0)
+
+    process.kill(brokerPid(grown.child.pid, 1001), 'SIGKILL')
+    await grown.printed(/broker 1001 exited \(SIGKILL\).*broker 1001 listening/s)
+    await grown.end('SIGKILL')
+
+    const again = start(flags)
+    await again.printed(/broker 2001 listening.*point any Kafka client/s)
+    expect(cli('cluster health').stdout).toMatch(/^host-1 +2001 +broker +up/m)
+    expect(await again.end('SIGTERM')).toBe(0)
+
+    const shrunk = start([...flags, '--brokers', '1'])
+    await shrunk.printed(/removed broker 1001/)
+    expect(await shrunk.end('SIGTERM')).toBe(0)
+
+    const last = start(flags)
+    await last.printed(/^listening on/m)
+    expect(nodes()).toMatchObject([{ nodeId: 1, hostId: null, isUp: true }])
+    expect(read('spread')).toEqual(values.toSorted())
+    expect(read('old')).toEqual(['kept'])
+    expect(await last.end('SIGTERM')).toBe(0)
+  },
+)
