@@ -6,19 +6,15 @@
  */
 import { type Bytes, decodeNumber, encodeNumber, successor } from '../encoding/bytes.ts'
 import type { Backend, Checkpoint, Entry, Write } from './backend.ts'
+import { entrySizeOf } from './entry-size.ts'
 import { type KeyRange, SortedMap } from './sorted-map.ts'
 
 /** The first byte of each key. These are part of the stored format. */
 export const keyspace = { marks: 'm', data: 'd', index: 'i' } as const
 
-/** An estimate of what the engine adds to an entry: two string headers and a slot of a Map. */
-const ENTRY_OVERHEAD_BYTES = 100
+const SCAN_CACHE_SHARE = 3 / 4
 const PAGE_SIZE_MIN = 16
 const PAGE_SIZE_MAX = 1_024
-
-function sizeOf(key: Bytes, value: Bytes | null): number {
-  return ENTRY_OVERHEAD_BYTES + key.length + (value?.length ?? 0)
-}
 
 /** Approximates LRU with two generations: when the young one is full, the old one is dropped. Null caches an absence. */
 class ReadCache {
@@ -43,13 +39,13 @@ class ReadCache {
   /** Keys that were never read stay out. */
   update(key: Bytes, value: Bytes | null): void {
     const young = this.#young.get(key)
-    if (young !== undefined) this.#youngBytes -= sizeOf(key, young)
+    if (young !== undefined) this.#youngBytes -= entrySizeOf(key, young)
     if (this.#old.delete(key) || young !== undefined) this.#add(key, value)
   }
 
   #add(key: Bytes, value: Bytes | null): void {
     this.#young.set(key, value)
-    this.#youngBytes += sizeOf(key, value)
+    this.#youngBytes += entrySizeOf(key, value)
     if (this.#youngBytes <= this.#generationBytesMax) return
     this.#old = this.#young
     this.#young = new Map()
@@ -68,7 +64,8 @@ interface EntryLimits {
 
 export class BufferedStore {
   readonly #backend: Backend
-  readonly #cache: ReadCache | null
+  readonly #cacheBytes: number
+  #cache: ReadCache | null
   readonly #limits: EntryLimits | null
   readonly #marks = new Map<Bytes, Mark>()
   #writes = new SortedMap<Bytes | null>()
@@ -78,7 +75,8 @@ export class BufferedStore {
   constructor(backend: Backend, cacheBytes = 0, limits: EntryLimits | null = null) {
     this.#limits = limits
     this.#backend = backend
-    this.#cache = backend.isOnDisk && cacheBytes > 0 ? new ReadCache(cacheBytes) : null
+    this.#cacheBytes = backend.isOnDisk ? cacheBytes : 0
+    this.#cache = this.#cacheBytes > 0 ? new ReadCache(cacheBytes) : null
   }
 
   get bufferedBytes(): number {
@@ -93,13 +91,13 @@ export class BufferedStore {
   put(key: Bytes, value: Bytes | null): void {
     if (value !== null) this.#limits?.checkEntry(key, value)
     const replaced = this.#writes.get(key)
-    if (replaced !== undefined) this.#bufferedBytes -= sizeOf(key, replaced)
+    if (replaced !== undefined) this.#bufferedBytes -= entrySizeOf(key, replaced)
     // A key that never committed needs no tombstone. A session would leave one per record, for every later scan to pass.
     if (value === null && replaced !== undefined && this.#committed(key) === null) {
       this.#writes.delete(key)
       return
     }
-    this.#bufferedBytes += sizeOf(key, value)
+    this.#bufferedBytes += entrySizeOf(key, value)
     this.#writes.set(key, value)
   }
 
@@ -127,6 +125,16 @@ export class BufferedStore {
       }
       rest = reverse ? { from, to: lastKey, reverse } : { from: successor(lastKey), to, reverse }
     }
+  }
+
+  /**
+   * Gives up part of the read cache for a cache that spares the caller its scans, and returns the bytes that it may use. The caller must
+   * be the only writer of the keys that it caches. An abort or a restore replaces the store, and so that cache too.
+   */
+  reserveScanCache(bytesMax: number = Number.POSITIVE_INFINITY): number {
+    const reservedBytes = Math.min(bytesMax, Math.floor(this.#cacheBytes * SCAN_CACHE_SHARE))
+    if (reservedBytes > 0) this.#cache = new ReadCache(this.#cacheBytes - reservedBytes)
+    return reservedBytes
   }
 
   mark(name: string): Mark {

@@ -4,7 +4,7 @@
  * A store's clock is the latest timestamp that it has seen. Expired entries are deleted like any others, through the changelog,
  * so replaying old input never loses state to the broker's retention.
  */
-import { type Bytes, encodeNumber, NUMBER_SIZE } from '../encoding/bytes.ts'
+import { type Bytes, decodeNumber, encodeNumber, NUMBER_SIZE, prefixEnd } from '../encoding/bytes.ts'
 import type { BufferedStore, Mark } from './buffered-store.ts'
 
 const SEGMENT_MS_MIN = 60_000
@@ -64,6 +64,12 @@ export class Segments {
     )
       prefixes.push(this.prefixOf(timeMs))
     return prefixes
+  }
+
+  /** The end of the last segment that has entries, or 0. */
+  findEndMs(): number {
+    const [last] = this.#store.range({ from: this.#cursor, to: prefixEnd(this.#keyspace), reverse: true })
+    return last === undefined ? 0 : decodeNumber(last[0], this.#keyspace.length) + this.#segmentMs
   }
 
   /** Moves the clock forward, and deletes some of what has expired. */

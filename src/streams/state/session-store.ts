@@ -9,27 +9,32 @@ import {
   readDelimited,
 } from '../encoding/bytes.ts'
 import type { Timestamped, Windowed } from '../record.ts'
-import { type BufferedStore, keyspace } from './buffered-store.ts'
+import type { BufferedStore } from './buffered-store.ts'
 import { type Codecs, checkTimestamp, type Row } from './codecs.ts'
-import { SEGMENT_PREFIX_SIZE, Segments } from './segments.ts'
+import { SEGMENT_PREFIX_SIZE, type Segments } from './segments.ts'
+import { Timelines } from './timelines.ts'
 import type { TimeRange } from './window-store.ts'
 
 export class SessionStore<Key, Value> {
   readonly #store: BufferedStore
   readonly #codecs: Codecs<Key, Value>
+  readonly #timelines: Timelines
   readonly #segments: Segments
 
   /** @internal A session expires when the latest end is `retentionMs` past its own. */
   constructor(store: BufferedStore, codecs: Codecs<Key, Value>, retentionMs: number) {
     this.#store = store
     this.#codecs = codecs
-    this.#segments = new Segments(store, keyspace.data, Math.max(1, retentionMs))
+    this.#timelines = new Timelines(store, retentionMs)
+    this.#segments = this.#timelines.segments
   }
 
   /** Returns the session with exactly these bounds, or null if it is absent or has expired. Its timestamp is its end. */
   get(session: Windowed<Key>): Timestamped<Value> | null {
-    const stored = session.endMs < this.#segments.liveFromMs ? null : this.#store.get(this.#keyOf(session))
-    return stored === null ? null : { value: this.#codecs.value.decode(stored), timestampMs: session.endMs }
+    const { key, startMs, endMs } = session
+    if (endMs < this.#segments.liveFromMs) return null
+    const stored = this.#timelines.get(this.#delimited(key), endMs, encodeNumber(startMs))
+    return stored === null ? null : { value: this.#codecs.value.decode(stored), timestampMs: endMs }
   }
 
   /** Null deletes the session. An expired session is ignored. */
@@ -37,8 +42,10 @@ export class SessionStore<Key, Value> {
     checkTimestamp(session.startMs)
     this.#segments.advance(checkTimestamp(session.endMs))
     if (session.endMs < this.#segments.liveFromMs) return
-    this.#store.put(
-      this.#keyOf(session),
+    this.#timelines.put(
+      this.#delimited(session.key),
+      session.endMs,
+      encodeNumber(session.startMs),
       value === null || value === undefined ? null : this.#codecs.value.encode(value),
     )
   }
@@ -48,16 +55,14 @@ export class SessionStore<Key, Value> {
     key: Key,
     { fromMs = 0, toMs = Number.POSITIVE_INFINITY }: TimeRange = {},
   ): Generator<Row<Windowed<Key>, Value>> {
-    const delimited = delimit(this.#codecs.key.encode(key))
-    const from = delimited + encodeNumber(Math.max(fromMs, this.#segments.liveFromMs))
-    for (const prefix of this.#segments.prefixesBetween(fromMs, Number.POSITIVE_INFINITY))
-      for (const [storedKey, stored] of this.#store.range({
-        from: prefix + from,
-        to: prefixEnd(prefix + delimited),
-      })) {
-        const session = sessionAt(key, storedKey, SEGMENT_PREFIX_SIZE + delimited.length)
-        if (session.startMs <= toMs) yield this.#rowOf(session, stored)
-      }
+    for (const { suffix, value } of this.#timelines.fetch(
+      this.#delimited(key),
+      fromMs,
+      Number.POSITIVE_INFINITY,
+    )) {
+      const session = sessionAt(key, suffix, 0)
+      if (session.startMs <= toMs) yield this.#rowOf(session, value)
+    }
   }
 
   /** The sessions of all keys that overlap the range, in no particular order. */
@@ -74,13 +79,8 @@ export class SessionStore<Key, Value> {
       }
   }
 
-  #keyOf({ key, startMs, endMs }: Windowed<Key>): Bytes {
-    return (
-      this.#segments.prefixOf(endMs) +
-      delimit(this.#codecs.key.encode(key)) +
-      encodeNumber(endMs) +
-      encodeNumber(startMs)
-    )
+  #delimited(key: Key): Bytes {
+    return delimit(this.#codecs.key.encode(key))
   }
 
   #rowOf(session: Windowed<Key>, stored: Bytes): Row<Windowed<Key>, Value> {

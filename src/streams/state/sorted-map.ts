@@ -11,7 +11,11 @@ export interface KeyRange {
 const CHUNK_SIZE = 256
 
 /** The index of the first of `count` sorted keys that is not below `key`. */
-function lowerBound(count: number, keyAt: (index: number) => Bytes, key: Bytes): number {
+export function lowerBound<Key extends Bytes | number>(
+  count: number,
+  keyAt: (index: number) => Key,
+  key: Key,
+): number {
   let low = 0
   let high = count
   while (low < high) {

@@ -8,7 +8,7 @@ import {
   readDelimited,
 } from '../encoding/bytes.ts'
 import type { Timestamped, Windowed } from '../record.ts'
-import { type BufferedStore, keyspace, type Mark } from './buffered-store.ts'
+import type { BufferedStore, Mark } from './buffered-store.ts'
 import {
   type Codecs,
   checkTimestamp,
@@ -17,7 +17,8 @@ import {
   encodeTimestamped,
   type Row,
 } from './codecs.ts'
-import { SEGMENT_PREFIX_SIZE, Segments } from './segments.ts'
+import { SEGMENT_PREFIX_SIZE, type Segments } from './segments.ts'
+import { Timelines } from './timelines.ts'
 
 export interface WindowStoreLayout {
   readonly sizeMs: number
@@ -37,6 +38,7 @@ export class WindowStore<Key, Value> {
   readonly #store: BufferedStore
   readonly #codecs: Codecs<Key, Value>
   readonly #sizeMs: number
+  readonly #timelines: Timelines
   readonly #segments: Segments
   readonly #sequence: Mark | null
 
@@ -45,13 +47,15 @@ export class WindowStore<Key, Value> {
     this.#store = store
     this.#codecs = codecs
     this.#sizeMs = layout.sizeMs
-    this.#segments = new Segments(store, keyspace.data, Math.max(1, layout.retentionMs))
+    this.#timelines = new Timelines(store, layout.retentionMs)
+    this.#segments = this.#timelines.segments
     this.#sequence = layout.keepsDuplicates ? store.mark('sequence') : null
   }
 
   /** Returns the window that starts exactly at `startMs`, or null if it is absent or has expired. */
   get(key: Key, startMs: number): Timestamped<Value> | null {
-    const stored = startMs < this.#segments.liveFromMs ? null : this.#store.get(this.#keyOf(key, startMs))
+    const stored =
+      startMs < this.#segments.liveFromMs ? null : this.#timelines.get(this.#delimited(key), startMs, '')
     return stored === null ? null : decodeTimestamped(this.#codecs.value, stored)
   }
 
@@ -62,7 +66,7 @@ export class WindowStore<Key, Value> {
     this.#segments.advance(checkTimestamp(startMs))
     if (startMs < this.#segments.liveFromMs) return false
     const suffix = this.#sequence === null ? '' : encodeNumber(++this.#sequence.value)
-    this.#store.put(this.#keyOf(key, startMs) + suffix, stored)
+    this.#timelines.put(this.#delimited(key), startMs, suffix, stored)
     return true
   }
 
@@ -72,13 +76,8 @@ export class WindowStore<Key, Value> {
     range: TimeRange & { readonly reverse?: boolean } = {},
   ): Generator<Row<Windowed<Key>, Value>> {
     const { fromMs = 0, toMs = Number.POSITIVE_INFINITY, reverse } = range
-    const delimited = delimit(this.#codecs.key.encode(key))
-    const from = delimited + encodeNumber(Math.max(fromMs, this.#segments.liveFromMs))
-    const to = delimited + encodeNumber(toMs + 1)
-    const prefixes = this.#segments.prefixesBetween(fromMs, toMs)
-    for (const prefix of reverse ? prefixes.reverse() : prefixes)
-      for (const [storedKey, stored] of this.#store.range({ from: prefix + from, to: prefix + to, reverse }))
-        yield this.#rowOf(key, decodeNumber(storedKey, SEGMENT_PREFIX_SIZE + delimited.length), stored)
+    for (const { timeMs, value } of this.#timelines.fetch(this.#delimited(key), fromMs, toMs, reverse))
+      yield this.#rowOf(key, timeMs, value)
   }
 
   /** The windows of all keys whose start is in the range, in no particular order. */
@@ -95,8 +94,8 @@ export class WindowStore<Key, Value> {
       }
   }
 
-  #keyOf(key: Key, startMs: number): Bytes {
-    return this.#segments.prefixOf(startMs) + delimit(this.#codecs.key.encode(key)) + encodeNumber(startMs)
+  #delimited(key: Key): Bytes {
+    return delimit(this.#codecs.key.encode(key))
   }
 
   #rowOf(key: Key, startMs: number, stored: Bytes): Row<Windowed<Key>, Value> {
