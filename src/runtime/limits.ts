@@ -172,6 +172,8 @@ export const limits = {
   /** Memory for the cleaner's offset map: the default, and the most that a config can give it. */
   compactionMapBytes: 128 * MiB,
   compactionMapBytesMax: 2048 * MiB,
+  /** The cleaner writes and frees its spill file in steps of this size. */
+  spillStepBytes: 2 * MiB,
   /** Compaction and retention yield to the event loop after this time. */
   maintenanceSliceMs: 5,
   /** Records and bytes per batch of a metadata snapshot. */

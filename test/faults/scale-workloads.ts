@@ -4,7 +4,7 @@
  *   node test/faults/scale-workloads.ts [--groups 10000] [--connections 10000] [--keys 20000000]     (Linux)
  *
  * Each cost is measured at a quarter, half and all of the count, and should grow linearly. 0 skips a workload.
- * `--dedupe-mib` (128) sets `log.cleaner.dedupe.buffer.size`. Compaction is linear only while the keys fit into it.
+ * `--dedupe-mib` (128) sets `log.cleaner.dedupe.buffer.size`. Keys that do not fit into it go through a spill file.
  */
 import { cpuSeconds, megabytes } from '../../bench/process-usage.ts'
 import { apiVersions } from '../../src/protocol/messages/api-versions.ts'
@@ -21,7 +21,7 @@ import { buildBatch } from '../../src/protocol/records/builder.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { RawConnection } from '../cluster/support/raw-connection.ts'
 import { batchOf, createTopic, fetchBody, fetchFrom, produceTo } from '../cluster/support/raw-requests.ts'
-import { type Costs, costLine } from './support/costs.ts'
+import { type Costs, costLine, cpuTimes } from './support/costs.ts'
 import { numberArgument, pause, until } from './support/script.ts'
 
 const TOPIC = 'scale'
@@ -174,6 +174,7 @@ async function manyKeys(cluster: BrokerCluster, count: number): Promise<Costs> {
     check(await produceTo(connection, TOPIC, buildBatch(records)))
   }
   let longestResponseMs = 0
+  const before = cpuTimes(cluster.node(1).process.pid)
   const compactCpuS = await cpuOf(cluster, async () => {
     const configs = Object.entries({ 'cleanup.policy': 'compact', 'min.cleanable.dirty.ratio': '0' }).map(
       ([name, text]) => ({ name, configOperation: 0, value: text }),
@@ -191,7 +192,14 @@ async function manyKeys(cluster: BrokerCluster, count: number): Promise<Costs> {
     })
   })
   connection.close()
-  return { compactCpuS, longestResponseMs, peakMB: megabytes(brokerOf(cluster), 'VmHWM') }
+  const userS = cpuTimes(cluster.node(1).process.pid).userS - before.userS
+  return {
+    compactCpuS,
+    userS,
+    systemS: compactCpuS - userS,
+    longestResponseMs,
+    peakMB: megabytes(brokerOf(cluster), 'VmHWM'),
+  }
 }
 
 console.log('in brackets: the ratio to half of the count')

@@ -80,7 +80,7 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   listeners: 'Addresses to bind, as `NAME://HOST:PORT`.',
   'log.cleaner.backoff.ms': 'Pause of the cleaner when no log needs compaction.',
   'log.cleaner.dedupe.buffer.size':
-    'Memory for the keys of one compaction pass, at 25 bytes each and up to 2 GiB. More keys take more passes over the log.',
+    'Memory for the keys of one compaction pass, at 25 bytes each and up to 2 GiB. More keys go through a temporary file.',
   'log.cleaner.enable': 'Runs log compaction.',
   'log.dir': 'Fallback for `log.dirs`.',
   'log.dirs': 'Directories that hold the partition logs.',

@@ -1,7 +1,7 @@
 /**
  * Compacts one log, keeping the latest record of each key.
  *
- * The first pass builds an offset map from the dirty range. The second copies the retained records, from the
+ * The first pass finds the records that the dirty range supersedes. The second copies the others, from the
  * log start on, into new segments that replace the old ones. Both run in time slices, and abort safely if the
  * log is truncated or deleted.
  */
@@ -20,21 +20,10 @@ import { type BatchRetention, type FilteredBatch, filterBatch } from './compacti
 import type { CleanableSegment } from './compaction-plan.ts'
 import { type CleaningPlan, groupSegments } from './compaction-plan.ts'
 import { CompactionTransactions } from './compaction-transactions.ts'
-import { keyedVisitor, OffsetMap } from './offset-map.ts'
+import { findDirtyKeys } from './dirty-keys.ts'
+import { type DirtyKeys, MalformedBatchError } from './key-scan.ts'
 import { markPurged } from './purge-mark.ts'
 import { CLEANED, finishSwaps, removeCleaned, swapSegments } from './segment-swap.ts'
-
-/**
- * A batch has a valid checksum but malformed records. Earlier versions appended such batches without validating them.
- */
-export class MalformedBatchError extends Error {
-  readonly offset: number
-  constructor(offset: number, reason: string) {
-    super(reason)
-    this.name = 'UnreadableBatchError'
-    this.offset = offset
-  }
-}
 
 export interface CompactionResult {
   /** The new cleaner checkpoint, or null if the compaction was aborted. */
@@ -52,11 +41,10 @@ export interface CompactionBounds {
   readonly copiedOffset: number
 }
 
-/** The result of the first pass. */
-interface DirtyKeys {
-  readonly keys: OffsetMap
-  /** The map covers the offsets below this one. All later records are retained. */
-  readonly endOffset: number
+interface BatchPlace {
+  readonly segment: Segment
+  /** The number of records in the segment's earlier batches. */
+  readonly recordsBefore: number
 }
 
 /** Describes every segment except the active one. Throws `DiskError`. */
@@ -119,7 +107,13 @@ export class Compaction {
   /** Rejects with `DiskError`, `BadBatchError` or `UnreadableBatchError`. */
   async run(mapBytes: number): Promise<CompactionResult> {
     finishSwaps(this.#state)
-    const dirtyKeys = await this.#buildOffsetMap(this.#plan, mapBytes)
+    const context = {
+      state: this.#state,
+      plan: this.#plan,
+      slicer: this.#slicer,
+      mayContinue: this.#mayContinue,
+    }
+    const dirtyKeys = await findDirtyKeys(context, mapBytes)
     if (dirtyKeys === null) return this.#result(null)
     const { config, environment } = this.#state
     // A group is copied before it is deleted, so on a small disk it must stay small.
@@ -151,69 +145,6 @@ export class Compaction {
     }
   }
 
-  /** First pass: maps each key in [firstDirtyOffset, endOffset) to its latest offset. */
-  async #buildOffsetMap(plan: CleaningPlan, mapBytes: number): Promise<DirtyKeys | null> {
-    const { segments } = this.#state
-    const keys = new OffsetMap(plan.endOffset - plan.firstDirtyOffset, mapBytes)
-    const transactions = new CompactionTransactions(
-      this.#state.segments.abortedTransactions(plan.firstDirtyOffset, plan.endOffset),
-    )
-
-    let endOffset = plan.firstDirtyOffset
-    let isFull = false
-    const dirty = segments.from(plan.firstDirtyOffset)
-    for (const segment of dirty) {
-      if (isFull || segment.baseOffset >= plan.endOffset) break
-      const visit = async (info: BatchInfo, chunk: Buffer, at: number): Promise<boolean> => {
-        const nextOffset = info.baseOffset + info.lastOffsetDelta + 1
-        if (info.baseOffset >= plan.endOffset || !this.#mayContinue()) return false
-        if (nextOffset > plan.endOffset) return false
-        const overflowOffset = await this.#mapBatch(
-          info,
-          chunk,
-          at,
-          plan.firstDirtyOffset,
-          keys,
-          transactions,
-        )
-        isFull = overflowOffset !== null
-        // Ending inside a batch lets the cleaner get past one that has more keys than the map holds.
-        endOffset = Math.max(endOffset, overflowOffset ?? nextOffset)
-        return !isFull
-      }
-      await scanSegmentAsync(this.#state, segment, this.#slicer, visit)
-      if (!this.#mayContinue() || segment.isRetired) return null
-    }
-    return { keys, endOffset }
-  }
-
-  /** Returns the offset of the first record whose key does not fit into the map, or null. */
-  async #mapBatch(
-    info: BatchInfo,
-    chunk: Buffer,
-    at: number,
-    fromOffset: number,
-    keys: OffsetMap,
-    transactions: CompactionTransactions,
-  ): Promise<number | null> {
-    const lastOffset = info.baseOffset + info.lastOffsetDelta
-    if (info.isControl) {
-      const marker = info.recordCount > 0 ? readTransactionMarker(chunk, at) : null
-      if (marker !== null) transactions.onMarker(marker.producerId, lastOffset, marker.isAbort)
-      return null
-    }
-    if (transactions.onBatch(info.producerId, lastOffset, info.isTransactional)) return null
-    if (info.recordCount === 0) return null
-    let overflowOffset: number | null = null
-    const visitor = keyedVisitor(({ offset }, key) => {
-      if (key !== null && offset >= fromOffset && !keys.put(key, offset)) overflowOffset = offset
-      return overflowOffset === null
-    })
-    const scan = await this.#state.environment.payloads.scan(wholeBatch(chunk, at), visitor)
-    if (!scan.ok) throw new MalformedBatchError(info.baseOffset, scan.reason)
-    return overflowOffset
-  }
-
   /** Second pass, for one group. Returns false if the log changed concurrently. */
   async #cleanGroup(
     group: readonly Segment[],
@@ -238,10 +169,18 @@ export class Compaction {
       const output = new CleanedOutput(cleaned, this.#state.config.indexIntervalBytes)
       transactions.onAbortRetained = (entry) => cleaned.transactionIndex.append(entry)
       for (const segment of group) {
+        let recordsBefore = 0
         await scanSegmentAsync(this.#state, segment, this.#slicer, async (info, chunk, at) => {
           if (!isValid()) return false
           const batch = wholeBatch(chunk, at)
-          const retention = this.#retentionOf(info, chunk, at, dirtyKeys, transactions)
+          const retention = this.#retentionOf(
+            info,
+            batch,
+            { segment, recordsBefore },
+            dirtyKeys,
+            transactions,
+          )
+          recordsBefore += info.recordCount
           const filtered = await filterBatch(batch, retention, this.#state.environment.payloads)
           return isValid() && this.#writeBatch(info, batch, filtered, output)
         })
@@ -302,16 +241,16 @@ export class Compaction {
 
   #retentionOf(
     info: BatchInfo,
-    chunk: Buffer,
-    at: number,
+    batch: Buffer,
+    { segment, recordsBefore }: BatchPlace,
     dirtyKeys: DirtyKeys,
     transactions: CompactionTransactions,
   ): BatchRetention {
     const lastOffset = info.baseOffset + info.lastOffsetDelta
     const isDecided = lastOffset < dirtyKeys.endOffset
-    const horizonMs = deleteHorizonOf(chunk, at)
+    const horizonMs = deleteHorizonOf(batch)
     const mayPurge = horizonMs !== null && horizonMs <= this.#nowMs && lastOffset < this.#purgeableOffset
-    const marker = info.isControl && info.recordCount > 0 ? readTransactionMarker(chunk, at) : null
+    const marker = info.isControl && info.recordCount > 0 ? readTransactionMarker(batch, 0) : null
     const isObsolete = info.isControl
       ? marker !== null && transactions.onMarker(marker.producerId, lastOffset, marker.isAbort)
       : transactions.onBatch(info.producerId, lastOffset, info.isTransactional)
@@ -326,9 +265,9 @@ export class Compaction {
       isEmptyMarker: isRemovable && info.isControl,
       isControl: info.isControl,
       deleteHorizonMs: this.#newHorizonMs,
-      keepsRecord: ({ offset, hasValue }, key) => {
+      keepsRecord: ({ index, offset, hasValue }, key) => {
         if (offset >= dirtyKeys.endOffset) return true
-        if (key === null || offset < dirtyKeys.keys.get(key)) return false
+        if (key === null || dirtyKeys.isSuperseded(key, offset, segment, recordsBefore + index)) return false
         if (hasValue || !mayPurge) return true
         this.#purgedOffset = lastOffset + 1
         return false
@@ -352,8 +291,8 @@ export class Compaction {
 }
 
 /** When the batch's tombstones or empty marker may be removed, or null if that is not set yet. */
-function deleteHorizonOf(chunk: Buffer, at: number): number | null {
-  return hasDeleteHorizon(chunk, at) ? baseTimestamp(chunk, at) : null
+function deleteHorizonOf(batch: Buffer): number | null {
+  return hasDeleteHorizon(batch, 0) ? baseTimestamp(batch, 0) : null
 }
 
 /** Buffers retained batches and writes them in large chunks. */

@@ -7,14 +7,9 @@ import type { LogState } from '../log/log-state.ts'
 import type { LogSyncer } from '../log/log-syncer.ts'
 import { syncEpochs } from '../log/metadata-files.ts'
 import { CorruptBatchError } from '../segment/segment-scan-async.ts'
-import {
-  Compaction,
-  type CompactionBounds,
-  type CompactionResult,
-  cleanableSegments,
-  MalformedBatchError,
-} from './compaction.ts'
+import { Compaction, type CompactionBounds, type CompactionResult, cleanableSegments } from './compaction.ts'
 import { type CleaningPlan, planCleaning } from './compaction-plan.ts'
+import { MalformedBatchError } from './key-scan.ts'
 import { inheritPurgeMark } from './purge-mark.ts'
 import { applyRetention } from './retention.ts'
 import type { UploadedPrefix } from './retention-plan.ts'

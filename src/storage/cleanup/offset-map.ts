@@ -2,17 +2,16 @@
  * The cleaner's offset map: the latest offset of each key in the dirty range, in bounded memory.
  *
  * Keys are stored as 128-bit MurmurHash3 hashes in one array, at 20 bytes per slot. A cryptographic hash is
- * not needed: a client that can forge a collision could also write a tombstone for the other key. When the
- * map is full, compaction stops at that offset.
+ * not needed: a client that can forge a collision could also write a tombstone for the other key.
  */
 import type { RecordVisitor, ScannedRecord } from '../../protocol/records/record-scanner.ts'
 import { limits } from '../../runtime/limits.ts'
 
-/** A slot is the four words of the hash, then the offset. */
-const SLOT_WORDS = 5
-const OFFSET_WORD = 4
+/** A slot is the four words of the hash, then a value, which is 0 if the slot is free. */
+export const SLOT_WORDS = 5
+export const VALUE_WORD = 4
 const DISTANCE_MAX = 2 ** 32 - 1
-const LOAD_MAX = 0.8
+export const LOAD_MAX = 0.8
 
 const hash = new Uint32Array(4)
 
@@ -109,6 +108,33 @@ export function keyedVisitor(
   }
 }
 
+/** The position of the slot that has the hash at `source[from]`, or of the free slot where it belongs. */
+export function findSlot(table: Uint32Array, source: Uint32Array, from: number): number {
+  const first = source[from] as number
+  let at = Math.floor((first / 2 ** 32) * (table.length / SLOT_WORDS)) * SLOT_WORDS
+  while (table[at + VALUE_WORD] !== 0) {
+    const isSame =
+      table[at] === first &&
+      table[at + 1] === source[from + 1] &&
+      table[at + 2] === source[from + 2] &&
+      table[at + 3] === source[from + 3]
+    if (isSame) break
+    at += SLOT_WORDS
+    if (at === table.length) at = 0
+  }
+  return at
+}
+
+export function writeSlot(target: Uint32Array, at: number, key: Buffer, value: number): void {
+  hashKey(key)
+  for (let word = 0; word < VALUE_WORD; word++) target[at + word] = hash[word] as number
+  target[at + VALUE_WORD] = value
+}
+
+export function copySlot(source: Uint32Array, from: number, target: Uint32Array, at: number): void {
+  for (let word = 0; word < SLOT_WORDS; word++) target[at + word] = source[from + word] as number
+}
+
 export class OffsetMap {
   readonly #words: Uint32Array
   readonly #keysMax: number
@@ -124,26 +150,13 @@ export class OffsetMap {
     this.#keysMax = Math.floor(slots * LOAD_MAX)
   }
 
-  get count(): number {
-    return this.#count
+  /** For reuse once the map is no longer needed. */
+  get memory(): Uint32Array {
+    return this.#words
   }
 
-  /** The position of the slot that has the key in `hash`, or of the free slot where it belongs. */
-  #find(): number {
-    const words = this.#words
-    const first = hash[0] as number
-    let at = Math.floor((first / 2 ** 32) * (words.length / SLOT_WORDS)) * SLOT_WORDS
-    while (words[at + OFFSET_WORD] !== 0) {
-      const isSame =
-        words[at] === first &&
-        words[at + 1] === hash[1] &&
-        words[at + 2] === hash[2] &&
-        words[at + 3] === hash[3]
-      if (isSame) break
-      at += SLOT_WORDS
-      if (at === words.length) at = 0
-    }
-    return at
+  get count(): number {
+    return this.#count
   }
 
   /** Offsets must increase. Returns false if the map has no space for a new key, or for so distant an offset. */
@@ -151,20 +164,20 @@ export class OffsetMap {
     if (this.#count === 0) this.#origin = offset - 1
     if (offset - this.#origin > DISTANCE_MAX) return false
     hashKey(key)
-    const at = this.#find()
-    if (this.#words[at + OFFSET_WORD] === 0) {
+    const at = findSlot(this.#words, hash, 0)
+    if (this.#words[at + VALUE_WORD] === 0) {
       if (this.#count >= this.#keysMax) return false
       this.#count++
       this.#words.set(hash, at)
     }
-    this.#words[at + OFFSET_WORD] = offset - this.#origin
+    this.#words[at + VALUE_WORD] = offset - this.#origin
     return true
   }
 
   /** Returns -1 for an unknown key. */
   get(key: Buffer): number {
     hashKey(key)
-    const distance = this.#words[this.#find() + OFFSET_WORD] as number
+    const distance = this.#words[findSlot(this.#words, hash, 0) + VALUE_WORD] as number
     return distance === 0 ? -1 : this.#origin + distance
   }
 }

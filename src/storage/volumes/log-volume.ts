@@ -7,6 +7,8 @@ export interface LogVolume {
   readonly isFull: boolean
   /** Producers will soon be refused unless space is freed, or already are. */
   readonly isTight: boolean
+  /** How much can be written before the disk is tight. */
+  readonly spareBytes: number
   /** False once a new log would use the space that internal topics need. */
   readonly takesNewLogs: boolean
   /** An operation has been pending for a while, so a synchronous call might block the event loop. */
@@ -28,6 +30,7 @@ export function unmonitoredVolume(clock: Clock): LogVolume {
   return {
     isFull: false,
     isTight: false,
+    spareBytes: Number.POSITIVE_INFINITY,
     takesNewLogs: true,
     isSlow: false,
     isStalled: false,

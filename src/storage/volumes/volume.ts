@@ -16,6 +16,7 @@ import type { Timer } from '../../runtime/clock.ts'
 import type { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { World } from '../../runtime/world.ts'
+import { SPILL_FILE } from '../cleanup/spill-file.ts'
 import { METADATA_TOPIC } from '../directories/directory-inspection.ts'
 import { parsePartitionDirName } from '../directories/partition-dir-names.ts'
 import { catchDiskError } from '../disk-errors.ts'
@@ -70,8 +71,12 @@ export class Volume implements LogVolume {
   }
 
   get isTight(): boolean {
+    return this.spareBytes === 0
+  }
+
+  get spareBytes(): number {
     const marginBytes = Math.min(this.#totalBytes * limits.tightDiskShare, limits.tightDiskBytesMax)
-    return this.#isFull || this.#usableBytes < this.#resumeBytes + marginBytes
+    return this.#isFull ? 0 : Math.max(0, this.#usableBytes - this.#resumeBytes - marginBytes)
   }
 
   get isSlow(): boolean {
@@ -145,6 +150,7 @@ export class Volume implements LogVolume {
     const [name = ''] = path.slice(this.path.length + 1).split('/')
     const topic = parsePartitionDirName(name)?.topic
     if (topic === undefined || topic === METADATA_TOPIC) return 0
+    if (path.endsWith(SPILL_FILE)) return Number.POSITIVE_INFINITY
     const isRecords = /\.(log|cleaned)$/.test(path) && sizeBytes > limits.markerAppendBytesMax
     const mayUseFile = !isRecords || (this.#settings.isInternalTopic(topic) && path.endsWith('.log'))
     return mayUseFile ? Math.floor(this.#fileBytes / 2) : Number.POSITIVE_INFINITY

@@ -13,6 +13,7 @@ export const operations: Readonly<Record<OperationName, Operation>> = {
   'segment roll': storage.segmentRoll,
   retention: storage.retention,
   'compaction swap': storage.compaction,
+  'compaction with a spill file': storage.spillingCompaction,
   'log truncation': storage.truncation,
   'full truncation': storage.fullTruncation,
   'topic creation': storage.creation,

@@ -14,6 +14,7 @@ export const OPERATIONS = [
   'segment roll',
   'retention',
   'compaction swap',
+  'compaction with a spill file',
   'log truncation',
   'full truncation',
   'topic creation',

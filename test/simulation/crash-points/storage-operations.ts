@@ -1,6 +1,7 @@
 /** Operations on logs and log directories. */
 import { decodeRecordSet } from '../../../src/client/consumer/record-set.ts'
 import { firstSteps, nothing } from '../../../src/runtime/memory/crash-survival.ts'
+import { SPILL_FILE } from '../../../src/storage/cleanup/spill-file.ts'
 import { ReplicaMove } from '../../../src/storage/directories/replica-move.ts'
 import { catchDiskError } from '../../../src/storage/disk-errors.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
@@ -125,6 +126,38 @@ export const compaction: Operation = {
     await cleaning
     void scene.world.manager.checkpoint()
     await scene.pass(30)
+  },
+}
+
+/** The smallest offset map holds 12 keys. */
+export const spillingCompaction: Operation = {
+  setting: { config: { ...compaction.setting?.config, segmentBytes: 4_000 } },
+  async prepare(scene) {
+    await compaction.prepare(scene)
+    for (let turn = 0; turn < 16; turn++) scene.append(0, `k${turn % 14}`, 1)
+    logOf(scene).roll(scene.world.clock.nowMs)
+    await scene.pass(30)
+    logOf(scene).setHighWatermark(logOf(scene).logEndOffset)
+    await scene.world.checkpoint()
+  },
+  async run(scene) {
+    const log = logOf(scene)
+    const plan = log.cleanup.planCleaning(null)
+    if (plan === null) {
+      scene.errors.push('nothing can be cleaned')
+      return
+    }
+    let isDone = false
+    const cleaning = log.cleanup.clean(plan, 1).finally(() => {
+      isDone = true
+    })
+    while (!isDone) await scene.pass(1)
+    if ((await cleaning)?.cleanedOffset !== plan.endOffset)
+      scene.errors.push('one pass did not clean the log')
+    await scene.pass(30)
+  },
+  check(scene) {
+    if (scene.world.disk.status(`/data/t-0/${SPILL_FILE}`) !== null) throw new Error('the spill file is left')
   },
 }
 

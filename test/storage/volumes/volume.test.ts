@@ -1,5 +1,6 @@
 import { expect, it } from 'vitest'
 import { MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
+import { SPILL_FILE } from '../../../src/storage/cleanup/spill-file.ts'
 import { catchDiskError } from '../../../src/storage/disk-errors.ts'
 import { Volumes } from '../../../src/storage/volumes/volumes.ts'
 import { TestClock } from '../support/world.ts'
@@ -48,6 +49,18 @@ function monitored(reserveBytes = -1, capacityBytes = 20 * MB) {
     },
   }
 }
+
+it('has spare space only above the reserve, and never frees the reserve file for a spill file', () => {
+  const { leave, clock, volume, append, reserveFileBytes } = monitored()
+  const spareAt = (usableBytes: number) => {
+    leave(usableBytes)
+    clock.advance(250)
+    return volume.spareBytes
+  }
+  expect(spareAt(12 * MB) - spareAt(11 * MB)).toBe(MB)
+  expect([spareAt(2.5 * MB), spareAt(0)]).toEqual([0, 0])
+  expect([append(`t-0/${SPILL_FILE}`, 20), reserveFileBytes()]).toEqual(['ENOSPC', MB])
+})
 
 it('refuses producers at the reserve, and followers at half of it', () => {
   const { admits, leave, clock, volume } = monitored()
