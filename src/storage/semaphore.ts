@@ -4,7 +4,10 @@
 export class Semaphore {
   readonly #slotsMax: number
   #used = 0
-  readonly #waiting: Array<() => void> = []
+  /** The queue is two stacks, because `shift` copies a long array, and every log of a directory may be waiting. */
+  #waiting: Array<() => void> = []
+  /** Older than all of `#waiting`, with the oldest last. */
+  #due: Array<() => void> = []
 
   constructor(slotsMax: number) {
     this.#slotsMax = slotsMax
@@ -21,7 +24,11 @@ export class Semaphore {
   }
 
   release(): void {
-    const next = this.#waiting.shift()
+    if (this.#due.length === 0 && this.#waiting.length > 0) {
+      this.#due = this.#waiting.reverse()
+      this.#waiting = []
+    }
+    const next = this.#due.pop()
     if (next === undefined) this.#used--
     else next()
   }

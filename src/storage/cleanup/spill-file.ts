@@ -12,7 +12,7 @@ import type { LogState } from '../log/log-state.ts'
 import type { TimeSlicer } from '../segment/segment-scan-async.ts'
 import { copySlot, SLOT_WORDS } from './offset-map.ts'
 
-/** Kafka and every release remove a file with this suffix when they open the log. */
+/** As in Kafka, opening a log removes any file with this suffix. */
 export const SPILL_FILE = 'compaction-keys.deleted'
 export const BUCKET_COUNT = 256
 /** How many words are processed between two looks at the clock. */
