@@ -248,7 +248,7 @@ describe('after two of three nodes lost their disks and formed a new cluster', (
     expect(JSON.parse(preview.stdout)).toMatchObject([
       { topic: 'orders', endOffset: RECORDS, outcome: 'in-sync' },
     ])
-    expect(preview.stderr).toMatch(/Lost voters: 2, 3.*Stop all consumers.*Nothing was changed/s)
+    expect(preview.stderr).toMatch(/Lost nodes: 2, 3.*Stop all consumers.*Nothing was changed/s)
     expect(fingerprint(dataOf(1))).toEqual(files)
     expect(sluice('recover', '--data-dir', dataOf(2))).toMatchObject({
       status: 1,

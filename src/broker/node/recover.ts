@@ -4,12 +4,15 @@
  * The only write is one metadata snapshot beyond the end of the log, so the recovery is atomic. At its next start the node
  * replaces its log with that snapshot. The other configured voters join as they catch up.
  */
+import { sharesHost } from '../../common/hosts.ts'
 import { type ClusterHistory, decodeHistory, LEGACY_HISTORY } from '../../coordination/cluster-history.ts'
 import { unsupportedLevelProblem } from '../../coordination/metadata/feature-support.ts'
+import { hostsOf } from '../../coordination/metadata/hosts.ts'
 import { apply } from '../../coordination/metadata/image/apply.ts'
 import { emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { encodeAtLevel } from '../../coordination/metadata/record-versions.ts'
 import {
+  nodesLostWith,
   type PartitionOutcome,
   partitionOutcome,
   recoveryRecords,
@@ -27,6 +30,7 @@ import {
 import type { MetaProperties } from '../../storage/directories/meta-properties.ts'
 import { OfflineLogReader } from '../../storage/directories/offline-log-reader.ts'
 import { MetadataSnapshots } from '../../storage/log/metadata-snapshots.ts'
+import { BROKERS_DIRECTORY } from '../config/host-layout.ts'
 import { metadataRecordsOf, votersIn } from '../quorum/log/metadata-batches.ts'
 import { readQuorumState } from '../quorum/log/quorum-state-file.ts'
 import { loadedSnapshot } from '../quorum/log/snapshot-manager.ts'
@@ -35,7 +39,7 @@ import { votersRecords } from '../quorum/voters/voter-records.ts'
 export interface RecoverOptions {
   /** All log directories of the survivor, and its metadata directory. */
   readonly directories: readonly string[]
-  /** Other voters whose data survived too. */
+  /** Other voters, and brokers on their hosts, whose data survived too. */
   readonly keep: readonly number[]
   readonly execute: boolean
 }
@@ -130,10 +134,12 @@ async function recoverNode(
     .map(({ id }) => id)
     .filter((id) => id !== nodeId)
     .sort((a, b) => a - b)
-  const unknown = keep.find((id) => !otherVoters.includes(id))
+  const candidates = nodesLostWith(stored.image, otherVoters, [nodeId])
+  const unknown = keep.find((id) => !candidates.includes(id))
   if (pending === null && unknown !== undefined)
     throw new Error(`--keep ${unknown}: the other voters are ${otherVoters.join(', ') || 'none'}`)
-  const lostNodes = pending?.lostNodes ?? otherVoters.filter((id) => !keep.includes(id))
+  const lostVoters = otherVoters.filter((id) => !keep.includes(id))
+  const lostNodes = pending?.lostNodes ?? nodesLostWith(stored.image, lostVoters, [nodeId, ...keep])
 
   const partitions = describePartitions(disk, directories, stored.image, nodeId, lostNodes)
   if (execute && pending === null) {
@@ -197,8 +203,15 @@ function describePartitions(
   nodeId: number,
   lostNodes: readonly number[],
 ): RecoveredPartition[] {
+  // The further brokers of `--brokers` keep their logs inside this node's directories.
+  const hosts = hostsOf(image)
+  const further = [...hosts.keys()]
+    .filter((id) => sharesHost(hosts, id, [nodeId]))
+    .flatMap((id) =>
+      directories.map(({ path }) => inspectDirectory(disk, joinPath(path, BROKERS_DIRECTORY, String(id)))),
+    )
   const paths = new Map(
-    directories.flatMap(({ path, partitions }) =>
+    [...further, ...directories].flatMap(({ path, partitions }) =>
       partitions.map((name) => [name, joinPath(path, name)] as const),
     ),
   )

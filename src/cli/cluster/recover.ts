@@ -47,7 +47,7 @@ function summaryOf({
       ? ''
       : ` Its last metadata change is from ${new Date(lastMetadataMs).toISOString()}.`
   return [
-    `Node ${nodeId} of cluster ${clusterId}. Lost voters: ${lostNodes.join(', ') || 'none'}.${lastChange}`,
+    `Node ${nodeId} of cluster ${clusterId}. Lost nodes: ${lostNodes.join(', ') || 'none'}.${lastChange}`,
     `${count('in-sync')} partitions were in sync, ${count('out-of-sync')} may lack acknowledged records, and ${count('lost')} have no surviving replica.`,
     'If the other nodes ran on after this one stopped, everything they accepted since then is missing too.',
     'New records will reuse the offsets of the missing ones, and a consumer that keeps running can skip them without an error.',

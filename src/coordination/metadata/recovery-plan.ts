@@ -1,7 +1,9 @@
 /** Plans the metadata that a cluster continues with after the majority of its voters is lost. */
 
+import { sharesHost } from '../../common/hosts.ts'
 import { recoveredTierRecords } from '../remote/tier/tier-records.ts'
 import { decideFenceBroker } from './decide/fence-broker.ts'
+import { hostsOf } from './hosts.ts'
 import { apply } from './image/apply.ts'
 import type { MetadataImage, PartitionImage } from './image/image.ts'
 import { partitionRecord, snapshotRecords } from './image/snapshot.ts'
@@ -22,6 +24,22 @@ const PRODUCER_ID_GAP = 1_000_000n
  * - `lost`: every replica was on a lost node.
  */
 export type PartitionOutcome = 'in-sync' | 'out-of-sync' | 'lost'
+
+/**
+ * The voters, and the brokers on their hosts, which are lost with them. Counted as survivors, those brokers would stay in the
+ * ISR and return empty, and the replica that has the records could not lead.
+ */
+export function nodesLostWith(
+  image: MetadataImage,
+  voters: readonly number[],
+  survivors: readonly number[],
+): number[] {
+  const hosts = hostsOf(image)
+  const brokers = [...hosts.keys()].filter(
+    (id) => sharesHost(hosts, id, voters) && !sharesHost(hosts, id, survivors),
+  )
+  return [...new Set([...voters, ...brokers])].sort((a, b) => a - b)
+}
 
 export function partitionOutcome(partition: PartitionImage, lostNodes: readonly number[]): PartitionOutcome {
   const survives = (id: number): boolean => !lostNodes.includes(id)

@@ -190,6 +190,40 @@ it('a recovery keeps the partitions of a second survivor, and refuses a voter th
   expect(log()).toContain(`the recovery counted node ${lost.id} as lost`)
 })
 
+it('a recovery counts the brokers on the host of a lost voter as lost', async () => {
+  // Each node reads these when it starts. The voters 1, 2 and 3 share their hosts with the brokers 4, 5 and 6.
+  const settings: Record<string, string> = {}
+  const simulation = new Simulation({ seed: 1, nodes: 3, settings, hostTurn: promiseTurn })
+  for (let count = 0; count < 3; count++) simulation.join()
+  const startAll = () => {
+    const starting = simulation.nodes.map((node) => {
+      settings['broker.host.id'] = `host-${node.id % 3}`
+      settings['process.roles'] = node.id > 3 ? 'broker' : 'broker,controller'
+      settings.listeners = `PLAINTEXT://${node.host}:9092`
+      return node.start()
+    })
+    return simulation.settled(Promise.all(starting))
+  }
+  await startAll()
+  const client = simulation.client('client')
+  await simulation.settled(createTopic(client, { name: 't', replicas: [[5, 6, 4]] }))
+  await simulation.settled(new Producer(client).send('t', [{ value: Buffer.from('kept') }]))
+
+  for (const node of simulation.nodes) node.kill()
+  for (const id of [2, 3, 5, 6]) simulation.node(id).wipe()
+  const recovered = (keep: number[], execute: boolean) =>
+    simulation.settled(
+      simulation.node(1).offline((world) => recover(world, { directories: ['/data'], keep, execute })),
+    )
+  expect((await recovered([2], false)).lostNodes).toEqual([3, 6])
+  expect((await recovered([5], false)).lostNodes).toEqual([2, 3, 6])
+  expect((await recovered([], true)).lostNodes).toEqual([2, 3, 5, 6])
+
+  await startAll()
+  await simulation.pass(5_000)
+  expect(await simulation.settled(lookUpOffset(client, 't', 0, LATEST))).toBe(1)
+})
+
 it('a recovery reports a replica that was out of sync, and serves what it has', async () => {
   const { simulation, client, replicas, write, killAll, endOffset } = await clusterWithRecords(3, 3)
   const [leader, second, survivor] = replicas
