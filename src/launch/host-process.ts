@@ -31,7 +31,8 @@ export async function maybeRunHost(
 ): Promise<void> {
   const { terminal, world } = context
   if (terminal.environment.SLUICE_HOST_BROKERS !== undefined) return
-  const stored = readLayout(config.logDirectories, readHostFile)
+  const disk = createNodeDisk()
+  const stored = readLayout(disk, config.logDirectories, readHostFile)
   const count = brokerCountOf(options.brokers, stored, machineLimits())
   if (count === 1 && (stored?.brokers.length ?? 1) === 1) return
 
@@ -41,7 +42,6 @@ export async function maybeRunHost(
   const addresses = plan.brokers.slice(0, count).map(({ listeners }) => listeners[0] ?? DEFAULT_LISTENER)
   const bootstrap = addresses.map(connectable)
   const isSecured = config.securityProtocols.get(addresses[0]?.name ?? '') !== 'PLAINTEXT'
-  const disk = createNodeDisk()
 
   const supervisor = new HostSupervisor(plan, stored, {
     clock: world.clock,

@@ -52,7 +52,8 @@ export class HostSupervisor {
         clock: parts.clock,
         terminal: parts.terminal,
         spawn: (listener) => parts.spawn(broker, listener),
-        onGivenUp: (problem) => this.#fail(problem),
+        // A lower number must bring the host up even if a broker that leaves cannot start.
+        onGivenUp: index < plan.count ? (problem) => this.#fail(problem) : null,
       }),
     }))
   }
@@ -93,9 +94,13 @@ export class HostSupervisor {
     if (!(await this.#startAll(this.#members.slice(0, 1)))) return
     // A broker is in the layout before it can receive a replica.
     this.#store()
-    if (!(await this.#startAll(this.#members.slice(1)))) return
+    const { count } = this.#plan
+    const staying = this.#startAll(this.#members.slice(1, count))
+    const leaving = this.#startAll(this.#members.slice(count))
+    if (!(await staying)) return
     if (!(await this.#parts.startServices())) throw new Error('a service failed to start')
 
+    if (!(await leaving)) return
     for (let retries = 0; !this.#isStopping && this.#members.some(({ isDraining }) => isDraining); retries++)
       await this.#resize().catch((error: unknown) => this.#awaitRetry(error, retries))
   }

@@ -11,8 +11,8 @@ export interface SupervisedBrokerOptions {
   readonly clock: Pick<Clock, 'schedule' | 'monotonicMs'>
   readonly terminal: Pick<Terminal, 'write' | 'writeError'>
   readonly spawn: (listener: ProcessListener) => StartedProcess
-  /** The broker cannot start, and is not tried again. */
-  readonly onGivenUp: (problem: string) => void
+  /** The broker cannot start, and is not tried again. Without this, it is tried for ever. */
+  readonly onGivenUp: ((problem: string) => void) | null
 }
 
 export class SupervisedBroker {
@@ -85,7 +85,7 @@ export class SupervisedBroker {
     else if (clock.monotonicMs() - this.#readySinceMs >= limits.brokerStableMs) this.#restarts = 0
 
     // A first start fails for a reason that the operator must fix, such as a port in use.
-    if (!this.#hasRun || this.#failedStarts >= limits.brokerFailedStartsMax) {
+    if (onGivenUp !== null && (!this.#hasRun || this.#failedStarts >= limits.brokerFailedStartsMax)) {
       const times = this.#hasRun ? ` ${this.#failedStarts} times in a row` : ''
       onGivenUp(`broker ${id} failed to start${times} (${cause})`)
       this.expectExit()

@@ -120,6 +120,25 @@ it('counts brokers from the flag, the stored layout or the machine', () => {
 it.each(['{', 'null', '{"version":2}', '{"version":1,"hostId":"a","count":2,"brokers":[{"id":1}]}'])(
   'refuses the layout %s',
   (text) => {
-    expect(() => readLayout(['/x'], () => Buffer.from(text))).toThrow('/x/brokers/host.json is invalid')
+    expect(() => readLayout({ status: () => null }, ['/x'], () => Buffer.from(text))).toThrow(
+      '/x/brokers/host.json is invalid',
+    )
   },
 )
+
+it('refuses to start without a layout that it cannot read, unless the whole directory has failed', () => {
+  const denied = () => {
+    throw new Error('permission denied')
+  }
+  const present = { status: () => ({ kind: 'directory' }) }
+  expect(() => readLayout(present, ['/x'], denied)).toThrow(
+    'cannot read /x/brokers/host.json: permission denied',
+  )
+  expect(readLayout({ status: denied }, ['/x'], denied)).toBeNull()
+
+  const layout = { hostId: 'a', count: 1, brokers: [{ id: 1 }] }
+  const copy = Buffer.from(JSON.stringify({ version: 1, ...layout }))
+  expect(readLayout(present, ['/x', '/y'], (path) => (path.startsWith('/x') ? denied() : copy))).toEqual(
+    layout,
+  )
+})

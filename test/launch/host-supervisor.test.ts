@@ -142,3 +142,14 @@ it('uncordons a broker that is wanted again before its drain has ended', async (
   const { events } = await startHost({ stored })
   expect(events.slice(4)).toEqual(['uncordon 2001', 'store 1,1001,2001'])
 })
+
+it('serves while a broker that leaves cannot start, and removes it once it can', async () => {
+  const { clock, events, running, failing } = await startHost({ count: 2, failing: new Set(['start 2001']) })
+  await clock.advance(300_000)
+  expect([...running.keys()]).toEqual([1, 1001])
+  expect(events).not.toContain('drain 2001')
+
+  failing.clear()
+  await clock.advance(30_000)
+  expect(events.slice(-4)).toEqual(['drain 2001', 'stop 2001', 'unregister 2001', 'store 1,1001'])
+})

@@ -29,29 +29,38 @@ export interface HostLayout {
   readonly brokers: readonly StoredBroker[]
 }
 
-/** Null if no directory has a layout. Throws if one is invalid. */
-export function readLayout(logDirectories: readonly string[], readFile: ReadFile): HostLayout | null {
+/** Null if no directory has a layout. Throws if one is invalid, or if no copy can be read. */
+export function readLayout(
+  disk: Pick<Disk, 'status'>,
+  logDirectories: readonly string[],
+  readFile: ReadFile,
+): HostLayout | null {
+  let unreadable: string | null = null
   for (const directory of logDirectories) {
     const path = joinPath(directory, BROKERS_DIRECTORY, LAYOUT_FILE)
-    const content = readIfUsable(path, readFile)
-    if (content === null) continue
+    let content: Buffer | null = null
     try {
-      return decodeLayout(content)
+      content = readFile(path)
+      if (content !== null) return decodeLayout(content)
     } catch (error) {
-      throw new Error(
-        `${path} is invalid: ${messageOf(error)}. Repair it, or delete it and start with the highest --brokers that this host has had`,
-      )
+      if (content !== null)
+        throw new Error(
+          `${path} is invalid: ${messageOf(error)}. Repair it, or delete it and start with the highest --brokers that this host has had`,
+        )
+      if (hasBrokers(disk, directory)) unreadable ??= `cannot read ${path}: ${messageOf(error)}`
     }
   }
+  // Starting without the other brokers would leave their partitions offline.
+  if (unreadable !== null) throw new Error(unreadable)
   return null
 }
 
-/** The broker reports a failed directory, and may run without it. */
-function readIfUsable(path: string, readFile: ReadFile): Buffer | null {
+/** False for a directory that has failed as a whole. The broker reports that, and may run without it. */
+function hasBrokers(disk: Pick<Disk, 'status'>, directory: string): boolean {
   try {
-    return readFile(path)
+    return disk.status(joinPath(directory, BROKERS_DIRECTORY)) !== null
   } catch {
-    return null
+    return false
   }
 }
 
