@@ -49,7 +49,7 @@ async function startSink({ task = {}, properties = {}, ...options } = {}) {
     consumer: (given) => Object.assign(consumer, given),
     producer: () => ({ send: bench.send }),
     admin: {
-      describeCluster: async () => ({ brokers: [1, 2] }),
+      describeCluster: async () => ({ brokers: [{ id: 1 }, { id: 2 }] }),
       describeTopics: () => Promise.reject(new ClientError('UNKNOWN_TOPIC_OR_PARTITION', '', false)),
       createTopics: async (created) => topics.push(...created),
     },
