@@ -43,7 +43,14 @@ test('the new broker receives its share, redundancy returns after its loss, and 
   await untilFourthHas(0, 0)
   isDone = true
   await load
-  const ends = await admin.fetchTopicOffsets('orders')
+  // The balancer may still move leaders. kafkajs does not retry this call then, and keeps its outdated metadata.
+  const ends = await until('every leader returns its end offset', 40_000, () => {
+    const reader = kafka.admin()
+    return reader
+      .fetchTopicOffsets('orders')
+      .catch(() => null)
+      .finally(() => reader.disconnect())
+  })
   const stored = await readTopic(
     kafka,
     'orders',

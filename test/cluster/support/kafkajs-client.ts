@@ -131,12 +131,19 @@ export async function startConsumer(
   return { consumer, inbox, joined }
 }
 
-/** Reads the first `count` messages of a topic, sorted by partition and offset. */
+/**
+ * Reads the first `count` messages of a topic, sorted by partition and offset. Each offset counts once: a change of
+ * leader makes kafkajs rejoin its group, and it then delivers uncommitted messages again.
+ */
 export async function readTopic(kafka: Kafka, topic: string, count: number): Promise<Received[]> {
   const { consumer, inbox } = await startConsumer(kafka, unique('reader'), [topic])
-  await inbox.count(count)
+  await inbox.until((all) => all.length >= count && distinct(all).length >= count)
   await consumer.disconnect()
-  return [...inbox.all].sort(
+  return distinct(inbox.all).sort(
     (a, b) => a.partition - b.partition || Number(BigInt(a.message.offset) - BigInt(b.message.offset)),
   )
+}
+
+function distinct(all: readonly Received[]): Received[] {
+  return [...new Map(all.map((one) => [`${one.partition}@${one.message.offset}`, one])).values()]
 }
