@@ -31,6 +31,9 @@ export interface Cluster {
   cpuSeconds(): number
   userSeconds(): number
   residentMegabytes(): number
+  /** Shuts the nodes down gracefully. */
+  stop(): Promise<void>
+  /** Kills the nodes, and removes their data. */
   close(): Promise<void>
 }
 
@@ -147,6 +150,10 @@ export async function startCluster(product: Product, count: number, hasTls = fal
     cpuSeconds: () => children.reduce((sum, { pid }) => sum + cpuSecondsOf(pid), 0),
     userSeconds: () => children.reduce((sum, { pid }) => sum + cpuTimesOf(pid).userSeconds, 0),
     residentMegabytes: () => children.reduce((sum, child) => sum + megabytes({ child }, 'VmRSS'), 0),
+    async stop() {
+      for (const child of children) child.kill('SIGTERM')
+      await Promise.all(exits)
+    },
     async close() {
       process.off('exit', kill).off('exit', remove)
       kill()

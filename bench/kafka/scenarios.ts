@@ -170,8 +170,32 @@ const footprint: Scenario = {
   },
 }
 
+const gracefulShutdown: Scenario = {
+  nodes: 1,
+  rows: [{ name: 'Graceful shutdown after 1 GiB without syncs', unit: 'ms' }],
+  async turn({ product }) {
+    const fresh = await startCluster(product, 1)
+    const topic = await createTopic(fresh, 10, 'no sync')
+    const batches = Math.round(1024 ** 3 / (LARGE_RECORDS.batchRecords * LARGE_RECORDS.recordBytes))
+    await produceAll(topic, {
+      acks: 1,
+      connections: 4,
+      inFlight: 5,
+      codec: 'none',
+      batches,
+      ...LARGE_RECORDS,
+    })
+    const startedMs = performance.now()
+    await fresh.stop()
+    const stopMs = performance.now() - startedMs
+    await fresh.close()
+    return [stopMs]
+  },
+}
+
 export const scenarios: readonly Scenario[] = [
   footprint,
+  gracefulShutdown,
   throughput({ partitions: 1, acks: 1, cpu: 'Produce, 1 partition, acks=1' }),
   throughput({ cpu: 'Produce, 10 partitions, acks=all', fetchCpu: 'Fetch history from the page cache' }),
   throughput({ ...SMALL_RECORDS, cpu: 'Produce, 100 B records' }),

@@ -53,15 +53,15 @@ class Scene {
 
   async measure(): Promise<Costs> {
     const createS = await this.#create()
-    await this.#settle()
+    const created = { createS, deferredCpuS: await this.#settle() }
     const idle = await this.#idle()
     const victim = this.#nodes
     if (this.#nodes > 1) {
       const failover = await this.#failover(victim)
-      return { createS, ...idle, ...failover, backInEveryIsrS: await this.#restart(victim) }
+      return { ...created, ...idle, ...failover, backInEveryIsrS: await this.#restart(victim) }
     }
     await this.#cluster.kill(victim)
-    return { createS, ...idle, restartS: await this.#restart(victim) }
+    return { ...created, ...idle, restartS: await this.#restart(victim) }
   }
 
   /** Creates the partitions and waits until the same node reports a leader for each. */
@@ -99,14 +99,16 @@ class Scene {
     return (performance.now() - startedMs) / 1_000
   }
 
-  /** New partitions have files to sync, which happens in the background. */
-  async #settle(): Promise<void> {
+  /** New partitions have files to sync, which happens in the background. Returns its CPU seconds. */
+  async #settle(): Promise<number> {
     const pid = this.#cluster.node(1).process.pid ?? 0
+    const started = cpuSeconds(pid)
     await until('the node is idle', WAIT_MS_MAX, async () => {
       const before = cpuSeconds(pid)
       await pause(SETTLE_MS)
       return cpuSeconds(pid) - before < (SETTLED_CPU_SHARE * SETTLE_MS) / 1_000 ? true : null
     })
+    return cpuSeconds(pid) - started
   }
 
   async #idle(): Promise<Costs> {

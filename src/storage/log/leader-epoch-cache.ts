@@ -15,6 +15,8 @@ export class LeaderEpochCache {
   #isDirty = false
   #hasUnsavedEpoch = false
   #hasUnsavedRemoval = false
+  /** The lowest offset at which `begin` added an epoch that the checkpoint file lacks. */
+  #begunOffset = Number.POSITIVE_INFINITY
 
   constructor(entries: readonly EpochStart[] = []) {
     this.#entries = [...entries]
@@ -28,14 +30,14 @@ export class LeaderEpochCache {
     return this.#entries.at(-1)?.epoch ?? -1
   }
 
-  /** The checkpoint file is out of date. */
-  get isDirty(): boolean {
-    return this.#isDirty
+  /** The checkpoint file is out of date for a log that ends at `endOffset`. */
+  isDirty(endOffset: number): boolean {
+    return this.#isDirty || this.#begunOffset < endOffset
   }
 
-  /** The checkpoint file may lack an epoch, which then only the batches record. */
-  get hasUnsavedEpoch(): boolean {
-    return this.#hasUnsavedEpoch
+  /** The checkpoint file may lack an epoch, which then only the batches below `endOffset` record. */
+  hasUnsavedEpoch(endOffset: number): boolean {
+    return this.#hasUnsavedEpoch || this.#begunOffset < endOffset
   }
 
   /** The checkpoint file may contain an epoch that was removed. */
@@ -47,6 +49,7 @@ export class LeaderEpochCache {
     this.#isDirty = false
     this.#hasUnsavedEpoch = false
     this.#hasUnsavedRemoval = false
+    this.#begunOffset = Number.POSITIVE_INFINITY
   }
 
   /** Reverts `markSaved` after a failed write. */
@@ -86,6 +89,17 @@ export class LeaderEpochCache {
     this.#entries.push({ epoch, startOffset })
     this.#markAdded()
     return true
+  }
+
+  /**
+   * Starts a new leader's epoch at the log end. It needs no checkpoint before it has a batch, so an election
+   * writes no file for an idle partition. Losing it equals a crash before the next checkpoint.
+   */
+  begin(epoch: number, logEndOffset: number): void {
+    const kept = this.#entries.filter((entry) => entry.startOffset < logEndOffset)
+    this.#hasUnsavedRemoval ||= kept.length < this.#entries.length
+    this.#entries = [...kept, { epoch, startOffset: logEndOffset }]
+    this.#begunOffset = Math.min(this.#begunOffset, logEndOffset)
   }
 
   /**

@@ -358,7 +358,7 @@ export class Log implements PartitionLog {
   }
 
   assignLeaderEpoch(leaderEpoch: number): void {
-    if (leaderEpoch > this.latestLeaderEpoch) this.state.epochs.assign(leaderEpoch, this.state.logEndOffset)
+    if (leaderEpoch > this.latestLeaderEpoch) this.state.epochs.begin(leaderEpoch, this.state.logEndOffset)
     // After an unclean election the mark may lie above the log end, where this leader's own records will be.
     if (this.#corruption === null) this.inheritPurgeMark(0)
   }

@@ -72,9 +72,9 @@ export function saveEpochs(state: LogState, done: (error: DiskError | null) => v
  * Synchronously checkpoints unsaved epochs before the batches that record them are removed. Returns false if
  * a write is in flight. Throws `DiskError`.
  */
-export function syncEpochs({ epochs, epochFile, environment }: LogState): boolean {
+export function syncEpochs({ epochs, epochFile, environment, logEndOffset }: LogState): boolean {
   if (epochFile.isWriting) return false
-  if (!epochs.hasUnsavedEpoch) return true
+  if (!epochs.hasUnsavedEpoch(logEndOffset)) return true
   replaceFileSync(environment.disk, epochFile.path, encodeEpochStarts(epochs.entries))
   epochs.markSaved()
   return true

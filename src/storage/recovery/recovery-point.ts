@@ -165,14 +165,14 @@ export class RecoveryPointTracker implements RollListener {
     }
 
     const target = this.#syncer.durableOffset
-    const { truncationCount } = this.#state
+    const { truncationCount, epochs, epochFile, logEndOffset } = this.#state
     const unsealed = this.#sealRolled()
     const unsynced = this.#state.segments.all.filter((segment) => {
       // Truncation and recovery also change the transaction index.
       segment.indexesUnsynced ||= segment.transactionIndex.entries.isDirty
       return segment.indexesUnsynced
     })
-    const isDone = target <= this.#recoveryPoint && !this.#state.epochs.isDirty
+    const isDone = target <= this.#recoveryPoint && !epochs.isDirty(logEndOffset)
 
     if (isDone && unsynced.length === 0 && unsealed === null) {
       done()
@@ -192,8 +192,7 @@ export class RecoveryPointTracker implements RollListener {
     })
     finish(unsealed)
     // Do not rely on a write that is already in flight: it may fail on a full disk.
-    const { epochs, epochFile } = this.#state
-    if (epochs.isDirty || epochFile.isWriting) saveEpochs(this.#state, finish)
+    if (epochs.isDirty(logEndOffset) || epochFile.isWriting) saveEpochs(this.#state, finish)
     else finish(null)
     for (const segment of unsynced) this.#syncIndexes(segment, finish)
     // New index files need a directory sync. Recovery cannot detect a missing transaction index.

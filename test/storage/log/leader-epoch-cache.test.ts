@@ -41,7 +41,7 @@ describe('the leader epoch cache', () => {
       [4, 20],
       [5, 36],
     ])
-    expect(list.isDirty).toBe(true)
+    expect(list.isDirty(50)).toBe(true)
   })
 
   it('is truncated with the log, even if no record is removed (KAFKA-10706)', () => {
@@ -60,15 +60,15 @@ describe('the leader epoch cache', () => {
   it('tracks whether an epoch is unsaved', () => {
     const list = epochs([2, 10], [4, 20])
     list.truncateFromStart(12)
-    expect([list.isDirty, list.hasUnsavedEpoch]).toEqual([true, false])
+    expect([list.isDirty(50), list.hasUnsavedEpoch(50)]).toEqual([true, false])
     list.assign(7, 35)
-    expect(list.hasUnsavedEpoch).toBe(true)
+    expect(list.hasUnsavedEpoch(50)).toBe(true)
     list.markSaved()
-    expect([list.isDirty, list.hasUnsavedEpoch]).toEqual([false, false])
+    expect([list.isDirty(50), list.hasUnsavedEpoch(50)]).toEqual([false, false])
     list.markUnsaved()
-    expect([list.isDirty, list.hasUnsavedEpoch]).toEqual([true, true])
+    expect([list.isDirty(50), list.hasUnsavedEpoch(50)]).toEqual([true, true])
     list.load([{ epoch: 2, startOffset: 10 }])
-    expect([list.isDirty, list.hasUnsavedEpoch]).toEqual([false, false])
+    expect([list.isDirty(50), list.hasUnsavedEpoch(50)]).toEqual([false, false])
   })
 
   it('follows the log start offset', () => {

@@ -206,7 +206,7 @@ describe('a segment whose time index cannot be opened for lack of descriptors', 
     const { recoveryTracker } = world.log()
     const points: number[] = []
     // Writing the epoch checkpoint delays the checkpoint.
-    world.log().assignLeaderEpoch(1)
+    world.log().state.epochs.markUnsaved()
     recoveryTracker.advance(() => points.push(recoveryTracker.recoveryPoint))
     world.disk.fault = (operation, path) =>
       operation !== 'sync' && path.endsWith('.timeindex') ? 'EMFILE' : null
