@@ -53,7 +53,8 @@ class Scene {
 
   async measure(): Promise<Costs> {
     const createS = await this.#create()
-    const created = { createS, deferredCpuS: await this.#settle() }
+    await this.#settle()
+    const created = { createS, createCpuS: this.#cpuSeconds(1) }
     const idle = await this.#idle()
     const victim = this.#nodes
     if (this.#nodes > 1) {
@@ -61,7 +62,14 @@ class Scene {
       return { ...created, ...idle, ...failover, backInEveryIsrS: await this.#restart(victim) }
     }
     await this.#cluster.kill(victim)
-    return { ...created, ...idle, restartS: await this.#restart(victim) }
+    const restartS = await this.#restart(victim)
+    await this.#settle()
+    return { ...created, ...idle, restartS, restartCpuS: this.#cpuSeconds(victim) }
+  }
+
+  /** Since the node's process started. */
+  #cpuSeconds(node: number): number {
+    return cpuSeconds(this.#cluster.node(node).process.pid ?? 0)
   }
 
   /** Creates the partitions and waits until the same node reports a leader for each. */
@@ -99,16 +107,14 @@ class Scene {
     return (performance.now() - startedMs) / 1_000
   }
 
-  /** New partitions have files to sync, which happens in the background. Returns its CPU seconds. */
-  async #settle(): Promise<number> {
+  /** New partitions have files to sync, which happens in the background. */
+  async #settle(): Promise<void> {
     const pid = this.#cluster.node(1).process.pid ?? 0
-    const started = cpuSeconds(pid)
     await until('the node is idle', WAIT_MS_MAX, async () => {
       const before = cpuSeconds(pid)
       await pause(SETTLE_MS)
       return cpuSeconds(pid) - before < (SETTLED_CPU_SHARE * SETTLE_MS) / 1_000 ? true : null
     })
-    return cpuSeconds(pid) - started
   }
 
   async #idle(): Promise<Costs> {

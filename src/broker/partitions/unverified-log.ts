@@ -6,7 +6,7 @@ import {
   type VerificationFacts,
 } from '../../coordination/replication/log-verification.ts'
 import type { Log } from '../../runtime/log.ts'
-import type { PartitionLog } from '../../storage/log/partition-log.ts'
+import { lastRecordEpoch, type PartitionLog } from '../../storage/log/partition-log.ts'
 
 export class UnverifiedLog {
   readonly #nodeId: number
@@ -32,13 +32,9 @@ export class UnverifiedLog {
 
   /** Called only while this broker is the elected leader. */
   decide(log: PartitionLog, facts: VerificationFacts): Verdict {
-    const { logEndOffset: endOffset } = log
     this.#verification ??= new LogVerification(
       this.#nodeId,
-      {
-        endOffset,
-        lastEpoch: endOffset > log.logStartOffset ? log.leaderEpochOf(endOffset - 1) : log.latestLeaderEpoch,
-      },
+      { endOffset: log.logEndOffset, lastEpoch: lastRecordEpoch(log) },
       this.#lostRecords,
       facts.nowMs,
     )

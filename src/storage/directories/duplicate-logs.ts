@@ -1,5 +1,6 @@
 /** Resolves duplicate logs of one partition in different log directories. */
 import type { Log } from '../log/log.ts'
+import { lastRecordEpoch } from '../log/partition-log.ts'
 
 /**
  * Chooses between two logs of one partition, which exist when a failed log directory returns with an old
@@ -8,6 +9,6 @@ import type { Log } from '../log/log.ts'
  */
 export function isAhead(one: Log, other: Log): boolean {
   if (one.topicId !== other.topicId) return other.topicId === null
-  const epochs = one.latestLeaderEpoch - other.latestLeaderEpoch
+  const epochs = lastRecordEpoch(one) - lastRecordEpoch(other)
   return epochs > 0 || (epochs === 0 && one.logEndOffset > other.logEndOffset)
 }

@@ -93,9 +93,11 @@ export class LeaderEpochCache {
 
   /**
    * Starts a new leader's epoch at the log end. It needs no checkpoint before it has a batch, so an election
-   * writes no file for an idle partition. Losing it equals a crash before the next checkpoint.
+   * writes no file for an idle partition. A restart may therefore forget the epoch.
    */
   begin(epoch: number, logEndOffset: number): void {
+    // A log that restarted at an offset has no other epoch to rank it above an older copy.
+    if (this.#entries.length === 0 && logEndOffset > 0) this.#markAdded()
     const kept = this.#entries.filter((entry) => entry.startOffset < logEndOffset)
     this.#hasUnsavedRemoval ||= kept.length < this.#entries.length
     this.#entries = [...kept, { epoch, startOffset: logEndOffset }]

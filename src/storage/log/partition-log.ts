@@ -173,3 +173,12 @@ export interface PartitionLog {
   /** Starts a new segment at the log end offset, unless the active segment is empty. */
   roll(nowMs: number): void
 }
+
+/**
+ * The epoch by which two copies of a log are ranked. An epoch without a batch counts only in an empty log,
+ * because a restart may forget it.
+ */
+export function lastRecordEpoch(log: PartitionLog): number {
+  const { logStartOffset, logEndOffset } = log
+  return logEndOffset > logStartOffset ? log.leaderEpochOf(logEndOffset - 1) : log.latestLeaderEpoch
+}

@@ -282,10 +282,11 @@ it('leaves no index of a deleted segment that could not be sealed on a full disk
 })
 
 /** A log with epochs 3 and 7, of which only 3 is checkpointed. All batches are durable and expired. */
-function logWithUnsavedEpoch(): { readonly world: TestWorld; readonly log: Log } {
+function logWithUnsavedEpoch(role = 'follower'): { readonly world: TestWorld; readonly log: Log } {
   const world = new TestWorld()
   const log = world.create({ segmentBytes: 1_000, retentionMs: -1, retentionBytes: 0 })
   const append = (leaderEpoch: number): void => {
+    if (role === 'leader') log.assignLeaderEpoch(leaderEpoch)
     for (let i = 0; i < 4; i++) world.append(log, sizedBatch(400), { leaderEpoch })
     log.requestDurable()
     world.settle()
@@ -302,8 +303,8 @@ function logWithUnsavedEpoch(): { readonly world: TestWorld; readonly log: Log }
 describe('the epochs of batches that retention deletes', () => {
   const open = (world: TestWorld): Log => world.open({ recoveryPoint: 4, highWatermark: 8 })
 
-  it('are checkpointed first, so that an empty log reports its history and is not truncated', () => {
-    const { world, log } = logWithUnsavedEpoch()
+  it.each(['leader', 'follower'])('are checkpointed first, so that an empty %s keeps its history', (role) => {
+    const { world, log } = logWithUnsavedEpoch(role)
     expect(log.cleanup.applyRetention(world.clock.nowMs)).toBeGreaterThan(3_000)
     expect([log.logStartOffset, log.logEndOffset]).toEqual([8, 8])
     world.die()

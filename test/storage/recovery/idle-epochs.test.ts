@@ -1,5 +1,6 @@
 /** An election writes no leader epoch checkpoint until the new epoch has a batch. */
 import { describe, expect, it } from 'vitest'
+import { isAhead } from '../../../src/storage/directories/duplicate-logs.ts'
 import { testBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 
@@ -39,6 +40,26 @@ it('elections of an idle partition do not touch its epoch checkpoint', async () 
   expect(touched).toEqual([])
   expect((await world.start()).wasClean).toBe(true)
   expect(epochsOf(world)).toEqual([[1, 0]])
+})
+
+it('a log that restarted at an offset keeps its only epoch, and ranks above an older copy', async () => {
+  const world = await worldWithRecord()
+  world.log().truncateFullyAndStartAt(100, () => {})
+  world.settle()
+  world.log().assignLeaderEpoch(3)
+  await world.stop()
+  await world.start()
+  expect(epochsOf(world)).toEqual([[3, 100]])
+  expect(isAhead(world.log(), (await worldWithRecord()).log())).toBe(true)
+})
+
+it('an empty epoch does not rank a copy above one with more records', async () => {
+  const shorter = await worldWithRecord()
+  shorter.log().assignLeaderEpoch(2)
+  const longer = await worldWithRecord()
+  append(longer, 1)
+  expect(isAhead(longer.log(), shorter.log())).toBe(true)
+  expect(isAhead(shorter.log(), longer.log())).toBe(false)
 })
 
 const endings: [string, (world: ManagedWorld) => Promise<void>][] = [
