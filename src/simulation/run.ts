@@ -353,8 +353,12 @@ class SeedRun {
   async #writeDuringLastingFault(nemesis: Nemesis): Promise<boolean> {
     const simulation = this.#simulation
     if (!simulation.random.stream('lasting fault').chance(LASTING_SHARE)) return false
-    const { quorum } = await simulation.settled(quorumOf(this.#admin))
-    if (Math.min(quorum.currentVoters.length, simulation.nodes.length) < LASTING_NODES_MIN) return false
+    const { currentVoters, observers } = (await simulation.settled(quorumOf(this.#admin))).quorum
+    if (Math.min(currentVoters.length, simulation.nodes.length) < LASTING_NODES_MIN) return false
+    // A voter with a new disk observes until the leader adds it again. A fault would be the quorum's second.
+    const observerIds = new Set(observers.map(({ replicaId }) => replicaId))
+    if (currentVoters.some(({ replicaId }) => observerIds.has(replicaId))) return false
+
     const fault = await simulation.settled(nemesis.beginLasting())
     if (fault === null) return false
 
