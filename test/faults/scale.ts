@@ -7,13 +7,12 @@
  * partition count for one node, and `--three` for three nodes with three replicas; 0 skips that case.
  * `--at-once` creates all partitions in one request instead of a few hundred at a time.
  */
-import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { createTopics } from '../../src/protocol/messages/create-topics.ts'
 import { metadata } from '../../src/protocol/messages/metadata.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { RawConnection } from '../cluster/support/raw-connection.ts'
-import { type Costs, costLine } from './support/costs.ts'
+import { type Costs, costLine, cpuTimes } from './support/costs.ts'
 import { GapWriter } from './support/gap-writer.ts'
 import { isProgram, numberArgument, pause, until } from './support/script.ts'
 
@@ -25,7 +24,6 @@ const SETTLE_MS = 4_000
 const SETTLED_CPU_SHARE = 0.05
 const IDLE_MS = 15_000
 const WAIT_MS_MAX = 600_000
-const CLOCK_TICKS_PER_SECOND = Number(execFileSync('getconf', ['CLK_TCK'], { encoding: 'utf8' }))
 
 const average = (values: readonly number[]): number =>
   values.reduce((sum, value) => sum + value, 0) / values.length
@@ -36,8 +34,8 @@ function residentMiB(pid: number): number {
 }
 
 function cpuSeconds(pid: number): number {
-  const fields = readFileSync(`/proc/${pid}/stat`, 'utf8').split(') ')[1]?.split(' ') ?? []
-  return (Number(fields[11]) + Number(fields[12])) / CLOCK_TICKS_PER_SECOND
+  const { userS, systemS } = cpuTimes(pid)
+  return userS + systemS
 }
 
 class Scene {
