@@ -1,6 +1,9 @@
 /** `sluice cluster health` in a simulated cluster. */
 import { expect, it } from 'vitest'
+import { quorumOf } from '../../src/client/admin/cluster.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
+import { openSimulation } from '../../src/embedded/virtual/open-simulation.ts'
+import { hostTurn } from '../../src/runtime/node/host-turn.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 
 async function healthOf(world, flags = '') {
@@ -71,6 +74,43 @@ it.each(cases)('reports a lost quorum after a %s, on node %i', async (fault, sur
     fault === 'kill' ? `reaches 1 of 3 voters (down: ${others.join(', ')})` : 'No controller quorum',
   )
   expect(obstaclesOf(health)).not.toContain(null)
+})
+
+it.each([1, 2, 3])('protects the other voters until node %i can vote with its new disk', async (wiped) => {
+  const { cluster, simulation } = await openSimulation({ nodes: 3 }, hostTurn)
+  await using world = cluster
+  const admin = world.client()
+  const directoryOfVoter = async () => {
+    const { currentVoters } = (await world.settled(quorumOf(admin))).quorum
+    return currentVoters.find(({ replicaId }) => replicaId === wiped)?.replicaDirectoryId
+  }
+  await world.advance('3s')
+  const lost = await directoryOfVoter()
+  simulation.node(wiped).wipe()
+  await world.advance('5s')
+  await world.restart(wiped)
+
+  // The voter set first names the lost directory, and then lacks the node.
+  const phases = new Set()
+  for (;;) {
+    const reports = []
+    for (const id of world.nodes) reports.push(await healthOf(world, ` --bootstrap node-${id}:9092`))
+    const directory = await directoryOfVoter()
+    if (directory !== undefined && directory !== lost) break
+    phases.add(directory)
+    for (const { problems, nodes } of reports) {
+      expect(problems).toContain(`Node ${wiped} has a new disk, and cannot vote yet.`)
+      const needed = `the quorum needs it until these nodes can vote again: ${wiped}`
+      expect(obstaclesOf({ nodes })).toEqual(world.nodes.map((id) => (id === wiped ? null : needed)))
+    }
+    await world.advance(10)
+  }
+  expect([...phases]).toEqual([lost, undefined])
+
+  await world.advance('1s')
+  const health = await healthOf(world)
+  expect(health.exitCode).toBe(0)
+  expect(obstaclesOf(health)).toEqual([null, null, null])
 })
 
 it('applies ACLs to the health and to the balancer', async () => {

@@ -31,6 +31,8 @@ export interface NodeHealth {
   readonly isBroker: boolean
   readonly isVoter: boolean
   readonly isUp: boolean
+  /** It has a new disk, and cannot vote yet. */
+  readonly isRejoining: boolean
   readonly isCordoned: boolean
   readonly outOfSyncCount: number
   /** Null if the node is safe to restart. Names no topic. */
@@ -100,22 +102,25 @@ export class ClusterHealth {
     const { impairments } = this
     const { unhealthy, outOfSyncCounts, dependentCounts } = this.#partitionHealth(image, impairments)
     const voters = status.voters.map(({ id }) => id)
+    const { rejoiningIds } = status
     const downVoters = this.#downVoters()
+    const ableVoters = voters.filter((id) => !downVoters.includes(id) && !rejoiningIds.includes(id))
     const quorumProblem = this.#quorumProblem()
 
     // Only what passes by waiting is an obstacle. A single voter or replica would otherwise never be safe to restart.
     const restartObstacle = (id: number): string | null => {
-      const othersDown = downVoters.filter((other) => other !== id)
-      const isQuorumAtRisk =
-        othersDown.length > 0 && !isMajority(voters.length - othersDown.length - 1, voters.length)
       if (quorumProblem !== null) return 'there is no controller quorum'
-      if (voters.includes(id) && !downVoters.includes(id) && isQuorumAtRisk)
-        return `the quorum needs it while these voters are down: ${othersDown.join(', ')}`
+      if (ableVoters.includes(id) && !isMajority(ableVoters.length - 1, voters.length)) {
+        if (downVoters.length > 0)
+          return `the quorum needs it while these voters are down: ${downVoters.join(', ')}`
+        if (rejoiningIds.length > 0)
+          return `the quorum needs it until these nodes can vote again: ${rejoiningIds.join(', ')}`
+      }
       const count = dependentCounts.get(id)
       return count === undefined ? null : `partitions that need it for their min ISR: ${count}`
     }
 
-    const ids = [...new Set([...image.brokers.keys(), ...voters])].sort((a, b) => a - b)
+    const ids = [...new Set([...image.brokers.keys(), ...voters, ...rejoiningIds])].sort((a, b) => a - b)
     const nodes = ids.map((nodeId) => {
       const broker = image.brokers.get(nodeId)
       return {
@@ -124,6 +129,7 @@ export class ClusterHealth {
         isBroker: broker !== undefined,
         isVoter: voters.includes(nodeId),
         isUp: broker?.fenced !== true && !downVoters.includes(nodeId),
+        isRejoining: rejoiningIds.includes(nodeId),
         isCordoned: broker !== undefined && isCordoned(broker),
         outOfSyncCount: outOfSyncCounts.get(nodeId) ?? 0,
         restartObstacle: restartObstacle(nodeId),

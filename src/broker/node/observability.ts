@@ -20,13 +20,14 @@ type Check = (report: HealthReport, self: NodeHealth | undefined) => string | nu
 
 const serving: Check = ({ quorumProblem }, self) => quorumProblem ?? (self?.isUp === false ? 'fenced' : null)
 
+function catchingUp(self: NodeHealth | undefined): string | null {
+  if (self?.isRejoining) return 'cannot vote yet with its new disk'
+  return self?.outOfSyncCount ? `replicas out of sync: ${self.outOfSyncCount}` : null
+}
+
 const CHECKS: ReadonlyMap<string, Check> = new Map<string, Check>([
   ['/health/serving', serving],
-  [
-    '/health/in-sync',
-    (report, self) =>
-      serving(report, self) ?? (self?.outOfSyncCount ? `replicas out of sync: ${self.outOfSyncCount}` : null),
-  ],
+  ['/health/in-sync', (report, self) => serving(report, self) ?? catchingUp(self)],
   ['/health/safe-to-restart', (_report, self) => self?.restartObstacle ?? null],
 ])
 

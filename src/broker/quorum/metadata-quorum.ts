@@ -47,6 +47,8 @@ export interface QuorumStatus {
   readonly voters: readonly QuorumReplica[]
   /** Voters that were removed after losing their disk, to be added again with a new directory id. */
   readonly returningVoters: readonly Voter[]
+  /** Voters that run with a new disk, and cannot vote until the leader has added them again. */
+  readonly rejoiningIds: readonly number[]
   /** Empty unless this node leads. */
   readonly observers: readonly QuorumReplica[]
 }

@@ -2,6 +2,7 @@
 import { type ReplicaKey, UNKNOWN_DIRECTORY, type Voter } from '../../coordination/raft/message.ts'
 import type { RaftStatus, ReplicaProgress } from '../../coordination/raft/raft-node.ts'
 import type { QuorumReplica, QuorumStatus } from './metadata-quorum.ts'
+import type { PeerLinks } from './transport/peer-links.ts'
 import type { ReplicaContacts } from './voters/replica-contacts.ts'
 
 export interface OwnView {
@@ -11,6 +12,7 @@ export interface OwnView {
   readonly returningVoters: readonly Voter[]
   readonly nowMs: number
   readonly contacts: ReplicaContacts
+  readonly peers: Pick<PeerLinks, 'directoryIdOf'>
 }
 
 export function describeQuorum(status: RaftStatus, own: OwnView): QuorumStatus {
@@ -29,6 +31,7 @@ export function describeQuorum(status: RaftStatus, own: OwnView): QuorumStatus {
     logEndEpoch: status.log.epoch,
     kraftVersion: own.kraftVersion,
     returningVoters: own.returningVoters,
+    rejoiningIds: rejoiningIds(status.voters, own),
     voters: status.voters.map((voter) =>
       describe(
         voter,
@@ -40,6 +43,16 @@ export function describeQuorum(status: RaftStatus, own: OwnView): QuorumStatus {
       .filter(({ replica }) => replica.id !== own.self.id)
       .map((progress) => describeOther(progress.replica, [], progress, own.contacts)),
   }
+}
+
+/** Only connected nodes count, because a voter that was removed for its lost disk may never return. */
+function rejoiningIds(voters: readonly Voter[], { self, peers, returningVoters }: OwnView): number[] {
+  const directoryIdOf = (id: number): string | null =>
+    id === self.id ? self.directoryId : peers.directoryIdOf(id)
+  const replaced = voters.filter(
+    ({ id, directoryId }) => directoryId !== UNKNOWN_DIRECTORY && directoryId !== directoryIdOf(id),
+  )
+  return [...replaced, ...returningVoters].map(({ id }) => id).filter((id) => directoryIdOf(id) !== null)
 }
 
 function describeSelf(status: RaftStatus, own: OwnView, endpoints: Voter['endpoints']): QuorumReplica {

@@ -280,6 +280,7 @@ export class RaftQuorum implements ClusterQuorum {
       returningVoters: this.#voters.returning,
       nowMs: this.#world.clock.wallMs(),
       contacts: this.#contacts,
+      peers: this.#links,
     })
   }
 

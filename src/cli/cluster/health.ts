@@ -32,6 +32,7 @@ function healthText(health: DescribeHealthResponse, problems: readonly string[])
     roles: [node.isBroker && 'broker', node.isVoter && 'voter'].filter(Boolean).join(),
     state: [
       node.isUp ? 'up' : 'down',
+      ...(node.isRejoining ? ['rejoining'] : []),
       ...(node.isCordoned ? ['cordoned'] : []),
       ...node.impairments.map(({ cause }) => cause),
     ].join(', '),

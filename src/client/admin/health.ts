@@ -28,6 +28,7 @@ export interface HealthFacts
     readonly nodeId: number
     readonly hostId?: string | null
     readonly isUp: boolean
+    readonly isRejoining?: boolean
     readonly impairments?: readonly { readonly message: string }[]
   }[]
 }
@@ -49,6 +50,9 @@ export function healthProblems(health: HealthFacts): string[] {
   return [
     ...(health.quorumProblem === null ? [] : [health.quorumProblem]),
     ...downProblems(health.nodes),
+    ...health.nodes
+      .filter(({ isRejoining }) => isRejoining)
+      .map(({ nodeId }) => `Node ${nodeId} has a new disk, and cannot vote yet.`),
     ...health.nodes.flatMap(({ nodeId, impairments = [] }) =>
       impairments.map(({ message }) => `Node ${nodeId} is impaired: ${message}.`),
     ),

@@ -27,6 +27,8 @@ export const describeHealth = api({
         impairments: array(struct({ cause: string(), message: string() }), { since: 1, default: [] }),
         /** Null if the node declares no host. */
         hostId: string({ since: 3, nullable: true, default: null, ignorable: true }),
+        /** The node has a new disk, and cannot vote yet. */
+        isRejoining: bool({ since: 3, default: false, ignorable: true }),
       }),
       { default: [] },
     ),

@@ -81,6 +81,11 @@ export class PeerLinks implements SessionOwner {
     return this.#streams.get(id)?.at(-1)?.versions ?? null
   }
 
+  /** Null unless the node is connected. */
+  directoryIdOf(id: number): string | null {
+    return this.#streams.get(id)?.at(-1)?.peer?.directoryId ?? null
+  }
+
   /** The versions of every connected node, by node id. */
   get versions(): ReadonlyMap<number, NodeVersions> {
     const versions = new Map<number, NodeVersions>()
