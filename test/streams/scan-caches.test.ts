@@ -4,6 +4,7 @@ import { describe, expect, it } from 'vitest'
 import { encodeNumber } from '../../src/streams/encoding/bytes.ts'
 import { MemoryBackend } from '../../src/streams/state/backend.ts'
 import { BufferedStore } from '../../src/streams/state/buffered-store.ts'
+import { QueueHead } from '../../src/streams/state/queue-head.ts'
 import { SessionStore } from '../../src/streams/state/session-store.ts'
 import { TimeQueue } from '../../src/streams/state/time-queue.ts'
 import { TimelineCache } from '../../src/streams/state/timeline-cache.ts'
@@ -130,6 +131,16 @@ it.each(Object.entries(SUBJECTS))('%s behaves as it does without a cache', (_nam
   fc.assert(property, RUNS)
 })
 
+it.each([0, 1_000_000])('includes both ends of a fetch, with a cache of %i bytes', (cacheBytes) => {
+  const store = windows(false).open(new BufferedStore(diskBackend(), cacheBytes))
+  for (const timeMs of [4, 5, 6]) store.put('a', timeMs, `${timeMs}`)
+  const valuesBetween = (fromMs, toMs) => [...store.fetch('a', { fromMs, toMs })].map(({ value }) => value)
+
+  expect(valuesBetween(5, 5)).toEqual(['5'])
+  expect(valuesBetween(4, 6)).toEqual(['4', '5', '6'])
+  expect(valuesBetween(6, 5)).toEqual([])
+})
+
 describe('scans', () => {
   const layout = { sizeMs: 0, retentionMs: RETENTION_MS, keepsDuplicates: true }
 
@@ -178,4 +189,27 @@ it('keeps the timelines within their budget, with hot keys, many keys and large 
   }
   expect(peakBytes).toBeGreaterThan(25_000)
   expect(peakBytes).toBeLessThanOrEqual(50_000)
+})
+
+it('counts the values of the timelines against their budget', () => {
+  const cache = new TimelineCache(50_000, 0)
+  const keys = Array.from({ length: 100 }, (_, index) => `${index}`)
+  for (const [timeMs, key] of keys.entries()) cache.put(key, timeMs, encodeNumber(timeMs), 'x'.repeat(5_000))
+
+  const cached = keys.filter((key, timeMs) => cache.knownFromMs(key) <= timeMs)
+  expect(cached).toContain('99')
+  expect(cached.length * 5_000).toBeLessThanOrEqual(50_000)
+})
+
+it.each([
+  ['large entries by their size', 300_000, 3],
+  ['small entries by their number', 1, 335],
+])('limits the read-ahead of a queue for %s', (_name, valueBytes, expected) => {
+  const head = new QueueHead(1_000_000)
+  const value = 'x'.repeat(valueBytes)
+  const entries = Array.from({ length: 1_000 }, (_, index) => [encodeNumber(index), value])
+  head.fill(entries, encodeNumber(1_000))
+
+  expect(entries.filter(([key]) => head.ceiling(key) !== undefined)).toHaveLength(expected)
+  expect(head.end).toBe(encodeNumber(expected))
 })
