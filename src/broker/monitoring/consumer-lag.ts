@@ -11,8 +11,8 @@ import type { Clock } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Scrape } from '../../runtime/metrics.ts'
 import { runInSlices } from '../../runtime/slices.ts'
-import type { RequestToBroker } from '../coordinators/broker-request.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
+import type { RequestToBroker } from '../peers/broker-request.ts'
 import { gauge } from './partition-metrics.ts'
 
 const OFFSET = gauge('kafka_consumergroup_current_offset', 'The committed offset.')

@@ -27,10 +27,10 @@ import { TopicTraffic } from '../monitoring/topic-traffic.ts'
 import { SlabPool } from '../network/slab-pool.ts'
 import { LogDirectoryMoves } from '../partitions/log-directory-moves.ts'
 import { PartitionRegistry } from '../partitions/partition-registry.ts'
+import { PeerConnection } from '../peers/peer-connection.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { MajorityContact } from '../quorum/voters/majority-contact.ts'
 import { MutationQuotas } from '../quotas/mutation-quotas.ts'
-import { LeaderConnection } from '../replication/leader-connection.ts'
 import { ReplicaFetchers } from '../replication/replica-fetchers.ts'
 import { SuspectedLeaders } from '../replication/suspected-leaders.ts'
 import { SchemaValidation } from '../schemas/schema-validation.ts'
@@ -101,7 +101,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     logDirectoryMoves: new LogDirectoryMoves(storage.manager, partitions, world),
     producerIds: new ProducerIdManager(config.nodeId, controller, quorum),
     connectToBroker: (host, port, options) =>
-      LeaderConnection.open(world, slabs, host, port, options, context.security.interBroker),
+      PeerConnection.open(world, slabs, host, port, options, context.security.interBroker),
     groups: new GroupCoordinators(() => services),
     transactions: new TransactionCoordinators(() => services, metrics),
     ...createShareServices(context, () => services),

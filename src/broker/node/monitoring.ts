@@ -3,7 +3,6 @@ import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
 import type { Scrape } from '../../runtime/metrics.ts'
 import { runInSlices } from '../../runtime/slices.ts'
 import type { World } from '../../runtime/world.ts'
-import { brokerRequests } from '../coordinators/broker-request.ts'
 import type { BrokerServices } from '../handlers/common/services.ts'
 import { collectLag } from '../monitoring/consumer-lag.ts'
 import { MetadataChangeLog } from '../monitoring/metadata-change-log.ts'
@@ -15,6 +14,7 @@ import {
 } from '../monitoring/partition-metrics.ts'
 import { registerRemoteMetrics } from '../monitoring/remote-metrics.ts'
 import { collectShareLag } from '../monitoring/share-lag.ts'
+import { brokerRequests } from '../peers/broker-request.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 
 async function collect(scrape: Scrape, services: BrokerServices, quorum: ClusterQuorum): Promise<void> {

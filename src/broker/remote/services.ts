@@ -4,10 +4,10 @@ import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Controller } from '../controller/controller.ts'
-import type { ChannelServices } from '../coordinators/transactions/broker-channel.ts'
 import type { TransactionCoordinators } from '../coordinators/transactions/transaction-coordinators.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
+import type { ChannelServices } from '../peers/broker-channel.ts'
 import type { MetadataQuorum } from '../quorum/metadata-quorum.ts'
 
 export interface BackupServices extends ChannelServices {

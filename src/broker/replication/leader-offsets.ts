@@ -5,8 +5,8 @@
  */
 import { errorCode } from '../../protocol/errors.ts'
 import { type ListOffsetsResponse, listOffsets } from '../../protocol/messages/list-offsets.ts'
+import type { PeerConnection } from '../peers/peer-connection.ts'
 import type { FollowedPartition } from './followed-partition.ts'
-import type { LeaderConnection } from './leader-connection.ts'
 
 type PartitionResponse = ListOffsetsResponse['topics'][number]['partitions'][number]
 
@@ -19,7 +19,7 @@ interface RequestedPartition {
 }
 
 function requestOffsets(
-  connection: LeaderConnection,
+  connection: PeerConnection,
   replicaId: number,
   requested: readonly RequestedPartition[],
   timestamp: bigint,
@@ -45,7 +45,7 @@ function requestOffsets(
 
 /** Passes each partition its result. Rejects only if the connection fails. */
 export async function fetchLeaderOffsets(
-  connection: LeaderConnection,
+  connection: PeerConnection,
   replicaId: number,
   partitions: readonly FollowedPartition[],
 ): Promise<void> {

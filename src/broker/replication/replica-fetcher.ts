@@ -20,10 +20,10 @@ import { writeFetchSequence } from '../fetch/fetch-sequence-tag.ts'
 import { readPurgeMark } from '../fetch/purge-mark-tag.ts'
 import { readRestart } from '../fetch/restart-tag.ts'
 import type { SlabPool } from '../network/slab-pool.ts'
+import { PeerConnection } from '../peers/peer-connection.ts'
 import type { FetcherEnvironment } from './fetcher-environment.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 import type { FollowerThrottle } from './follower-throttle.ts'
-import { LeaderConnection } from './leader-connection.ts'
 import { fetchLeaderOffsets } from './leader-offsets.ts'
 import { LeaderSession } from './leader-session.ts'
 import type { ReplicationMetrics } from './replication-metrics.ts'
@@ -65,7 +65,7 @@ export class ReplicaFetcher {
   readonly #session = new LeaderSession()
   #state: State = 'idle'
   #endpoint: LeaderEndpoint | null = null
-  #connection: LeaderConnection | null = null
+  #connection: PeerConnection | null = null
   /** Incremented on each disconnect, so that callbacks of an older connection are ignored. */
   #generation = 0
   #waitTimer: Timer | null = null
@@ -237,7 +237,7 @@ export class ReplicaFetcher {
       },
     }
     const { world, security } = this.#environment
-    const connection = await LeaderConnection.open(world, this.#slabs, host, port, options, security)
+    const connection = await PeerConnection.open(world, this.#slabs, host, port, options, security)
     if (generation !== this.#generation) {
       connection.close()
       return
@@ -257,7 +257,7 @@ export class ReplicaFetcher {
   /**
    * Requests offsets for the out-of-range partitions, then fetches. Returns the size of the fetched records.
    */
-  async #sendRequests(connection: LeaderConnection, generation: number): Promise<number> {
+  async #sendRequests(connection: PeerConnection, generation: number): Promise<number> {
     const { settings, nodeId, brokerEpoch } = this.#environment
     if (this.#outOfRange.size > 0) {
       await fetchLeaderOffsets(connection, nodeId, [...this.#outOfRange])

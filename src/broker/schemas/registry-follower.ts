@@ -7,9 +7,9 @@ import { SchemaIds } from '../../coordination/schemas/schema-ids.ts'
 import { limits } from '../../runtime/limits.ts'
 import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
 import type { Settings } from '../config/settings.ts'
-import { connectTo } from '../coordinators/broker-request.ts'
-import type { ChannelServices } from '../coordinators/transactions/broker-channel.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
+import type { ChannelServices } from '../peers/broker-channel.ts'
+import { connectTo } from '../peers/broker-request.ts'
 import { localRegistryLog, type RegistryLog, remoteRegistryLog } from './registry-log.ts'
 
 export interface FollowerServices extends ChannelServices {

@@ -4,8 +4,8 @@ import { errorCode, errorName } from '../../protocol/errors.ts'
 import { fetch } from '../../protocol/messages/fetch.ts'
 import { listOffsets } from '../../protocol/messages/list-offsets.ts'
 import { limits } from '../../runtime/limits.ts'
-import type { BrokerConnection } from '../coordinators/transactions/broker-channel.ts'
 import type { Partition } from '../partitions/partition.ts'
+import type { BrokerConnection } from '../peers/broker-channel.ts'
 import { readLog } from '../share/batch-reader.ts'
 
 export interface RegistryRecords {

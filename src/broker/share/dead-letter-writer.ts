@@ -22,13 +22,9 @@ import { readBatchRecords } from '../../protocol/records/record-set.ts'
 import { limits } from '../../runtime/limits.ts'
 import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
 import type { Settings } from '../config/settings.ts'
-import {
-  BrokerChannel,
-  type BrokerConnection,
-  type ChannelServices,
-} from '../coordinators/transactions/broker-channel.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
+import { BrokerChannel, type BrokerConnection, type ChannelServices } from '../peers/broker-channel.ts'
 import { readLog } from './batch-reader.ts'
 import type { ShareMetrics } from './share-metrics.ts'
 

@@ -18,7 +18,7 @@ import { shareLimits } from '../../../coordination/share/limits.ts'
 import { toOffset } from '../../../coordination/share/state-batches.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { pause } from '../../../runtime/waiting.ts'
-import { BrokerChannel, type ChannelServices } from '../transactions/broker-channel.ts'
+import { BrokerChannel, type ChannelServices } from '../../peers/broker-channel.ts'
 import { sendStateCommands } from './state-requests.ts'
 
 export type PersisterServices = ChannelServices

@@ -13,7 +13,7 @@ import { readShareGroupState } from '../../../protocol/messages/read-share-group
 import { readShareGroupStateSummary } from '../../../protocol/messages/read-share-group-state-summary.ts'
 import { writeShareGroupState } from '../../../protocol/messages/write-share-group-state.ts'
 import { writeTaggedInt64 } from '../../../protocol/tagged-int64.ts'
-import type { BrokerConnection } from '../transactions/broker-channel.ts'
+import type { BrokerConnection } from '../../peers/broker-channel.ts'
 
 /** A partition's result in any of the responses. */
 interface WireResult {

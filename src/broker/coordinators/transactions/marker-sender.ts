@@ -11,8 +11,8 @@ import { type PartitionSet, union } from '../../../coordination/transactions/par
 import { errorCode } from '../../../protocol/errors.ts'
 import { writeTxnMarkers } from '../../../protocol/messages/write-txn-markers.ts'
 import { limits } from '../../../runtime/limits.ts'
+import { BrokerChannel, type ChannelServices } from '../../peers/broker-channel.ts'
 import type { EffectHost } from '../runtime/state-machine.ts'
-import { BrokerChannel, type ChannelServices } from './broker-channel.ts'
 import {
   type MarkerEntry,
   type MarkerResult,

@@ -15,8 +15,8 @@ import type { Counter, Histogram, MetricsRegistry } from '../../../runtime/metri
 import { pause } from '../../../runtime/waiting.ts'
 import type { VerificationGuard } from '../../../storage/producers/transaction-verification.ts'
 import type { Partition } from '../../partitions/partition.ts'
+import { BrokerChannel, type ChannelServices } from '../../peers/broker-channel.ts'
 import { type AddPartitionsEntry, type TopicResults, TRANSACTIONS_TOPIC } from './add-partitions.ts'
-import { BrokerChannel, type ChannelServices } from './broker-channel.ts'
 
 /** The first batch of a write. */
 export interface TransactionalWrite {

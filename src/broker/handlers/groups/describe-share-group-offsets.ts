@@ -21,7 +21,7 @@ import {
 import { listOffsets } from '../../../protocol/messages/list-offsets.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import { limits } from '../../../runtime/limits.ts'
-import { brokerRequests } from '../../coordinators/broker-request.ts'
+import { brokerRequests } from '../../peers/broker-request.ts'
 import type { Permissions } from '../../security/authorizer.ts'
 import { denialCode, needsEach } from '../common/access.ts'
 import { errorResponses } from '../common/error-responses.ts'

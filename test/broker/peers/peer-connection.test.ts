@@ -1,13 +1,13 @@
 /** Response timeouts of a follower's connection. */
 import { describe, expect, it } from 'vitest'
 import { SlabPool } from '../../../src/broker/network/slab-pool.ts'
-import { LeaderConnection } from '../../../src/broker/replication/leader-connection.ts'
+import { PeerConnection } from '../../../src/broker/peers/peer-connection.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { encodeResponse } from '../../../src/protocol/header.ts'
 import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
 import type { Connection } from '../../../src/runtime/network.ts'
 import { TestClock } from '../../storage/support/world.ts'
-import { MemoryNetwork } from './memory-network.ts'
+import { MemoryNetwork } from '../replication/memory-network.ts'
 
 const VERSION = 3
 const PATIENCE_MS = 1_000
@@ -26,11 +26,11 @@ class Leader {
     this.#greeting = greeting
   }
 
-  async connection(): Promise<LeaderConnection> {
+  async connection(): Promise<PeerConnection> {
     await this.#network.of('leader').listen('leader', 9092, (socket) => this.#accept(socket))
     const world = { clock: this.clock, network: this.#network.of('follower') }
     const options = { clientId: 'follower', connectTimeoutMs: 100, responseTimeoutMs: PATIENCE_MS }
-    return this.run(LeaderConnection.open(world, new SlabPool(), 'leader', 9092, options))
+    return this.run(PeerConnection.open(world, new SlabPool(), 'leader', 9092, options))
   }
 
   #accept(socket: Connection): void {

@@ -1,5 +1,5 @@
 /**
- * A follower's connection to its leader. Responses are read into pooled memory and matched by correlation id.
+ * A connection to another broker. Responses are read into pooled memory and matched by correlation id.
  *
  * Records are not copied, so a user that needs them after the callback must retain their memory. A response
  * timeout or a malformed response closes the connection: after a network partition, reconnecting is much
@@ -18,10 +18,10 @@ import { FrameReceiver } from '../network/frame-receiver.ts'
 import type { Slab, SlabPool } from '../network/slab-pool.ts'
 import type { InterBrokerSecurity } from '../security/inter-broker-security.ts'
 
-export interface LeaderConnectionOptions {
+export interface PeerConnectionOptions {
   readonly clientId: string
   readonly connectTimeoutMs: number
-  /** How long the leader may send nothing, on top of the request's own wait. Read for each request. */
+  /** How long the peer may send nothing, on top of the request's own wait. Read for each request. */
   readonly responseTimeoutMs: number
 }
 
@@ -44,10 +44,10 @@ function copyAuthBytes<Response extends object>(response: Response): Response {
     : response
 }
 
-export class LeaderConnection {
+export class PeerConnection {
   readonly #socket: Socket
   readonly #clock: World['clock']
-  readonly #options: LeaderConnectionOptions
+  readonly #options: PeerConnectionOptions
   readonly #receiver: FrameReceiver
   /** In send order. There are only a few. */
   readonly #inFlight: InFlightRequest[] = []
@@ -61,7 +61,7 @@ export class LeaderConnection {
     socket: Socket,
     clock: World['clock'],
     slabs: SlabPool,
-    options: LeaderConnectionOptions,
+    options: PeerConnectionOptions,
   ) {
     this.#socket = socket
     this.#clock = clock
@@ -70,7 +70,7 @@ export class LeaderConnection {
       slabs,
       {
         frame: (bytes, slab) => this.#onFrame(bytes, slab),
-        malformed: (reason) => this.#fail(new Error(`the leader sent ${reason}`)),
+        malformed: (reason) => this.#fail(new Error(`the peer sent ${reason}`)),
       },
       () => limits.frameSizeBytesMax,
     )
@@ -81,7 +81,7 @@ export class LeaderConnection {
         if (this.#failure === null) this.#receiver.received(bytesRead)
       },
       drained() {},
-      closed: () => this.#fail(new Error('the leader closed the connection')),
+      closed: () => this.#fail(new Error('the peer closed the connection')),
     })
   }
 
@@ -91,12 +91,12 @@ export class LeaderConnection {
     slabs: SlabPool,
     host: string,
     port: number,
-    options: LeaderConnectionOptions,
+    options: PeerConnectionOptions,
     { encrypt, logIn }: InterBrokerSecurity = { encrypt: null, logIn: null },
-  ): Promise<LeaderConnection> {
+  ): Promise<PeerConnection> {
     let socket = await world.network.connect(host, port, options.connectTimeoutMs)
     if (encrypt !== null) socket = await encrypt(socket, host, options.responseTimeoutMs)
-    const connection = new LeaderConnection(socket, world.clock, slabs, options)
+    const connection = new PeerConnection(socket, world.clock, slabs, options)
     try {
       await connection.#negotiateVersions()
       if (logIn !== null) await connection.#logIn(logIn)
@@ -118,7 +118,7 @@ export class LeaderConnection {
 
   /**
    * Sends a request at the highest common version, and resolves with the result of `onResponse`. That
-   * callback runs before the next read and must retain any memory that it needs later. The leader may delay
+   * callback runs before the next read and must retain any memory that it needs later. The peer may delay
    * the response by `waitMs`.
    */
   async request<Q extends Fields, R extends Fields, T>(
@@ -128,7 +128,7 @@ export class LeaderConnection {
     waitMs = 0,
   ): Promise<T> {
     const version = this.versionOf(api)
-    if (version === null) throw new Error(`the leader does not support ${api.name}`)
+    if (version === null) throw new Error(`the peer does not support ${api.name}`)
     return this.#exchange(api, version, body, onResponse, waitMs)
   }
 

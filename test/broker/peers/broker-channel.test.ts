@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { BrokerChannel } from '../../../src/broker/coordinators/transactions/broker-channel.ts'
+import { BrokerChannel } from '../../../src/broker/peers/broker-channel.ts'
 import { limits } from '../../../src/runtime/limits.ts'
 
 it('keeps a batch within the budget of its request, and sends a larger item alone', async () => {

@@ -1,7 +1,7 @@
 /** Sends a rare request to another broker, on a connection that lasts only as long as the request. */
 import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'
 import type { Api } from '../../protocol/schema/message.ts'
-import type { BrokerConnection, ChannelServices } from './transactions/broker-channel.ts'
+import type { BrokerConnection, ChannelServices } from './broker-channel.ts'
 
 /** Rejects if there is no response. `timeoutMs` applies to each step. The response must have no `bytes` field. */
 export type RequestToBroker = <Q extends Fields, R extends Fields>(

@@ -5,12 +5,12 @@
  * several connections to each broker, and batches items only while all of them are busy. Each API needs a channel of
  * its own, because an AddPartitionsToTxn request may wait for markers that would otherwise be queued behind it.
  */
-import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
-import type { Fields, StructInput, StructValue } from '../../../protocol/schema/field.ts'
-import type { Api } from '../../../protocol/schema/message.ts'
-import { limits } from '../../../runtime/limits.ts'
-import type { World } from '../../../runtime/world.ts'
-import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
+import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'
+import type { Api } from '../../protocol/schema/message.ts'
+import { limits } from '../../runtime/limits.ts'
+import type { World } from '../../runtime/world.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
 
 export interface BrokerConnection {
   /** Rejects if the connection is closed or the response times out. `waitMs` extends the timeout. */
