@@ -38,6 +38,8 @@ export interface AppendOptions {
   readonly validated?: InspectedBatches
   /** The guard from `beginVerification`, for a client's transactional batches (KIP-890). */
   readonly verificationGuard?: VerificationGuard | null
+  /** The caller has found that the batch is new, although it has recent sequence numbers (`sequence-reuse.ts`). */
+  readonly reusesSequence?: boolean
   /** For a transaction marker. Version 2 requires a producer epoch above the current one (KIP-890). */
   readonly transactionVersion?: number
   /**
@@ -46,7 +48,7 @@ export interface AppendOptions {
    */
   readonly released?: () => void
   /** The memory that backs `records`. Without it, the log does not cache them for readers. */
-  readonly memory?: RecordsMemory
+  readonly memory?: RecordsMemory | undefined
 }
 
 /** Reference-counted memory, reused after the last release. */

@@ -138,7 +138,7 @@ export class LogAppender {
     }
 
     if (options.origin === 'client') {
-      const result = producers.checkBatch(batch)
+      const result = producers.checkBatch(batch, options.reusesSequence)
       if (result.kind === 'reject') return appendFailure(result.errorCode, result.message)
       if (result.kind === 'duplicate') {
         const { original } = result

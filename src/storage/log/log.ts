@@ -461,6 +461,10 @@ export class Log implements PartitionLog {
     }))
   }
 
+  producerEntry(producerId: bigint): ProducerEntry | undefined {
+    return this.state.producers.entry(producerId)
+  }
+
   hasOpenTransaction(producerId: bigint, producerEpoch: number): boolean {
     return this.state.producers.hasOpenTransaction(producerId, producerEpoch)
   }

@@ -150,6 +150,7 @@ export interface PartitionLog {
     baseSequence: number,
     supportsEpochBump: boolean,
   ): VerificationGuard | null
+  producerEntry(producerId: bigint): ProducerEntry | undefined
   activeProducers(): ProducerDescription[]
   hasOpenTransaction(producerId: bigint, producerEpoch: number): boolean
 

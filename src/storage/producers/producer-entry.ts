@@ -66,13 +66,13 @@ export function lastSequenceOf(entry: ProducerEntry): number {
 /** Returns the recent batch that `batch` duplicates, or null. */
 export function duplicateOf(entry: ProducerEntry, batch: ProducerBatch): RecentBatch | null {
   if (batch.producerEpoch !== entry.producerEpoch) return null
-  const lastSequence = sequenceAfter(batch.baseSequence, batch.lastOffsetDelta)
+  return entry.batches.find((known) => hasSameSequences(known, batch)) ?? null
+}
+
+export function hasSameSequences(known: RecentBatch, batch: ProducerBatch): boolean {
   return (
-    entry.batches.find(
-      (known) =>
-        known.lastSequence === lastSequence &&
-        sequenceBefore(known.lastSequence, known.offsetDelta) === batch.baseSequence,
-    ) ?? null
+    known.lastSequence === sequenceAfter(batch.baseSequence, batch.lastOffsetDelta) &&
+    sequenceBefore(known.lastSequence, known.offsetDelta) === batch.baseSequence
   )
 }
 

@@ -94,10 +94,12 @@ export class ProducerState {
     return entry !== undefined && entry.transactionStartOffset >= 0 && entry.producerEpoch === producerEpoch
   }
 
-  /** Checks a client's batch without changing any state. */
-  checkBatch(batch: ProducerBatch): ProducerCheck {
+  /** Checks a client's batch without changing any state. `reusesSequence` skips the sequence checks within the current epoch. */
+  checkBatch(batch: ProducerBatch, reusesSequence = false): ProducerCheck {
     const entry = this.#entries.get(batch.producerId)
     if (entry === undefined) return APPEND
+    if (reusesSequence && batch.producerEpoch === entry.producerEpoch)
+      return this.#checkTransaction(batch, entry)
     const original = duplicateOf(entry, batch)
     if (original !== null) return { kind: 'duplicate', original }
     if (batch.producerEpoch < entry.producerEpoch) {

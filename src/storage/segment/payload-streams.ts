@@ -56,6 +56,14 @@ export class PayloadStreams {
     return typeof result === 'string' ? scanFailure(result) : result
   }
 
+  /** Passes the decompressed payload to `onChunk`, in order. */
+  async forEachChunk(batch: Buffer, onChunk: (chunk: Buffer) => void): Promise<CompressionFailure | null> {
+    return await this.#withSlot(async () => {
+      for await (const chunk of this.#read(batch)) onChunk(chunk)
+      return null
+    })
+  }
+
   /** Returns a copy of the batch with a new payload. */
   async rewrite(batch: Buffer, rewrite: Rewrite): Promise<Buffer | CompressionFailure> {
     const { codec, level, transform = (chunk) => chunk } = rewrite

@@ -1,0 +1,116 @@
+/**
+ * Tells a retry from a batch that only reuses its sequence numbers.
+ *
+ * kafkajs takes its sequence numbers back after any error, even if the batch was stored, and may then leave the retry out.
+ * Its next batch has the same first sequence and other records. A true retry has new timestamps, so only a comparison of
+ * keys, values and headers tells the two apart.
+ */
+import { baseOffset, baseTimestamp, recordCount } from '../../protocol/records/batch.ts'
+import type { PartitionLog } from '../log/partition-log.ts'
+import { wholeBatch } from '../segment/batch-records.ts'
+import { RecordsDigest } from '../segment/records-digest.ts'
+import {
+  duplicateOf,
+  hasSameSequences,
+  lastSequenceOf,
+  type ProducerBatch,
+  type ProducerEntry,
+  type RecentBatch,
+  sequenceAfter,
+  sequenceBefore,
+} from './producer-entry.ts'
+
+export type SequenceVerdict =
+  | { readonly kind: 'new' }
+  /** Unless `isIdentical`, the application may instead have sent the same records twice. */
+  | { readonly kind: 'retry'; readonly original: RecentBatch; readonly isIdentical: boolean }
+  /** A delayed request, which may belong to an earlier transaction than the open one. */
+  | { readonly kind: 'delayed' }
+
+type Log = Pick<PartitionLog, 'read' | 'payloads' | 'abortedRanges'>
+
+/**
+ * The newest recent batch in which `batch` starts, or which it follows. It may follow an older batch if a delayed request
+ * has set the last sequence back.
+ */
+function predecessor({ batches }: ProducerEntry, batch: ProducerBatch): RecentBatch | undefined {
+  return batches.findLast(({ lastSequence, offsetDelta }) => {
+    const firstSequence = sequenceBefore(lastSequence, offsetDelta)
+    return sequenceBefore(batch.baseSequence, firstSequence) <= offsetDelta + 1
+  })
+}
+
+/** False for a batch that Kafka's rules decide: the next in sequence, one after a gap, or one of another epoch. */
+export function reusesSequence(entry: ProducerEntry, batch: ProducerBatch): boolean {
+  if (batch.producerEpoch !== entry.producerEpoch) return false
+  const isNext = batch.baseSequence === sequenceAfter(lastSequenceOf(entry), 1)
+  return isNext ? duplicateOf(entry, batch) !== null : predecessor(entry, batch) !== undefined
+}
+
+/** For a valid batch that `reusesSequence`. The entry's batches must have been written. */
+export async function judgeSequence(
+  log: Log,
+  entry: ProducerEntry,
+  batch: ProducerBatch,
+  bytes: Buffer,
+): Promise<SequenceVerdict> {
+  const timestampMs = baseTimestamp(bytes, 0)
+  for (const original of entry.batches.toReversed()) {
+    if (!hasSameSequences(original, batch)) continue
+    const stored = await readBatch(log, original)
+    // Without the stored records, a repeated record is the lesser harm.
+    const ageMs =
+      stored === null ? batch.maxTimestampMs - original.timestampMs : timestampMs - baseTimestamp(stored, 0)
+    const isSame = stored === null ? ageMs === 0 : await haveSameRecords(log, stored, bytes)
+    if (!isSame) continue
+    if (batch.isTransactional && isForNextTransaction(log, entry, original, ageMs)) return { kind: 'new' }
+    return { kind: 'retry', original, isIdentical: ageMs === 0 }
+  }
+
+  const previous = batch.isTransactional ? predecessor(entry, batch) : undefined
+  const stored = previous === undefined ? null : await readBatch(log, previous)
+  return { kind: stored !== null && timestampMs < baseTimestamp(stored, 0) ? 'delayed' : 'new' }
+}
+
+/**
+ * kafkajs keeps its epoch across transactions. An application that aborts after a failed send, and sends the same records
+ * again, must not get the offsets of the aborted ones.
+ */
+function isForNextTransaction(log: Log, entry: ProducerEntry, original: RecentBatch, ageMs: number): boolean {
+  if (entry.transactionStartOffset >= 0 || original !== entry.batches.at(-1)) return false
+  const aborted = log.abortedRanges(original.lastOffset, original.lastOffset + 1)
+  return ageMs > 0 || (aborted?.some(({ producerId }) => producerId === entry.producerId) ?? true)
+}
+
+/** Returns null if the batch cannot be read, or a cleanup has removed some of its records. */
+function readBatch(log: Log, { lastOffset, offsetDelta }: RecentBatch): Promise<Buffer | null> {
+  const firstOffset = lastOffset - offsetDelta
+  const options = {
+    sizeBytesMax: 1,
+    upperBoundOffset: lastOffset + 1,
+    atLeastOneBatch: true,
+    skipsEmptyBatches: false,
+    includesDeleted: true,
+  }
+  return new Promise((resolve) =>
+    log.read(firstOffset, options, (outcome) => {
+      const first = outcome.ok ? outcome.buffers[0] : undefined
+      const isWhole =
+        first !== undefined &&
+        baseOffset(first, 0) === firstOffset &&
+        recordCount(first, 0) === offsetDelta + 1
+      resolve(isWhole ? Buffer.from(wholeBatch(first, 0)) : null)
+      if (outcome.ok) outcome.release()
+    }),
+  )
+}
+
+async function haveSameRecords({ payloads }: Log, one: Buffer, other: Buffer): Promise<boolean> {
+  const digestOf = async (batch: Buffer): Promise<bigint | null> => {
+    const digest = new RecordsDigest(batch)
+    const failure = await payloads.forEachChunk(batch, (chunk) => digest.push(chunk))
+    return failure === null ? digest.value : null
+  }
+  const digest = await digestOf(one)
+  return digest !== null && digest === (await digestOf(other))
+}
