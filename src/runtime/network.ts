@@ -36,7 +36,7 @@ export interface Connection {
   readonly unsentBytes: number
   pause(): void
   resume(): void
-  /** Flushes unsent bytes, then closes. */
+  /** Flushes unsent bytes and ends the output. The connection reads on until the peer has closed too. */
   end(): void
   /**
    * Closes at once and drops unsent bytes. Bytes that the kernel has accepted may still arrive much later.

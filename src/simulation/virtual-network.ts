@@ -112,7 +112,6 @@ class VirtualConnection implements Connection {
     if (this.#isClosed || this.#isEnding) return
     this.#isEnding = true
     this.#out?.send(() => this.#peer?.onPeerEnd())
-    this.incarnation.source.endOfTurn(() => this.close(null))
   }
 
   destroy(): void {
@@ -201,7 +200,10 @@ class VirtualConnection implements Connection {
       receiver.received(copied)
       this.#peer?.onRead(copied)
     }
-    if (this.#peerEnded && this.#arrived.length === 0) this.close(null)
+    if (!this.#peerEnded || this.#arrived.length > 0) return
+    // A peer that has only ended its output waits for this side's end.
+    if (this.#peer !== null && !this.#peer.#isClosed) this.end()
+    this.close(null)
   }
 
   onRead(sizeBytes: number): void {
