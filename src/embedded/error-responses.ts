@@ -3,6 +3,7 @@
 import { backupError } from '../broker/handlers/backup.ts'
 import { errorResponses } from '../broker/handlers/common/error-responses.ts'
 import { describeHealthError } from '../broker/handlers/describe-health.ts'
+import { drainProducersError } from '../broker/handlers/drain-producers.ts'
 import { explainError } from '../broker/handlers/explain.ts'
 import { usageError } from '../broker/handlers/usage.ts'
 import { describeAclsError } from '../coordination/acls/describe-acls.ts'
@@ -10,6 +11,7 @@ import { describeScramError } from '../coordination/scram/describe-credentials.t
 import { backup, backupStep } from '../protocol/extensions/backup.ts'
 import { balance } from '../protocol/extensions/balance.ts'
 import { describeHealth } from '../protocol/extensions/describe-health.ts'
+import { drainProducers } from '../protocol/extensions/drain-producers.ts'
 import { explain } from '../protocol/extensions/explain.ts'
 import { usage } from '../protocol/extensions/usage.ts'
 import { addOffsetsToTxn } from '../protocol/messages/add-offsets-to-txn.ts'
@@ -148,6 +150,7 @@ export const errorResponders = {
   Usage: responder(usage, usageError),
   Backup: responder(backup, backupError),
   BackupStep: responder(backupStep, backupError),
+  DrainProducers: responder(drainProducers, drainProducersError),
   Explain: responder(explain, explainError),
   CreateAcls: commandResponder(createAcls),
   DeleteAcls: commandResponder(deleteAcls),

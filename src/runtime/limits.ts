@@ -357,6 +357,28 @@ export const limits = {
   shutdownProduceDelayMs: 100,
   /** How long it keeps serving requests after leadership has moved. */
   shutdownLingerMs: 100,
+  /** How long it then takes at most to send its legacy producers away, and for how much of that they may be held. */
+  drainMsMax: 20_000,
+  drainHoldMsMax: 8_000,
+  /** Time between its DrainProducers requests, their timeout, and how long one stays in force. */
+  drainIntervalMs: 20,
+  drainRequestTimeoutMs: 2_000,
+  drainLeaseMs: 3_000,
+  /** How long it listens on after it has closed the connections of idle producers. */
+  drainReconnectMs: 100,
+  /** The default `metadataMaxAge` of kafkajs. */
+  clientMetadataAgeMs: 300_000,
+  /** How long a legacy producer's write waits out a retriable error, and how long on a broker that is shutting down. */
+  forwardWaitMsMax: 10_000,
+  forwardWaitMsLeaving: 3_000,
+  /** How long it waits for the batch with the preceding sequence numbers. */
+  forwardSequenceWaitMs: 2_000,
+  /** The timeout of a forwarded write with acks=0 or acks=1, if its request names a shorter one. */
+  forwardTimeoutMsMin: 1_000,
+  forwardBackoff: { initialMs: 1, maxMs: 50 },
+  /** The writes in one forwarded request. A larger one is sent alone. */
+  forwardedRequestBytesMax: MiB,
+  forwardedWritesPerRequestMax: 1_000,
   /**
    * One Ctrl-C may arrive from the terminal, npm and a parent process. Signals within this time count as one.
    */

@@ -5,6 +5,7 @@
  * brokers, but @platformatic/kafka sends them as a client, which then needs CLUSTER_ACTION.
  * The results are in request order.
  */
+
 import { topicByName } from '../../coordination/metadata/image/image.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
@@ -13,11 +14,16 @@ import {
   type AddPartitionsToTxnResponseInput,
   addPartitionsToTxn,
 } from '../../protocol/messages/add-partitions-to-txn.ts'
-import { FIRST_BATCHED_VERSION, topicResults } from '../coordinators/transactions/add-partitions.ts'
+import {
+  FIRST_BATCHED_VERSION,
+  TRANSACTIONS_TOPIC,
+  topicResults,
+} from '../coordinators/transactions/add-partitions.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { allOf, denialCode, dependsOn, needs, needsCluster } from './common/access.ts'
+import { serveByCoordinator } from './common/coordinator-forwarding.ts'
 import { errorResponses } from './common/error-responses.ts'
-import { type AccessTo, type Call, replyAsync, serve } from './common/handler.ts'
+import type { AccessTo, Call } from './common/handler.ts'
 
 type Response = AddPartitionsToTxnResponseInput
 
@@ -85,9 +91,15 @@ const access: AccessTo<typeof addPartitionsToTxn> = dependsOn((_request, _permis
     : producerAccess,
 )
 
-export const addPartitionsToTxnHandler = serve(addPartitionsToTxn, access, (request, call) => {
-  replyAsync(
-    call,
+export const addPartitionsToTxnHandler = serveByCoordinator({
+  api: addPartitionsToTxn,
+  access,
+  errorResponse: errorResponses.AddPartitionsToTxn,
+  locate: (request) => ({
+    topic: TRANSACTIONS_TOPIC,
+    key: request.v3AndBelowTransactionalId,
+    producerId: request.v3AndBelowProducerId,
+  }),
+  handle: (request, call) =>
     call.apiVersion >= FIRST_BATCHED_VERSION ? addBatched(request, call) : addSingle(request, call),
-  )
 })

@@ -2,25 +2,38 @@
 
 import { EPOCH_BUMP_VERSION } from '../../coordination/transactions/state.ts'
 import { endTxn } from '../../protocol/messages/end-txn.ts'
+import { TRANSACTIONS_TOPIC } from '../coordinators/transactions/add-partitions.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { needsTransactionalId } from './common/access.ts'
+import { serveByCoordinator } from './common/coordinator-forwarding.ts'
 import { errorResponses } from './common/error-responses.ts'
-import { type AccessTo, continueAfter, serve } from './common/handler.ts'
+import type { AccessTo } from './common/handler.ts'
 
 const FIRST_VERSION_WITH_EPOCH_BUMP = 5
 
 const access: AccessTo<typeof endTxn> = needsTransactionalId('WRITE', errorResponses.EndTxn)
 
-export const endTxnHandler = serve(endTxn, access, (request, call) => {
-  const { broker, apiVersion } = call
-  const transactionVersion = apiVersion >= FIRST_VERSION_WITH_EPOCH_BUMP ? EPOCH_BUMP_VERSION : 0
-  const reply = broker.transactions.submit({ type: 'end-transaction', ...request, transactionVersion })
-  continueAfter(call, reply, ({ errorCode, producerId, producerEpoch }) =>
-    call.reply({
+export const endTxnHandler = serveByCoordinator({
+  api: endTxn,
+  access,
+  errorResponse: errorResponses.EndTxn,
+  locate: ({ transactionalId, producerId }) => ({
+    topic: TRANSACTIONS_TOPIC,
+    key: transactionalId,
+    producerId,
+  }),
+  async handle(request, { broker, apiVersion }) {
+    const transactionVersion = apiVersion >= FIRST_VERSION_WITH_EPOCH_BUMP ? EPOCH_BUMP_VERSION : 0
+    const reply = await broker.transactions.submit({
+      type: 'end-transaction',
+      ...request,
+      transactionVersion,
+    })
+    return {
       throttleTimeMs: 0,
-      errorCode: codeForVersion(endTxn.key, apiVersion, errorCode),
-      producerId,
-      producerEpoch,
-    }),
-  )
+      errorCode: codeForVersion(endTxn.key, apiVersion, reply.errorCode),
+      producerId: reply.producerId,
+      producerEpoch: reply.producerEpoch,
+    }
+  },
 })

@@ -12,11 +12,12 @@ import {
   type TxnOffsetCommitResponseInput,
   txnOffsetCommit,
 } from '../../protocol/messages/txn-offset-commit.ts'
-import { replyBody } from '../coordinators/groups/group-coordinators.ts'
+import { OFFSETS_TOPIC, replyBody } from '../coordinators/groups/group-coordinators.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { allOf, needsEachTopic, needsGroup, needsTransactionalId } from './common/access.ts'
+import { serveByCoordinator } from './common/coordinator-forwarding.ts'
 import { errorResponses } from './common/error-responses.ts'
-import { type AccessTo, type Call, replyAsync, serve } from './common/handler.ts'
+import type { AccessTo, Call } from './common/handler.ts'
 
 type Response = TxnOffsetCommitResponseInput
 
@@ -89,9 +90,11 @@ const access: AccessTo<typeof txnOffsetCommit> = allOf(
   needsEachTopic('READ', 'topics', errorResponses.TxnOffsetCommit),
 )
 
-export const txnOffsetCommitHandler = serve(
-  txnOffsetCommit,
+export const txnOffsetCommitHandler = serveByCoordinator({
+  api: txnOffsetCommit,
+  versions,
   access,
-  (request, call) => replyAsync(call, commit(request, call)),
-  { versions },
-)
+  errorResponse: errorResponses.TxnOffsetCommit,
+  locate: ({ groupId, producerId }) => ({ topic: OFFSETS_TOPIC, key: groupId, producerId }),
+  handle: commit,
+})

@@ -95,6 +95,7 @@ export class ClientConnection implements ExchangeOwner {
   #paused = false
   #closed = false
   #closeWhenDrained = false
+  #output: 'open' | 'ending' | 'ended' = 'open'
   #lastProgressMs: number
   /** Total bytes written to the socket, and how many of them had been sent at `#lastProgressMs`. */
   #writtenBytes = 0
@@ -202,6 +203,28 @@ export class ClientConnection implements ExchangeOwner {
     this.#scheduleFlush()
   }
 
+  /**
+   * Ends the output between two requests, and reads on until the client closes. A Produce request that crosses the close is
+   * still stored, though it gets no response.
+   */
+  halfClose(): void {
+    if (this.#output === 'open') this.#output = 'ending'
+    this.#scheduleFlush()
+  }
+
+  get canRespond(): boolean {
+    return !this.#closed && this.#output !== 'ended'
+  }
+
+  /** True while a request is arriving, or waits for its start. */
+  get isReceiving(): boolean {
+    return this.#queued.length > 0 || this.#receiver.arrivingBytes > 0
+  }
+
+  get mutedUntilMs(): number {
+    return this.#mutedUntilMs
+  }
+
   /** True while a request is in flight or queued. */
   get busy(): boolean {
     return this.#inFlight.length > 0 || this.#queued.length > 0
@@ -230,7 +253,7 @@ export class ClientConnection implements ExchangeOwner {
   }
 
   completed(exchange: Exchange): void {
-    if (this.#closed) {
+    if (!this.canRespond) {
       exchange.sent?.()
       return
     }
@@ -325,6 +348,7 @@ export class ClientConnection implements ExchangeOwner {
 
   #onFrame(bytes: Buffer, slab: Slab): void {
     this.#endArrival()
+    if (this.#output === 'ended' && !this.#host.outlivesClient(bytes)) return
     this.lastActiveMs = this.#host.clock.monotonicMs()
     this.#host.memory.reserve(bytes.length)
     this.#queued.push(new Exchange(this, bytes, slab, this.lastActiveMs))
@@ -338,7 +362,7 @@ export class ClientConnection implements ExchangeOwner {
     while (this.#queued.length > 0 && this.#mayStart(this.#queued[0] as Exchange)) {
       if (this.#sliceIsOver()) break
       const exchange = this.#queued.shift() as Exchange
-      if (!this.#closed) this.#inFlight.push(exchange)
+      if (this.canRespond) this.#inFlight.push(exchange)
       this.requestsStarted++
       this.#host.dispatch(this, exchange)
     }
@@ -415,7 +439,10 @@ export class ClientConnection implements ExchangeOwner {
     this.#unflushedBytes -= sizeBytes
     if (buffers.length > 0) this.#send(buffers, sizeBytes, sentCallbacks)
     else for (const callback of sentCallbacks) callback()
-    if (this.#closeWhenDrained && !this.busy) this.socket.end()
+    if ((this.#closeWhenDrained || this.#output === 'ending') && !this.busy) {
+      this.#output = 'ended'
+      this.socket.end()
+    }
     this.updateFlowControl()
   }
 

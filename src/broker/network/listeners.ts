@@ -51,6 +51,7 @@ export class Listeners {
   #nextId = 1
   #sweep: Timer | null = null
   #isClosed = false
+  #unbound: Promise<unknown> | null = null
   readonly #dispatcher: RequestDispatcher
   readonly #metrics: MetricsRegistry
   /**
@@ -214,11 +215,17 @@ export class Listeners {
     return this.#connections
   }
 
+  /** Refuses new connections. The open ones are still served. */
+  stopListening(): Promise<unknown> {
+    this.#unbound ??= Promise.all(this.#listeners.map(({ listener }) => listener.close()))
+    return this.#unbound
+  }
+
   /** Stops accepting connections, gives requests in flight up to `graceMs` to complete, and closes. */
   async close(graceMs: number): Promise<void> {
     this.#isClosed = true
     this.#sweep?.cancel()
-    const closing = this.#listeners.map(({ listener }) => listener.close())
+    const closing = this.stopListening()
     this.#acceptor.close()
     const isServing = this.#held !== 'all'
     for (const connection of this.#connections) {
@@ -228,7 +235,7 @@ export class Listeners {
     this.#world.clock.schedule(graceMs, () => {
       for (const connection of this.#connections) connection.close('broker shutdown')
     })
-    await Promise.all(closing)
+    await closing
   }
 
   #startConnection(listenerName: string, socket: Connection, identity: ClientIdentity): ClientConnection {

@@ -17,6 +17,7 @@ import { GroupCoordinators } from '../coordinators/groups/group-coordinators.ts'
 import { ShareCoordinators } from '../coordinators/share/share-coordinators.ts'
 import { TransactionCoordinators } from '../coordinators/transactions/transaction-coordinators.ts'
 import { FetchSessions } from '../fetch/fetch-sessions.ts'
+import { LegacyProducers } from '../forwarding/legacy-producers.ts'
 import { createDeadLetterTopic, ensureShareStateTopic } from '../handlers/common/auto-topic-creation.ts'
 import type { BrokerServices } from '../handlers/common/services.ts'
 import { controllerCommands } from '../handlers/controller-commands.ts'
@@ -78,7 +79,9 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   const reporter = reportLoad(context, controller, partitions, brokerEpoch)
   const majority = new MajorityContact(config.nodeId, quorum, world.clock)
   const lease = createControllerLease(quorum, majority)
-  const health: HealthParts = assembleHealth(context, { controller, lease, majority, partitions, fetchers })
+  const legacyProducers = new LegacyProducers(() => services, world, metrics)
+  const watched = { controller, lease, majority, partitions, fetchers, legacyProducers }
+  const health: HealthParts = assembleHealth(context, watched)
   const slabs = new SlabPool()
 
   const services: BrokerServices = {
@@ -102,6 +105,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     producerIds: new ProducerIdManager(config.nodeId, controller, quorum),
     connectToBroker: (host, port, options) =>
       PeerConnection.open(world, slabs, host, port, options, context.security.interBroker),
+    legacyProducers,
     groups: new GroupCoordinators(() => services),
     transactions: new TransactionCoordinators(() => services, metrics),
     ...createShareServices(context, () => services),
@@ -122,6 +126,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
       const { shareLeaders, shares, transactions, groups } = services
       for (const part of [shareLeaders, shares, transactions, groups, health.cluster, reporter, proposals])
         part.close()
+      legacyProducers.close()
       health.node.stop()
       fetchers.stop()
       partitions.stop()

@@ -2,7 +2,9 @@
 
 import { limits } from '../../runtime/limits.ts'
 import type { Network } from '../../runtime/network.ts'
+import { metadataSteering } from '../forwarding/metadata-steering.ts'
 import { anyErrorResponse } from '../handlers/any-error-response.ts'
+import { endpointView } from '../handlers/common/client-view.ts'
 import type { Handler } from '../handlers/common/handler.ts'
 import type { BrokerServices } from '../handlers/common/services.ts'
 import type { ListenerSecurity } from '../network/acceptor.ts'
@@ -25,10 +27,16 @@ export function createListeners(
   const throttling = new Throttling(world.clock, quotas, (principal, address) =>
     authorizer.mayActAsNode(principal, address),
   )
+  const steering = metadataSteering({
+    clock: world.clock,
+    producers: services.legacyProducers,
+    image: () => quorum.image,
+    viewFor: (connection) => endpointView({ broker: services, connection }),
+  })
   const dispatcher = new Dispatcher(
     services,
     handlers,
-    [guard, throttling, changeAudit(audit)],
+    [guard, throttling, changeAudit(audit), steering],
     anyErrorResponse,
   )
   return new Listeners(

@@ -3,6 +3,7 @@
 import { ClusterHealth } from '../controller/cluster-health.ts'
 import type { Controller } from '../controller/controller.ts'
 import type { ControllerLease } from '../controller/controller-lease.ts'
+import type { LegacyProducers } from '../forwarding/legacy-producers.ts'
 import { DirectoryAssignments } from '../health/directory-assignments.ts'
 import { HealthMonitor } from '../health/health-monitor.ts'
 import { NodeHealth } from '../health/node-health.ts'
@@ -25,11 +26,12 @@ export interface WatchedParts {
   readonly majority: MajorityContact
   readonly partitions: PartitionRegistry
   readonly fetchers: ReplicaFetchers
+  readonly legacyProducers: LegacyProducers
 }
 
 export function assembleHealth(
   { config, world, metrics, settings, storage, volumes, quorum, clusterClock }: NodeContext,
-  { controller, lease, majority, partitions, fetchers }: WatchedParts,
+  { controller, lease, majority, partitions, fetchers, legacyProducers }: WatchedParts,
 ): HealthParts {
   const { nodeId } = config
   const selfCheck = new SelfCheck({
@@ -46,7 +48,7 @@ export function assembleHealth(
     quorum,
     selfCheck,
     hurryRetention: () => storage.hurryRetention(),
-    guard: new StaleMetadataGuard({ nodeId, world, settings, partitions, lease, majority }),
+    guard: new StaleMetadataGuard({ nodeId, world, settings, partitions, lease, majority, legacyProducers }),
     assignments: new DirectoryAssignments(nodeId, storage.manager, controller),
   })
   const cluster = new ClusterHealth(quorum, config, world, {

@@ -25,6 +25,7 @@ import type { Endpoint } from '../config/endpoints.ts'
 import { Settings } from '../config/settings.ts'
 import { ClusterCounts } from '../controller/cluster-counts.ts'
 import { ControllerMetrics } from '../controller/controller-metrics.ts'
+import { ProducerDrainer } from '../forwarding/producer-drainer.ts'
 import type { Handler } from '../handlers/common/handler.ts'
 import { handlers } from '../handlers/index.ts'
 import type { ServingBroker } from '../health/node-health.ts'
@@ -326,6 +327,7 @@ export class Node {
       parts.services.shares.follow(image, delta.topicsDeleted.length > 0)
       parts.services.shareLeaders.follow(image)
     }
+    parts.services.legacyProducers.follow(image)
     parts.services.suspectedLeaders.onMetadataChanged()
     if (image.brokers.get(this.#config.nodeId)?.inControlledShutdown) this.#listeners?.resumeProduce()
   }
@@ -427,6 +429,7 @@ export class Node {
   }
 
   async #stop(): Promise<void> {
+    const wasReady = this.#ready
     this.#ready = false
     this.#clusterClock.stop()
     // Let the logs finish loading, or their clean-shutdown state or recovery work would be lost.
@@ -436,17 +439,25 @@ export class Node {
 
     if (this.#hasOtherLiveBroker() && this.#quorum?.failure === null) {
       await this.#flushUsage()
-      // Records appended now could reach other followers before the successor, and those would have to
-      // truncate first.
-      this.#listeners?.pauseProduce(limits.shutdownProduceDelayMs)
-      await this.#lifecycle?.leave(CONTROLLED_SHUTDOWN_MS)
-      this.#listeners?.resumeProduce()
-      // Many clients that were just redirected request metadata from this broker.
-      await pause(this.#world.clock, limits.shutdownLingerMs)
+      const services = this.#parts?.services
+      if (wasReady && this.#listeners !== null && services?.legacyProducers.isEnabled)
+        await new ProducerDrainer(services, services.legacyProducers, this.#listeners).run(() =>
+          this.#handOver(),
+        )
+      else await this.#handOver()
     }
 
     await this.#resources.close()
     this.#world.log.info('Broker stopped', { nodeId: this.#config.nodeId })
+  }
+
+  async #handOver(): Promise<void> {
+    // Records appended now could reach other followers before the successor, and those would have to truncate first.
+    this.#listeners?.pauseProduce(limits.shutdownProduceDelayMs)
+    await this.#lifecycle?.leave(CONTROLLED_SHUTDOWN_MS)
+    this.#listeners?.resumeProduce()
+    // Many clients that were just redirected request metadata from this broker.
+    await pause(this.#world.clock, limits.shutdownLingerMs)
   }
 
   /** The broker may never return to send its spool file. A shutdown does not create the topic, though. */

@@ -13,6 +13,11 @@ export class AppendOrder {
     return this.#tails.size === 0 || !(this.#tails.has(connection) || this.#tails.has(partition))
   }
 
+  /** Resolves when the appends that the connection has queued so far have ended. */
+  pending(connection: object): Promise<void> | undefined {
+    return this.#tails.get(connection)
+  }
+
   /** Runs `append` in its turn, and settles as it does. Waiting for `ready` delays only the append's own connection. */
   enqueue(
     connection: object,

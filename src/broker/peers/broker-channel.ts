@@ -23,6 +23,11 @@ export interface BrokerConnection {
   close(): void
 }
 
+/** A connection sends the highest common version. With this API it goes no higher than `max`. */
+export function atMostVersion<Q extends Fields, R extends Fields>(api: Api<Q, R>, max: number): Api<Q, R> {
+  return { ...api, versions: { min: api.versions.min, max }, latestVersionUnstable: false }
+}
+
 export interface ConnectOptions {
   readonly clientId: string
   readonly connectTimeoutMs: number

@@ -2,6 +2,9 @@
  * Charges requests to their client's quotas. A client that exceeds one gets its response at once, with the throttle
  * time, and its connection is muted for that long (KIP-219).
  */
+
+import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
+import { readTaggedText, type Tagged } from '../../protocol/extensions/forwarding-tags.ts'
 import { addPartitionsToTxn } from '../../protocol/messages/add-partitions-to-txn.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { type FetchRequest, type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
@@ -38,6 +41,11 @@ function claimsToBeBroker({ api, apiVersion, request }: RequestContext): boolean
     case listOffsets.key:
     case offsetForLeaderEpoch.key:
       return (request as { readonly replicaId: number }).replicaId >= 0
+    // The forwarding broker has charged the client.
+    case produce.key:
+      return readTaggedText(request as Tagged) !== null
+    case drainProducers.key:
+      return true
     case addPartitionsToTxn.key:
       return apiVersion >= FIRST_BROKER_VERSION
     default:

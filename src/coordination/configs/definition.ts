@@ -201,6 +201,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'remote.log.cache.bytes': { type: 'LONG', default: '134217728', valid: '[4194304,...]' },
   'observability.names.enable': { type: 'BOOLEAN', default: 'true' },
   'observability.series.max': { type: 'INT', default: '10000', valid: '[1,...,100000]' },
+  'produce.forwarding.enable': { type: 'BOOLEAN', default: 'true' },
   'schema.registry.topic': { type: 'STRING', default: '_schemas', valid: 'non-empty string', internal: true },
   'usage.flush.interval.ms': { type: 'INT', default: '60000', valid: '[1000,...,3600000]' },
   'usage.metering.enable': { type: 'BOOLEAN', default: 'false' },

@@ -115,6 +115,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
     'Replica count with which `__consumer_offsets` and `__sluice_usage` are created.',
   'offsets.topic.segment.bytes': 'Segment size of `__consumer_offsets`.',
   'process.roles': '`broker`, `controller`, or `broker,controller`.',
+  'produce.forwarding.enable':
+    'Hides planned changes of leader from [kafkajs](../build/kafkajs.md) and other clients of Produce v7 and below.',
   'producer.id.expiration.check.interval.ms': 'Time between checks for expired producer ids.',
   'producer.id.expiration.ms': 'Time a partition remembers an inactive idempotent producer.',
   'remote.fetch.max.wait.ms':

@@ -8,6 +8,7 @@ import type { Api } from '../schema/message.ts'
 import { backup, backupStep, updateBackup } from './backup.ts'
 import { balance } from './balance.ts'
 import { describeHealth } from './describe-health.ts'
+import { drainProducers } from './drain-producers.ts'
 import { explain } from './explain.ts'
 import { reportLoad } from './report-load.ts'
 import { updateTiers } from './tier.ts'
@@ -23,6 +24,7 @@ export const extensionApis = [
   backupStep,
   updateBackup,
   updateTiers,
+  drainProducers,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'

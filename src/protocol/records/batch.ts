@@ -145,6 +145,18 @@ export function setLogAppendTime(buffer: Buffer, position: number, timestampMs: 
   refreshCrc(buffer, position)
 }
 
+/** A copy of valid batches that a leader accepts again after an append has patched them. Validation restores the max timestamp. */
+export function withoutLeaderFields(records: Buffer): Buffer {
+  const copy = Buffer.from(records)
+  for (let position = 0; position < copy.length; position += batchSizeBytes(copy, position)) {
+    setBaseOffset(copy, position, 0)
+    if (!hasLogAppendTime(copy, position)) continue
+    copy.writeInt16BE(attributes(copy, position) & ~LOG_APPEND_TIME_BIT, position + ATTRIBUTES)
+    refreshCrc(copy, position)
+  }
+  return copy
+}
+
 /** Cheaper than comparing `producerId`, which allocates a bigint. */
 export function hasProducerId(buffer: Buffer, position: number): boolean {
   return buffer.readInt32BE(position + PRODUCER_ID) >= 0

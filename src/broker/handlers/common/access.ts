@@ -11,9 +11,10 @@ import { configResourceType } from '../../../coordination/configs/definition.ts'
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import { errorMessage } from '../../../protocol/error-messages.ts'
 import { errorCode } from '../../../protocol/errors.ts'
+import { readTaggedText, type Tagged } from '../../../protocol/extensions/forwarding-tags.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import type { Call } from '../../requests/call.ts'
-import type { Permissions } from '../../security/authorizer.ts'
+import { type Permissions, unrestricted } from '../../security/authorizer.ts'
 import { withOverrides } from './call-overrides.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -109,6 +110,18 @@ export function needsCluster<Request, Response>(
     (_request, permissions) => denialCode(permissions, operation, 'Cluster', CLUSTER_NAME),
     errorResponse,
   )
+}
+
+/** The broker that forwards a request has authorized its client. Only a broker may claim that. */
+export function unlessForwarded<Request, Response>(
+  access: Access<Request, Response>,
+  errorResponse: ErrorResponse<NoInfer<Request>, NoInfer<Response>>,
+): Access<Request, Response> {
+  const forwarded = needsCluster<Request, Response>('CLUSTER_ACTION', errorResponse)
+  return (request, call, permissions, proceed) => {
+    if (readTaggedText(request as Tagged) === null) access(request, call, permissions, proceed)
+    else forwarded(request, call, permissions, () => proceed(request, call, unrestricted))
+  }
 }
 
 export function needsGroup<Request extends { readonly groupId: string }, Response>(

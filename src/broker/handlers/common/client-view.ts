@@ -10,6 +10,8 @@ import { type EndpointView, isReachable } from '../../../coordination/metadata/d
 import type { Permissions } from '../../security/authorizer.ts'
 import type { Call } from './handler.ts'
 
+type Caller = Pick<Call<never>, 'broker' | 'connection'>
+
 const NO_CONTROLLER = -1
 
 /**
@@ -24,12 +26,12 @@ function controllerFor({ broker: { quorum } }: Call<never>, view: EndpointView):
   return NO_CONTROLLER
 }
 
-function connectedAddress({ broker, connection: { socket } }: Call<never>): EndpointView['dialled'] {
+function connectedAddress({ broker, connection: { socket } }: Caller): EndpointView['dialled'] {
   const isFromDockerHost = broker.config.hostGateways.includes(socket.remoteAddress)
   return { host: isFromDockerHost ? 'localhost' : socket.localAddress, port: socket.localPort }
 }
 
-export function endpointView(call: Call<never>): EndpointView {
+export function endpointView(call: Caller): EndpointView {
   const { broker, connection } = call
   const { listenerName } = connection
   const advertised = broker.config.advertised.has(listenerName)

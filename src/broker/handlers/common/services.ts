@@ -15,6 +15,7 @@ import type { GroupCoordinators } from '../../coordinators/groups/group-coordina
 import type { ShareCoordinators } from '../../coordinators/share/share-coordinators.ts'
 import type { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
 import type { FetchSessions } from '../../fetch/fetch-sessions.ts'
+import type { LegacyProducers } from '../../forwarding/legacy-producers.ts'
 import type { TopicTraffic } from '../../monitoring/topic-traffic.ts'
 import type { LogDirectoryMoves } from '../../partitions/log-directory-moves.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
@@ -52,6 +53,7 @@ export interface BrokerServices {
   readonly logDirectoryMoves: LogDirectoryMoves
   readonly producerIds: ProducerIdManager
   readonly connectToBroker: ChannelServices['connectToBroker']
+  readonly legacyProducers: LegacyProducers
   readonly groups: GroupCoordinators
   readonly transactions: TransactionCoordinators
   readonly shares: ShareCoordinators

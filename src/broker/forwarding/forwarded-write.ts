@@ -1,0 +1,142 @@
+/** One partition's records on their way to its leader, and the Produce request that carries them. */
+import { errorCode } from '../../protocol/errors.ts'
+import {
+  type AppendPosition,
+  readAppendPosition,
+  writeAppendPosition,
+  writeTaggedText,
+} from '../../protocol/extensions/forwarding-tags.ts'
+import { type ProduceResponse, produce } from '../../protocol/messages/produce.ts'
+import { atMostVersion, type BrokerConnection } from '../peers/broker-channel.ts'
+
+export interface WriteResult {
+  readonly errorCode: number
+  readonly message: string | null
+  readonly baseOffset: number
+  readonly logAppendTimeMs: number
+  readonly logStartOffset: number
+}
+
+/** What the writes of one client request share. */
+export interface WriteOrigin {
+  readonly acks: number
+  readonly transactionalId: string | null
+  readonly principal: string
+  /** The monotonic time at which the request expires. */
+  readonly deadlineMs: number
+}
+
+export interface ForwardedWrite {
+  readonly origin: WriteOrigin
+  /** Rises in the order in which the connection's writes arrived. */
+  readonly order: number
+  readonly topicName: string
+  readonly topicId: string
+  readonly index: number
+  /** The request has its result, so the records are gone. */
+  readonly isSettled: boolean
+  readonly sizeBytes: number
+  /** Of the last attempt. */
+  errorCode: number
+  /** A leader whose log has this position acknowledges the records there, and does not append them again. */
+  position: AppendPosition | null
+  /** When the first attempt failed, and when the sequence was first out of order. */
+  failedSinceMs: number | null
+  outOfOrderSinceMs: number | null
+  /** The records as the client sent them, in memory that the caller owns. */
+  copyRecords(): Buffer
+  /** Appends on this broker. After another failure, the write enters the queue again. */
+  retryLocally(): void
+  /** Without a result, the error of the last attempt stands. */
+  settle(result?: WriteResult): void
+}
+
+export interface LeaderHint {
+  readonly leaderId: number
+  readonly leaderEpoch: number
+}
+
+export interface LeaderResponse extends WriteResult {
+  readonly position: AppendPosition | null
+  readonly currentLeader: LeaderHint
+}
+
+/**
+ * The receiver never forwards this version, so no request can loop. It has leader hints, and is the last that does not add
+ * its partitions to the transaction.
+ */
+const forwardedProduce = atMostVersion(produce, 11)
+
+/** These concern the forwarding broker's own login, and must not reach the client as if they were about its rights. */
+const PEER_DENIALS: ReadonlySet<number> = new Set([
+  errorCode.CLUSTER_AUTHORIZATION_FAILED,
+  errorCode.GROUP_AUTHORIZATION_FAILED,
+  errorCode.TOPIC_AUTHORIZATION_FAILED,
+  errorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
+])
+
+export function isPeerDenial(code: number): boolean {
+  return PEER_DENIALS.has(code)
+}
+
+export function canShareRequest(one: WriteOrigin, other: WriteOrigin): boolean {
+  return (
+    one.acks === other.acks &&
+    one.transactionalId === other.transactionalId &&
+    one.principal === other.principal
+  )
+}
+
+/** Sends the writes that are not settled in one request. A partition may repeat: the leader appends in request order. */
+export async function sendWrites(
+  connection: BrokerConnection,
+  all: readonly ForwardedWrite[],
+  nowMs: number,
+): Promise<ReadonlyMap<ForwardedWrite, LeaderResponse>> {
+  const writes = all.filter(({ isSettled }) => !isSettled)
+  const origin = writes[0]?.origin
+  if (origin === undefined) return new Map()
+
+  const timeoutMs = Math.max(0, Math.floor(origin.deadlineMs - nowMs))
+  const request = {
+    transactionalId: origin.transactionalId,
+    // The next write of the partition waits for the response, also under acks=0.
+    acks: origin.acks === 0 ? 1 : origin.acks,
+    timeoutMs,
+    topicData: writes.map((write) => ({
+      name: write.topicName,
+      partitionData: [
+        {
+          index: write.index,
+          records: write.copyRecords(),
+          _unknownTaggedFields: writeAppendPosition(write.position),
+        },
+      ],
+      _unknownTaggedFields: writeTaggedText(write.topicId),
+    })),
+    _unknownTaggedFields: writeTaggedText(origin.principal),
+  }
+  return await connection.request(forwardedProduce, request, (response) => match(writes, response), timeoutMs)
+}
+
+function match(
+  writes: readonly ForwardedWrite[],
+  { responses }: ProduceResponse,
+): Map<ForwardedWrite, LeaderResponse> {
+  const results = new Map<ForwardedWrite, LeaderResponse>()
+  for (const [at, write] of writes.entries()) {
+    const partition = responses[at]?.partitionResponses[0]
+    if (responses[at]?.name !== write.topicName || partition?.index !== write.index)
+      throw new Error('the Produce response does not match its request')
+    results.set(write, {
+      errorCode: isPeerDenial(partition.errorCode) ? errorCode.NOT_LEADER_OR_FOLLOWER : partition.errorCode,
+      message: partition.errorMessage,
+      baseOffset: Number(partition.baseOffset),
+      logAppendTimeMs: Number(partition.logAppendTimeMs),
+      logStartOffset: Number(partition.logStartOffset),
+      position: readAppendPosition(partition),
+      currentLeader: partition.currentLeader,
+    })
+  }
+  return results
+}

@@ -1,0 +1,106 @@
+/** Finds the leader for a forwarded write, sends it there, and decides for how long a failure is waited out. */
+import type { PartitionImage } from '../../coordination/metadata/image/image.ts'
+import { errorCode } from '../../protocol/errors.ts'
+import { limits } from '../../runtime/limits.ts'
+import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
+import { BrokerChannel, type ChannelServices } from '../peers/broker-channel.ts'
+import { type ForwardedWrite, type LeaderHint, type LeaderResponse, sendWrites } from './forwarded-write.ts'
+
+export type Route = number | 'local' | 'no-leader' | 'deleted'
+
+type Responses = ReadonlyMap<ForwardedWrite, LeaderResponse>
+
+const RETRIABLE: ReadonlySet<number> = new Set([
+  errorCode.NOT_LEADER_OR_FOLLOWER,
+  // From a broker that has not applied the creation yet. A topic that this broker does not know fails at once.
+  errorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  errorCode.NOT_ENOUGH_REPLICAS,
+  errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND,
+  errorCode.KAFKA_STORAGE_ERROR,
+  errorCode.REQUEST_TIMED_OUT,
+  errorCode.CONCURRENT_TRANSACTIONS,
+])
+
+export function isRetriable(code: number): boolean {
+  return RETRIABLE.has(code)
+}
+
+export class LeaderRouter {
+  readonly channel: BrokerChannel<readonly ForwardedWrite[], Responses>
+  /** Set while this broker's metadata does not advance. It then leads nothing, whatever its image says. */
+  isMetadataStale = false
+  waitMsMax: number = limits.forwardWaitMsMax
+  readonly #services: () => ChannelServices
+  readonly #forwarded: Counter
+  /** Both are keyed by the partition's state, so that any change of the partition ends an entry. */
+  readonly #hints = new WeakMap<PartitionImage, LeaderHint>()
+  readonly #givenUpMs = new WeakMap<PartitionImage, number>()
+
+  constructor(services: () => ChannelServices, metrics: MetricsRegistry) {
+    this.#services = services
+    this.channel = new BrokerChannel(services, 'forwarding', (connection, requests) => {
+      const nowMs = services().world.clock.monotonicMs()
+      return Promise.all(requests.map((writes) => sendWrites(connection, writes, nowMs)))
+    })
+    this.#forwarded = metrics.counter(
+      'sluice_produce_forwarded_total',
+      "Writes to a partition that this broker passed on, and that the partition's leader acknowledged.",
+    )
+  }
+
+  /** `attempt` counts the failures since the partition's last success. */
+  route(write: ForwardedWrite, attempt: number): Route {
+    const partition = this.#partitionOf(write)
+    if (partition === undefined) return 'deleted'
+    const { config, quorum } = this.#services()
+    const leaderId = this.#hints.get(partition)?.leaderId ?? partition.leader
+    if (!this.isMetadataStale) {
+      if (leaderId < 0) return 'no-leader'
+      return leaderId === config.nodeId ? 'local' : leaderId
+    }
+
+    // Any other broker names the leader in its response. Every second attempt tries one, in case the known leader is gone.
+    if (leaderId >= 0 && leaderId !== config.nodeId && attempt % 2 === 0) return leaderId
+    const others = [...quorum.image.brokers.keys()].filter((id) => id !== config.nodeId)
+    return others[(attempt >> 1) % others.length] ?? 'no-leader'
+  }
+
+  /** A write without a response may have been stored all the same. */
+  async send(brokerId: number, writes: readonly ForwardedWrite[]): Promise<Responses> {
+    const responses: Responses = (await this.channel.send(brokerId, writes)) ?? new Map()
+    for (const [write, { errorCode: code, currentLeader }] of responses) {
+      const partition = this.#partitionOf(write)
+      if (partition === undefined) continue
+      if (code === 0) {
+        this.#forwarded.add()
+        this.#givenUpMs.delete(partition)
+      } else if (currentLeader.leaderEpoch > (this.#hints.get(partition) ?? partition).leaderEpoch)
+        this.#hints.set(partition, currentLeader)
+    }
+    return responses
+  }
+
+  /** Whether a write whose attempt has just failed gets another one. */
+  mayRetry(write: ForwardedWrite): boolean {
+    const nowMs = this.#services().world.clock.monotonicMs()
+    // After a metadata refresh, a batch can overtake its predecessor, which another broker is still forwarding.
+    if (write.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) {
+      write.outOfOrderSinceMs ??= nowMs
+      return nowMs - write.outOfOrderSinceMs < Math.min(this.waitMsMax, limits.forwardSequenceWaitMs)
+    }
+
+    const partition = this.#partitionOf(write)
+    if (!isRetriable(write.errorCode) || partition === undefined) return false
+    write.failedSinceMs ??= nowMs
+    // Once a state has outlasted one wait, writes fail at once, so that they do not delay the connection's other partitions.
+    const givenUpMs = this.#givenUpMs.get(partition) ?? Number.NEGATIVE_INFINITY
+    const isLasting =
+      nowMs - givenUpMs < limits.forwardWaitMsMax || nowMs - write.failedSinceMs >= this.waitMsMax
+    if (isLasting) this.#givenUpMs.set(partition, nowMs)
+    return !isLasting
+  }
+
+  #partitionOf({ topicId, index }: ForwardedWrite): PartitionImage | undefined {
+    return this.#services().quorum.image.topics.get(topicId)?.partitions.get(index)
+  }
+}

@@ -1,0 +1,162 @@
+/**
+ * The connections that send Produce v7 or below, from which this broker hides changes of leader.
+ *
+ * kafkajs splits a send into one request per leader. If one fails, its retry leaves out the brokers that have responded,
+ * although they may now lead the failed partitions, and the send resolves. So an error is safe only for stored records.
+ */
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
+import { errorName } from '../../protocol/errors.ts'
+import type { DrainRequest, DrainResponse } from '../../protocol/extensions/drain-producers.ts'
+import { limits } from '../../runtime/limits.ts'
+import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
+import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
+import type { World } from '../../runtime/world.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import type { Settings } from '../config/settings.ts'
+import type { ClientConnection } from '../network/client-connection.ts'
+import type { PartitionRegistry } from '../partitions/partition-registry.ts'
+import type { ChannelServices } from '../peers/broker-channel.ts'
+import { ForwardQueue } from './forward-queue.ts'
+import type { ForwardedWrite } from './forwarded-write.ts'
+import { LeaderRouter } from './leader-router.ts'
+import { LeavingBrokers } from './leaving-brokers.ts'
+import { LegacyProducer, mayBeKafkajs } from './legacy-producer.ts'
+import { isPlaintextProxied } from './proxy-detection.ts'
+
+export const LAST_LEGACY_PRODUCE_VERSION = 7
+
+export interface ForwardingServices extends ChannelServices {
+  readonly config: BrokerConfig
+  readonly settings: Pick<Settings, 'boolean'>
+  readonly partitions: Pick<PartitionRegistry, 'appendOrder'>
+}
+
+export class LegacyProducers {
+  readonly router: LeaderRouter
+  readonly leavingBrokers: LeavingBrokers
+  /** A retry that differs from its original in the timestamps. */
+  readonly inexactRetries: RateLimitedWarning
+  readonly reusedSequences: Counter
+  readonly #services: () => ForwardingServices
+  readonly #producers = new Map<ClientConnection, LegacyProducer>()
+  readonly #failures: Counter
+  readonly #failureWarning: RateLimitedWarning
+  #isLeaving = false
+
+  constructor(
+    services: () => ForwardingServices,
+    { clock, log }: Pick<World, 'clock' | 'log'>,
+    metrics: MetricsRegistry,
+  ) {
+    this.#services = services
+    this.router = new LeaderRouter(services, metrics)
+    this.leavingBrokers = new LeavingBrokers(clock, () => services().quorum.image)
+    this.inexactRetries = new RateLimitedWarning(
+      clock,
+      log,
+      'Acknowledged a batch as a retry: it has the sequence, keys, values and headers of a stored one, with other timestamps',
+    )
+    this.reusedSequences = metrics.counter(
+      'sluice_produce_reused_sequences_total',
+      'Batches with the sequence numbers of a recent batch but other records.',
+    )
+    this.#failures = metrics.counter(
+      'sluice_produce_forwarding_failures_total',
+      'Writes of Produce v7 and below for which a retriable error outlasted the wait.',
+    )
+    this.#failureWarning = new RateLimitedWarning(
+      clock,
+      log,
+      'Returned a retriable error to a client that may be kafkajs, whose retry can drop records',
+    )
+  }
+
+  get isEnabled(): boolean {
+    return this.#services().settings.boolean('produce.forwarding.enable')
+  }
+
+  /** With one broker a send is one request, and its retry is complete. */
+  get isForwarding(): boolean {
+    return this.isEnabled && this.#services().quorum.image.brokers.size > 1
+  }
+
+  /** Includes closed connections whose requests are still being stored. */
+  get all(): LegacyProducer[] {
+    return [...this.#producers.values()]
+  }
+
+  find(connection: ClientConnection): LegacyProducer | undefined {
+    return this.#producers.get(connection)
+  }
+
+  /** Returns null if the request gets Kafka's behaviour. Otherwise, call `onRequestEnded` afterwards. */
+  admit(connection: ClientConnection): LegacyProducer | null {
+    const known = this.#producers.get(connection)
+    // A later request must not overtake the queue, even if forwarding has just been turned off.
+    if (known?.queue.isEmpty === false) return known
+    if (!this.isForwarding || (this.#isLeaving && !mayBeKafkajs(connection))) return null
+    if (known !== undefined) return known
+
+    const { world, config, partitions } = this.#services()
+    const queue = new ForwardQueue(world.clock, this.router, () => partitions.appendOrder.pending(connection))
+    const producer = new LegacyProducer(connection, queue, isPlaintextProxied(config, connection))
+    connection.onClosed(() => this.onRequestEnded(producer))
+    this.#producers.set(connection, producer)
+    return producer
+  }
+
+  onRequestEnded({ connection, pending }: LegacyProducer): void {
+    if (connection.closed && pending.count === 0) this.#producers.delete(connection)
+  }
+
+  /** The client gets a retriable error for a write that may not be stored. */
+  onGivenUp({ connection, clientId }: LegacyProducer, write: ForwardedWrite): void {
+    this.#failures.add()
+    if (!mayBeKafkajs(connection)) return
+    this.#failureWarning.warn({
+      topic: write.topicName,
+      partition: write.index,
+      error: errorName(write.errorCode),
+      clientId,
+      peer: connection.socket.remoteAddress,
+    })
+  }
+
+  /** A leaving broker holds nothing, or its own connections would never fall idle. */
+  isHeld(producer: LegacyProducer): boolean {
+    return !this.#isLeaving && this.leavingBrokers.isHeld(producer)
+  }
+
+  onDrainRequest(request: DrainRequest): DrainResponse {
+    this.leavingBrokers.update(request)
+    const nowMs = this.#services().world.clock.monotonicMs()
+    const requested = new Set(request.producers.map(({ key }) => key))
+    const producers = this.all.flatMap((producer) =>
+      producer.keys.filter((key) => requested.has(key)).map((key) => ({ key, ...producer.activity(nowMs) })),
+    )
+    return { errorCode: 0, producers }
+  }
+
+  /** A broker with stale metadata would never learn that its pending acks have failed. */
+  setMetadataStale(isStale: boolean): void {
+    this.router.isMetadataStale = isStale
+    if (!isStale) return
+    for (const { pending } of this.all) for (const request of [...pending]) request.forwardUnacknowledged()
+  }
+
+  /** Call when this broker has handed over its partitions. Those that are unavailable now stay so until it returns. */
+  onLeaving(): void {
+    this.#isLeaving = true
+    this.router.waitMsMax = limits.forwardWaitMsLeaving
+  }
+
+  follow(image: MetadataImage): void {
+    this.router.channel.follow(image)
+  }
+
+  close(): void {
+    this.router.waitMsMax = 0
+    this.router.channel.close()
+    this.leavingBrokers.close()
+  }
+}

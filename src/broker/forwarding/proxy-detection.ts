@@ -1,0 +1,26 @@
+/** Recognizes a connection that came through a proxy, such as the one behind a port that Docker publishes. */
+import type { BrokerConfig } from '../config/broker-config.ts'
+import type { ClientConnection } from '../network/client-connection.ts'
+
+const IPV4 = /^\d+(\.\d+){3}$/
+
+function isLoopback(host: string): boolean {
+  return host === 'localhost' || host === '::1' || host.startsWith('127.')
+}
+
+/**
+ * True if the client dialled another address than the one that accepted it. With TLS or SASL it is always false, because
+ * the client then notices a missing broker in the handshake. A proxy that keeps the port and has a host name goes unnoticed.
+ */
+export function isPlaintextProxied(
+  config: Pick<BrokerConfig, 'advertised' | 'securityProtocols' | 'hostGateways'>,
+  { listenerName, socket }: Pick<ClientConnection, 'listenerName' | 'socket'>,
+): boolean {
+  if ((config.securityProtocols.get(listenerName) ?? 'PLAINTEXT') !== 'PLAINTEXT') return false
+  if (config.hostGateways.includes(socket.remoteAddress)) return true
+  const advertised = config.advertised.get(listenerName)
+  if (advertised === undefined) return false
+  if (advertised.port !== socket.localPort) return true
+  if (isLoopback(advertised.host)) return !isLoopback(socket.localAddress)
+  return IPV4.test(advertised.host) && advertised.host !== socket.localAddress
+}

@@ -1,0 +1,440 @@
+/**
+ * The records of one partition in a Produce request, from their validation to their acknowledgement.
+ *
+ * They are validated and appended synchronously unless they are expensive to decompress or recompress, have an unknown
+ * schema id, reuse a sequence number, or are the first of a transaction in their partition, which its coordinator must
+ * confirm. After a retriable failure, the write of a legacy producer enters its connection's forward queue.
+ */
+import { assert } from '../../../common/assert.ts'
+import { isInternalTopic } from '../../../coordination/metadata/topic-name.ts'
+import { errorCode, errorName } from '../../../protocol/errors.ts'
+import type { AppendPosition } from '../../../protocol/extensions/forwarding-tags.ts'
+import type { ProduceRequest } from '../../../protocol/messages/produce.ts'
+import { withoutLeaderFields } from '../../../protocol/records/batch.ts'
+import type { AppendFailure, InspectedBatches, RecordError } from '../../../storage/log/append-outcome.ts'
+import { appendFailure } from '../../../storage/log/append-outcome.ts'
+import {
+  type InlineBudget,
+  type Validation,
+  validateInline,
+  validateStreaming,
+} from '../../../storage/log/append-validation.ts'
+import { validateHeaders } from '../../../storage/log/header-validation.ts'
+import type { RecordCheck } from '../../../storage/log/record-validator.ts'
+import type { ProducerEntry } from '../../../storage/producers/producer-entry.ts'
+import {
+  judgeSequence,
+  reusesSequence,
+  type SequenceVerdict,
+} from '../../../storage/producers/sequence-reuse.ts'
+import type { VerificationGuard } from '../../../storage/producers/transaction-verification.ts'
+import type { BatchInfo } from '../../../storage/segment/batch-info.ts'
+import type { PendingVerification } from '../../coordinators/transactions/partition-verifier.ts'
+import type { ForwardedWrite, WriteOrigin, WriteResult } from '../../forwarding/forwarded-write.ts'
+import { isRetriable } from '../../forwarding/leader-router.ts'
+import { type LegacyProducer, mayBeKafkajs } from '../../forwarding/legacy-producer.ts'
+import type { Partition } from '../../partitions/partition.ts'
+import type { PendingAck } from '../../partitions/pending-acks.ts'
+import type { Call } from '../common/handler.ts'
+
+export type TopicData = ProduceRequest['topicData'][number]
+
+export const ACKS_NONE = 0
+export const ACKS_ALL = -1
+const FIRST_VERSION_WITH_TOPIC_IDS = 13
+const NO_RECORD_ERRORS: readonly RecordError[] = []
+
+/** What a write needs from its request. */
+export interface WriteRequest extends WriteOrigin {
+  readonly call: Call<never>
+  readonly budget: InlineBudget
+  /** Null unless failed writes are forwarded. */
+  readonly producer: LegacyProducer | null
+  /** In a forwarded request, the partitions with a write that its sender will retry. Later ones must not overtake it. */
+  readonly refused: Set<Partition> | null
+  /** The records come from Produce v7 or below. */
+  readonly mayReuseSequences: boolean
+  /** Returns null if the batch needs no verification, or an error code if it cannot be verified. */
+  verify(partition: Partition, batch: BatchInfo, isRetry: boolean): PendingVerification | number | null
+  retainFrame(): void
+  readonly releaseFrame: () => void
+  /** Keeps the frame until `append` has ended. */
+  defer(append: Promise<void>): void
+  limitRecordErrors(errors: readonly RecordError[]): readonly RecordError[]
+  onQueued(): void
+  onSettled(): void
+}
+
+type StoredRange = Omit<AppendPosition, 'leaderEpoch'>
+
+export class PartitionWrite implements ForwardedWrite {
+  readonly origin: WriteRequest
+  readonly topic: TopicData
+  readonly index: number
+  readonly order: number
+  /** The partition's own string once it is found, which is faster to look up. Until then it may be empty. */
+  topicName: string
+  /** Once it is set, the write goes to no other topic of the same name. */
+  topicId = ''
+  isSettled = false
+  errorCode = 0
+  message: string | null = null
+  baseOffset = -1
+  logAppendTimeMs = -1
+  logStartOffset = -1
+  recordErrors = NO_RECORD_ERRORS
+  position: AppendPosition | null = null
+  failedSinceMs: number | null = null
+  outOfOrderSinceMs: number | null = null
+  #records: Buffer
+  #isRetry = false
+  /** An append may have written into `#records`. */
+  #isPatched = false
+  /** Set while the records wait for this broker's log or its followers. */
+  #ack: PendingAck | null = null
+
+  constructor(origin: WriteRequest, topic: TopicData, index: number, records: Buffer) {
+    this.origin = origin
+    this.topic = topic
+    this.topicName = topic.name
+    this.index = index
+    this.order = origin.producer === null ? 0 : origin.producer.writeCount++
+    this.#records = records
+  }
+
+  get sizeBytes(): number {
+    return this.#records.length
+  }
+
+  copyRecords(): Buffer {
+    assert(!this.isSettled, 'the frame of a settled write may have been reused')
+    return this.#isPatched ? withoutLeaderFields(this.#records) : Buffer.from(this.#records)
+  }
+
+  append(): void {
+    const { broker, apiVersion } = this.origin.call
+    const partition =
+      apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
+        ? broker.partitions.byTopicId(this.topic.topicId, this.index)
+        : broker.partitions.byName(this.topicName, this.index)
+    if (typeof partition === 'number') this.#fail(null, partition)
+    else if (this.topicId !== '' && this.topicId !== partition.topicId)
+      this.#fail(null, errorCode.UNKNOWN_TOPIC_OR_PARTITION)
+    else {
+      this.topicName = partition.topic
+      this.topicId = partition.topicId
+      if (isInternalTopic(partition.topic))
+        this.refuse(errorCode.INVALID_TOPIC_EXCEPTION, `Cannot append to internal topic ${partition.topic}`)
+      else if (this.#isWritable(partition) && !this.#resumeAtPosition(partition)) this.#validate(partition)
+    }
+  }
+
+  retryLocally(): void {
+    // The log may still be writing the first attempt from this memory.
+    if (this.#isPatched) this.#records = this.copyRecords()
+    this.#isPatched = false
+    this.#isRetry = true
+    this.append()
+  }
+
+  /** Fails the wait for this broker's followers, if there is one. */
+  failAck(code: number): void {
+    this.#ack?.settle(code)
+  }
+
+  /** Ends the write without an attempt. */
+  refuse(code: number, message: string | null = null): void {
+    this.errorCode = code
+    this.message = message
+    this.#finish()
+  }
+
+  /** A write that is waiting out an error reports that one. */
+  expire(): void {
+    this.failAck(errorCode.REQUEST_TIMED_OUT)
+    if (this.isSettled) return
+    this.errorCode ||= errorCode.REQUEST_TIMED_OUT
+    this.settle()
+  }
+
+  settle(result?: WriteResult): void {
+    if (result !== undefined) {
+      this.errorCode = result.errorCode
+      this.message = result.message
+      this.baseOffset = result.baseOffset
+      this.logAppendTimeMs = result.logAppendTimeMs
+      this.logStartOffset = result.logStartOffset
+    }
+    // A client takes NOT_ENOUGH_REPLICAS for proof that nothing was written.
+    if (this.errorCode === errorCode.NOT_ENOUGH_REPLICAS && this.position !== null)
+      this.errorCode = errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
+    const { producer, call } = this.origin
+    if (producer !== null && isRetriable(this.errorCode))
+      call.broker.legacyProducers.onGivenUp(producer, this)
+    this.#finish()
+  }
+
+  #finish(): void {
+    assert(!this.isSettled, 'a write is settled once')
+    this.isSettled = true
+    this.#ack = null
+    this.origin.onSettled()
+  }
+
+  /** Ends this attempt. */
+  #fail(partition: Partition | null, code: number, message: string | null = null): void {
+    this.errorCode = code
+    this.message = message
+    const { producer, refused } = this.origin
+    if (partition !== null && isRetriable(code)) refused?.add(partition)
+    if (producer === null || !this.#mayBeForwarded(producer)) {
+      this.#finish()
+      return
+    }
+    this.origin.onQueued()
+    producer.queue.add(this)
+  }
+
+  #mayBeForwarded({ connection }: LegacyProducer): boolean {
+    const { image } = this.origin.call.broker.quorum
+    this.topicId ||= image.topicIds.get(this.topicName) ?? ''
+    if (image.topics.get(this.topicId)?.partitions.has(this.index) !== true) return false
+    return this.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
+      ? mayBeKafkajs(connection)
+      : isRetriable(this.errorCode)
+  }
+
+  /** Ends the attempt if it returns false. */
+  #isWritable(partition: Partition): boolean {
+    if (this.isSettled) return false
+    const code = this.#mustYield(partition)
+      ? errorCode.NOT_LEADER_OR_FOLLOWER
+      : partition.leaderError(-1) || (this.origin.acks === ACKS_ALL ? partition.acksAllError : 0)
+    if (code !== 0) this.#fail(partition, code)
+    return code === 0
+  }
+
+  /** Whether the write must not be appended here and now, even if this broker leads. */
+  #mustYield(partition: Partition): boolean {
+    const { producer, refused, call } = this.origin
+    if (producer === null) return refused?.has(partition) === true
+    return producer.queue.precedes(this) || call.broker.legacyProducers.router.isMetadataStale
+  }
+
+  /** Two logs that have an offset from the same leader epoch have the same record there. */
+  #resumeAtPosition(partition: Partition): boolean {
+    const { position } = this
+    if (position === null) return false
+    const { leaderEpoch, endOffset } = partition.log.endOffsetForLeaderEpoch(position.leaderEpoch)
+    const isStored =
+      leaderEpoch === position.leaderEpoch &&
+      endOffset > position.lastOffset &&
+      partition.log.leaderEpochOf(position.lastOffset) === leaderEpoch
+    if (isStored) this.#awaitAck(partition, position, false)
+    return isStored
+  }
+
+  #validate(partition: Partition): void {
+    const { origin } = this
+    const { broker, connection } = origin.call
+    const { appendOrder } = broker.partitions
+    const { config, payloads } = partition.log
+    const headers = validateHeaders(this.#records, 'client', config)
+    if (!headers.ok) {
+      this.#reject(partition, headers)
+      return
+    }
+
+    const nowMs = broker.clusterClock.nearestWallMs(headers.batches[0]?.maxTimestampMs ?? 0)
+    const first =
+      origin.transactionalId === null ? undefined : headers.batches.find((one) => one.isTransactional)
+    const verification = first === undefined ? null : origin.verify(partition, first, this.#isRetry)
+    if (typeof verification === 'number') {
+      this.#fail(partition, verification)
+      return
+    }
+
+    const inline = (check?: RecordCheck): Validation | null =>
+      validateInline(headers, config, nowMs, origin.budget, check)
+    const isImmediate =
+      verification === null &&
+      appendOrder.isIdle(connection, partition) &&
+      this.#entryIfReused(partition, headers) === null
+    const validation = isImmediate ? broker.schemas.tryValidate(partition.topic, inline) : null
+    if (validation !== null) {
+      this.#appendValidated(partition, validation, null, false)
+      return
+    }
+
+    const append = async (): Promise<void> => {
+      if (!this.#isWritable(partition)) return
+      const streaming = (check?: RecordCheck): Promise<Validation> =>
+        validateStreaming(headers, config, nowMs, payloads, check)
+      const validated =
+        (verification === null ? null : broker.schemas.tryValidate(partition.topic, inline)) ??
+        (await broker.schemas.validate(partition.topic, streaming))
+      await this.#appendInTurn(partition, validated, verification)
+    }
+    origin.defer(appendOrder.enqueue(connection, partition, append, verification?.done))
+  }
+
+  /** The producer's state if the records must be compared with its recent batches. kafkajs sends one batch per partition. */
+  #entryIfReused({ log }: Partition, { batches }: InspectedBatches): ProducerEntry | null {
+    const batch = batches[0] as BatchInfo
+    if (!this.origin.mayReuseSequences || !batch.hasProducer || batches.length > 1) return null
+    const entry = log.producerEntry(batch.producerId)
+    return entry !== undefined && reusesSequence(entry, batch) ? entry : null
+  }
+
+  async #appendInTurn(
+    partition: Partition,
+    validated: Validation,
+    verification: PendingVerification | null,
+  ): Promise<void> {
+    let verdict: SequenceVerdict | null = null
+    let judged: ProducerEntry | null = null
+    // A marker or a failed write may change the entry during the comparison. Other appends wait for this one.
+    while (validated.ok && partition.isLeader) {
+      const entry = this.#entryIfReused(partition, validated)
+      if (entry === judged) break
+      judged = entry
+      verdict = entry === null ? null : await this.#judge(partition, entry, validated)
+    }
+
+    // The leadership or the ISR may have changed meanwhile.
+    if (!this.#isWritable(partition) || !this.#isVerified(partition, verification)) return
+    if (verdict?.kind === 'retry') this.#acknowledgeRetry(partition, verdict)
+    else if (verdict?.kind === 'delayed') {
+      const reason = 'The batch is older than a stored batch with its sequence number and other records'
+      this.#reject(partition, appendFailure(errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER, reason))
+    } else this.#appendValidated(partition, validated, verification?.guard ?? null, verdict !== null)
+  }
+
+  async #judge(
+    partition: Partition,
+    entry: ProducerEntry,
+    validated: InspectedBatches,
+  ): Promise<SequenceVerdict> {
+    const endOffset = (entry.batches.at(-1)?.lastOffset ?? -1) + 1
+    if (partition.log.writtenOffset < endOffset)
+      await new Promise((settle) => partition.whenWritten({ endOffset, settle }))
+    return await judgeSequence(partition.log, entry, validated.batches[0] as BatchInfo, validated.records)
+  }
+
+  #acknowledgeRetry(
+    partition: Partition,
+    { original, isIdentical }: SequenceVerdict & { kind: 'retry' },
+  ): void {
+    const { lastOffset, offsetDelta, timestampMs } = original
+    const baseOffset = lastOffset - offsetDelta
+    const { inexactRetries } = this.origin.call.broker.legacyProducers
+    if (!isIdentical)
+      inexactRetries.warn({ topic: this.topicName, partition: this.index, offset: baseOffset })
+    const logAppendTimeMs = partition.log.config.timestampType === 'LogAppendTime' ? timestampMs : -1
+    this.#awaitAck(partition, { baseOffset, lastOffset, logAppendTimeMs }, false)
+  }
+
+  #isVerified(partition: Partition, verification: PendingVerification | null): boolean {
+    const code = verification?.errorCode() ?? 0
+    if (code === 0) return true
+    if (code === errorCode.COORDINATOR_NOT_AVAILABLE) {
+      // Every producer retries on NOT_ENOUGH_REPLICAS, and does so without refreshing its metadata.
+      const message = 'The transaction coordinator is not available to verify the partition'
+      this.#fail(partition, errorCode.NOT_ENOUGH_REPLICAS, message)
+    } else if (code === errorCode.TRANSACTION_ABORTABLE)
+      this.#fail(partition, code, 'Partition was not added to the transaction')
+    else this.#fail(partition, code)
+    return false
+  }
+
+  #appendValidated(
+    partition: Partition,
+    validated: Validation,
+    verificationGuard: VerificationGuard | null,
+    isReuse: boolean,
+  ): void {
+    if (!validated.ok) {
+      this.#reject(partition, validated)
+      return
+    }
+
+    const { origin } = this
+    const { broker } = origin.call
+    origin.retainFrame()
+    this.#isPatched = true
+    const outcome = partition.append(this.#records, {
+      validated,
+      verificationGuard,
+      reusesSequence: isReuse,
+      origin: 'client',
+      nowMs: broker.world.clock.wallMs(),
+      released: origin.releaseFrame,
+      memory: this.#isRetry ? undefined : origin.call.memory,
+    })
+    if (!outcome.ok) {
+      this.#reject(partition, outcome)
+      return
+    }
+
+    if (isReuse) broker.legacyProducers.reusedSequences.add()
+    if (!outcome.duplicate) {
+      broker.traffic.onAppended(partition.topic, outcome.recordCount, outcome.sizeBytes)
+      broker.usage.onProduced(partition.topic, origin.principal, outcome.sizeBytes)
+    }
+    this.#awaitAck(partition, outcome, !outcome.duplicate)
+  }
+
+  #reject(partition: Partition, failure: AppendFailure): void {
+    const { broker, connection } = this.origin.call
+    // This error is fatal to a producer, and a deposed leader may only be missing sequences that the new leader has.
+    const isUnsure =
+      failure.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER &&
+      !broker.partitions.isConfirmedLeader(partition)
+    const code = isUnsure ? errorCode.NOT_LEADER_OR_FOLLOWER : failure.errorCode
+    this.recordErrors = this.origin.limitRecordErrors(failure.recordErrors)
+    if (code !== this.errorCode)
+      broker.rejectedBatches.warn({
+        topic: partition.topic,
+        partition: partition.index,
+        peer: connection.socket.remoteAddress,
+        error: errorName(code),
+        reason: failure.message,
+      })
+    this.#fail(partition, code, failure.message)
+  }
+
+  /** `isNew` is false if an earlier append stored the records. */
+  #awaitAck(partition: Partition, stored: StoredRange, isNew: boolean): void {
+    const { baseOffset, lastOffset, logAppendTimeMs } = stored
+    const { acks } = this.origin
+    this.errorCode = 0
+    this.message = null
+    this.baseOffset = baseOffset
+    this.logAppendTimeMs = logAppendTimeMs
+    this.logStartOffset = partition.records.logStartOffset
+    if (acks === ACKS_NONE) {
+      this.#finish()
+      return
+    }
+
+    const { leaderEpoch } = partition
+    const ack: PendingAck = {
+      endOffset: lastOffset + 1,
+      settle: (code) => {
+        if (this.#ack !== ack) return
+        this.#ack = null
+        if (code === 0) {
+          this.#finish()
+          return
+        }
+        // A write that has not reached the file can be rolled back, and other records then take its offsets in this epoch.
+        if (isNew && partition.log.writtenOffset > lastOffset)
+          this.position = { leaderEpoch, baseOffset, lastOffset, logAppendTimeMs }
+        this.#fail(partition, code)
+      },
+    }
+    this.#ack = ack
+    if (acks === ACKS_ALL) partition.whenCommitted(ack)
+    else partition.whenWritten(ack)
+  }
+}

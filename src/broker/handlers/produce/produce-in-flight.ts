@@ -1,0 +1,235 @@
+/** A Produce request, until all its partitions have a result. */
+import { errorCode } from '../../../protocol/errors.ts'
+import { readAppendPosition, readTaggedText } from '../../../protocol/extensions/forwarding-tags.ts'
+import type { ProduceRequest, ProduceResponseInput } from '../../../protocol/messages/produce.ts'
+import type { Timer } from '../../../runtime/clock.ts'
+import { limits } from '../../../runtime/limits.ts'
+import type { RecordError } from '../../../storage/log/append-outcome.ts'
+import type { InlineBudget } from '../../../storage/log/append-validation.ts'
+import type { BatchInfo } from '../../../storage/segment/batch-info.ts'
+import type {
+  PendingVerification,
+  RequestVerification,
+} from '../../coordinators/transactions/partition-verifier.ts'
+import type { LegacyProducer, PendingProduce } from '../../forwarding/legacy-producer.ts'
+import { LAST_LEGACY_PRODUCE_VERSION } from '../../forwarding/legacy-producers.ts'
+import type { Partition } from '../../partitions/partition.ts'
+import { type Call, continueAfter } from '../common/handler.ts'
+import { ACKS_ALL, ACKS_NONE, PartitionWrite, type TopicData, type WriteRequest } from './partition-write.ts'
+import { produceResponse } from './response.ts'
+
+/** From this version a write adds its partition to the transaction (KIP-890). */
+const FIRST_VERSION_THAT_ADDS_PARTITIONS = 12
+const NO_RECORDS = Buffer.alloc(0)
+
+export class ProduceInFlight implements WriteRequest, PendingProduce {
+  readonly call: Call<ProduceResponseInput>
+  readonly acks: number
+  readonly transactionalId: string | null
+  readonly principal: string
+  readonly budget: InlineBudget = { bytes: limits.inlinePayloadBytes }
+  readonly producer: LegacyProducer | null
+  readonly refused: Set<Partition> | null
+  readonly mayReuseSequences: boolean
+  deadlineMs = 0
+  readonly #request: ProduceRequest
+  readonly #isForwarded: boolean
+  readonly #writes: PartitionWrite[] = []
+  readonly #releaseFrame: () => void
+  #verification: RequestVerification | null = null
+  #redirect: 'refuse' | 'store' | null = null
+  #pendingSlot = -1
+  /** Both count the handler too, until it has started all writes. */
+  #unsettled = 1
+  #frameReferences = 1
+  #deferredAppends = 0
+  #wasQueued = false
+  #hasCrashed = false
+  #timer: Timer | null = null
+  /** A compressed batch of a few bytes can have a thousand rejected records. */
+  #recordErrorsLeft: number = limits.recordErrorsPerResponseMax
+
+  constructor(call: Call<ProduceResponseInput>, request: ProduceRequest) {
+    const { legacyProducers } = call.broker
+    const forwardedFor = readTaggedText(request)
+    const isLegacy = call.apiVersion <= LAST_LEGACY_PRODUCE_VERSION
+    this.call = call
+    this.acks = request.acks
+    this.transactionalId = request.transactionalId
+    this.principal = forwardedFor ?? call.connection.principal
+    this.#request = request
+    this.#isForwarded = forwardedFor !== null
+    this.refused = this.#isForwarded ? new Set() : null
+    this.producer = isLegacy ? legacyProducers.admit(call.connection) : null
+    this.mayReuseSequences = this.#isForwarded || (isLegacy && legacyProducers.isEnabled)
+    this.#releaseFrame = call.keepFrame()
+    if (this.producer !== null) this.#register(this.producer)
+  }
+
+  /** `authorize` returns 0 if the client may write to the topic. Responds when the last partition has its result. */
+  start(authorize: (topic: TopicData) => number): void {
+    try {
+      for (const topic of this.#request.topicData) {
+        const code = authorize(topic) || (this.#redirect === 'refuse' ? errorCode.NOT_LEADER_OR_FOLLOWER : 0)
+        for (const data of topic.partitionData) this.#startWrite(topic, data, code)
+      }
+    } catch (error) {
+      this.#abandon()
+      throw error
+    } finally {
+      this.releaseFrame()
+      this.onSettled()
+    }
+    this.#maybeStartTimer()
+  }
+
+  verify(partition: Partition, batch: BatchInfo, isRetry: boolean): PendingVerification | number | null {
+    const { broker, apiVersion } = this.call
+    const addsPartitions = apiVersion >= FIRST_VERSION_THAT_ADDS_PARTITIONS
+    // A verification covers the partitions of one turn of the event loop.
+    if (this.#verification === null || isRetry)
+      this.#verification = broker.transactions.verifier.begin(this.transactionalId ?? '', addsPartitions)
+    return this.#verification.add(partition, batch)
+  }
+
+  retainFrame(): void {
+    this.#frameReferences++
+  }
+
+  readonly releaseFrame = (): void => {
+    if (--this.#frameReferences === 0) this.#releaseFrame()
+  }
+
+  defer(append: Promise<void>): void {
+    this.retainFrame()
+    this.#deferredAppends++
+    const ended = append.finally(this.releaseFrame).catch((error: unknown) => {
+      this.#abandon()
+      throw error
+    })
+    continueAfter(this.call, ended, () => {
+      this.#deferredAppends--
+      this.#maybeStartTimer()
+    })
+  }
+
+  limitRecordErrors(errors: readonly RecordError[]): readonly RecordError[] {
+    const kept = errors.slice(0, this.#recordErrorsLeft)
+    this.#recordErrorsLeft -= kept.length
+    return kept
+  }
+
+  onQueued(): void {
+    this.#wasQueued = true
+    this.#maybeStartTimer()
+  }
+
+  onSettled(): void {
+    if (--this.#unsettled > 0) return
+    this.#timer?.cancel()
+    // A response lets the connection's next request start, which could overtake writes that the queue is just retrying.
+    if (this.#wasQueued) this.call.broker.world.clock.endOfTurn(() => this.#complete())
+    else this.#complete()
+  }
+
+  forwardUnacknowledged(): void {
+    for (const write of this.#writes) write.failAck(errorCode.NOT_LEADER_OR_FOLLOWER)
+  }
+
+  /** Keeps the frame, and its share of the memory budget, for as long as a write may have to be forwarded. */
+  #register(producer: LegacyProducer): void {
+    const { broker, clientId } = this.call
+    const nowMs = broker.world.clock.monotonicMs()
+    this.retainFrame()
+    const records = this.#request.topicData[0]?.partitionData[0]?.records ?? NO_RECORDS
+    this.#pendingSlot = producer.onProduce(this, clientId, records, nowMs)
+    // Kafka ignores the timeout unless acks=all, so such a client may send any.
+    const { timeoutMs } = this.#request
+    this.deadlineMs = nowMs + Math.max(timeoutMs, this.acks === ACKS_ALL ? 0 : limits.forwardTimeoutMsMin)
+
+    if (producer.redirect === 'refuse' || producer.redirect === 'store') {
+      this.#redirect = this.acks === ACKS_NONE ? 'store' : producer.redirect
+      producer.onRedirected(nowMs)
+    } else if (this.acks !== ACKS_NONE && broker.legacyProducers.leavingBrokers.mustRedirect(producer))
+      this.#redirect = 'store'
+  }
+
+  #startWrite(topic: TopicData, data: TopicData['partitionData'][number], code: number): void {
+    const write = new PartitionWrite(this, topic, data.index, data.records ?? NO_RECORDS)
+    this.#writes.push(write)
+    this.#unsettled++
+    if (this.#isForwarded) {
+      write.topicId = readTaggedText(topic) ?? ''
+      write.position = readAppendPosition(data)
+    }
+    if (code === 0) write.append()
+    else write.refuse(code)
+  }
+
+  /** As in Kafka, the timeout covers the wait for replication and not the validation. It covers all of the forwarding. */
+  #maybeStartTimer(): void {
+    if (this.#timer !== null || this.#unsettled === 0) return
+    if (!this.#wasQueued && (this.acks !== ACKS_ALL || this.#deferredAppends > 0)) return
+    const { clock } = this.call.broker.world
+    const timeoutMs = this.#wasQueued
+      ? Math.ceil(this.deadlineMs - clock.monotonicMs())
+      : this.#request.timeoutMs
+    this.#timer = clock.schedule(Math.max(0, timeoutMs), () => this.#expire())
+  }
+
+  /** Times out only the unacknowledged partitions. Retrying the others would duplicate records of non-idempotent producers. */
+  #expire(): void {
+    for (const write of this.#writes) write.expire()
+  }
+
+  /** After an internal error, which closes the connection. */
+  #abandon(): void {
+    this.#hasCrashed = true
+    for (const write of this.#writes) if (!write.isSettled) write.refuse(errorCode.UNKNOWN_SERVER_ERROR)
+  }
+
+  #complete(): void {
+    const { traffic, legacyProducers } = this.call.broker
+    for (const write of this.#writes)
+      traffic.onProduceCompleted(write.topicName, write.topic.topicId, write.errorCode !== 0)
+
+    const { producer } = this
+    if (producer === null) {
+      this.#respond()
+      return
+    }
+    this.releaseFrame()
+    if (this.acks !== ACKS_NONE && legacyProducers.isHeld(producer))
+      legacyProducers.leavingBrokers.hold(producer, () => this.#respondToLegacy(producer))
+    else this.#respondToLegacy(producer)
+  }
+
+  #respondToLegacy(producer: LegacyProducer): void {
+    const { world, legacyProducers } = this.call.broker
+    producer.respondedMs = world.clock.monotonicMs()
+    producer.pending.delete(this.#pendingSlot)
+    legacyProducers.onRequestEnded(producer)
+
+    if (this.#redirect !== null) producer.onRedirected(producer.respondedMs)
+    // kafkajs acts on the first error of a response, so a real one must not be hidden.
+    if (this.#redirect === 'store' && this.#writes.every((write) => write.errorCode === 0)) {
+      const [first] = this.#writes
+      if (this.acks === ACKS_NONE) producer.connection.halfClose()
+      else if (first !== undefined) first.errorCode = errorCode.NOT_LEADER_OR_FOLLOWER
+    }
+    this.#respond()
+  }
+
+  #respond(): void {
+    const { call } = this
+    if (this.#hasCrashed) return
+    if (this.acks !== ACKS_NONE) {
+      call.reply(produceResponse(call, this.#writes, this.#isForwarded))
+      return
+    }
+    // With acks=0, closing the connection is the only way to signal an error to the client.
+    const failed = this.#writes.find((write) => write.errorCode !== 0)
+    if (failed === undefined) call.completeWithoutResponse()
+    else call.connection.close(`a produce request with acks=0 failed with error ${failed.errorCode}`)
+  }
+}
