@@ -177,7 +177,7 @@ export function replicaNodesOf(
 export async function recordLogs(
   { nodes }: Simulation,
   admin: Cluster,
-  history: History,
+  history: Pick<History, 'finalLogs'>,
   partitions: readonly TopicPartition[],
   withRecords = true,
 ): Promise<void> {
@@ -193,6 +193,17 @@ export async function recordLogs(
     const log = finalLog(topic, partition, replicas, leader, startOffset)
     history.finalLogs.push(withRecords ? log : { ...log, records: [] })
   }
+}
+
+/** The labels of each partition by offset, for logs from which nothing is deleted. */
+export async function readLabels(
+  simulation: Simulation,
+  admin: Cluster,
+  partitions: readonly TopicPartition[],
+): Promise<string[][]> {
+  const finalLogs: FinalLog[] = []
+  await recordLogs(simulation, admin, { finalLogs }, partitions)
+  return finalLogs.map(({ records }) => records.map(({ label }) => label))
 }
 
 function finalLog(

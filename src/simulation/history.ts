@@ -5,7 +5,9 @@
  * records may be in the log. A `refused` send (Jepsen's `fail`) appended nothing. All times are virtual
  * milliseconds on one clock.
  */
+
 import type { MetadataImage } from '../coordination/metadata/image/image.ts'
+import { KafkajsHistory } from './kafkajs-history.ts'
 import { ShareHistory } from './share-history.ts'
 import { TransactionHistory } from './transaction-history.ts'
 
@@ -459,6 +461,7 @@ export class History {
   readonly ownerships: Ownership[] = []
   readonly handoverFaults: string[] = []
   readonly transactional = new TransactionHistory()
+  readonly kafkajs = new KafkajsHistory()
   readonly share = new ShareHistory()
   readonly finalLogs: FinalLog[] = []
   readonly stoppedReplicas: StoppedReplica[] = []

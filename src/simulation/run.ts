@@ -288,6 +288,10 @@ class SeedRun {
     for (const topic of this.#topics)
       if (topic.policy !== 'internal') await this.#create(topic, tiers && canBeTiered(topic))
     this.#watching = this.#watch()
+    const created = this.#topics.flatMap(({ name, policy }) => (policy === 'internal' ? [] : name))
+    for (const load of loads)
+      if (load.prepare !== undefined) await this.#simulation.settled(load.prepare(created))
+
     const run = (isReader: boolean, isOver: () => boolean): Promise<unknown> =>
       Promise.all(loads.filter((load) => load.isConsumer === isReader).map((load) => load.run(isOver)))
     this.#consuming = run(true, () => this.#stopsConsumers)
@@ -445,6 +449,7 @@ class SeedRun {
       await admin.retrying(() => group.fetchOffset())
       await final.recordLogs(simulation, admin, history, logs)
       await final.recordLogs(simulation, admin, history, this.#partitions('transactional', 'internal'), false)
+      history.kafkajs.logs = await final.readLabels(simulation, admin, this.#partitions('kafkajs'))
       if (hasTransactions(this.#topics))
         await transactions.recordTransactions(simulation, admin, history.transactional)
       await final.lookUpTimes(admin, history, simulation.random.stream('times'), plain)

@@ -20,6 +20,11 @@ import { oneLeaderPerEpoch } from './quorum/one-leader-per-epoch.ts'
 import { oneVotePerEpoch } from './quorum/one-vote-per-epoch.ts'
 import { votesSyncedBeforeSent } from './quorum/votes-synced-before-sent.ts'
 import { consistentOffsets } from './records/consistent-offsets.ts'
+import {
+  legacyAcksAreTrue,
+  legacyProducersSurvive,
+  plannedMovesAreInvisible,
+} from './records/kafkajs-sends.ts'
 import { monotonicReads } from './records/monotonic-reads.ts'
 import { noAbortedReads } from './records/no-aborted-reads.ts'
 import { noDirtyReads } from './records/no-dirty-reads.ts'
@@ -71,6 +76,9 @@ export const invariants: Invariants = {
   'no duplicates': noDuplicate,
   'no aborted reads': noAbortedReads,
   'retrying producers succeed': retryingProducersSucceed,
+  'planned moves are invisible to kafkajs': plannedMovesAreInvisible,
+  'acks to kafkajs are true': legacyAcksAreTrue,
+  'kafkajs producers survive faults': legacyProducersSurvive,
   'reads are monotonic and skip nothing': monotonicReads,
   'no dirty reads': noDirtyReads,
   'high watermarks are monotonic': monotonicHighWatermark,

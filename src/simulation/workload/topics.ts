@@ -12,6 +12,7 @@ export type TopicPolicy =
   | 'compacted'
   | 'transactional'
   | 'transactional-compacted'
+  | 'kafkajs'
   | 'internal'
 
 export interface SimulatedTopic {
@@ -67,6 +68,9 @@ export const TRANSACTIONAL_TOPICS: readonly SimulatedTopic[] = [
   { name: OUTPUTS, policy: 'transactional', partitions: 1, configs: {} },
 ]
 
+/** Its producers may repeat records, so it has invariants of its own. */
+export const KAFKAJS: SimulatedTopic = { name: 'legacy', policy: 'kafkajs', partitions: 3, configs: {} }
+
 export const OFFSETS: SimulatedTopic = {
   name: '__consumer_offsets',
   policy: 'internal',
@@ -90,13 +94,14 @@ export function topicsOf(random: SeededRandom): readonly SimulatedTopic[] {
   const transactional = random.stream('transactions').chance(TRANSACTIONS_SHARE)
     ? [...TRANSACTIONAL_TOPICS, TRANSACTION_STATE]
     : []
-  return [PLAIN, ...others, ...transactional].map((topic) =>
+  const kafkajs = random.stream('kafkajs').chance(ON_SHARE) ? [KAFKAJS] : []
+  return [PLAIN, ...others, ...transactional, ...kafkajs].map((topic) =>
     topic.policy === 'short-retention' ? { ...topic, configs: { ...topic.configs, ...retention } } : topic,
   )
 }
 
 export function canBeTiered({ policy }: SimulatedTopic): boolean {
-  return policy !== 'internal' && !policy.endsWith('compacted')
+  return policy !== 'internal' && policy !== 'kafkajs' && !policy.endsWith('compacted')
 }
 
 export function hasTransactions(topics: readonly SimulatedTopic[]): boolean {

@@ -7,4 +7,6 @@ export interface Workload {
   readonly isConsumer: boolean
   /** Runs until `isOver` returns true, then resolves once no request is in flight. */
   run(isOver: () => boolean): Promise<void>
+  /** Runs on the healthy cluster with these topics, before any workload does. */
+  prepare?(topics: readonly string[]): Promise<void>
 }

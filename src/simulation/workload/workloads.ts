@@ -3,6 +3,7 @@
  *
  * Each workload has its own client and random stream, so adding one does not change the draws of another.
  */
+
 import type { Cluster } from '../../client/internal.ts'
 import type { History } from '../history.ts'
 import type { FaultAtlas } from '../nemesis/fault-atlas.ts'
@@ -13,6 +14,7 @@ import { CommittingGroup } from './committing-group.ts'
 import { ErraticMember } from './erratic-member.ts'
 import { GroupConsumer } from './group-consumer.ts'
 import { PROTOCOL_MIXES } from './group-protocols.ts'
+import { KafkajsWorkload } from './kafkajs/workload.ts'
 import { KeyedProducer } from './keyed-producer.ts'
 import { NodeChanger } from './node-changer.ts'
 import { NumberedProducer, type NumberedProducerOptions } from './numbered-producer.ts'
@@ -24,7 +26,7 @@ import { shareWorkload } from './share/job-queue.ts'
 import { SharedTopics } from './shared-topics.ts'
 import { REREADER, TailConsumer } from './tail-consumer.ts'
 import { TopicAdmin } from './topic-admin.ts'
-import { canBeTiered, hasTransactions, type SimulatedTopic, TOPIC } from './topics.ts'
+import { canBeTiered, hasTransactions, KAFKAJS, type SimulatedTopic, TOPIC } from './topics.ts'
 import { transactionalWorkloads } from './transactions/transactional-workloads.ts'
 import type { Workload } from './workload.ts'
 
@@ -238,6 +240,7 @@ export function workloadsOf(
     ...(changesNodes ? [loads.nodeChanger(atlas)] : []),
     ...(sharesTopics ? loads.groupReaders() : []),
     ...(hasTransactions(topics) ? transactionalWorkloads(simulation, history) : []),
+    ...(topics.includes(KAFKAJS) ? [new KafkajsWorkload(simulation, history.kafkajs)] : []),
     ...(hasJobQueue ? [shareWorkload(simulation, history.share)] : []),
     ...(tiering === null ? [] : tieringWorkloads(tiering, topics, hasJobQueue, loads)),
   ]
@@ -285,6 +288,7 @@ function workloadsOn(topic: SimulatedTopic, loads: WorkloadFactory): readonly Wo
       return [loads.keyedWriter('keys', name, -1), loads.keyedWriter('keys of one', name, 1)]
     case 'transactional':
     case 'transactional-compacted':
+    case 'kafkajs':
     case 'internal':
       return []
   }

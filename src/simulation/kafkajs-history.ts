@@ -1,0 +1,26 @@
+/** What the producers with the retry rules of kafkajs sent, and the results. */
+
+/** One call of `send`, which becomes one request per leader. */
+export interface KafkajsSend {
+  readonly labels: readonly string[]
+  /** Planned moves must not repeat its records. */
+  readonly isExact: boolean
+  /** Its producer awaits each send, and puts a record into the same partition on a retry. */
+  readonly isOrdered: boolean
+  readonly phase: 'planned moves' | 'faults' | 'recovered'
+  readonly error: string | null
+}
+
+/** A batch for which a broker returned no error. */
+export interface AcknowledgedBatch {
+  readonly partition: number
+  readonly baseOffset: number
+  readonly labels: readonly string[]
+}
+
+export class KafkajsHistory {
+  readonly sends: KafkajsSend[] = []
+  readonly batches: AcknowledgedBatch[] = []
+  /** The labels in each partition at the end, by offset. */
+  logs: readonly (readonly string[])[] = []
+}

@@ -1,0 +1,125 @@
+/** A kafkajs producer with its default options, which sends numbered records to many partitions in each call. */
+import kafkajs, { type KafkaConfig, type Producer } from 'kafkajs'
+import { pause } from './script.ts'
+
+process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1'
+
+/** No multiple of the partition count, so that a retry puts records without keys into other partitions. */
+const RECORDS_PER_SEND = 25
+
+export interface SenderKind {
+  readonly keys: boolean
+  readonly delivery: 'plain' | 'idempotent' | 'transactional'
+  /** Sends that are awaited side by side. A transactional producer makes them in one transaction. */
+  readonly concurrency?: number
+  readonly pauseMs?: number
+  /** Sends on a timer, without awaiting the previous send. */
+  readonly isUnawaited?: boolean
+  /** Sends only in `wake`: while a node is down, or after its return. */
+  readonly wakes?: 'down' | 'back'
+  readonly partition?: number
+  readonly gzip?: boolean
+}
+
+export class StockSender {
+  readonly name: string
+  readonly kind: SenderKind
+  readonly failures: string[] = []
+  /** When each send began, and how long it took. */
+  readonly timings: { startMs: number; durationMs: number }[] = []
+  readonly #producer: Producer
+  readonly #topic: string
+  readonly #acknowledged: number[] = []
+  readonly #copies: number[] = []
+  readonly #lastRead = new Map<number, number>()
+  readonly #running: Promise<void>[] = []
+  #reordered = 0
+  #isStopped = false
+
+  constructor(name: string, kind: SenderKind, topic: string, config: KafkaConfig) {
+    this.name = name
+    this.kind = kind
+    this.#topic = topic
+    const kafka = new kafkajs.Kafka({ clientId: name, logLevel: kafkajs.logLevel.NOTHING, ...config })
+    this.#producer = kafka.producer({
+      idempotent: kind.delivery !== 'plain',
+      ...(kind.delivery === 'transactional' && { transactionalId: name, maxInFlightRequests: 1 }),
+    })
+  }
+
+  async start(): Promise<void> {
+    await this.#producer.connect()
+    await this.wake()
+    if (this.kind.wakes !== undefined) return
+    const loops = this.kind.delivery === 'transactional' ? 1 : (this.kind.concurrency ?? 1)
+    for (let loop = 0; loop < loops; loop++) this.#running.push(this.#loop())
+  }
+
+  async wake(): Promise<void> {
+    const startMs = performance.now()
+    try {
+      const isTransactional = this.kind.delivery === 'transactional'
+      this.#acknowledged.push(...(await (isTransactional ? this.#transact() : this.#send(this.#producer))))
+      this.timings.push({ startMs, durationMs: performance.now() - startMs })
+    } catch (error) {
+      this.failures.push(String(error))
+      await pause(100)
+    }
+  }
+
+  async stop(): Promise<void> {
+    this.#isStopped = true
+    await Promise.all(this.#running)
+    await this.#producer.disconnect()
+  }
+
+  onRead(partition: number, number: number): void {
+    if (this.#copies[number]++ > 0) return
+    if (number < (this.#lastRead.get(partition) ?? -1)) this.#reordered++
+    this.#lastRead.set(partition, number)
+  }
+
+  get result() {
+    const isSequential = this.kind.concurrency === undefined && !this.kind.isUnawaited && this.kind.keys
+    return {
+      acknowledged: this.#acknowledged.length,
+      lost: this.#acknowledged.filter((number) => this.#copies[number] === 0).length,
+      repeated: this.#copies.filter((count) => count > 1).length,
+      reordered: isSequential ? this.#reordered : 0,
+      failed: this.failures.length,
+    }
+  }
+
+  async #loop(): Promise<void> {
+    while (!this.#isStopped) {
+      if (this.kind.isUnawaited) this.#running.push(this.wake())
+      else await this.wake()
+      if (this.kind.pauseMs !== undefined) await pause(this.kind.pauseMs)
+    }
+  }
+
+  async #transact(): Promise<number[]> {
+    const transaction = await this.#producer.transaction()
+    const sends = Array.from({ length: this.kind.concurrency ?? 1 }, () => this.#send(transaction))
+    const numbers = (await Promise.all(sends)).flat()
+    const topics = [{ topic: this.#topic, partitions: [{ partition: 0, offset: '0' }] }]
+    await transaction.sendOffsets({ consumerGroupId: this.name, topics })
+    await transaction.commit()
+    return numbers
+  }
+
+  async #send(sender: Pick<Producer, 'send'>): Promise<number[]> {
+    const { keys, partition, gzip } = this.kind
+    const numbers = Array.from({ length: RECORDS_PER_SEND }, () => this.#copies.push(0) - 1)
+    await sender.send({
+      topic: this.#topic,
+      compression: gzip ? kafkajs.CompressionTypes.GZIP : undefined,
+      messages: numbers.map((number) => ({
+        key: keys ? `${number}` : null,
+        value: `${this.name} ${number}`,
+        partition,
+      })),
+    })
+    return numbers
+  }
+}
