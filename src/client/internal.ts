@@ -42,7 +42,13 @@ export { alterGroupOffsets } from './admin/group-offsets.ts'
 export { GROUP_TYPES } from './admin/group-types/group-details.ts'
 export { alterPositions, type GroupPosition, lagOf, listPositions } from './admin/group-types/positions.ts'
 export { describeGroup, fetchGroupType, type GroupDescription, listAllGroups } from './admin/groups.ts'
-export { clusterHealth, healthProblems } from './admin/health.ts'
+export { clusterHealth, healthProblems, restartVerdict } from './admin/health.ts'
+export {
+  fetchCreationWarnings,
+  fetchMinIsrs,
+  fetchRestartWarnings,
+  type PlannedReplication,
+} from './admin/min-isr.ts'
 export {
   addNode,
   awaitDrained,

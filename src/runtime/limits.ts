@@ -401,6 +401,7 @@ export const limits = {
   /** Consecutive checks without a commit of pending metadata, after which the quorum counts as stalled. */
   quorumStalledChecksMin: 4,
   healthPartitionsListedMax: 100,
+  healthTopicsPerNodeMax: 100,
   /** Log lines of each kind of change, such as a new leader, per window. */
   changeLogLinesPerWindowMax: 200,
   changeLogWindowMs: 10_000,

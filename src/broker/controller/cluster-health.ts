@@ -37,6 +37,8 @@ export interface NodeHealth {
   readonly outOfSyncCount: number
   /** Null if the node is safe to restart. Names no topic. */
   readonly restartObstacle: string | null
+  /** The topics whose writes with acks=all would stop while the node's host is down. */
+  readonly interruptedTopics: readonly string[]
   readonly impairments: readonly Impairment[]
 }
 
@@ -72,6 +74,8 @@ export class ClusterHealth {
   /** Consecutive checks at which uncommitted metadata waited at this high watermark. */
   #uncommitted = { highWatermark: -1, checks: 0 }
   #timer: Timer | null = null
+  /** This broker's epoch when it became ready. */
+  #readyEpoch: bigint | null = null
 
   constructor(
     quorum: ClusterQuorum,
@@ -97,10 +101,23 @@ export class ClusterHealth {
     return own.length === 0 ? recorded : new Map(recorded).set(this.#node.nodeId, own)
   }
 
+  /**
+   * Whether the broker is registered and not fenced. If it is known to start after this node, an earlier registration
+   * belongs to a crashed process whose session has not expired yet.
+   */
+  isRunning(brokerId: number, startsLater: boolean): boolean {
+    const broker = this.#quorum.image.brokers.get(brokerId)
+    if (broker === undefined || broker.fenced) return false
+    return !startsLater || (this.#readyEpoch !== null && broker.epoch > this.#readyEpoch)
+  }
+
   report(): HealthReport {
     const { image, status } = this.#quorum
     const { impairments } = this
-    const { unhealthy, outOfSyncCounts, dependentCounts } = this.#partitionHealth(image, impairments)
+    const { unhealthy, outOfSyncCounts, dependentCounts, interruptedTopics } = this.#partitionHealth(
+      image,
+      impairments,
+    )
     const voters = status.voters.map(({ id }) => id)
     const { rejoiningIds } = status
     const downVoters = this.#downVoters()
@@ -133,6 +150,7 @@ export class ClusterHealth {
         isCordoned: broker !== undefined && isCordoned(broker),
         outOfSyncCount: outOfSyncCounts.get(nodeId) ?? 0,
         restartObstacle: restartObstacle(nodeId),
+        interruptedTopics: interruptedTopics.get(nodeId) ?? [],
         impairments: (impairments.get(nodeId) ?? []).filter((one) => !isWarning(one)),
       }
     })
@@ -167,15 +185,21 @@ export class ClusterHealth {
     return this.#cached.health
   }
 
-  /** Starts to log a lost quorum. An election is shorter than the interval, so it takes two checks to warn. */
-  watch(failedChecks = 0): void {
+  /** Call when the node becomes ready. */
+  watch(): void {
+    this.#readyEpoch = this.#quorum.image.brokers.get(this.#node.nodeId)?.epoch ?? -1n
+    this.#watchQuorum(0)
+  }
+
+  /** Logs a lost quorum. An election is shorter than the interval, so it takes two checks to warn. */
+  #watchQuorum(failedChecks: number): void {
     const { clock, log } = this.#world
     this.#timer = clock.schedule(limits.quorumCheckMs, () => {
       this.#checkCommits()
       const problem = this.#quorumProblem()
       if (problem === null && failedChecks > 1) log.info('The controller quorum is available again')
       if (problem !== null && failedChecks % limits.quorumChecksPerWarning === 1) log.warn(problem)
-      this.watch(problem === null ? 0 : failedChecks + 1)
+      this.#watchQuorum(problem === null ? 0 : failedChecks + 1)
     })
   }
 

@@ -26,10 +26,18 @@ export const describeHealthError = (_request: unknown, code: number, errorMessag
 function responseOf(reportingNodeId: number, report: HealthReport): Response {
   const countOf = (wanted: PartitionState): number =>
     report.partitions.filter(({ state }) => state === wanted).length
+  const unwritable = report.partitions.filter(
+    ({ state }) => state === 'under-min-isr' || state === 'unwritable',
+  )
   return {
     ...describeHealthError(null, errorCode.NONE, null),
     ...report,
     reportingNodeId,
+    nodes: report.nodes.map((node) => ({ ...node, interruptedTopicCount: node.interruptedTopics.length })),
+    unwritableTopics: [...Map.groupBy(unwritable, ({ topic }) => topic)].map(([topic, { length }]) => ({
+      topic,
+      partitionCount: length,
+    })),
     offlineCount: countOf('offline'),
     underMinIsrCount: countOf('under-min-isr'),
     unwritableCount: countOf('unwritable'),
@@ -39,7 +47,16 @@ function responseOf(reportingNodeId: number, report: HealthReport): Response {
 
 function listing(response: Response, isVisible: (topic: string) => boolean): Response {
   const visible = (response.partitions ?? []).filter(({ topic }) => isVisible(topic))
-  return { ...response, partitions: visible.slice(0, limits.healthPartitionsListedMax) }
+  return {
+    ...response,
+    partitions: visible.slice(0, limits.healthPartitionsListedMax),
+    nodes: (response.nodes ?? []).map((node) => ({
+      ...node,
+      interruptedTopics:
+        node.interruptedTopics?.filter(isVisible).slice(0, limits.healthTopicsPerNodeMax) ?? null,
+    })),
+    unwritableTopics: response.unwritableTopics?.filter(({ topic }) => isVisible(topic)) ?? null,
+  }
 }
 
 export const describeHealthCommand: ControllerCommand<

@@ -1,12 +1,15 @@
 /** The `topics` of a cluster file. It never moves replicas, and leaves internal topics and the services' topics alone. */
-import { ClientError } from '../../client/index.ts'
+import { ClientError, type NewTopic } from '../../client/index.ts'
 import {
   Admin,
   type Cluster,
   describeTopics,
   existingOnly,
+  fetchCreationWarnings,
   listReassignments,
+  type PlannedReplication,
 } from '../../client/internal.ts'
+import { MIN_ISR_CONFIG } from '../../common/restart-impact.ts'
 import { type ConfigDefinition, topicDefinitions } from '../../coordination/configs/definition.ts'
 import { canonicalText, parseConfigValue } from '../../coordination/configs/parse-value.ts'
 import {
@@ -16,7 +19,7 @@ import {
 } from '../../coordination/metadata/topic-name.ts'
 import { serviceOfTopic } from '../../formats/service-state.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
-import { warnOfIneffective, withoutUnits } from '../cluster/config-changes.ts'
+import { warnOfIneffective, warnOfRestarts, withoutUnits } from '../cluster/config-changes.ts'
 import { warn } from '../output.ts'
 import { REPLICA_CONFIGS } from '../topics/reassignments.ts'
 import { duplicateGuard, type FileValue, suggestionFor } from './file-value.ts'
@@ -146,14 +149,16 @@ function changeOf(action: Change['action'], name: string, detail: string | null)
   return { action, kind: 'topic', name, detail }
 }
 
-function planCreation(
-  admin: Admin,
-  { source, name, partitions, replicationFactor, configs }: WantedTopic,
-): Step {
+function newTopicOf({ name, partitions = -1, replicationFactor = -1, configs }: WantedTopic): NewTopic {
+  return { name, partitions, replicationFactor, configs }
+}
+
+function planCreation(admin: Admin, wanted: WantedTopic): Step {
+  const { source, name, partitions, replicationFactor, configs } = wanted
   const details = Object.entries({ partitions, replicationFactor, ...configs })
     .filter(([, value]) => value !== undefined)
     .map(([key, value]) => `${key}=${value}`)
-  const topic = { name, partitions: partitions ?? -1, replicationFactor: replicationFactor ?? -1, configs }
+  const topic = newTopicOf(wanted)
   return {
     changes: [changeOf('create', name, details.join(', ') || null)],
     // A retry after a lost response finds the topic.
@@ -245,6 +250,25 @@ function planDeletion(admin: Admin, name: string): Step {
   }
 }
 
+/** Warns of the topics that the plan leaves without a spare replica. Those that it does not change were warned of before. */
+async function warnOfPlannedReplication(
+  wanted: readonly WantedTopic[],
+  existing: ReadonlyMap<string, ExistingConfigs>,
+  { terminal, cluster, flags }: Planning,
+): Promise<void> {
+  const created = wanted.filter(({ name }) => !existing.has(name)).map(newTopicOf)
+  for (const warning of await fetchCreationWarnings(cluster, created)) warn(terminal, warning)
+
+  const altered = wanted.flatMap(({ name, configs }): PlannedReplication[] => {
+    const own = existing.get(name)?.own
+    const minIsr = configs[MIN_ISR_CONFIG]
+    if (own === undefined || own[MIN_ISR_CONFIG] === minIsr) return []
+    if (minIsr !== undefined) return [{ name, minIsr: Number(minIsr) }]
+    return flags.prune ? [{ name, minIsr: 'inherited' }] : []
+  })
+  await warnOfRestarts(terminal, cluster, altered)
+}
+
 async function planTopics(entries: FileValue, planning: Planning): Promise<Step[]> {
   const { terminal, cluster, flags } = planning
   const admin = new Admin(cluster)
@@ -269,6 +293,7 @@ async function planTopics(entries: FileValue, planning: Planning): Promise<Step[
     .flatMap((topic) => Object.entries(topic.configs))
     .filter(([name]) => topicDefinitions.has(name))
   await warnOfIneffective(terminal, cluster, 'topic', Object.fromEntries(known))
+  await warnOfPlannedReplication(wanted, configs, planning)
 
   const unlisted = [...existing.keys()].filter((name) => isManaged(name) && !listed.has(name))
   return flags.prune ? [...steps, ...unlisted.map((name) => planDeletion(admin, name))] : steps

@@ -7,9 +7,12 @@ import {
   type ConfigChange,
   type ConfigEntry,
   changeConfigs,
+  fetchRestartWarnings,
   ONCE,
+  type PlannedReplication,
   type ResourceKind,
 } from '../../client/internal.ts'
+import { MIN_ISR_CONFIG } from '../../common/restart-impact.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import { type ClusterFlags, durationMs, sizeBytes } from '../context.ts'
@@ -60,6 +63,15 @@ export async function warnOfIneffective(
   for (const warning of warnings) warn(terminal, warning)
 }
 
+/** Warns of the topics whose writes stop while one replica is down. Null checks all topics. */
+export async function warnOfRestarts(
+  terminal: Terminal,
+  cluster: Cluster,
+  topics: readonly PlannedReplication[] | null,
+): Promise<void> {
+  for (const warning of await fetchRestartWarnings(cluster, topics)) warn(terminal, warning)
+}
+
 export async function alterConfigs(
   terminal: Terminal,
   cluster: Cluster,
@@ -102,6 +114,8 @@ export async function alterConfigs(
     changes: shown,
   })
   await warnOfIneffective(terminal, cluster, type, { ...flags.append, ...withoutUnits(flags.set) })
+  if (changes.some((change) => change.name === MIN_ISR_CONFIG))
+    await warnOfRestarts(terminal, cluster, type === 'topic' ? [{ name }] : null)
 }
 
 export async function fetchConfigs(

@@ -1,6 +1,6 @@
 /** `sluice cluster health`: a verdict, the affected nodes and partitions, and exit code 1 unless all is well. */
 import type { Command } from 'commander'
-import { clusterHealth, healthProblems } from '../../client/internal.ts'
+import { clusterHealth, healthProblems, numberOrNull, restartVerdict } from '../../client/internal.ts'
 import type { DescribeHealthResponse } from '../../protocol/extensions/describe-health.ts'
 import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
 import { countOf, escapeControls, jsonText, table } from '../output.ts'
@@ -37,7 +37,7 @@ function healthText(health: DescribeHealthResponse, problems: readonly string[])
       ...node.impairments.map(({ cause }) => cause),
     ].join(', '),
     outOfSync: node.outOfSyncCount,
-    safeToRestart: node.restartObstacle === null ? 'yes' : `no: ${node.restartObstacle}`,
+    safeToRestart: restartVerdict(node),
   }))
   const listed = sortedPartitions(health).slice(0, PARTITIONS_LISTED_MAX)
   const partitions = listed.map(({ topic, partition, state, replicas, isr }) => ({
@@ -83,6 +83,10 @@ export function addHealthCommand(parent: Command, context: CliContext, name = 'h
         isHealthy: problems.length === 0,
         problems,
         ...fields,
+        nodes: health.nodes.map((node) => ({
+          ...node,
+          interruptedTopicCount: numberOrNull(node.interruptedTopicCount),
+        })),
         newestRestorePointAgeMs: ageMs < 0 ? null : ageMs,
       }
       await terminal.write(

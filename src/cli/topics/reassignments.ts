@@ -13,8 +13,10 @@ import {
   formatReassignments,
   ONCE,
   type PartitionMove,
+  type PlannedReplication,
   unfinished,
 } from '../../client/internal.ts'
+import { warnOfRestarts } from '../cluster/config-changes.ts'
 import { type CliContext, type ClusterFlags, withPlanFlags } from '../context.ts'
 import { CLEAR_LINE, countOf, printRows } from '../output.ts'
 
@@ -50,6 +52,15 @@ export function withReassignmentFlags(command: Command): Command {
     .option('--throttle <rate>', 'replication limit per broker in bytes per second, such as 50M', parseRate)
 }
 
+/** The topics whose replication factor the plan changes. A topic is as weak as its smallest assignment. */
+function resizedTopics(plan: readonly PartitionMove[]): PlannedReplication[] {
+  const factors = new Map<string, number>()
+  for (const { topic, replicas, target } of plan)
+    if (target.length !== replicas.length)
+      factors.set(topic, Math.min(target.length, factors.get(topic) ?? target.length))
+  return [...factors].map(([name, replicationFactor]) => ({ name, replicationFactor }))
+}
+
 export async function runReassignmentPlan(
   cluster: Cluster,
   context: CliContext,
@@ -71,6 +82,7 @@ export async function runReassignmentPlan(
       formatReassignments(plan.map((move) => ({ ...move, replicas: move.target }))),
     )
   else await printRows(context.terminal, flags.output, rows, ['topic', 'partition', 'before', 'after'])
+  await warnOfRestarts(context.terminal, cluster, resizedTopics(plan))
   if (plan.length === 0 || flags.execute !== true) {
     if (plan.length > 0)
       context.terminal.writeError(

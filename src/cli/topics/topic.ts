@@ -27,6 +27,7 @@ import {
   changesOf,
   fetchConfigs,
   warnOfIneffective,
+  warnOfRestarts,
   withoutUnits,
 } from '../cluster/config-changes.ts'
 import {
@@ -168,6 +169,11 @@ function addCreate(topic: Command, context: CliContext): void {
           }
         })
         await warnOfIneffective(context.terminal, cluster, 'topic', withoutUnits(flags.config))
+        await warnOfRestarts(
+          context.terminal,
+          cluster,
+          names.map((name) => ({ name })),
+        )
       }),
   )
 }

@@ -1,4 +1,5 @@
 /** Asks a Sluice broker for the health of its cluster. */
+import { listTopics } from '../../common/restart-impact.ts'
 import { type DescribeHealthResponse, describeHealth } from '../../protocol/extensions/describe-health.ts'
 import { brokerError, ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
@@ -16,6 +17,15 @@ export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promis
   } finally {
     timer.cancel()
   }
+}
+
+/** Whether the node is safe to restart, and which writes that would stop. */
+export function restartVerdict(node: DescribeHealthResponse['nodes'][number]): string {
+  const { restartObstacle, interruptedTopics, interruptedTopicCount } = node
+  const verdict = restartObstacle === null ? 'yes' : `no: ${restartObstacle}`
+  if (interruptedTopicCount <= 0) return verdict
+  const writes = `writes to ${listTopics(interruptedTopics ?? [], interruptedTopicCount)}`
+  return restartObstacle === null ? `${verdict}, but ${writes} stop` : `${verdict}; ${writes} would stop`
 }
 
 export interface HealthFacts

@@ -4,6 +4,7 @@
  * Each call resolves when the cluster has applied the change, or throws a `ClientError` with the broker's
  * message.
  */
+
 import { bestEffort } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { createPartitions as createPartitionsApi } from '../../protocol/messages/create-partitions.ts'
@@ -13,6 +14,7 @@ import {
   type DescribeTopicPartitionsResponse,
   describeTopicPartitions,
 } from '../../protocol/messages/describe-topic-partitions.ts'
+import type { Input } from '../../protocol/schema/field.ts'
 import { brokerError } from '../client-error.ts'
 import type { Cluster, TopicMetadata } from '../cluster.ts'
 import {
@@ -154,6 +156,23 @@ function partitionDetails(
   }
 }
 
+export function creationRequest(
+  topics: readonly NewTopic[],
+  validateOnly = false,
+): Input<typeof createTopicsApi.request> {
+  return {
+    topics: topics.map(({ name, partitions = -1, replicationFactor = -1, replicas = [], configs = {} }) => ({
+      name,
+      numPartitions: partitions,
+      replicationFactor,
+      assignments: replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds })),
+      configs: Object.entries(configs).map(([key, value]) => ({ name: key, value: String(value) })),
+    })),
+    timeoutMs: TIMEOUT_MS,
+    validateOnly,
+  }
+}
+
 export function createTopics(
   cluster: Cluster,
   topics: readonly NewTopic[],
@@ -161,19 +180,11 @@ export function createTopics(
 ): Promise<CreatedTopic[]> {
   return runBatch(cluster, topics, options, {
     async send(node, items) {
-      const response = await cluster.request(node, createTopicsApi, {
-        topics: items.map(
-          ({ name, partitions = -1, replicationFactor = -1, replicas = [], configs = {} }) => ({
-            name,
-            numPartitions: partitions,
-            replicationFactor,
-            assignments: replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds })),
-            configs: Object.entries(configs).map(([key, value]) => ({ name: key, value: String(value) })),
-          }),
-        ),
-        timeoutMs: TIMEOUT_MS,
-        validateOnly: options.validateOnly,
-      })
+      const response = await cluster.request(
+        node,
+        createTopicsApi,
+        creationRequest(items, options.validateOnly),
+      )
       const existing = response.topics.filter((result) => result.errorCode === errorCode.TOPIC_ALREADY_EXISTS)
       const tolerated = new Set(options.ifNotExists ? existing.map(({ name }) => name) : [])
       const resultOf = resultsByName('topic', response.topics, ({ name }) => name)

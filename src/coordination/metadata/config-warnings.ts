@@ -1,20 +1,19 @@
 /** Finds configs that have no effect or that put acknowledged records at risk. Each warning names its remedy. */
 
+import { listTopics, MIN_ISR_CONFIG as MIN_ISR, type TopicReplication } from '../../common/restart-impact.ts'
 import { brokerDefinition, configResourceType } from '../configs/definition.ts'
 import { relaxesFlushing } from '../configs/flush-policy.ts'
 import { numberValue } from '../configs/typed-value.ts'
 import { dynamicBrokerConfigWarning, topicConfigWarning } from '../configs/unsupported-configs.ts'
-import { brokerConfig, brokerLayers, DEFAULT_REPLICAS, type NodeFacts } from './config-layers.ts'
+import { brokerConfig, brokerLayers, DEFAULT_REPLICAS, type NodeFacts, topicConfig } from './config-layers.ts'
 import { hostCount } from './hosts.ts'
-import type { MetadataImage } from './image/image.ts'
+import type { MetadataImage, TopicImage } from './image/image.ts'
+import { targetReplicas } from './partitions/reassignment.ts'
 import { isInternalTopic } from './topic-name.ts'
 
 export interface ConfiguredNode extends NodeFacts {
   readonly statics: ReadonlyMap<string, string>
 }
-
-const MIN_ISR = 'min.insync.replicas'
-const LISTED_TOPICS_MAX = 5
 
 /** Warnings about the node's configs and those in the metadata. */
 export function configWarnings(image: MetadataImage, node: ConfiguredNode): string[] {
@@ -37,6 +36,18 @@ export function unreplicatedTopicWarnings(image: MetadataImage, node: NodeFacts)
     `Topics with replication factor 1 lose their records if one disk fails: ${listTopics(topics)}. ` +
       `To add replicas, run: sluice topic alter TOPIC --replication-factor ${DEFAULT_REPLICAS} --execute`,
   ]
+}
+
+/** A topic is as weak as its smallest assignment. A reassignment counts with its result. */
+export function topicReplication(
+  image: MetadataImage,
+  node: NodeFacts,
+  { name, partitions }: TopicImage,
+): TopicReplication {
+  let replicationFactor = Number.POSITIVE_INFINITY
+  for (const partition of partitions.values())
+    replicationFactor = Math.min(replicationFactor, targetReplicas(partition).length)
+  return { name, replicationFactor, minIsr: numberValue(topicConfig(image, node, name, MIN_ISR)) }
 }
 
 function* overriddenStatics(image: MetadataImage, node: ConfiguredNode): Generator<string> {
@@ -96,11 +107,4 @@ function* relaxedFlushing(image: MetadataImage, node: NodeFacts): Generator<stri
     .map(({ resource }) => resource.name)
   if (topics.length > 0)
     yield `Durability is relaxed for ${listTopics(topics)}: ${risk}. To restore it, unset flush.messages and flush.ms`
-}
-
-function listTopics(topics: readonly string[]): string {
-  const listed = topics.toSorted().slice(0, LISTED_TOPICS_MAX).join(', ')
-  return topics.length > LISTED_TOPICS_MAX
-    ? `${listed} and ${topics.length - LISTED_TOPICS_MAX} more`
-    : listed
 }

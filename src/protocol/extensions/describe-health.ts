@@ -5,7 +5,7 @@ import { api } from '../schema/message.ts'
 export const describeHealth = api({
   key: 1_002,
   name: 'DescribeHealth',
-  versions: [0, 3],
+  versions: [0, 4],
   flexibleSince: 0,
   listeners: ['broker', 'controller'],
   request: {},
@@ -29,6 +29,10 @@ export const describeHealth = api({
         hostId: string({ since: 3, nullable: true, default: null, ignorable: true }),
         /** The node has a new disk, and cannot vote yet. */
         isRejoining: bool({ since: 3, default: false, ignorable: true }),
+        /** The topics whose writes with acks=all would stop while the node's host is down. Null from an older node. */
+        interruptedTopics: array(string(), { since: 4, nullable: true, default: null, ignorable: true }),
+        /** Includes those that the list omits. -1 from an older node. */
+        interruptedTopicCount: int32({ since: 4, default: -1, ignorable: true }),
       }),
       { default: [] },
     ),
@@ -51,6 +55,13 @@ export const describeHealth = api({
     warnings: array(string(), { since: 1, default: [] }),
     /** -1 if backups are off, or there is no restore point. */
     newestRestorePointAgeMs: float64({ since: 2, default: -1, ignorable: true }),
+    /** Each topic's partitions that are below min ISR or unwritable. Null from an older node. */
+    unwritableTopics: array(struct({ topic: string(), partitionCount: int32() }), {
+      since: 4,
+      nullable: true,
+      default: null,
+      ignorable: true,
+    }),
   },
 })
 

@@ -1,6 +1,7 @@
 /** The replication factor and min ISR that clusters of different shapes get without any config. */
 import { expect, it } from 'vitest'
 import { describePartitions } from '../../../src/client/admin/topics.ts'
+import { alterReassignments, changeConfigs } from '../../../src/client/internal.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { hostTurn } from '../../../src/runtime/node/host-turn.ts'
 import { CLIENT_PORT, CONTROLLER_PORT, hostOf } from '../../../src/simulation/simulated-node.ts'
@@ -158,4 +159,23 @@ it('logs that durability is relaxed', async () => {
   const cluster = clusterOf([COMBINED])
   await cluster.start([1], { 'log.flush.interval.ms': '1000' })
   expect(cluster.remedies()).toContain('Durability is relaxed')
+})
+
+it('logs once on each node when a topic loses its spare replica', async () => {
+  const { simulation, client, start, create } = clusterOf(THREE)
+  const countOf = (topic: string) =>
+    simulation.transcript.lines.filter((line) => line.includes(`to ${topic} stop whenever`)).length
+  const setMinIsr = (type: 'topic' | 'broker', name: string, value: string) =>
+    simulation.settled(
+      changeConfigs(client, type, name, [{ kind: 'set', name: 'min.insync.replicas', value }]),
+    )
+  await start()
+  await create('two', 2)
+  for (const name of ['altered', 'shrunk', 'inheriting']) await create(name)
+  expect(['two', 'altered'].map(countOf)).toEqual([3, 0])
+
+  await setMinIsr('topic', 'altered', '3')
+  await simulation.settled(alterReassignments(client, [{ topic: 'shrunk', partition: 0, replicas: [1, 2] }]))
+  await setMinIsr('broker', '', '3')
+  expect(['two', 'altered', 'shrunk', 'inheriting'].map(countOf)).toEqual([3, 3, 3, 3])
 })

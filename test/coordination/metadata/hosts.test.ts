@@ -193,6 +193,10 @@ describe('min ISR', () => {
     expect(planReassignment(partition, [2, 3], 2, THREE_HOSTS).isr).toEqual([1, 2, 5])
   })
 
+  it('does not let a broker stand in for another of its host during a restart', () => {
+    expect([...partitionHealth(colocated([1, 2, 3]), node).interruptedTopics.keys()]).toEqual([1, 2, 3])
+  })
+
   it('is reported by hosts', () => {
     const image = colocated([1, 2, 3])
     const stopped = applied(

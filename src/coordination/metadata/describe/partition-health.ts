@@ -1,5 +1,7 @@
 /** Finds the partitions that are not fully replicated or cannot be written, and what stopping a broker would do to them. */
 
+import { countHosts, type Hosts, sharesHost } from '../../../common/hosts.ts'
+import { compareTopics, MIN_ISR_CONFIG } from '../../../common/restart-impact.ts'
 import { numberValue } from '../../configs/typed-value.ts'
 import { type Impairments, impairmentsOf, replicaImpairment } from '../../health/impairments.ts'
 import { spareReplicas } from '../../replication/insync-replicas.ts'
@@ -28,6 +30,8 @@ export interface PartitionHealth {
   readonly outOfSyncCounts: ReadonlyMap<number, number>
   /** By broker: the partitions that need it to keep their min ISR, until other replicas catch up. */
   readonly dependentCounts: ReadonlyMap<number, number>
+  /** By broker: the topics with a partition that has its min ISR now, and would lose it without the broker's host. */
+  readonly interruptedTopics: ReadonlyMap<number, readonly string[]>
 }
 
 /** A replica that a reassignment is still filling is not missing. */
@@ -51,6 +55,16 @@ function stateOf({ leader }: PartitionImage, spare: number, hasObstacle: boolean
   return hasObstacle ? 'unwritable' : 'under-replicated'
 }
 
+/** The ISR members that a write with acks=all needs. The brokers of a host restart together, so none replaces another. */
+function neededReplicas(partition: PartitionImage, minIsr: number, hosts: Hosts): number[] {
+  const { isr, leader } = partition
+  if (leader === NO_LEADER || countHosts(hosts, isr) > minIsr) return []
+  return isr.filter((id) => {
+    const remaining = isr.filter((other) => !sharesHost(hosts, other, [id]))
+    return spareReplicas(partition, remaining, minIsr, hosts) < 0
+  })
+}
+
 export function partitionHealth(
   image: MetadataImage,
   node: NodeFacts,
@@ -60,24 +74,36 @@ export function partitionHealth(
   const unhealthy: UnhealthyPartition[] = []
   const outOfSyncCounts = new Map<number, number>()
   const dependentCounts = new Map<number, number>()
+  const interruptedTopics = new Map<number, string[]>()
   const count = (counts: Map<number, number>, ids: readonly number[]): void => {
     for (const id of ids) counts.set(id, (counts.get(id) ?? 0) + 1)
   }
-  for (const { name, partitions } of image.topics.values())
+
+  for (const { name, partitions } of image.topics.values()) {
+    const minIsr = numberValue(topicConfig(image, node, name, MIN_ISR_CONFIG))
+    const interrupting = new Set<number>()
     for (const [index, partition] of partitions) {
       const { replicas, isr, leader } = partition
+      const spare = spareReplicas(partition, isr, minIsr, hosts)
+      const needed = neededReplicas(partition, minIsr, hosts)
+      if (spare >= 0) for (const id of needed) interrupting.add(id)
+
       const missing = missingReplicas(partition)
       const hasObstacle = isUnwritable(name, partition, impairments)
       if (leader !== NO_LEADER && missing.length === 0 && !hasObstacle) continue
-      const configured = numberValue(topicConfig(image, node, name, 'min.insync.replicas'))
-      const spareIn = (members: readonly number[]): number =>
-        spareReplicas(partition, members, configured, hosts)
-      const state = stateOf(partition, spareIn(isr), hasObstacle)
+      const state = stateOf(partition, spare, hasObstacle)
       unhealthy.push({ topic: name, partition: index, state, replicas, isr })
       count(outOfSyncCounts, missing)
-      const isNeeded = (id: number): boolean => spareIn(isr.filter((other) => other !== id)) < 0
-      if (leader !== NO_LEADER && missing.length > 0) count(dependentCounts, isr.filter(isNeeded))
+      if (missing.length > 0) count(dependentCounts, needed)
     }
+    for (const id of interrupting) {
+      const topics = interruptedTopics.get(id) ?? []
+      topics.push(name)
+      interruptedTopics.set(id, topics)
+    }
+  }
+
+  for (const topics of interruptedTopics.values()) topics.sort(compareTopics)
   unhealthy.sort((a, b) => partitionStates.indexOf(a.state) - partitionStates.indexOf(b.state))
-  return { unhealthy, outOfSyncCounts, dependentCounts }
+  return { unhealthy, outOfSyncCounts, dependentCounts, interruptedTopics }
 }
