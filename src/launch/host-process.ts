@@ -47,7 +47,11 @@ export async function maybeRunHost(
     clock: world.clock,
     terminal,
     removal: brokerRemoval(context, bootstrap.join()),
-    spawn: (broker, listener) => processes.start(argumentsOf(options, broker), listener, environment),
+    spawn: (broker, listener, siblings) =>
+      processes.start(argumentsOf(options, broker), listener, {
+        ...environment,
+        ...(siblings && { SLUICE_HOST_SIBLINGS: JSON.stringify(siblings) }),
+      }),
     store: (layout) => writeLayout(disk, config.logDirectories, layout),
     async startServices() {
       if (!(await services.start(bootstrap, isSecured))) return false

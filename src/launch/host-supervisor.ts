@@ -4,6 +4,7 @@
  * The first broker starts first and stops last. It may be the only voter, and its lock keeps a second supervisor away from
  * the layout. It also registers the host before a new cluster places replicas on voters that are still absent.
  */
+import type { HostSiblings } from '../broker/config/broker-config.ts'
 import { formatAddress } from '../broker/config/endpoints.ts'
 import type { HostLayout } from '../broker/config/host-layout.ts'
 import type { HostBroker, HostPlan } from '../broker/config/host-plan.ts'
@@ -20,7 +21,8 @@ export interface HostParts {
   readonly clock: Pick<Clock, 'schedule' | 'monotonicMs'>
   readonly terminal: Pick<Terminal, 'write' | 'writeError'>
   readonly removal: BrokerRemoval
-  spawn(broker: HostBroker, listener: ProcessListener): StartedProcess
+  /** Only the first broker gets `siblings`. Its health checks answer for them. */
+  spawn(broker: HostBroker, listener: ProcessListener, siblings: HostSiblings | null): StartedProcess
   store(layout: HostLayout): void
   /** Called once all brokers are ready. Resolves to false if the host must stop. */
   startServices(): Promise<boolean>
@@ -40,6 +42,7 @@ export class HostSupervisor {
   readonly #exitCode = Promise.withResolvers<number>()
   #isStopping = false
   #hasFailed = false
+  #hasStartedSiblings = false
 
   constructor(plan: HostPlan, stored: HostLayout | null, parts: HostParts) {
     this.#plan = plan
@@ -51,7 +54,7 @@ export class HostSupervisor {
         id: broker.id,
         clock: parts.clock,
         terminal: parts.terminal,
-        spawn: (listener) => parts.spawn(broker, listener),
+        spawn: (listener) => parts.spawn(broker, listener, index === 0 ? this.#siblings() : null),
         // A lower number must bring the host up even if a broker that leaves cannot start.
         onGivenUp: index < plan.count ? (problem) => this.#fail(problem) : null,
       }),
@@ -95,6 +98,7 @@ export class HostSupervisor {
     // A broker is in the layout before it can receive a replica.
     this.#store()
     const { count } = this.#plan
+    this.#hasStartedSiblings = true
     const staying = this.#startAll(this.#members.slice(1, count))
     const leaving = this.#startAll(this.#members.slice(count))
     if (!(await staying)) return
@@ -103,6 +107,12 @@ export class HostSupervisor {
     if (!(await leaving)) return
     for (let retries = 0; !this.#isStopping && this.#members.some(({ isDraining }) => isDraining); retries++)
       await this.#resize().catch((error: unknown) => this.#awaitRetry(error, retries))
+  }
+
+  #siblings(): HostSiblings {
+    const ids = this.#members.map(({ broker }) => broker.id)
+    const { count } = this.#plan
+    return { staying: ids.slice(1, count), leaving: ids.slice(count), startLater: !this.#hasStartedSiblings }
   }
 
   async #startAll(members: readonly Member[]): Promise<boolean> {

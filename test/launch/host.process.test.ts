@@ -26,13 +26,15 @@ function start(flags: readonly string[]) {
   }
 }
 
+function childPids(pid: number): string[] {
+  return readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').match(/\d+/g) ?? []
+}
+
 function brokerPid(supervisorPid: number, id: number): number {
-  const children = readFileSync(`/proc/${supervisorPid}/task/${supervisorPid}/children`, 'utf8')
   return Number(
-    children
-      .trim()
-      .split(' ')
-      .find((pid) => readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(`node.id=${id}`)),
+    childPids(supervisorPid).find((pid) =>
+      readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(`node.id=${id}`),
+    ),
   )
 }
 
@@ -99,5 +101,50 @@ it.runIf(process.platform === 'linux')(
     expect(read('spread')).toEqual(values.toSorted())
     expect(read('old')).toEqual(['kept'])
     expect(await last.end('SIGTERM')).toBe(0)
+  },
+)
+
+it.runIf(process.platform === 'linux')(
+  'answers the health checks for all brokers of the host',
+  { timeout: 240_000 },
+  async () => {
+    const directory = temporaryDirectory('sluice-host-')
+    onTestFinished(() => directory.remove())
+    const port = await freePortWith([0, 1, 2, 3, 1000])
+    const flags = [
+      ...['--listen', String(port), '--data-dir', directory.path, '--brokers', '2'],
+      ...['--set', `observability.listener=127.0.0.1:${port + 2}`],
+    ]
+    const check = async (path: string) => {
+      const response = await fetch(`http://127.0.0.1:${port + 2}/${path}`, {
+        headers: { connection: 'close' },
+      })
+      return `${response.status} ${await response.text()}`
+    }
+    const untilInSync = () => expect.poll(() => check('health/in-sync'), WAIT).toBe('200 ok\n')
+
+    // The second start follows a crash, so the metadata still shows the second broker as running.
+    for (const isLast of [false, true]) {
+      const host = start(flags)
+      const second = await vi.waitUntil(() => brokerPid(host.child.pid, 1001), { ...WAIT, interval: 5 })
+      process.kill(second, 'SIGSTOP')
+      try {
+        for (const path of ['readyz', 'health/serving', 'health/in-sync', 'health/safe-to-restart'])
+          expect(await check(path)).toBe('503 broker 1001: not ready\n')
+      } finally {
+        process.kill(second, 'SIGCONT')
+      }
+      await untilInSync()
+      await host.printed(/point any Kafka client/)
+
+      const first = Number(childPids(host.child.pid).find((pid) => Number(pid) !== second))
+      process.kill(first, 'SIGKILL')
+      if (isLast) {
+        // The supervisor restarts the first broker alone, and the second keeps its registration.
+        await host.printed(/broker 1 exited \(SIGKILL\).*broker 1 listening/s)
+        await untilInSync()
+      } else process.kill(second, 'SIGKILL')
+      await host.end('SIGKILL')
+    }
   },
 )

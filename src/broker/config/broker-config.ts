@@ -4,11 +4,22 @@ import type { SecurityProtocol } from '../../security/security-protocol.ts'
 import type { Endpoint } from './endpoints.ts'
 import type { QuorumConfig } from './quorum-config.ts'
 
+/** The further brokers of `sluice start --brokers`, as the supervisor passes them to the first. */
+export interface HostSiblings {
+  readonly staying: readonly number[]
+  /** These are drained and removed, because the number was lowered. */
+  readonly leaving: readonly number[]
+  /** They start once the first broker is ready. False if the supervisor restarts the first broker alone. */
+  readonly startLater: boolean
+}
+
 export interface BrokerConfig {
   readonly nodeId: number
   readonly rack: string | null
   /** `broker.host.id`; null makes the broker a host of its own. */
   readonly hostId: string | null
+  /** Empty, except on the first broker of `sluice start --brokers`. */
+  readonly hostSiblings: HostSiblings
   /** The client listeners. Empty on a dedicated controller. */
   readonly listeners: readonly Endpoint[]
   /** The protocol of each of `listeners`, by name. */

@@ -22,7 +22,7 @@ const NOT_CONFIGS: readonly RegExp[] = [
   // Kubernetes injects these for every service whose name starts with "kafka" or "sluice".
   /_(SERVICE_HOST|SERVICE_PORT\w*|PORT_\d+_TCP\w*)$/,
   // Aliases, and variables that other modules read.
-  /^(KAFKA|SLUICE)_(KRAFT_CLUSTER_ID|INITIAL_CONTROLLERS|DATA_DIR|CONFIG|BOOTSTRAP|COMMAND_CONFIG|PROFILE|CONTAINER_DEFAULTS|SUPERVISED|HOST_BROKERS)$/,
+  /^(KAFKA|SLUICE)_(KRAFT_CLUSTER_ID|INITIAL_CONTROLLERS|DATA_DIR|CONFIG|BOOTSTRAP|COMMAND_CONFIG|PROFILE|CONTAINER_DEFAULTS|SUPERVISED|HOST_BROKERS|HOST_SIBLINGS)$/,
 ]
 
 /** Returns the entries from lowest to highest precedence. */

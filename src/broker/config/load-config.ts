@@ -8,7 +8,7 @@ import {
   unsupportedStaticProblems,
 } from '../../coordination/configs/unsupported-configs.ts'
 import { type ContainerLimits, limits, UNLIMITED } from '../../runtime/limits.ts'
-import type { BrokerConfig } from './broker-config.ts'
+import type { BrokerConfig, HostSiblings } from './broker-config.ts'
 import { COMMAND_LINE, type ConfigEntries, type Diagnostics, valuesOf } from './config-entry.ts'
 import { type ConfigSources, mergeSources } from './config-sources.ts'
 import { isContainerImage, withContainerDefaults } from './container-defaults.ts'
@@ -32,6 +32,7 @@ export type LoadedConfig =
   | { readonly ok: false; readonly problems: readonly string[] }
 
 const DEFAULT_NODE_ID = '1'
+const NO_SIBLINGS: HostSiblings = { staying: [], leaving: [], startLater: false }
 
 export function loadConfig(given: ConfigSources, container: ContainerLimits = UNLIMITED): LoadedConfig {
   const sources = { readFile: () => null, realPath: normalizePath, ...given }
@@ -81,6 +82,9 @@ function buildConfig(
     nodeId,
     rack: statics.get('broker.rack') ?? null,
     hostId: hostIdOf(statics, problems),
+    hostSiblings: environment.SLUICE_HOST_SIBLINGS
+      ? JSON.parse(environment.SLUICE_HOST_SIBLINGS)
+      : NO_SIBLINGS,
     quorum,
     ...listeners,
     ...storageConfig(entries, quorum, readFile, diagnostics),

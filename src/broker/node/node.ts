@@ -147,7 +147,7 @@ export class Node {
     if (config.observability !== null) {
       const server = await serveObservability(
         config.observability,
-        { nodeId: config.nodeId, world: this.#world, metrics: this.#metrics, settings: this.#settings },
+        { config, world: this.#world, metrics: this.#metrics, settings: this.#settings },
         () => (this.#ready ? (this.#parts?.services.health ?? null) : null),
       )
       this.#resources.add(server)

@@ -2,19 +2,80 @@
 import { expect, it } from 'vitest'
 import { serveObservability } from '../../../src/broker/node/observability.ts'
 
-it('keeps a voter with a new disk serving, but not in sync, until it can vote', async () => {
-  const self = { nodeId: 1, isUp: true, isRejoining: true, outOfSyncCount: 0, restartObstacle: null }
+const PATHS = ['/readyz', '/health/serving', '/health/in-sync', '/health/safe-to-restart']
+
+/** Serves node 1 of a cluster with the nodes 1, 2 and 1001. */
+async function serve(siblings = {}, showsNames = true) {
+  const nodes = [1, 2, 1001].map((nodeId) => ({
+    nodeId,
+    isUp: true,
+    isRejoining: false,
+    outOfSyncCount: 0,
+    restartObstacle: null,
+    interruptedTopics: [],
+  }))
   let get = null
   const network = {
     serveHttp: async (_host, _port, handle) => {
       get = handle
     },
   }
-  const health = { report: () => ({ quorumProblem: null, nodes: [self] }) }
-  await serveObservability({ host: 'node-1', port: 9644 }, { nodeId: 1, world: { network } }, () => health)
+  const health = {
+    report: () => ({ quorumProblem: null, nodes }),
+    isRunning: (id: number) => nodes.some(({ nodeId, isUp }) => nodeId === id && isUp),
+  }
+  const config = { nodeId: 1, hostSiblings: { staying: [], leaving: [], startLater: true, ...siblings } }
+  const observed = { config, world: { network }, settings: { boolean: () => showsNames } }
+  await serveObservability({ host: 'node-1', port: 9644 }, observed, () => health)
+  const [self, other, sibling] = nodes
+  return { get, nodes, self, other, sibling, statuses: () => PATHS.map((path) => get(path).status) }
+}
 
+it('keeps a voter with a new disk serving, but not in sync, until it can vote', async () => {
+  const { get, self } = await serve()
+  self.isRejoining = true
   expect(get('/health/serving').status).toBe(200)
   expect(get('/health/in-sync')).toMatchObject({ status: 503, body: 'cannot vote yet with its new disk\n' })
   self.isRejoining = false
   expect(get('/health/in-sync').status).toBe(200)
 })
+
+it('follows the other brokers of its host, and no others', async () => {
+  const { get, statuses, sibling, other } = await serve({ staying: [1001] })
+  Object.assign(other, { isUp: false, outOfSyncCount: 1, restartObstacle: 'needed' })
+  Object.assign(sibling, { isUp: false, outOfSyncCount: 6 })
+  expect(statuses()).toEqual([503, 503, 503, 503])
+  sibling.isUp = true
+  expect(statuses()).toEqual([200, 200, 503, 200])
+  expect(get('/health/in-sync').body).toBe('broker 1001: replicas out of sync: 6\n')
+  Object.assign(sibling, { outOfSyncCount: 0, restartObstacle: 'needed' })
+  expect(statuses()).toEqual([200, 200, 200, 503])
+  Object.assign(sibling, { isUp: false, restartObstacle: null })
+  expect(statuses()).toEqual([200, 503, 503, 200])
+})
+
+it('serves without a leaving broker, but counts its replicas', async () => {
+  const { statuses, sibling, nodes } = await serve({ leaving: [1001] })
+  Object.assign(sibling, { isUp: false, outOfSyncCount: 6 })
+  expect(statuses()).toEqual([200, 200, 503, 200])
+  nodes.pop()
+  expect(statuses()).toEqual([200, 200, 200, 200])
+})
+
+it.each([
+  [true, 'a, b'],
+  [false, '2 topics'],
+])(
+  'reports the writes that a restart stops, with observability.names.enable=%s',
+  async (showsNames, topics) => {
+    const { get, self, sibling, other } = await serve({ staying: [1001] }, showsNames)
+    other.interruptedTopics = ['c']
+    expect(get('/health/safe-to-restart').body).toBe('ok\n')
+    self.interruptedTopics = ['b']
+    sibling.interruptedTopics = ['a', 'b']
+    expect(get('/health/safe-to-restart')).toMatchObject({
+      status: 200,
+      body: `ok\na restart stops writes to ${topics}\n`,
+    })
+  },
+)
