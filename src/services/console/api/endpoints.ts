@@ -107,6 +107,7 @@ export const ENDPOINTS = {
 
   topics: query('List the topics', {}, s.array(views.topicSummary)),
   topic: query('Describe a topic', topic, views.topicDetails),
+  'topic/warnings': query("List the warnings about a topic's replication", topic, strings),
   'topic/retention': query(
     "Get a topic's retention, or null without the right",
     topic,

@@ -48,6 +48,8 @@ const brokerView = s.named(
     /** Only if the broker declares its host, and the user may describe the cluster. */
     hostId: s.optional(s.string),
     isUp: s.boolean,
+    /** Only on Sluice, and if the user may describe the cluster. `verdict` is that of `sluice cluster health`. */
+    restart: s.optional(s.object({ isSafe: s.boolean, interruptsWrites: s.boolean, verdict: s.string })),
     replicaCount: s.integer,
     leaderCount: s.integer,
     /** Null, like the volume's sizes, if the broker is down or the user may not describe the cluster. */
@@ -97,7 +99,7 @@ export const outageView = s.object({
 export type OutageView = s.Infer<typeof outageView>
 
 export const trouble = s.object({
-  kind: s.choice(['cluster', 'broker', 'service', 'connector', 'query']),
+  kind: s.choice(['cluster', 'broker', 'service', 'connector', 'query', 'topic']),
   name: s.string,
   severity: s.choice(['bad', 'warning', 'info']),
   message: s.string,
@@ -144,6 +146,8 @@ export const topicSummary = s.object({
   /** The partitions whose leader does not respond. Without a quorum, the metadata still names it. */
   unavailableCount: s.integer,
   underReplicatedCount: s.integer,
+  /** The partitions that have a leader, but refuse writes with acks=all. They may be under-replicated too. */
+  notWritableCount: s.integer,
   /** The distance between the first and last offsets, which includes compacted records and transaction markers. */
   recordCount: integerOrNull,
   sizeBytes: integerOrNull,

@@ -12,6 +12,7 @@ import {
 import { serviceOfTopic } from '../../../formats/service-state.ts'
 import type { BrokerView, PartitionView, TopicView } from '../api/views.ts'
 import { availableOffsets, succeeded, sum, sumOrNull } from './partial.ts'
+import { fetchNotWritableCounts } from './writability.ts'
 
 export interface TopicsSnapshot {
   readonly timeMs: number
@@ -38,7 +39,11 @@ function sizesOf(directories: readonly LogDir[], field: 'sizeBytes' | 'remoteByt
   return sizes
 }
 
-function topicView(metadata: TopicMetadata, { starts, ends, sizes, remoteSizes }: Amounts): TopicView {
+function topicView(
+  metadata: TopicMetadata,
+  { starts, ends, sizes, remoteSizes }: Amounts,
+  notWritableCount: number,
+): TopicView {
   const topic = metadata.name ?? ''
   const partitions = metadata.partitions
     .map(({ partitionIndex: partition, leaderId, replicaNodes, isrNodes }): PartitionView => {
@@ -65,6 +70,7 @@ function topicView(metadata: TopicMetadata, { starts, ends, sizes, remoteSizes }
     offlineCount: partitions.length - online.length,
     unavailableCount: online.filter(({ endOffset }) => endOffset === null).length,
     underReplicatedCount: online.filter(({ isr, replicas }) => isr.length < replicas.length).length,
+    notWritableCount,
     recordCount: sumOrNull(
       partitions.map(({ startOffset, endOffset }) =>
         startOffset === null || endOffset === null ? null : endOffset - startOffset,
@@ -121,10 +127,11 @@ export async function loadTopics(cluster: Cluster, names: readonly string[] | nu
   )
   const brokerIds = response.brokers.map(({ nodeId }) => nodeId)
   const timeMs = cluster.world.clock.wallMs()
-  const [ends, starts, directories] = await Promise.all([
+  const [ends, starts, directories, notWritable] = await Promise.all([
     availableOffsets(admin, led, 'latest'),
     availableOffsets(admin, led, 'earliest'),
     succeeded(admin.describeLogDirs(brokerIds, ONCE)),
+    fetchNotWritableCounts(cluster, found),
   ])
   const amounts = {
     starts,
@@ -132,6 +139,8 @@ export async function loadTopics(cluster: Cluster, names: readonly string[] | nu
     sizes: sizesOf(directories, 'sizeBytes'),
     remoteSizes: sizesOf(directories, 'remoteBytes'),
   }
-  const topics = found.map((topic) => topicView(topic, amounts)).sort((a, b) => (a.name < b.name ? -1 : 1))
+  const topics = found
+    .map((topic) => topicView(topic, amounts, notWritable.get(topic.name ?? '') ?? 0))
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
   return { timeMs, clusterId: response.clusterId, brokers: brokerViews(cluster, topics, directories), topics }
 }

@@ -1,7 +1,13 @@
 /** The cluster as a whole: health, brokers, the quorum, charts, replica placement, the balancer and configs. */
 
 import { ClientError, type QuorumReplica } from '../../../client/index.ts'
-import { type Cluster, callBalancer, clusterHealth, healthProblems } from '../../../client/internal.ts'
+import {
+  type Cluster,
+  callBalancer,
+  clusterHealth,
+  healthProblems,
+  restartVerdict,
+} from '../../../client/internal.ts'
 import { backup } from '../../../protocol/extensions/backup.ts'
 import { type BalanceResponse, balance } from '../../../protocol/extensions/balance.ts'
 import { describeHealth } from '../../../protocol/extensions/describe-health.ts'
@@ -41,8 +47,10 @@ function visibleProblems({ brokers, topics }: TopicsSnapshot): string[] {
     quorumProblem: null,
     nodes: brokers.map(({ id, isUp }) => ({ nodeId: id, isUp })),
     offlineCount: sum(topics.map(({ offlineCount }) => offlineCount)),
-    underMinIsrCount: 0,
-    underReplicatedCount: sum(topics.map(({ underReplicatedCount }) => underReplicatedCount)),
+    underMinIsrCount: sum(topics.map(({ notWritableCount }) => notWritableCount)),
+    underReplicatedCount: sum(
+      topics.map((topic) => Math.max(0, topic.underReplicatedCount - topic.notWritableCount)),
+    ),
   })
 }
 
@@ -51,10 +59,15 @@ async function clusterView({ session }: Call): Promise<ClusterView> {
     session.monitor.topics.get(),
     clusterHealth(session.cluster, consoleLimits.healthTimeoutMs).catch(orNull),
   ])
-  const down = new Set(health?.nodes.filter(({ isUp }) => !isUp).map(({ nodeId }) => nodeId))
   const brokers = snapshot.brokers.map((broker) => {
-    const hostId = health?.nodes.find(({ nodeId }) => nodeId === broker.id)?.hostId
-    return { ...broker, ...(hostId && { hostId }), isUp: broker.isUp && !down.has(broker.id) }
+    const node = health?.nodes.find(({ nodeId }) => nodeId === broker.id)
+    if (node === undefined) return broker
+    const restart = {
+      isSafe: node.restartObstacle === null,
+      interruptsWrites: node.interruptedTopicCount > 0,
+      verdict: restartVerdict(node),
+    }
+    return { ...broker, ...(node.hostId && { hostId: node.hostId }), isUp: broker.isUp && node.isUp, restart }
   })
   const topics = snapshot.topics.filter(({ isInternal }) => !isInternal)
   return {
@@ -86,7 +99,7 @@ function placementView(
   { search = '', hidesInternal }: InputOf<'cluster/placement'>,
 ): PlacementView {
   const rank = (topic: TopicView): number =>
-    topic.offlineCount > 0 ? 2 : Math.sign(topic.underReplicatedCount)
+    topic.offlineCount + topic.notWritableCount > 0 ? 2 : Math.sign(topic.underReplicatedCount)
   const matching = topics.filter(
     (topic) =>
       topic.name.toLowerCase().includes(search.toLowerCase()) && (!hidesInternal || isUserTopic(topic)),

@@ -1,7 +1,7 @@
 /** Topics. */
 
 import { type Admin, ClientError } from '../../../client/index.ts'
-import { explainTopic } from '../../../client/internal.ts'
+import { explainTopic, fetchRestartWarnings } from '../../../client/internal.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { RetentionView } from '../api/views.ts'
 import { orNull } from '../errors.ts'
@@ -42,6 +42,9 @@ export function addTopicRoutes(add: AddEndpoint, masks: readonly MaskRule[]): vo
     return { ...topic, isMasked: masks.some(({ covers }) => covers(topic.name)) }
   })
   add('topic/retention', ({ admin, input }) => fetchRetention(admin, input.topic).catch(orNull))
+  add('topic/warnings', ({ session, input }) =>
+    fetchRestartWarnings(session.cluster, [{ name: input.topic }]),
+  )
   add('topic/chart', async ({ session, input }) => session.monitor.history.topicThroughput(input.topic))
   add('topic/explanation', ({ session, input }) => explainTopic(session.cluster, input.topic))
 

@@ -1,11 +1,11 @@
-/** What needs attention beside the health of the brokers: disks, connectors, queries, and services that do not respond. */
+/** What needs attention beside the health of the brokers: topics, disks, connectors, queries, and services that do not respond. */
 
 import { clusterHealth } from '../../../client/internal.ts'
 import { messageOf } from '../../../common/errors.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import type { SqlClient } from '../../sql/console-entry.ts'
 import { VOLUME_WARNING_SHARE } from '../api/constants.ts'
-import type { Trouble } from '../api/views.ts'
+import type { TopicView, Trouble } from '../api/views.ts'
 import type { Connectors } from '../connect/connectors.ts'
 import { orNull } from '../errors.ts'
 import { consoleLimits } from '../limits.ts'
@@ -29,6 +29,15 @@ const CONNECTOR_SEVERITIES = new Map<string, Trouble['severity']>([
   ['WARNING', 'warning'],
 ])
 
+function topicTrouble({ name, partitionCount, offlineCount, notWritableCount }: TopicView): Trouble[] {
+  const share = (count: number): string => `${count} of ${partitionCount} partitions`
+  const problems = [
+    ...(offlineCount > 0 ? [`Offline: ${share(offlineCount)}.`] : []),
+    ...(notWritableCount > 0 ? [`Not writable with acks=all: ${share(notWritableCount)}.`] : []),
+  ]
+  return problems.length === 0 ? [] : [{ kind: 'topic', name, severity: 'bad', message: problems.join(' ') }]
+}
+
 async function brokerTrouble({ cluster, monitor }: Session): Promise<Trouble[]> {
   const [snapshot, health] = await Promise.all([
     monitor.topics.get().catch(orNull),
@@ -44,7 +53,7 @@ async function brokerTrouble({ cluster, monitor }: Session): Promise<Trouble[]> 
   const warnings = (health?.warnings ?? []).map(
     (message): Trouble => ({ kind: 'cluster', name: '', severity: 'warning', message }),
   )
-  return [...disks, ...warnings]
+  return [...(snapshot?.topics ?? []).flatMap(topicTrouble), ...disks, ...warnings]
 }
 
 async function connectorTrouble(connectors: Connectors): Promise<Trouble[]> {

@@ -129,6 +129,25 @@ export function QuorumCard() {
   )
 }
 
+function RestartCard({ brokers }: { readonly brokers: readonly BrokerView[] }) {
+  const rows = brokers.flatMap(({ id, isUp, restart }) => (isUp && restart ? [{ id, ...restart }] : []))
+  if (rows.length === 0) return null
+  return (
+    <Card title="Safe to restart">
+      <ul className="events">
+        {rows.map(({ id, isSafe, interruptsWrites, verdict }) => (
+          <li key={id}>
+            <span className="kind">
+              <Badge tone={isSafe ? (interruptsWrites ? 'warning' : 'good') : 'bad'}>Broker {id}</Badge>
+            </span>
+            <div>{verdict}</div>
+          </li>
+        ))}
+      </ul>
+    </Card>
+  )
+}
+
 export function BrokersPage() {
   const query = useApi('cluster', {})
   return (
@@ -136,6 +155,7 @@ export function BrokersPage() {
       <Card>
         <Loaded query={query}>{({ brokers }) => <BrokerTable brokers={brokers} />}</Loaded>
       </Card>
+      <RestartCard brokers={query.data?.brokers ?? []} />
       <QuorumCard />
     </Page>
   )
@@ -158,6 +178,7 @@ export function BrokerPage({ name }: { readonly name: string }) {
           'Free space': bytes(broker?.usableBytes ?? null),
         }}
       />
+      {broker && <RestartCard brokers={[broker]} />}
       <Configs type="broker" name={name} />
     </Page>
   )

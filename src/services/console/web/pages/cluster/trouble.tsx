@@ -15,6 +15,7 @@ const KINDS: Readonly<Record<Trouble['kind'], { title: string; pathOf?: (name: s
   cluster: { title: 'Cluster' },
   service: { title: 'Service' },
   broker: { title: 'Broker', pathOf: (name) => pathOf('brokers', name) },
+  topic: { title: 'Topic', pathOf: (name) => pathOf('topics', name) },
   connector: { title: 'Connector', pathOf: (name) => pathOf('connectors', name) },
   query: { title: 'Query', pathOf: queryPath },
 }

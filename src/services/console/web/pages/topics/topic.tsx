@@ -8,7 +8,7 @@ import { pathOf } from '../../lib/location.ts'
 import { ChartCard } from '../../ui/chart.tsx'
 import { Action } from '../../ui/dialogs.tsx'
 import { Card, Figures, Meter, Page, type Tab, Tabs } from '../../ui/layout.tsx'
-import { Empty, Loaded } from '../../ui/states.tsx'
+import { Empty, Loaded, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { Replica, ReplicaLegend } from '../cluster/replicas.tsx'
 import { Configs } from '../configs.tsx'
@@ -121,6 +121,7 @@ function tabsOf(topic: TopicDetails, hasRegistry: boolean, canExplain: boolean):
 export function TopicPage({ name, tab }: { readonly name: string; readonly tab: string }) {
   const query = useApi('topic', { topic: name })
   const retention = useApi('topic/retention', { topic: name }, { refreshMs: false }).data
+  const warnings = useApi('topic/warnings', { topic: name }, { refreshMs: false }).data
   const hasRegistry = useFeature('registry')
   const canExplain = useFeature('explain')
   const actions = query.data && (
@@ -140,6 +141,11 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab: 
       <Loaded query={query}>
         {(topic) => (
           <>
+            {warnings?.map((warning) => (
+              <Notice key={warning} tone="warning">
+                {warning}
+              </Notice>
+            ))}
             <Figures
               items={{
                 Records: count(topic.recordCount),

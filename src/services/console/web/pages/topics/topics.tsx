@@ -14,12 +14,13 @@ import { NameLink } from '../links.tsx'
 import { CreateTopic } from './topic-dialogs.tsx'
 
 export function TopicHealth({
-  topic: { offlineCount, unavailableCount, underReplicatedCount },
+  topic: { offlineCount, unavailableCount, notWritableCount, underReplicatedCount },
 }: {
   readonly topic: TopicSummary
 }) {
   if (offlineCount > 0) return <Badge tone="bad">{count(offlineCount)} offline</Badge>
   if (unavailableCount > 0) return <Badge tone="bad">{count(unavailableCount)} unavailable</Badge>
+  if (notWritableCount > 0) return <Badge tone="bad">{count(notWritableCount)} not writable</Badge>
   if (underReplicatedCount > 0)
     return <Badge tone="warning">{count(underReplicatedCount)} under-replicated</Badge>
   return <Badge tone="good">In sync</Badge>
@@ -31,8 +32,8 @@ const COLUMNS: readonly Column<TopicSummary>[] = [
     title: 'Replication',
     width: 180,
     isOptional: true,
-    value: ({ offlineCount, unavailableCount, underReplicatedCount }) =>
-      -(offlineCount + unavailableCount + underReplicatedCount),
+    value: ({ offlineCount, unavailableCount, notWritableCount, underReplicatedCount }) =>
+      -(offlineCount + unavailableCount + notWritableCount + underReplicatedCount),
     cell: (topic) => <TopicHealth topic={topic} />,
   },
   {
