@@ -59,6 +59,9 @@ export const limits = {
   unauthenticatedConnectionsMax: 1_024,
   /** At that limit, a new connection replaces the oldest if that is at least this old. */
   authenticationGraceMs: 3_000,
+  /** PLAIN logins of a node that wait for their password to be hashed, and the largest message of such a login. */
+  passwordChecksWaitingMax: 1_024,
+  passwordCheckBytesMax: 8_192,
   /** Shortest time between two re-authentications of a connection, as in Kafka. */
   reauthenticationIntervalMsMin: 1_000,
   /** A broker renews its sessions with other brokers at least this often, if they expire at all. */

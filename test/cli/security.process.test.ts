@@ -1,9 +1,10 @@
 /** `sluice security` as a process, and the clusters that start from its files. */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
+import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import kafkajs from 'kafkajs'
 import { beforeEach, expect, it, onTestFinished } from 'vitest'
 import { describeCertificate } from '../../src/security/tls/key-stores.ts'
 import { accepted } from '../broker/config/support.ts'
@@ -75,6 +76,40 @@ it('starts a single node from private files that hold the password only once', a
   expect(await sluice(`cluster info --command-config ${pathOf('admin.properties')}`).result).toMatchObject({
     code: 0,
   })
+})
+
+it('lets kafkajs log in with PLAIN as a user of `sluice user`, until that is changed or deleted', async () => {
+  const port = await freePortWith(PORTS)
+  await sluice(`security init --port ${port} --profile dev`).result
+  await sluice(`start ${CONFIG}`).prints('uses SASL_SSL\n')
+  const administer = async (command: string) =>
+    expect(await sluice(`${command} --profile dev`).result).toMatchObject({ code: 0 })
+  const send = async (password: string, topic = 'orders') => {
+    const producer = new kafkajs.Kafka({
+      brokers: [`localhost:${port}`],
+      ssl: { ca: read('ca.pem') },
+      sasl: { mechanism: 'plain', username: 'billing', password },
+      retry: { retries: 0 },
+      logLevel: kafkajs.logLevel.NOTHING,
+    }).producer()
+    onTestFinished(() => producer.disconnect())
+    await producer.connect()
+    await producer.send({ topic, messages: [{ value: 'x' }] })
+  }
+  for (const password of ['first', 'second']) writeFileSync(join(directory, password), password)
+
+  await administer('topic create orders')
+  await administer('user create billing --password-file first')
+  await administer('acl add billing --producer --topic orders')
+  await send('first')
+  await expect(send('first', 'payroll')).rejects.toThrow('Not authorized')
+
+  await administer('user alter billing --password-file second')
+  await expect(send('first')).rejects.toThrow('Invalid username or password')
+  await send('second')
+
+  await administer('user delete billing')
+  await expect(send('second')).rejects.toThrow('Invalid username or password')
 })
 
 it('writes a directory for each host, renews its names, and never overwrites', async () => {

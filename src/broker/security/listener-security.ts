@@ -34,6 +34,8 @@ export type SaslStep =
       /** For the audit log. */
       readonly reason: string
       readonly user: string | null
+      /** The credentials were not checked. */
+      readonly isRetriable?: boolean
     }
 
 /** One authentication attempt. */
@@ -44,6 +46,6 @@ export interface SaslServer {
 
 export interface ListenerSasl {
   mechanismsOf(listenerName: string): readonly string[]
-  /** `mechanism` is one of `mechanismsOf(listenerName)`. */
-  createServer(listenerName: string, mechanism: string): SaslServer
+  /** `mechanism` is one of `mechanismsOf(listenerName)`. `address` is the client's. */
+  createServer(listenerName: string, mechanism: string, address: string): SaslServer
 }

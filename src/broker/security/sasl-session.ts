@@ -68,6 +68,7 @@ export class SaslSession {
   #attempt: Attempt | null = null
   #lastReauthenticationMs = Number.NEGATIVE_INFINITY
   #hasFailed = false
+  #isFailureRetriable = false
   #isAudited = false
 
   constructor(
@@ -94,6 +95,10 @@ export class SaslSession {
   /** The connection must close after the response that reports the failure. */
   get hasFailed(): boolean {
     return this.#hasFailed
+  }
+
+  get isFailureRetriable(): boolean {
+    return this.#isFailureRetriable
   }
 
   /** True between a handshake and the end of its exchange. */
@@ -142,7 +147,7 @@ export class SaslSession {
       await this.#fail(mechanism, null, `the listener offers only ${mechanisms.join(', ')}`)
       return { errorCode: errorCode.UNSUPPORTED_SASL_MECHANISM, mechanisms }
     }
-    const server = sasl.createServer(this.#listenerName, mechanism)
+    const server = sasl.createServer(this.#listenerName, mechanism, this.#address)
     this.#attempt = { mechanism, server, usesBareTokens: version === 0 }
     return { errorCode: errorCode.NONE, mechanisms }
   }
@@ -153,6 +158,7 @@ export class SaslSession {
     const { mechanism, server } = this.#attempt
     const step = this.#keepingIdentity(mechanism, await server.evaluate(token))
     if (step.kind === 'failure') {
+      this.#isFailureRetriable = step.isRetriable === true
       await this.#fail(mechanism, step.user, step.reason)
       return {
         errorCode: errorCode.SASL_AUTHENTICATION_FAILED,

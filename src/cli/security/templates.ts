@@ -32,7 +32,7 @@ function keyStore(path: string): Configs {
 export function serverProperties({ configs, runtimeDirectory }: NodeLayout, credentials: Configs): string {
   const superUsers = [...Object.keys(credentials), `CN=${NODE_NAME}`].map((name) => `User:${name}`)
   return [
-    section('Clients log in with SCRAM over TLS. Nodes use mutual TLS on REPLICATION and CONTROLLER.', {
+    section('Clients log in with SASL over TLS. Nodes use mutual TLS on REPLICATION and CONTROLLER.', {
       ...configs,
       'inter.broker.listener.name': 'REPLICATION',
       'controller.listener.names': 'CONTROLLER',
@@ -42,8 +42,11 @@ export function serverProperties({ configs, runtimeDirectory }: NodeLayout, cred
       ...trustStore(runtimeDirectory),
       'listener.name.replication.ssl.client.auth': 'required',
     }),
+    section('Both mechanisms accept the users of `sluice user`.', {
+      'sasl.enabled.mechanisms': `${MECHANISM},PLAIN`,
+      'sasl.plain.scram.users.enable': 'true',
+    }),
     section('The initial users are created only at the first start of a cluster.', {
-      'sasl.enabled.mechanisms': MECHANISM,
       'sasl.scram.initial.users': Object.values(credentials).join(';'),
     }),
     section('Everyone except these principals needs ACLs.', {

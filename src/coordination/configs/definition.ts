@@ -202,6 +202,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'observability.names.enable': { type: 'BOOLEAN', default: 'true' },
   'observability.series.max': { type: 'INT', default: '10000', valid: '[1,...,100000]' },
   'produce.forwarding.enable': { type: 'BOOLEAN', default: 'true' },
+  'sasl.plain.scram.users.enable': { type: 'BOOLEAN', default: 'false', update: 'read-only' },
   'schema.registry.topic': { type: 'STRING', default: '_schemas', valid: 'non-empty string', internal: true },
   'usage.flush.interval.ms': { type: 'INT', default: '60000', valid: '[1000,...,3600000]' },
   'usage.metering.enable': { type: 'BOOLEAN', default: 'false' },

@@ -18,6 +18,11 @@ export const saslHandlers: readonly Handler[] = [
   serve(saslAuthenticate, publicAccess(), ({ authBytes }, call) => {
     const { sasl } = call.connection
     if (sasl === null) call.reply(unexpectedToken)
-    else continueAfter(call, sasl.authenticate(authBytes), (response) => replyToSasl(call, response))
+    else
+      continueAfter(call, sasl.authenticate(authBytes), (response) => {
+        // Clients treat every error code in this response as final, but most reconnect after a disconnect.
+        if (sasl.isFailureRetriable) call.connection.close('too many logins are waiting')
+        replyToSasl(call, response)
+      })
   }),
 ]

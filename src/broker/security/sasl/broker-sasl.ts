@@ -2,6 +2,7 @@
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import { scramSha256, scramSha512 } from '../../../protocol/scram-mechanisms.ts'
 import type { UserScramCredentialRecord } from '../../../protocol/stored/metadata/config-records.ts'
+import { limits } from '../../../runtime/limits.ts'
 import type { World } from '../../../runtime/world.ts'
 import { JAAS_FILE_CONFIG, JaasFile } from '../../../security/sasl/login-modules.ts'
 import type { EndpointAccess } from '../../../security/sasl/oauth-endpoint.ts'
@@ -17,9 +18,12 @@ import { TokenSigner } from '../token-signer.ts'
 import { initialUserRecords } from './initial-users.ts'
 import { OAuthBearerServer } from './oauthbearer-server.ts'
 import { openTokenValidator } from './oauthbearer-settings.ts'
-import { PlainServer, plainUsers } from './plain-server.ts'
+import { PasswordCheckQueue } from './password-check-queue.ts'
+import { PlainServer } from './plain-server.ts'
+import { plainSettings } from './plain-settings.ts'
 import { enabledMechanisms, MechanismSettings } from './sasl-settings.ts'
 import { ScramCredentialStore } from './scram-credential-store.ts'
+import { ScramPasswordVerifier } from './scram-password-verifier.ts'
 import { ScramServer } from './scram-server.ts'
 import { TokenCredentialStore } from './token-credential-store.ts'
 
@@ -34,8 +38,17 @@ export interface BrokerSasl extends ListenerSasl {
 type SaslWorld = World & EndpointAccess
 
 interface Mechanism {
-  createServer(): SaslServer
+  createServer(address: string): SaslServer
   close?(): void
+}
+
+/** What the mechanisms of all listeners share. */
+interface MechanismContext {
+  readonly config: BrokerConfig
+  readonly world: SaslWorld
+  readonly image: () => MetadataImage
+  readonly signer: TokenSigner | null
+  readonly passwordChecks: PasswordCheckQueue
 }
 
 const INTER_BROKER_MECHANISM = 'sasl.mechanism.inter.broker.protocol'
@@ -51,17 +64,19 @@ export async function openBrokerSasl(
   const interBroker = interBrokerOptions(config, listeners, world)
   const initialUsers = await initialUserRecords(config.statics, world.random)
   const signer = TokenSigner.of(config.statics)
+  const passwordChecks = new PasswordCheckQueue(limits.passwordChecksWaitingMax)
+  const context: MechanismContext = { config, world, image, signer, passwordChecks }
 
   const mechanisms = new Map<string, Map<string, Mechanism>>()
   const close = (): void => {
+    passwordChecks.clear()
     for (const byName of mechanisms.values()) for (const mechanism of byName.values()) mechanism.close?.()
   }
   try {
     for (const [listener, enabled] of listeners) {
       const byName = new Map<string, Mechanism>()
       mechanisms.set(listener, byName)
-      for (const settings of enabled)
-        byName.set(settings.mechanism, await openMechanism(settings, world, image, signer))
+      for (const settings of enabled) byName.set(settings.mechanism, await openMechanism(settings, context))
     }
   } catch (error) {
     close()
@@ -73,10 +88,10 @@ export async function openBrokerSasl(
     initialUsers,
     close,
     mechanismsOf: (listener) => [...(mechanisms.get(listener)?.keys() ?? [])],
-    createServer(listener, name) {
+    createServer(listener, name, address) {
       const mechanism = mechanisms.get(listener)?.get(name)
       if (mechanism === undefined) throw new Error(`Listener ${listener} does not enable ${name}`)
-      return mechanism.createServer()
+      return mechanism.createServer(address)
     },
   }
 }
@@ -101,15 +116,16 @@ function listenerSettings(config: BrokerConfig, world: SaslWorld): Map<string, M
 
 async function openMechanism(
   settings: MechanismSettings,
-  world: SaslWorld,
-  image: () => MetadataImage,
-  signer: TokenSigner | null,
+  { config, world, image, signer, passwordChecks }: MechanismContext,
 ): Promise<Mechanism> {
   refusePluginClasses(settings.get)
   switch (settings.mechanism) {
     case 'PLAIN': {
-      const users = plainUsers(settings.requireLogin('with the users of PLAIN'))
-      return { createServer: () => new PlainServer(users) }
+      const hasTls = config.securityProtocols.get(settings.listener) === 'SASL_SSL'
+      const { passwords, scramMechanisms } = plainSettings(settings, hasTls)
+      const scramUsers =
+        scramMechanisms && new ScramPasswordVerifier(scramMechanisms, image, passwordChecks, world.random)
+      return { createServer: (address) => new PlainServer(passwords, scramUsers, address) }
     }
     case 'SCRAM-SHA-256':
     case 'SCRAM-SHA-512': {

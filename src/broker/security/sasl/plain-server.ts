@@ -1,26 +1,27 @@
-/** The server's side of PLAIN (RFC 4616), for the users in a JAAS login module. */
-import type { Login } from '../../../security/sasl/login-modules.ts'
+/** The server's side of PLAIN (RFC 4616), for the users in a JAAS login module and, optionally, the SCRAM users. */
+import { messageOf } from '../../../common/errors.ts'
+import { limits } from '../../../runtime/limits.ts'
 import { parsePlainMessage, plainFieldCount } from '../../../security/sasl/plain-messages.ts'
 import { secretsEqual } from '../../../security/sasl/scram-keys.ts'
 import type { SaslServer, SaslStep } from '../listener-security.ts'
-import { failure, foreignAuthorizationId, success } from './steps.ts'
+import type { ScramPasswordVerifier } from './scram-password-verifier.ts'
+import { failure, foreignAuthorizationId, retriableFailure, success } from './steps.ts'
 
-const USER_OPTION = 'user_'
-
-/** Returns the passwords by user name. */
-export function plainUsers({ origin, options }: Login): Map<string, string> {
-  const users = new Map<string, string>()
-  for (const [option, password] of options)
-    if (option.startsWith(USER_OPTION)) users.set(option.slice(USER_OPTION.length), password)
-  if (users.size === 0) throw new Error(`${origin}: PLAIN has no users; add user_NAME="PASSWORD" for each`)
-  return users
-}
+const INVALID = 'Authentication failed: Invalid username or password'
 
 export class PlainServer implements SaslServer {
   readonly #passwords: ReadonlyMap<string, string>
+  readonly #scramUsers: ScramPasswordVerifier | null
+  readonly #address: string
 
-  constructor(passwords: ReadonlyMap<string, string>) {
+  constructor(
+    passwords: ReadonlyMap<string, string>,
+    scramUsers: ScramPasswordVerifier | null,
+    address: string,
+  ) {
     this.#passwords = passwords
+    this.#scramUsers = scramUsers
+    this.#address = address
   }
 
   async evaluate(token: Buffer): Promise<SaslStep> {
@@ -32,12 +33,27 @@ export class PlainServer implements SaslServer {
     const { authorizationId, username: user, password } = fields
     if (!user) return failure('Authentication failed: username not specified', 'no user name', null)
     if (!password) return failure('Authentication failed: password not specified', 'no password', user)
-    const expected = this.#passwords.get(user)
-    // An unknown user costs the same comparison.
-    if (!secretsEqual(password, expected ?? '')) {
-      const reason = expected === undefined ? 'unknown user' : 'wrong password'
-      return failure('Authentication failed: Invalid username or password', reason, user)
-    }
+
+    const refusal = await this.#checkPassword(user, password, token.length)
+    if (refusal !== null) return refusal
     return authorizationId && authorizationId !== user ? foreignAuthorizationId(user) : success(user)
+  }
+
+  /** Returns null if the password is valid. Every other takes the same path, whether or not the user exists. */
+  async #checkPassword(user: string, password: string, messageBytes: number): Promise<SaslStep | null> {
+    const expected = this.#passwords.get(user)
+    if (secretsEqual(password, expected ?? '')) return null
+    if (this.#scramUsers !== null && messageBytes > limits.passwordCheckBytesMax)
+      return failure(INVALID, `the PLAIN message exceeds ${limits.passwordCheckBytesMax} bytes`, user)
+
+    try {
+      const verdict = (await this.#scramUsers?.verify(user, password, this.#address)) ?? 'unknown user'
+      if (verdict === 'valid') return null
+      if (verdict === 'overloaded')
+        return retriableFailure('too many passwords are waiting for a check', user)
+      return failure(INVALID, expected === undefined ? verdict : 'wrong password', user)
+    } catch (error) {
+      return failure(INVALID, `the password cannot be checked: ${messageOf(error)}`, user)
+    }
   }
 }

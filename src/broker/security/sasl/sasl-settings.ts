@@ -57,6 +57,11 @@ export class MechanismSettings {
   readonly get = (config: string): Setting | undefined =>
     firstSetting(this.#statics, [this.prefix, listenerPrefix(this.listener), ''], config)
 
+  /** All mechanisms that the listener enables. */
+  get listenerMechanisms(): readonly string[] {
+    return enabledMechanisms(this.#statics, this.listener)
+  }
+
   /** Falls back to Kafka's default. */
   integer(config: string, min: number): number {
     const { name, value } = this.get(config) ?? {

@@ -13,6 +13,10 @@ export function failure(message: string, reason: string, user: string | null): S
   return { kind: 'failure', message, reason, user }
 }
 
+export function retriableFailure(reason: string, user: string): SaslStep {
+  return { kind: 'failure', message: `Authentication failed: ${reason}`, reason, user, isRetriable: true }
+}
+
 /** Tells the client nothing about the reason. */
 export function invalidCredentials(mechanism: string, reason: string, user: string | null): SaslStep {
   const message = `Authentication failed during authentication due to invalid credentials with SASL mechanism ${mechanism}`

@@ -23,6 +23,7 @@ export const saslConfigs: Readonly<Record<string, string>> = {
   'sasl.oauthbearer.scope': 'Scope that the broker requests for its own tokens.',
   'sasl.oauthbearer.sub.claim.name': 'Claim that holds the user name.',
   'sasl.oauthbearer.token.endpoint.url': 'Where the broker gets its own tokens for other brokers.',
+  'sasl.plain.scram.users.enable': 'On `SASL_SSL` listeners, PLAIN also accepts the users of `sluice user`.',
   'sasl.scram.initial.users':
     'The first SCRAM users, as `SCRAM-SHA-512=[name=NAME,password=PASSWORD]`, separated by `;`.',
   'sasl.server.callback.handler.class':
