@@ -1,5 +1,5 @@
 /**
- * Release 0.1.0 starts a Streams application and SQL queries with state. This checkout joins them, takes over their files, and at
+ * An earlier release starts a Streams application and SQL queries with state. This checkout joins them, takes over their files, and at
  * last restores from the changelogs alone. Each result must appear once, and in order.
  */
 import { join } from 'node:path'
@@ -11,7 +11,7 @@ import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.t
 import * as current from '../../src/streams/index.ts'
 import { sqlClient } from '../services/sql/api.ts'
 import { spawnSluice } from '../services/support.ts'
-import { buildRelease, SECOND_RELEASE } from '../support/releases.ts'
+import { buildRelease, RELEASES_WITH_SERVICES } from '../support/releases.ts'
 
 const SHOPS = ['a', 'b', 'c', 'd', 'e', 'f']
 const ROUND_ORDERS = 10 * SHOPS.length
@@ -22,10 +22,9 @@ const WAIT = { timeout: 60_000, interval: 100 }
 const TEST = { timeout: 240_000 }
 
 const directory = temporaryDirectory('sluice-upgrade-')
-let release: string
 
 beforeAll(() => {
-  release = buildRelease(SECOND_RELEASE, directory.path)
+  for (const commit of RELEASES_WITH_SERVICES) buildRelease(commit, directory.path)
 }, TEST.timeout)
 afterAll(directory.remove)
 
@@ -133,7 +132,8 @@ function topologyOf({ defineTopic, serializers, StreamsBuilder, windows }) {
   return builder.build()
 }
 
-it('continues a Streams application of 0.1.0', TEST, async () => {
+it.each(RELEASES_WITH_SERVICES)('continues a Streams application of %s', TEST, async (commit) => {
+  const release = join(directory.path, commit)
   const shop = await startShop()
   const libraries = {
     old: await import(pathToFileURL(join(release, 'src/streams/index.ts')).href),
@@ -144,7 +144,7 @@ it('continues a Streams application of 0.1.0', TEST, async () => {
     const streams = new libraries[version].Streams(topologyOf(libraries[version]), {
       applicationId: 'shop',
       client: { bootstrap: shop.bootstrap },
-      stateDir: join(directory.path, 'streams', state),
+      stateDir: join(directory.path, 'streams', commit, state),
       onEvent: (event) =>
         ['state-discarded', 'problem', 'warning'].includes(event.type) && complaints.push(event),
     })
@@ -162,12 +162,13 @@ const SQL = `
   CREATE TABLE hourly WITH (KAFKA_TOPIC='hourly') AS SELECT shop, COUNT(*) AS n FROM orders WINDOW TUMBLING (SIZE 1 HOUR) GROUP BY shop;
   CREATE STREAM paid WITH (KAFKA_TOPIC='paid') AS SELECT id, o.shop FROM orders o JOIN payments WITHIN 1 HOUR ON id = order_id;`
 
-it('continues the SQL queries of 0.1.0', TEST, async () => {
+it.each(RELEASES_WITH_SERVICES)('continues the SQL queries of %s', TEST, async (commit) => {
+  const release = join(directory.path, commit)
   const shop = await startShop()
   let api: ReturnType<typeof sqlClient>
   const queries = async () => (await api.execute('SHOW QUERIES EXTENDED;'))[0].queryDescriptions
   const start = async (version, state) => {
-    const stateDir = `ksql.streams.state.dir=${join(directory.path, 'sql', state)}`
+    const stateDir = `ksql.streams.state.dir=${join(directory.path, 'sql', commit, state)}`
     const words = [
       'sql',
       'start',

@@ -1,4 +1,4 @@
-/** Rolling upgrades to this checkout from the two releases that call themselves 0.1.0. Both are built from git history. */
+/** Rolling upgrades to this checkout from the earlier releases, which are built from git history. */
 import { execFile } from 'node:child_process'
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -8,7 +8,7 @@ import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { BrokerCluster, type ClusterOptions } from '../cluster/support/broker-cluster.ts'
 import { PROGRAM } from '../cluster/support/broker-process.ts'
 import { kafkaOf, startConsumer } from '../cluster/support/kafkajs-client.ts'
-import { buildRelease, FIRST_RELEASE, SECOND_RELEASE } from '../support/releases.ts'
+import { buildRelease, FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE } from '../support/releases.ts'
 
 const TOPIC = 'orders'
 const PARTITIONS = [0, 1, 2]
@@ -18,7 +18,8 @@ const TEST_MS = 180_000
 const releasesDirectory = mkdtempSync(join(tmpdir(), 'sluice-releases-'))
 
 beforeAll(() => {
-  for (const release of [FIRST_RELEASE, SECOND_RELEASE]) buildRelease(release, releasesDirectory)
+  for (const release of [FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE])
+    buildRelease(release, releasesDirectory)
 }, TEST_MS)
 
 afterAll(() => rmSync(releasesDirectory, { recursive: true, force: true }))
@@ -209,13 +210,13 @@ it(
   TEST_MS,
 )
 
-it(
-  'upgrades three nodes of the second release under load, and rolls them back after an impairment',
-  async () => {
+it.each([SECOND_RELEASE, THIRD_RELEASE])(
+  'upgrades three nodes of %s under load, and rolls them back after an impairment',
+  async (release) => {
     let isFull = false
     const settingsOf = (node: number) =>
       node === 3 && isFull ? { 'disk.reserve.bytes': String(2 ** 50) } : {}
-    const { cluster, kafka, restart, expectEverything } = await loadedRelease(SECOND_RELEASE, { settingsOf })
+    const { cluster, kafka, restart, expectEverything } = await loadedRelease(release, { settingsOf })
     const untilHealth = (text: string) =>
       vi.waitFor(async () => expect((await sluice(cluster, 'cluster health')).text).toContain(text), WAIT)
     await commitTransaction(kafka, 'before')
@@ -271,32 +272,64 @@ it(
   TEST_MS,
 )
 
+function tieringToNewBucket() {
+  const bucket = mkdtempSync(join(releasesDirectory, 'bucket-'))
+  return { 'object.store.url': `file://${bucket}`, 'remote.log.storage.system.enable': 'true' }
+}
+
+function tierTopic(cluster: BrokerCluster) {
+  const configs = '--set remote.storage.enable=true --set local.retention.ms=1 --set segment.ms=1000'
+  return sluice(cluster, `topic alter ${TOPIC} ${configs}`)
+}
+
+/** Waits until no node has any of its present segments of partition 0. */
+async function untilTiered(cluster: BrokerCluster): Promise<void> {
+  const segments = () =>
+    [1, 2, 3]
+      .flatMap((node) => readdirSync(join(cluster.dataDirectory(node), `${TOPIC}-0`)))
+      .filter((name) => name.endsWith('.log'))
+  const before = new Set(segments())
+  await vi.waitFor(() => expect(segments().filter((name) => before.has(name))).toEqual([]), {
+    ...WAIT,
+    timeout: 90_000,
+  })
+}
+
 it.each([FIRST_RELEASE, SECOND_RELEASE])(
   'tiers the records of %s, but only once its last node is upgraded',
   async (release) => {
-    const bucket = mkdtempSync(join(releasesDirectory, 'bucket-'))
     const upgraded = new Set<number>()
-    const tiering = { 'object.store.url': `file://${bucket}`, 'remote.log.storage.system.enable': 'true' }
+    const tiering = tieringToNewBucket()
     const settingsOf = (node: number) => (upgraded.has(node) ? tiering : {})
     const { cluster, restart, expectEverything } = await loadedRelease(release, { settingsOf })
-    const configs = '--set remote.storage.enable=true --set local.retention.ms=1 --set segment.ms=1000'
-    const enable = () => sluice(cluster, `topic alter ${TOPIC} ${configs}`)
 
     for (const node of [1, 2, 3]) {
-      expect(await enable()).toEqual({ failed: true, text: expect.stringMatching(/Tiered storage/i) })
+      expect(await tierTopic(cluster)).toEqual({
+        failed: true,
+        text: expect.stringMatching(/Tiered storage/i),
+      })
       upgraded.add(node)
       await restart(node, 'checkout')
     }
-    expect(await enable()).toMatchObject({ failed: false })
-    await vi.waitFor(
-      () => {
-        for (const node of [1, 2, 3])
-          expect(readdirSync(join(cluster.dataDirectory(node), `${TOPIC}-0`))).not.toContain(
-            `${'0'.repeat(20)}.log`,
-          )
-      },
-      { ...WAIT, timeout: 90_000 },
-    )
+    expect(await tierTopic(cluster)).toMatchObject({ failed: false })
+    await untilTiered(cluster)
+    await expectEverything([])
+  },
+  TEST_MS,
+)
+
+it(
+  `continues the tiered topic of ${THIRD_RELEASE}, and rolls one node back`,
+  async () => {
+    const { cluster, restart, expectEverything } = await loadedRelease(THIRD_RELEASE, {
+      settings: tieringToNewBucket(),
+    })
+    expect(await tierTopic(cluster)).toMatchObject({ failed: false })
+    await untilTiered(cluster)
+
+    for (const node of [1, 2, 3]) await restart(node, 'checkout')
+    await untilTiered(cluster)
+    await restart(2, 'release')
     await expectEverything([])
   },
   TEST_MS,

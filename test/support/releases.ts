@@ -6,6 +6,10 @@ import { join, resolve } from 'node:path'
 /** Both call themselves 0.1.0. Only the second has the services. */
 export const FIRST_RELEASE = 'e1ed427'
 export const SECOND_RELEASE = '0710a407'
+/** 0.2.0, which added backups and tiered storage. */
+export const THIRD_RELEASE = 'd4dd6d76'
+
+export const RELEASES_WITH_SERVICES = [SECOND_RELEASE, THIRD_RELEASE]
 
 const ROOT = resolve(import.meta.dirname, '../..')
 
@@ -20,7 +24,7 @@ export function buildRelease(commit: string, parent: string): string {
     execFileSync('git', ['archive', '--output', archive, commit], { cwd: ROOT, stdio: 'pipe' })
   } catch (cause) {
     const advice = 'Run this test in a git clone, after `git fetch --unshallow` if the clone is shallow.'
-    throw new Error(`Cannot read commit ${commit} (Sluice 0.1.0). ${advice}`, { cause })
+    throw new Error(`Cannot read commit ${commit} (an earlier release). ${advice}`, { cause })
   }
 
   mkdirSync(directory)

@@ -2,6 +2,7 @@
 
 import { afterAll, beforeAll, describe, it } from 'vitest'
 import { Authority } from '../../cluster/support/certificates.ts'
+import { RELEASES_WITH_SERVICES } from '../../support/releases.ts'
 import { postgresCaptureCases } from './cdc-postgres.ts'
 import { changedTopicCases } from './changed-topics.ts'
 import { changeEventCases } from './jdbc-changes.ts'
@@ -112,9 +113,9 @@ describe('changed topics', () => {
 
 describe('an upgrade', () => {
   needs('mysql', 'postgres', 'search', 's3')
-  it(
-    'continues the connectors and the mirror of 0.1.0 without loss or repetition',
-    () => runUpgrade(servers),
+  it.each(RELEASES_WITH_SERVICES)(
+    'continues the connectors and the mirror of %s without loss or repetition',
+    (commit) => runUpgrade(servers, commit),
     240_000,
   )
 })

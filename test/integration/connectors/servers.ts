@@ -269,6 +269,7 @@ export async function startS3() {
     if (!response.ok) throw new Error(`${method} ${path}: ${await response.text()}`)
     return Buffer.from(await response.arrayBuffer())
   }
+  const pathOf = (key: string) => `/${key.split('/').map(encodeURIComponent).join('/')}`
   const server = await supervise(directory, [installed('bin/weed'), ...words], { env }, async () => {
     await call('HEAD', '').catch(() => call('PUT', ''))
     await call('PUT', '/ready', 'x'.repeat(10_000))
@@ -276,7 +277,8 @@ export async function startS3() {
   return {
     ...server,
     url,
-    read: (key: string) => call('GET', `/${key.split('/').map(encodeURIComponent).join('/')}`),
+    read: (key: string) => call('GET', pathOf(key)),
+    remove: (key: string) => call('DELETE', pathOf(key)),
     async list(prefix: string) {
       const listing = await call('GET', `?list-type=2&prefix=${encodeURIComponent(prefix)}`)
       return [...String(listing).matchAll(/<Key>(.*?)<\/Key>/g)].map(([, key]) => key).sort()

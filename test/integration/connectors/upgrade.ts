@@ -1,6 +1,6 @@
 /**
- * Release 0.1.0 starts one connector of each kind and a mirror. This checkout joins them while records flow, and then takes over.
- * Every target must have every record once, under the name that 0.1.0 gave it.
+ * An earlier release starts one connector of each kind and a mirror. This checkout joins them while records flow, and then takes over.
+ * Every target must have every record once, under the name that the release gave it.
  */
 import { appendFileSync, existsSync, mkdtempSync, readFileSync, realpathSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -10,7 +10,7 @@ import { Client } from '../../../src/client/index.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { workerApi } from '../../services/connect/support.ts'
 import { spawnSluice } from '../../services/support.ts'
-import { buildRelease, SECOND_RELEASE } from '../../support/releases.ts'
+import { buildRelease } from '../../support/releases.ts'
 import { JSON_FORMAT, range, readObjects } from './s3-suite.ts'
 
 /** Not a multiple of `FLUSH_SIZE`, so that the S3 sink has an open object at each step. */
@@ -141,15 +141,24 @@ async function startProcesses(cleanup, source, target, directory: string, progra
   return { ...workerApi(`http://${address}`), stop }
 }
 
-export async function runUpgrade(servers): Promise<void> {
+/** The upgrades from all releases share the servers. */
+async function clearServers({ mysql, postgres, search, s3 }): Promise<void> {
+  await mysql.sql('DROP TABLE IF EXISTS by_id, keyed, sluice_topic_keys')
+  await postgres.sql('DROP TABLE IF EXISTS by_time, inserted')
+  await search.call('DELETE /upgraded,by_time?ignore_unavailable=true')
+  for (const key of await s3.list('topics/by_id/')) await s3.remove(key)
+}
+
+export async function runUpgrade(servers, commit: string): Promise<void> {
   await using cleanup = new AsyncDisposableStack()
+  cleanup.defer(() => clearServers(servers))
   const directory = realpathSync(mkdtempSync(join(tmpdir(), 'sluice-upgrade-')))
   cleanup.defer(() => rmSync(directory, { recursive: true, force: true }))
-  const release = join(buildRelease(SECOND_RELEASE, directory), 'bin/sluice.js')
+  const release = join(buildRelease(commit, directory), 'bin/sluice.js')
 
   const source = cleanup.use(await startCluster({ topics: ['lines'], registry: true }))
   const target = cleanup.use(await startCluster())
-  // Only this checkout puts the default into the schema.
+  // Release 0.1.0 does not put the default into the schema.
   await servers.mysql.sql("CREATE TABLE by_id (n INT PRIMARY KEY, state VARCHAR(9) NOT NULL DEFAULT 'new')")
   await servers.postgres.sql(
     'CREATE TABLE by_time (n INT PRIMARY KEY, shard INT NOT NULL, at TIMESTAMP NOT NULL)',
