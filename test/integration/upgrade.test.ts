@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import kafkajs, { type Admin, type Kafka } from 'kafkajs'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { BrokerCluster, type ClusterOptions } from '../cluster/support/broker-cluster.ts'
-import { PROGRAM } from '../cluster/support/broker-process.ts'
+import { PROGRAM, startBroker } from '../cluster/support/broker-process.ts'
 import { kafkaOf, startConsumer } from '../cluster/support/kafkajs-client.ts'
 import { buildRelease, FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE } from '../support/releases.ts'
 
@@ -331,6 +331,26 @@ it(
     await untilTiered(cluster)
     await restart(2, 'release')
     await expectEverything([])
+  },
+  TEST_MS,
+)
+
+it.each([FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE])(
+  'shares a directory that records its security with %s',
+  async (release) => {
+    const dataDirectory = mkdtempSync(join(releasesDirectory, 'data-'))
+    const run = async (options) => (await startBroker({ dataDirectory, ...options })).close()
+    const secured = {
+      settings: { 'authorizer.class.name': 'StandardAuthorizer', 'super.users': 'User:ANONYMOUS' },
+    }
+    // The first release has no authorizer.
+    const old = {
+      ...(release !== FIRST_RELEASE && secured),
+      program: join(releasesDirectory, release, 'bin/sluice.js'),
+    }
+
+    for (const options of [old, secured, old, secured]) await run(options)
+    await expect(run({})).rejects.toThrow('last ran with an authorizer')
   },
   TEST_MS,
 )

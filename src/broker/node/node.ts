@@ -52,6 +52,12 @@ import { serveObservability } from './observability.ts'
 import { openRemote, type RemoteParts } from './open-remote.ts'
 import { checkRejoin } from './rejoin-check.ts'
 import { checkRole } from './role-check.ts'
+import {
+  checkRegisteredSecurity,
+  checkStoredSecurity,
+  recordSecurity,
+  unenforcedSecurityWarnings,
+} from './security-check.ts'
 
 /** How long a shutdown waits for requests in flight. */
 const STOP_GRACE_MS = 5_000
@@ -155,6 +161,7 @@ export class Node {
 
     const { disk } = this.#world
     const stored = checkDirectories(disk, config)
+    checkStoredSecurity(stored, config)
     if (this.#rejoin !== null) checkRejoin(disk, stored, config.nodeId, this.#rejoin)
     const needsVoters =
       this.#rejoin !== null || stored.directories.every(({ metadataLog }) => metadataLog !== 'present')
@@ -245,6 +252,8 @@ export class Node {
     await this.#catchUp(quorum)
     this.#throwIfStopped()
     checkRole(quorum.image, config)
+    checkRegisteredSecurity(quorum.image, config)
+    for (const warning of unenforcedSecurityWarnings(quorum.image, config)) this.#world.log.warn(warning)
     if (quorum.history !== null) storage.bindTo(quorum.history)
     this.#registerClusterMetrics(quorum, () => raftMetrics.lagMs)
     const deleted = await findDeletedTopics(storage.manager, storage.metadata.log, quorum, this.#world.log)
@@ -257,6 +266,7 @@ export class Node {
     storage.logs.removeUnassigned(partitions)
     parts.services.logDirectoryMoves.resume()
     if (config.quorum.roles.includes('broker')) await this.#serve(parts, storage, quorum, security)
+    recordSecurity(storage, config, this.#world.log)
     storage.startMaintenance(replicaRoles(partitions, this.#world.clock))
     parts.services.health.watch()
 

@@ -204,6 +204,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'produce.forwarding.enable': { type: 'BOOLEAN', default: 'true' },
   'sasl.plain.scram.users.enable': { type: 'BOOLEAN', default: 'false', update: 'read-only' },
   'schema.registry.topic': { type: 'STRING', default: '_schemas', valid: 'non-empty string', internal: true },
+  'security.downgrade.enable': { type: 'BOOLEAN', default: 'false', update: 'read-only' },
   'usage.flush.interval.ms': { type: 'INT', default: '60000', valid: '[1000,...,3600000]' },
   'usage.metering.enable': { type: 'BOOLEAN', default: 'false' },
 }

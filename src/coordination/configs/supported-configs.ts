@@ -142,6 +142,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
     'Time without a fetch, at least 500, after which a follower that delays a write leaves the ISR. Unused if `replica.lag.time.max.ms` is set.',
   'replica.socket.timeout.ms': "Timeout of a follower's requests.",
   'sasl.server.max.receive.size': 'Largest request before a SASL login.',
+  'security.downgrade.enable':
+    'Lets a node start [with less security](../secure/security.md#removing-security) than it last ran with.',
   'socket.request.max.bytes': 'Largest request that a broker reads.',
   'transaction.max.timeout.ms': 'Longest transaction timeout that a producer may request.',
   'transaction.partition.verification.enable': 'Rejects transactional batches outside an open transaction.',

@@ -16,6 +16,8 @@ export interface MetaProperties {
   readonly history?: string
   /** The ids of all directories that the node used at its last start. */
   readonly nodeDirectoryIds?: readonly string[]
+  /** The protections that the node last ran with, such as `tls`. */
+  readonly security?: readonly string[]
 }
 
 export function encodeMetaProperties(properties: MetaProperties): Buffer {
@@ -29,6 +31,7 @@ export function encodeMetaProperties(properties: MetaProperties): Buffer {
   if (properties.history !== undefined) lines.push(`sluice.history=${properties.history}`)
   if (properties.nodeDirectoryIds !== undefined)
     lines.push(`sluice.directory.ids=${properties.nodeDirectoryIds.join(',')}`)
+  if (properties.security?.length) lines.push(`sluice.security=${properties.security.join(',')}`)
   return Buffer.from(`${lines.join('\n')}\n`)
 }
 
@@ -61,11 +64,13 @@ export function decodeMetaProperties(content: Buffer): MetaProperties | null {
     return null
   const history = properties.get('sluice.history')
   const directoryIds = properties.get('sluice.directory.ids')
+  const security = properties.get('sluice.security')
   return {
     nodeId: Number(nodeId),
     clusterId,
     directoryId,
     ...(history && { history }),
     ...(directoryIds && { nodeDirectoryIds: directoryIds.split(',') }),
+    ...(security && { security: security.split(',') }),
   }
 }
