@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { setBaseOffset } from '../../src/protocol/records/batch.ts'
 import { MemoryDisk } from '../../src/runtime/memory/memory-disk.ts'
 import { ReplicaTracker } from '../../src/simulation/observers/replica-tracker.ts'
+import { markDeleted } from '../../src/storage/directories/deletion-marker.ts'
 import { testBatch } from '../storage/support/batches.ts'
 
 const FOLDER = '/data/t-0'
@@ -101,6 +102,23 @@ describe('the replica tracker', () => {
     disk.rename(`${FOLDER}/${FIRST}.deleted`, `${FOLDER}/${FIRST}`)
     const { startOffset, batches } = track.scan(disk, false)
     expect([startOffset, ...batches.map(({ baseOffset }) => baseOffset)]).toEqual([0, 0, 4, 5])
+  })
+
+  it.each([
+    [true, { batches: [], startOffset: 0 }],
+    [false, { startOffset: 5 }],
+  ])('ignores a half-deleted log only if it is marked as deleted: %s', (isMarked, expected) => {
+    const disk = diskWith({ [FIRST]: [0, 4], [SECOND]: [5] })
+    disk.open(`${FOLDER}/partition.metadata`, 'create').writeSync([Buffer.from('version: 0')], 0)
+    for (const { name } of disk.list(FOLDER)) disk.open(`${FOLDER}/${name}`, 'read-write').syncSync()
+    for (const path of [FOLDER, '/data']) disk.syncDirectorySync(path)
+    const track = new ReplicaTracker(FOLDER, { isSyncedOnly: true, isCompacted: true })
+    expect(track.scan(disk, true).batches).toHaveLength(3)
+
+    if (isMarked) markDeleted(disk, FOLDER)
+    disk.remove(`${FOLDER}/${FIRST}`)
+    disk.syncDirectorySync(FOLDER)
+    expect(track.scan(disk, false)).toMatchObject(expected)
   })
 
   it('ignores files whose directory entry is not synced', () => {

@@ -17,6 +17,7 @@ import {
 } from '../../protocol/records/batch.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import type { MemoryDisk } from '../../runtime/memory/memory-disk.ts'
+import { DELETED_TOPIC_ID } from '../../storage/directories/deletion-marker.ts'
 import { PARTITION_METADATA_FILE } from '../../storage/log/metadata-files.ts'
 import type { ObservedBatch } from '../history.ts'
 import { readingSynced } from '../without-faults.ts'
@@ -183,14 +184,15 @@ export class ReplicaTracker {
 
   /**
    * A replica counts only once its topic id is synced. Without it, the next start treats the log as another
-   * topic's.
+   * topic's. It stops counting once the deletion marker is synced, because the next start removes what is left.
    */
   #exists(disk: MemoryDisk): boolean {
     if (disk.status(this.#directory)?.kind !== 'directory') return false
     if (!this.#isSyncedOnly) return true
     const topicId = joinPath(this.#directory, PARTITION_METADATA_FILE)
     const areNamesSynced = disk.isNameSynced(this.#directory) && disk.isNameSynced(topicId)
-    return areNamesSynced && (contentOf(disk, topicId)?.length ?? 0) > 0
+    const content = areNamesSynced ? contentOf(disk, topicId) : null
+    return content !== null && content.length > 0 && !content.includes(DELETED_TOPIC_ID)
   }
 
   /** This also covers a cleaned segment, which takes the name of the first segment it replaces. */
