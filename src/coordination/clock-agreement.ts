@@ -12,15 +12,19 @@ export interface ObservedClock {
   readonly offsetMs: number
   /** A majority of the nodes has agreed with this time. */
   readonly isConfirmed: boolean
+  /** How far the clock has moved away from the last time that its node saw confirmed. */
+  readonly jumpMs?: number
 }
 
 export interface ClockJudgement {
   /**
    * - `trusted`: nothing contradicts the node's clock.
    * - `wrong`: other nodes show the right time, and the node uses theirs.
-   * - `disputed`: the clock has jumped or differs from a peer's, and no majority decides which time is right.
+   * - `disputed`: the clock has jumped or differs from a peer's, and nothing shows which time is right.
    */
   readonly state: 'trusted' | 'wrong' | 'disputed'
+  /** The dispute is about a jump that a majority of the clocks has made. */
+  readonly isSharedJump: boolean
   /** The time for new timestamps. */
   readonly stampOffsetMs: number
   /** The time by which data expires. */
@@ -35,6 +39,11 @@ export function clocksAgree(oneMs: number, otherMs: number): boolean {
   return Math.abs(oneMs - otherMs) <= CLOCK_TOLERANCE_MS
 }
 
+/** How far a clock is ahead of the confirmed time. 0 if they agree, or if no time was confirmed. */
+export function jumpOf(ownMs: number, accepted: ObservedClock): number {
+  return accepted.isConfirmed && !clocksAgree(ownMs, accepted.offsetMs) ? ownMs - accepted.offsetMs : 0
+}
+
 /** `accepted` comes from the previous judgement. At startup it is the node's own clock, unconfirmed. */
 export function judgeClock(
   ownMs: number,
@@ -47,12 +56,18 @@ export function judgeClock(
 
   const clocksMs = [ownMs, ...peersMs]
   const agreedMs = majorityTime(clocksMs) ?? confirmedTime(clocksMs, [accepted, ...peers])
-  if (agreedMs !== undefined) return decided(ownMs, { offsetMs: agreedMs, isConfirmed: true })
+  if (agreedMs !== undefined) {
+    const own = { offsetMs: ownMs, isConfirmed: false, jumpMs: jumpOf(ownMs, accepted) }
+    const beforeMs = timeBeforeJump(agreedMs, [own, accepted, ...peers])
+    if (beforeMs !== undefined) return sharedJump(ownMs, beforeMs, agreedMs)
+    return decided(ownMs, { offsetMs: agreedMs, isConfirmed: true })
+  }
 
   // A late timestamp and an early expiry time can only keep data for longer.
   const othersMs = [accepted.offsetMs, ...peersMs]
   return {
     state: 'disputed',
+    isSharedJump: false,
     stampOffsetMs: Math.max(ownMs, accepted.offsetMs),
     expiryOffsetMs: Math.min(ownMs, ...othersMs),
     skewMs: ownMs - (othersMs.find((otherMs) => !clocksAgree(ownMs, otherMs)) ?? ownMs),
@@ -65,10 +80,36 @@ function decided(ownMs: number, right: ObservedClock): ClockJudgement {
   const offsetMs = isTrusted ? ownMs : right.offsetMs
   return {
     state: isTrusted ? 'trusted' : 'wrong',
+    isSharedJump: false,
     stampOffsetMs: offsetMs,
     expiryOffsetMs: offsetMs,
     skewMs: ownMs - offsetMs,
     accepted: { ...right, offsetMs },
+  }
+}
+
+/**
+ * The time that the majority left, if it reached `agreedMs` by a jump. Nodes that share a host or a time server jump
+ * together, so their agreement proves nothing. A clock that is confirmed at `agreedMs` has not jumped, and shows that the
+ * others were suspended or corrected.
+ */
+function timeBeforeJump(agreedMs: number, clocks: readonly ObservedClock[]): number | undefined {
+  const agreeing = clocks.filter(({ offsetMs }) => clocksAgree(offsetMs, agreedMs))
+  if (agreeing.some(({ isConfirmed }) => isConfirmed)) return undefined
+  return agreeing
+    .map(({ offsetMs, jumpMs = 0 }) => offsetMs - jumpMs)
+    .find((beforeMs) => !clocksAgree(beforeMs, agreedMs))
+}
+
+/** A node that started after the jump takes the earlier time from its peers, so a rolling restart does not lose it. */
+function sharedJump(ownMs: number, beforeMs: number, afterMs: number): ClockJudgement {
+  return {
+    state: 'disputed',
+    isSharedJump: true,
+    stampOffsetMs: Math.max(beforeMs, afterMs),
+    expiryOffsetMs: Math.min(beforeMs, afterMs),
+    skewMs: ownMs - (clocksAgree(ownMs, beforeMs) ? afterMs : beforeMs),
+    accepted: { offsetMs: beforeMs, isConfirmed: true },
   }
 }
 

@@ -310,6 +310,7 @@ export class Node {
     if (isEmptyDelta(delta)) return
     this.#options.followed?.(image, delta)
     this.#settings.follow(image)
+    this.#clusterClock.onConfirmedTime(this.#settings.text('clock.confirmed.time'))
     security.tls.follow(this.#settings.layers, !this.#ready)
     if (delta.configsChanged.length > 0) {
       this.#lifecycle?.heartbeatNow()

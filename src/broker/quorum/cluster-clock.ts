@@ -12,6 +12,7 @@ import {
   type ClockJudgement,
   clocksAgree,
   judgeClock,
+  jumpOf,
   type ObservedClock,
 } from '../../coordination/clock-agreement.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
@@ -28,10 +29,11 @@ const WARNING_INTERVAL_MS = 600_000
 /** A peer that has been silent for this much longer than another peer no longer counts. */
 const PEER_SILENCE_MS_MAX = 60_000
 /**
- * How long a node without peers distrusts a jump. The jump may be a correction, or the machine may have been
+ * How long a node distrusts a jump. The jump may be a correction, or the machine may have been
  * suspended, so the node must accept it eventually.
  */
 const DISPUTE_MS_MAX = 24 * 3_600_000
+const CONFIRM_COMMAND = 'sluice config alter "" -t broker --set clock.confirmed.time=$(date -u +%FT%TZ)'
 
 export class ClusterClock implements ClockExchange {
   /** The clocks for the node's world. */
@@ -43,6 +45,7 @@ export class ClusterClock implements ClockExchange {
   #ownOffsetMs: number
   #judgement: ClockJudgement
   #disputedSinceMs = 0
+  #confirmedTime: string | null = null
   #reported: { readonly state: ClockVerdict['state']; readonly atMs: number } = { state: 'trusted', atMs: 0 }
   #timer: Timer | null = null
 
@@ -91,15 +94,31 @@ export class ClusterClock implements ClockExchange {
     this.#timer?.cancel()
   }
 
+  /** Takes the value of `clock.confirmed.time`. Each value counts once, so it cannot confirm a later jump. */
+  onConfirmedTime(time: string | null): void {
+    if (time === this.#confirmedTime) return
+    this.#confirmedTime = time
+    if (time === null || this.verdict.state !== 'disputed') return
+
+    const { clock, log } = this.#machine
+    const wallMs = clock.wallMs()
+    if (clocksAgree(Date.parse(time), wallMs)) this.#judge({ offsetMs: this.#ownOffsetMs, isConfirmed: true })
+    else
+      log.warn(
+        `Ignored clock.confirmed.time=${time}: this node's clock shows ${new Date(wallMs).toISOString()}`,
+      )
+  }
+
   read(): ClockReading {
     const wallMs = Math.round(this.#readMachineClock() - this.#skippedMs())
     const { state, accepted } = this.#judgement
-    return { wallMs, isConfirmed: state === 'trusted' && accepted.isConfirmed }
+    const jumpMs = Math.round(jumpOf(this.#ownOffsetMs, accepted))
+    return { wallMs, isConfirmed: state === 'trusted' && accepted.isConfirmed, jumpMs }
   }
 
-  onPeerReading(nodeId: number, { wallMs, isConfirmed }: ClockReading): void {
+  onPeerReading(nodeId: number, { wallMs, isConfirmed, jumpMs }: ClockReading): void {
     const receivedMs = this.#machine.clock.monotonicMs()
-    this.#peers.set(nodeId, { offsetMs: wallMs - receivedMs, isConfirmed, receivedMs })
+    this.#peers.set(nodeId, { offsetMs: wallMs - receivedMs, isConfirmed, jumpMs, receivedMs })
     // Only a newer reading displaces an old one. A node that is cut off must not start to trust a wrong clock.
     this.#forgetPeersBefore(receivedMs - PEER_SILENCE_MS_MAX)
     this.#judge()
@@ -146,7 +165,7 @@ export class ClusterClock implements ClockExchange {
     this.#forgetPeersBefore(nowMs - DISPUTE_MS_MAX)
     this.#judge()
     if (this.#judgement.state === 'disputed' && nowMs - this.#disputedSinceMs >= DISPUTE_MS_MAX)
-      this.#judge({ offsetMs: this.#ownOffsetMs, isConfirmed: false })
+      this.#judge({ offsetMs: this.#ownOffsetMs, isConfirmed: this.#judgement.isSharedJump })
 
     const { state, skewMs } = this.#judgement
     const isReminderDue = state !== 'trusted' && nowMs - this.#reported.atMs >= WARNING_INTERVAL_MS
@@ -158,14 +177,16 @@ export class ClusterClock implements ClockExchange {
   }
 
   #warning(): string {
-    const { state, skewMs } = this.#judgement
+    const { state, skewMs, isSharedJump, accepted } = this.#judgement
     const seconds = Math.round(Math.abs(skewMs) / 1_000)
     const difference = `This node's clock is ${seconds} s ${skewMs > 0 ? 'ahead of' : 'behind'}`
     if (state === 'wrong')
       return `${difference} the other nodes. It uses their time for timestamps and expiry. Fix its time synchronization.`
-    if (this.#peers.size > 0)
+    if (isSharedJump && jumpOf(this.#ownOffsetMs, accepted) === 0)
+      return `${difference} the other nodes, whose clocks have jumped. For 24 hours, data expires by the earlier of the two times. Fix the time synchronization of the nodes.`
+    if (this.#peers.size > 0 && !isSharedJump)
       return `${difference} another clock, and no majority shows which is right. Data expires by the earliest clock. Fix the time synchronization of the nodes.`
-    return `This node's clock jumped ${skewMs > 0 ? 'forward' : 'back'} by ${seconds} s. For 24 hours, data expires by the earlier of the two times. Correct the clock, or restart the node if the new time is right.`
+    return `This node's clock jumped ${skewMs > 0 ? 'forward' : 'back'} by ${seconds} s. For 24 hours, data expires by the earlier of the two times. Correct the clock, or confirm the new time: ${CONFIRM_COMMAND}`
   }
 }
 

@@ -19,7 +19,12 @@ function retentionProblem(values: ReadonlyMap<string, string | null>): string | 
   return 'requirement failed: log.retention.ms must be unlimited (-1) or, greater than or equal to 1'
 }
 
-/** Returns the first violation of Kafka's constraints beyond the range of each value. */
+/** Without a zone, each node would read the time in its own. */
+function isZonedTime(text: string): boolean {
+  return /^\d{4}-\d\d-\d\dT[\d:.]+(Z|[+-]\d\d:?\d\d)$/.test(text) && !Number.isNaN(Date.parse(text))
+}
+
+/** Returns the first violation of the constraints beyond the range of each value. */
 function requirementProblem(values: ReadonlyMap<string, string | null>): string | undefined {
   // A value that is not a number is reported by the parser.
   const of = (name: string): number =>
@@ -27,7 +32,11 @@ function requirementProblem(values: ReadonlyMap<string, string | null>): string 
   const idleMs = of('connections.max.idle.ms')
   const delayMs = of('connection.failed.authentication.delay.ms')
   const waitMs = of('replica.fetch.wait.max.ms')
+  const confirmedTime = values.get('clock.confirmed.time') ?? null
   const broken = [
+    confirmedTime !== null &&
+      !isZonedTime(confirmedTime.trim()) &&
+      'clock.confirmed.time must be an ISO 8601 time with a zone, such as 2030-01-31T12:00:00Z',
     of('log.roll.ms') < 1 && 'log.roll.ms must be greater than or equal to 1',
     of('log.roll.jitter.ms') < 0 && 'log.roll.jitter.ms must be greater than or equal to 0',
     of('replica.socket.timeout.ms') < waitMs &&

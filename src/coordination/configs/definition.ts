@@ -190,6 +190,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'balancer.enable': { type: 'BOOLEAN', default: 'false' },
   'balancer.interval.ms': { type: 'INT', default: '30000', valid: '[500,...]' },
   'balancer.throttle.bytes.per.second': { type: 'LONG', default: '52428800', valid: '[1,...]' },
+  'clock.confirmed.time': { type: 'STRING' },
   'disk.reserve.bytes': { type: 'LONG', default: '-1', valid: '[-1,...]' },
   'disk.stall.timeout.ms': { type: 'INT', default: '5000', valid: '[1000,...]' },
   'object.store.access.key.id': { type: 'STRING', update: 'read-only' },

@@ -33,6 +33,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
     'Name of the machine, for brokers that share one. A partition has at most one replica on a host.',
   'broker.rack': 'Failure domain across which replicas are spread.',
   'broker.session.timeout.ms': 'Time without a heartbeat after which a broker is fenced.',
+  'clock.confirmed.time':
+    'Set it to the present time, in ISO 8601, to confirm that a jump of the clocks was right.',
   'cluster.id': 'Id that new directories are formatted with and existing ones must match.',
   'config.providers': 'Names of the providers that resolve placeholders in static configs.',
   'connection.failed.authentication.delay.ms': 'Delay before a failed SASL login is reported.',

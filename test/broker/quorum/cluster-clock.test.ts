@@ -30,7 +30,7 @@ function node(skewMs = 0) {
     warnings,
     skewMetric: () => valuesBySeries(metrics.snapshot()).get('sluice_clock_skew_seconds'),
     receive: (peer: number, peerSkewMs: number, isConfirmed = false) =>
-      clock.onPeerReading(peer, { wallMs: machine.nowMs + peerSkewMs, isConfirmed }),
+      clock.onPeerReading(peer, { wallMs: machine.nowMs + peerSkewMs, isConfirmed, jumpMs: 0 }),
     /** The state, and the errors of the times for timestamps and for expiry. */
     outcome: () => [
       clock.verdict.state,
@@ -84,8 +84,78 @@ describe('with peers', () => {
     for (const peer of [2, 3, 4]) receive(peer, 0)
     machine.advance(HOUR_MS)
     machine.skewMs = DAY_MS
-    receive(2, DAY_MS)
+    receive(2, DAY_MS, true)
     expect(outcome()).toEqual(['trusted', DAY_MS, DAY_MS])
+  })
+})
+
+describe('after a jump in a cluster of three', () => {
+  function jumped(...skewsMs: number[]) {
+    const nodes = skewsMs.map(() => node())
+    const exchange = () => {
+      for (const [id, from] of nodes.entries())
+        for (const to of nodes) if (to !== from) to.clock.onPeerReading(id, from.clock.read())
+    }
+    const expectAll = (outcome: unknown[]) => {
+      exchange()
+      exchange()
+      expect(nodes.map((one) => one.outcome())).toEqual(nodes.map(() => outcome))
+    }
+    expectAll(['trusted', 0, 0])
+    for (const [id, { machine }] of nodes.entries()) machine.skewMs = skewsMs[id] ?? 0
+    return { nodes, exchange, expectAll }
+  }
+
+  it.each([
+    [[DAY_MS, DAY_MS, DAY_MS], DAY_MS, 0],
+    [[DAY_MS, DAY_MS, 0], DAY_MS, 0],
+    [[-DAY_MS, -DAY_MS, -DAY_MS], 0, -DAY_MS],
+  ])('by %j, data expires by the earlier time until the jump is undone', (skewsMs, stampMs, expiryMs) => {
+    const { nodes, expectAll } = jumped(...skewsMs)
+    expectAll(['disputed', stampMs, expiryMs])
+    for (const { machine } of nodes) machine.skewMs = 0
+    expectAll(['trusted', 0, 0])
+  })
+
+  it('a rolling restart keeps the earlier time', () => {
+    const { nodes, expectAll } = jumped(DAY_MS, DAY_MS, DAY_MS)
+    for (const id of nodes.keys()) {
+      nodes[id] = node(DAY_MS)
+      expectAll(['disputed', DAY_MS, 0])
+    }
+  })
+
+  it('the new time is accepted after a day', () => {
+    const { nodes, expectAll } = jumped(DAY_MS, DAY_MS, DAY_MS)
+    for (let hour = 0; hour < 24; hour++) {
+      expectAll(['disputed', DAY_MS, 0])
+      for (const { machine } of nodes) machine.advance(HOUR_MS)
+    }
+    expectAll(['trusted', DAY_MS, DAY_MS])
+  })
+
+  it('a confirmation counts only for the time that it names', () => {
+    const { nodes, expectAll } = jumped(DAY_MS, DAY_MS, DAY_MS)
+    const confirm = (skewMs: number) => {
+      for (const { clock, machine } of nodes)
+        clock.onConfirmedTime(new Date(machine.nowMs + skewMs).toISOString())
+    }
+    expectAll(['disputed', DAY_MS, 0])
+    confirm(HOUR_MS)
+    expectAll(['disputed', DAY_MS, 0])
+    expect(nodes[0]?.warnings.at(-1)).toContain('Ignored clock.confirmed.time')
+
+    confirm(DAY_MS)
+    expectAll(['trusted', DAY_MS, DAY_MS])
+    for (const { machine } of nodes) machine.skewMs = 2 * DAY_MS
+    expectAll(['disputed', 2 * DAY_MS, DAY_MS])
+  })
+
+  it('a node that was suspended alone trusts its clock, and its peers keep trusting theirs', () => {
+    const { nodes, exchange } = jumped(HOUR_MS, 0, 0)
+    for (const { machine } of nodes.slice(1)) machine.advance(HOUR_MS)
+    exchange()
+    expect(nodes.map(({ clock }) => clock.verdict.state)).toEqual(['trusted', 'trusted', 'trusted'])
   })
 })
 

@@ -224,7 +224,7 @@ describe('clock readings', () => {
   function exchange(wallMs: number) {
     const readings: string[] = []
     const clocks: ClockExchange = {
-      read: () => ({ wallMs, isConfirmed: true }),
+      read: () => ({ wallMs, isConfirmed: true, jumpMs: 0 }),
       onPeerReading: (peer, reading) => readings.push(`${peer}: ${reading.wallMs}`),
     }
     return { clocks, readings }

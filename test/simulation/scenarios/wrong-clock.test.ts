@@ -1,5 +1,6 @@
 /** One node's clock is a month off. Nothing expires because of it, and data still expires when it is really old. */
 import { describe, expect, it } from 'vitest'
+import { alterConfigs } from '../../../src/client/admin/configs.ts'
 import { alterGroupOffsets, listGroupOffsets } from '../../../src/client/admin/group-offsets.ts'
 import { EARLIEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
@@ -31,6 +32,11 @@ async function clockCluster(options: Partial<ReplicaClusterOptions> = {}) {
     ...cluster,
     setSkew(node: number, skewMs: number) {
       simulation.node(node).clockErrors.skewMs = skewMs
+    },
+    confirm(time = new Date(simulation.clientClock().wallMs() + MONTH_MS).toISOString()) {
+      return simulation.settled(
+        alterConfigs(client, [{ type: 'broker', name: '', set: { 'clock.confirmed.time': time } }]),
+      )
     },
     async fill() {
       for (let index = 0; index < RECORDS; index++) await cluster.write('key', 'value')
@@ -141,21 +147,46 @@ describe('in a cluster of three', () => {
     expect(await simulation.settled(sent)).toMatchObject({ offset: 1 })
   })
 
-  it('data expires when all clocks move ahead', async () => {
+  it.each([[[1, 2, 3]], [[2, 3]]])(
+    'a jump that the nodes %j share deletes nothing, also after restarts',
+    async (ids) => {
+      const cluster = await clockCluster()
+      const { simulation } = cluster
+      await cluster.fill()
+      for (const id of ids) cluster.setSkew(id, MONTH_MS)
+      expect(await cluster.remaining()).toEqual(EVERYTHING)
+
+      for (const node of simulation.nodes) {
+        await simulation.settled(node.stop())
+        await simulation.settled(node.start())
+      }
+      expect(await cluster.remaining()).toEqual(EVERYTHING)
+    },
+  )
+
+  it('data expires when all clocks have jumped and the operator confirms the new time', async () => {
     const cluster = await clockCluster()
     await cluster.fill()
     for (const { id } of cluster.simulation.nodes) cluster.setSkew(id, MONTH_MS)
+    expect(await cluster.remaining()).toEqual(EVERYTHING)
+    expect(cluster.log()).toMatch(/jumped forward by 2592000 s.*clock.confirmed.time/)
+
+    await expect(cluster.confirm('2030-01-31T12:00')).rejects.toThrow('ISO 8601 time with a zone')
+    await cluster.confirm()
     expect(await cluster.remaining()).toEqual(NOTHING)
   })
 })
 
 describe('on a single node', () => {
-  it('a jump ahead deletes nothing', async () => {
+  it('a jump ahead deletes nothing until it is confirmed', async () => {
     const cluster = await clockCluster({ nodes: 1, replicas: [1] })
     await cluster.fill()
     cluster.setSkew(1, MONTH_MS)
     expect(await cluster.remaining()).toEqual(EVERYTHING)
     expect(cluster.log()).toContain("This node's clock jumped forward by 2592000 s")
+
+    await cluster.confirm()
+    expect(await cluster.remaining()).toEqual(NOTHING)
   })
 
   it('a jump back dates nothing back', async () => {

@@ -161,7 +161,11 @@ function helloOf(fields: PeerFields): Hello {
 }
 
 function clockOf(fields: PeerFields): ClockReading {
-  return { wallMs: fields.int('wallMs'), isConfirmed: fields.flag('isConfirmed') }
+  return {
+    wallMs: fields.int('wallMs'),
+    isConfirmed: fields.flag('isConfirmed'),
+    jumpMs: fields.int('jumpMs'),
+  }
 }
 
 function nodeVersionsOf(fields: PeerFields): NodeVersions {

@@ -21,6 +21,8 @@ export interface ClockReading {
   readonly wallMs: number
   /** A majority of the nodes has agreed with this clock. */
   readonly isConfirmed: boolean
+  /** How far this clock is ahead of the last time that its node saw confirmed, or 0 if they agree. */
+  readonly jumpMs: number
 }
 
 /** Provides this node's clock, and receives those of its peers. */

@@ -76,7 +76,7 @@ const messages = {
       clock: message('ClockReading', 4),
     },
   },
-  ClockReading: { fields: { wallMs: int64(1), isConfirmed: bool(2) } },
+  ClockReading: { fields: { wallMs: int64(1), isConfirmed: bool(2), jumpMs: int64(3) } },
   NodeVersions: {
     fields: {
       protocol: message('VersionRange', 1),
