@@ -28,6 +28,11 @@ export class FollowerThrottle {
     return Math.min(configuredMs, movesMs) || Math.max(configuredMs, movesMs)
   }
 
+  /** Neither throttle applies to an ISR member. The result changes only with the metadata image. */
+  mayApplyTo(partition: Partition): boolean {
+    return !partition.assigned.isr.includes(this.#nodeId)
+  }
+
   mustWait(partition: Partition): boolean {
     return this.#configured.mustWait(partition, this.#nodeId) || this.#moves.mustWait(partition)
   }

@@ -48,10 +48,17 @@ export class LeaderSession {
   #epoch = FULL_EPOCH
   /** The partitions in the session, with the position last sent. */
   readonly #sent = new Map<FollowedPartition, FollowerPosition>()
+  /** Partitions in the session that may no longer be fetchable. */
+  readonly #removed = new Set<FollowedPartition>()
 
   /** Undefined if the partition is not in the session. */
   sentPositionOf(followed: FollowedPartition): FollowerPosition | undefined {
     return this.#sent.get(followed)
+  }
+
+  /** Call when a partition stops being fetchable. The next request forgets it, unless it has returned by then. */
+  remove(followed: FollowedPartition): void {
+    if (this.#sent.has(followed)) this.#removed.add(followed)
   }
 
   /** Makes the next request a full one, after a reconnect or an eviction from the leader's cache. */
@@ -59,6 +66,7 @@ export class LeaderSession {
     this.#id = NO_SESSION
     this.#epoch = FULL_EPOCH
     this.#sent.clear()
+    this.#removed.clear()
   }
 
   /**
@@ -70,11 +78,12 @@ export class LeaderSession {
     partitionBytesMax: number,
   ): SessionRequest {
     const isFull = this.#id === NO_SESSION
-    if (isFull) this.#sent.clear()
+    if (isFull) this.reset()
     const mentioned: FollowedPartition[] = []
     for (const followed of isFull ? fetchable : changed) if (fetchable.has(followed)) mentioned.push(followed)
     const removed: FollowedPartition[] = []
-    for (const followed of this.#sent.keys()) if (!fetchable.has(followed)) removed.push(followed)
+    for (const followed of this.#removed) if (!fetchable.has(followed)) removed.push(followed)
+    if (this.#removed.size > 0) this.#removed.clear()
     for (const followed of removed) this.#sent.delete(followed)
     // A replica that was removed and added again has the same key. Listing it as forgotten would drop the new
     // one.

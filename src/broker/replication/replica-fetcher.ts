@@ -21,6 +21,7 @@ import { readPurgeMark } from '../fetch/purge-mark-tag.ts'
 import { readRestart } from '../fetch/restart-tag.ts'
 import type { SlabPool } from '../network/slab-pool.ts'
 import { PeerConnection } from '../peers/peer-connection.ts'
+import { FetchablePartitions } from './fetchable-partitions.ts'
 import type { FetcherEnvironment } from './fetcher-environment.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 import type { FollowerThrottle } from './follower-throttle.ts'
@@ -49,16 +50,14 @@ export class ReplicaFetcher {
   readonly #metrics: ReplicationMetrics
   readonly #clientId: string
   readonly #partitions = new Map<string, FollowedPartition>()
-  readonly #fetchable = new Set<FollowedPartition>()
+  readonly #fetchable: FetchablePartitions
   /** Partitions whose position may differ from the one last sent. */
   readonly #changed = new RecurringSet<FollowedPartition>()
   /** Partitions that need the leader's start and end offsets. */
   readonly #outOfRange = new Set<FollowedPartition>()
   readonly #unpersisted = new RecurringSet<FollowedPartition>()
-  readonly #backingOff = new Map<FollowedPartition, number>()
+  readonly #backOffTimers = new Map<FollowedPartition, Timer>()
   readonly #throttle: FollowerThrottle
-  /** Partitions that the throttle last removed from the fetch session. */
-  #throttled: ReadonlySet<FollowedPartition> = new Set()
   readonly #slabs: SlabPool
   readonly #nextSequence: () => number
   #throttleTimer: Timer | null = null
@@ -69,7 +68,6 @@ export class ReplicaFetcher {
   /** Incremented on each disconnect, so that callbacks of an older connection are ignored. */
   #generation = 0
   #waitTimer: Timer | null = null
-  #backOffTimer: Timer | null = null
   #failures = 0
   /** When the first of those failures occurred. */
   #firstFailureMs = 0
@@ -90,6 +88,10 @@ export class ReplicaFetcher {
   ) {
     this.leader = leader
     this.#throttle = throttle
+    this.#fetchable = new FetchablePartitions(throttle, {
+      onRemoved: (followed) => this.#session.remove(followed),
+      onResumed: (followed) => this.#changed.add(followed),
+    })
     this.#slabs = slabs
     this.#nextSequence = nextSequence
     this.#environment = environment
@@ -119,7 +121,11 @@ export class ReplicaFetcher {
     this.#changed.forget(followed)
     this.#outOfRange.delete(followed)
     this.#unpersisted.forget(followed)
-    this.#backingOff.delete(followed)
+    this.#cancelBackOff(followed)
+  }
+
+  onImageApplied(): void {
+    this.#fetchable.onImageApplied()
   }
 
   /** `endpoint` is null if unknown. A new broker epoch forces a new connection. */
@@ -149,7 +155,7 @@ export class ReplicaFetcher {
       return
     }
     if (!followed.isPersisted) this.#unpersisted.add(followed)
-    this.#backingOff.delete(followed)
+    this.#cancelBackOff(followed)
     this.#changed.add(followed)
     // The next request follows this response anyway.
     if (this.#isHandlingResponse) return
@@ -159,8 +165,15 @@ export class ReplicaFetcher {
 
   onBackOff(followed: FollowedPartition, untilMs: number): void {
     this.onStateChanged(followed)
-    this.#backingOff.set(followed, untilMs)
-    this.#armBackOff()
+    this.#cancelBackOff(followed)
+
+    const { clock } = this.#environment.world
+    const timer = clock.schedule(Math.max(0, untilMs - clock.monotonicMs()), () => {
+      this.#backOffTimers.delete(followed)
+      // Rounding can leave the clock just short of the deadline, and no other tick would follow.
+      followed.tick(Math.max(untilMs, clock.monotonicMs()))
+    })
+    this.#backOffTimers.set(followed, timer)
   }
 
   onPersisted(followed: FollowedPartition): void {
@@ -176,7 +189,7 @@ export class ReplicaFetcher {
   stop(): void {
     this.#disconnect()
     this.#state = 'stopped'
-    this.#backOffTimer?.cancel()
+    for (const timer of this.#backOffTimers.values()) timer.cancel()
     this.#throttleTimer?.cancel()
   }
 
@@ -304,25 +317,14 @@ export class ReplicaFetcher {
 
   /** The fetchable partitions minus the throttled ones, which return when the quota allows. */
   #fetchableNow(): ReadonlySet<FollowedPartition> {
-    const { delayMs } = this.#throttle
-    if (delayMs === 0 && this.#throttled.size === 0) return this.#fetchable
-    const { world } = this.#environment
-    const throttled = new Set<FollowedPartition>()
-    if (delayMs > 0)
-      for (const followed of this.#fetchable)
-        if (this.#throttle.mustWait(followed.partition)) throttled.add(followed)
-    // A partition that is no longer throttled must rejoin the session now. The timer may be set for others.
-    for (const followed of this.#throttled)
-      if (!throttled.has(followed) && this.#fetchable.has(followed)) this.#changed.add(followed)
-    this.#throttled = throttled
-    if (throttled.size === 0) return this.#fetchable
+    const delayMs = this.#fetchable.applyThrottle()
+    const { ready, throttled } = this.#fetchable
+    if (throttled.size === 0) return ready
     this.#throttleTimer?.cancel()
-    this.#throttleTimer = world.clock.schedule(delayMs, () => {
-      for (const followed of throttled) if (this.#fetchable.has(followed)) this.onStateChanged(followed)
+    this.#throttleTimer = this.#environment.world.clock.schedule(delayMs, () => {
+      for (const followed of throttled) this.onStateChanged(followed)
     })
-    const rest = new Set(this.#fetchable)
-    for (const followed of throttled) rest.delete(followed)
-    return rest
+    return ready
   }
 
   #onFetchResponse(response: FetchResponse, memory: RecordsMemory): number {
@@ -434,21 +436,9 @@ export class ReplicaFetcher {
     })
   }
 
-  #armBackOff(): void {
-    this.#backOffTimer?.cancel()
-    this.#backOffTimer = null
-    if (this.#backingOff.size === 0) return
-    const { clock } = this.#environment.world
-    const dueMs = Math.min(...this.#backingOff.values())
-    this.#backOffTimer = clock.schedule(Math.max(0, dueMs - clock.monotonicMs()), () => {
-      const nowMs = clock.monotonicMs()
-      for (const [followed, untilMs] of [...this.#backingOff]) {
-        if (untilMs > nowMs) continue
-        this.#backingOff.delete(followed)
-        followed.tick(nowMs)
-      }
-      this.#armBackOff()
-    })
+  #cancelBackOff(followed: FollowedPartition): void {
+    this.#backOffTimers.get(followed)?.cancel()
+    this.#backOffTimers.delete(followed)
   }
 }
 

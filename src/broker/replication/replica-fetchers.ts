@@ -78,6 +78,7 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
     this.#throttle.applyConfigs(image)
     for (const [key, fetcher] of this.#fetchers) {
       if (fetcher.size > 0) {
+        fetcher.onImageApplied()
         fetcher.setEndpoint(this.#endpointOf(image, fetcher.leader))
         continue
       }
