@@ -140,8 +140,8 @@ export const limits = {
   diskSlowMs: 500,
   /** What followers may queue for a stalled disk, across its logs. */
   stalledAppendBytesMax: 32 * MiB,
-  /** A disk's delay is its longest stall in the last one to two windows. A multiple of `volumeTickMs`. */
-  diskDelayWindowMs: 20_000,
+  /** How long a stall describes a disk that has completed no sync since. */
+  diskDelayWindowMs: 30_000,
   directoryAssignmentsPerRequestMax: 2_000,
   /** A leader is cut off when its lease and its followers' next fetches are overdue by this time. */
   cutOffMs: 2_000,

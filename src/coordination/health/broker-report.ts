@@ -9,7 +9,7 @@ export interface BrokerReport {
   readonly problems: readonly Impairment[]
   /** The age of its oldest pending disk operation. */
   readonly diskStalledMs: number
-  /** The highest such age in the last half minute or so, or `IDLE_DISK`. */
+  /** The highest such age in the last half minute, without the stalls that the disk has recovered from, or `IDLE_DISK`. */
   readonly diskDelayMs: number
   /** The leaders that it has been failing to fetch from. */
   readonly unreachableBrokers: readonly number[]

@@ -92,7 +92,13 @@ class MonitoredFile implements DiskFile {
   }
 
   sync(done: Done): void {
-    this.#file.sync(timed(this.#volume, done))
+    const { stalls } = this.#volume
+    const cohort = stalls.onStarted()
+    this.#file.sync((error) => {
+      cohort.pending--
+      if (error === null) stalls.onSynced(cohort)
+      done(error)
+    })
   }
 
   syncSync(): void {

@@ -19,8 +19,10 @@ export class StallDetector {
   #hasStarted = false
   /** Earlier cohorts with pending operations, oldest first. */
   #older: Cohort[] = []
-  /** The longest stall of this window and of the previous one, or -1 without any operation. */
-  #peaksMs: [number, number] = [-1, -1]
+  /** The stalls that still count, oldest first. Each is longer than all later ones. */
+  #peaks: { readonly atMs: number; readonly stalledMs: number }[] = []
+  /** When the newest of the successful syncs started. */
+  #syncStartMs = -1
 
   /** The age of the oldest pending operation, rounded down to ticks. */
   get stalledMs(): number {
@@ -29,9 +31,9 @@ export class StallDetector {
     return 0
   }
 
-  /** The longest stall in the last one to two `diskDelayWindowMs`, or -1 if the disk has been idle. */
+  /** The longest stall that still describes the disk, or -1 if the disk has been idle. */
   get recentDelayMs(): number {
-    return Math.max(...this.#peaksMs)
+    return this.#peaks[0]?.stalledMs ?? -1
   }
 
   onStarted(): Cohort {
@@ -40,14 +42,31 @@ export class StallDetector {
     return this.#current
   }
 
-  tick(): void {
+  /** Only a sync shows that a disk has recovered, because the page cache can complete reads and writes. */
+  onSynced({ startMs }: Cohort): void {
+    this.#syncStartMs = Math.max(this.#syncStartMs, startMs)
+  }
+
+  /**
+   * A stall counts for `stallTimeoutMs` after its end, so that the last disk to leave a shared stall is no outlier. Then
+   * any later sync replaces it.
+   */
+  tick(stallTimeoutMs: number): void {
     this.#nowMs += limits.volumeTickMs
     this.#older = [...this.#older, this.#current].filter(({ pending }) => pending > 0)
     this.#current = { startMs: this.#nowMs, pending: 0 }
 
-    if (this.#nowMs % limits.diskDelayWindowMs === 0) this.#peaksMs = [-1, this.#peaksMs[0]]
-    if (this.#hasStarted || this.#older.length > 0)
-      this.#peaksMs[0] = Math.max(this.#peaksMs[0], this.stalledMs)
+    this.#peaks = this.#peaks.filter(({ atMs }) => {
+      const ageMs = this.#nowMs - atMs
+      return ageMs < limits.diskDelayWindowMs && (ageMs < stallTimeoutMs || this.#syncStartMs < atMs)
+    })
+    if (this.#hasStarted || this.#older.length > 0) {
+      const { stalledMs } = this
+      this.#peaks = [
+        ...this.#peaks.filter((peak) => peak.stalledMs > stalledMs),
+        { atMs: this.#nowMs, stalledMs },
+      ]
+    }
     this.#hasStarted = false
   }
 }

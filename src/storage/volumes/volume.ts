@@ -173,7 +173,7 @@ export class Volume implements LogVolume {
 
   /** Call every `volumeTickMs`, while this process holds the directory's lock. */
   tick(): void {
-    this.stalls.tick()
+    this.stalls.tick(this.#settings.stallTimeoutMs())
     if (!this.isStalled) this.#stalledBytes = 0
     // Measuring is synchronous, and may hang too. But only a measurement can end the refusals.
     if (this.isStalled && !this.#isFull) return

@@ -64,6 +64,19 @@ it.each([1, 2, 3])('nothing changes while all disks hang together (seed %i)', as
   expect(cluster.changes).toEqual([])
 })
 
+it.each([1, 2, 3])('node %i is relieved as fast when its disk hangs after a shared stall', async (id) => {
+  const cluster = await sickCluster()
+  for (const node of cluster.simulation.nodes) node.hangDisk(SYNCS)
+  const waiting = cluster.writeAll()
+  await cluster.simulation.pass(12_000)
+  for (const node of cluster.simulation.nodes) node.resumeDisk()
+  await cluster.run(waiting)
+  await cluster.load(3_000)
+
+  cluster.simulation.node(id).hangDisk(SYNCS)
+  expect(await cluster.load(30_000)).toBeLessThan(12_000)
+})
+
 it.each([1, 2, 3])('nothing changes while all disks are equally slow (seed %i)', async (seed) => {
   const cluster = await sickCluster({ seed })
   for (const node of cluster.simulation.nodes) node.slowDiskMs = 7_000

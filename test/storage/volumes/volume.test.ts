@@ -175,3 +175,27 @@ it('measures a stall, remembers it for a while, and bounds what followers queue 
   clock.advance(40_000)
   expect(volume.stalls.recentDelayMs).toBe(-1)
 })
+
+it.each([
+  ['a fast sync', 'sync', 0, 0],
+  ['a slower sync', 'sync', 1_000, 750],
+  ['a write, which the page cache can complete', 'write', 0, 11_750],
+])('reports its present delay once a stall is followed by %s', (_, operation, durationMs, delayMs) => {
+  const { clock, state, disk, volume } = monitored()
+  const file = disk.open('/data/t-0/0.log', 'create')
+  const completeAfter = (ms: number) => {
+    clock.advance(ms)
+    for (const complete of state.held.splice(0)) complete()
+  }
+  state.isHung = true
+  file.sync(() => {})
+  completeAfter(12_000)
+  if (operation === 'sync') file.sync(() => {})
+  else file.write([Buffer.alloc(1)], 0, () => {})
+  completeAfter(durationMs)
+
+  clock.advance(3_000)
+  expect(volume.stalls.recentDelayMs).toBe(11_750)
+  clock.advance(5_000)
+  expect(volume.stalls.recentDelayMs).toBe(delayMs)
+})
