@@ -210,7 +210,7 @@ export class CleanupScheduler {
 
   #duePlan(log: Log): CleaningPlan | null {
     if (log.isOffline || log.isClosing) return null
-    const plan = log.cleanup.planCleaning(this.#cleanedOffset(log))
+    const plan = log.cleanup.planCleaning(this.#cleanedOffset(log), this.#clock.wallMs())
     return plan?.isDue === true ? plan : null
   }
 

@@ -88,13 +88,16 @@ export class LogCleanup {
   }
 
   /** Returns null if the log is not compacted, or cannot be compacted now. */
-  planCleaning(cleanedOffset: number | null): CleaningPlan | null {
+  planCleaning(
+    cleanedOffset: number | null,
+    nowMs: number = this.#log.state.environment.clock.wallMs(),
+  ): CleaningPlan | null {
     const { state, corruption, lastStableOffset, durableOffset } = this.#log
     if (!state.config.compacts || corruption !== null || state.environment.volume.isStalled) return null
     if (this.#pauseCount > 0 || this.#malformedOffset >= state.segments.first.baseOffset) return null
     return this.#tryRun(() =>
       planCleaning({
-        nowMs: state.environment.clock.wallMs(),
+        nowMs,
         logStartOffset: state.logStartOffset,
         stableOffset: Math.min(lastStableOffset, durableOffset),
         cleanedOffset,

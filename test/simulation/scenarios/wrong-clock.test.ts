@@ -189,6 +189,22 @@ describe('on a single node', () => {
     expect(await cluster.remaining()).toEqual(NOTHING)
   })
 
+  it('a jump ahead does not end the minimum compaction lag', async () => {
+    const configs = { 'cleanup.policy': 'compact', 'min.compaction.lag.ms': '3600000', 'segment.ms': '1000' }
+    const { simulation, write, setSkew, confirm } = await clockCluster({ nodes: 1, replicas: [1], configs })
+    for (const value of ['first', 'second', 'third']) {
+      await write('key', value)
+      await simulation.pass(2_000)
+    }
+    setSkew(1, MONTH_MS)
+    await simulation.pass(60_000)
+    expect(simulation.node(1).segmentBytes('t', 0).includes('first')).toBe(true)
+
+    await confirm()
+    await simulation.pass(60_000)
+    expect(simulation.node(1).segmentBytes('t', 0).includes('first')).toBe(false)
+  })
+
   it('a jump back dates nothing back', async () => {
     const cluster = await clockCluster({ nodes: 1, replicas: [1] })
     cluster.setSkew(1, -MONTH_MS)
