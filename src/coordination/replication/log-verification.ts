@@ -19,7 +19,7 @@ export interface LogSummary {
   readonly endOffset: number
   readonly persistedOffset: number
   readonly highWatermark: number
-  /** The newest epochs that have records, oldest first. */
+  /** The newest epochs that have records, oldest first. An empty log reports its latest epoch, if it knows one. */
   readonly epochs: readonly { readonly epoch: number; readonly startOffset: number }[]
 }
 
@@ -48,13 +48,15 @@ export type Verdict =
 const WAIT: Verdict = { kind: 'wait' }
 
 /** Whether the follower has more than `own`, and every committed record of `own`. */
-export function isFuller(follower: LogSummary, own: LogEnd): boolean {
+export function isFuller(follower: LogSummary, own: LogEnd, isElectable = false): boolean {
   if (follower.endOffset <= own.endOffset) return false
   const epochAtOwnEnd = follower.epochs.findLast(({ startOffset }) => startOffset < own.endOffset)?.epoch
   // Two logs with a record of the same epoch at the same offset are equal up to that record.
   if (own.endOffset === 0 || epochAtOwnEnd === own.lastEpoch) return true
-  // After an unclean election, an old replica has a higher watermark too, but older epochs.
-  return follower.highWatermark > own.endOffset && (follower.epochs.at(-1)?.epoch ?? -1) >= own.lastEpoch
+  if (follower.highWatermark <= own.endOffset) return false
+  // After an unclean election, an old replica has a higher watermark too, but it has older epochs and is not electable.
+  if (follower.epochs.length === 0 && isElectable) return true
+  return (follower.epochs.at(-1)?.epoch ?? -1) >= own.lastEpoch
 }
 
 /** The verification of one replica in one leader epoch. */
@@ -64,6 +66,8 @@ export class LogVerification {
   readonly #lostRecords: boolean
   readonly #reports = new Map<number, { readonly summary: LogSummary; readonly brokerEpoch: bigint }>()
   #deadlineMs: number
+  /** As of the last decision. */
+  #electable: readonly number[] = []
 
   /** `lostRecords`: the broker's own files show that the log was longer once. */
   constructor(nodeId: number, end: LogEnd, lostRecords: boolean, nowMs: number) {
@@ -76,16 +80,20 @@ export class LogVerification {
   onSummary(replica: number, brokerEpoch: bigint, summary: LogSummary, nowMs: number): void {
     this.#reports.set(replica, { summary, brokerEpoch })
     // The follower may still be fenced, or syncing its log. It reports again with each retry.
-    if (isFuller(summary, this.end)) this.#deadlineMs = nowMs + replicationLimits.logVerificationMs
+    if (isFuller(summary, this.end, this.#electable.includes(replica)))
+      this.#deadlineMs = nowMs + replicationLimits.logVerificationMs
   }
 
   decide({ partition, brokerEpochs, allowsUnclean, nowMs }: VerificationFacts): Verdict {
     const others = partition.replicas.filter((id) => id !== this.#nodeId)
     const electable = others.filter((id) => mayBeElected(partition, id))
+    this.#electable = electable
     const acceptsLoss = allowsUnclean || partition.leaderRecoveryState === 1
     const needsElectable = this.#lostRecords && electable.length > 0 && !acceptsLoss
     const fuller = [...this.#reports]
-      .filter(([id, { summary }]) => others.includes(id) && isFuller(summary, this.end))
+      .filter(
+        ([id, { summary }]) => others.includes(id) && isFuller(summary, this.end, electable.includes(id)),
+      )
       .sort(([, a], [, b]) => b.summary.endOffset - a.summary.endOffset)
     // An electable replica has every committed record. Another one only has more than this replica.
     const successor = needsElectable

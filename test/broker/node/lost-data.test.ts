@@ -2,6 +2,7 @@
 import { expect, it } from 'vitest'
 import { recover } from '../../../src/broker/node/recover.ts'
 import { requestElections } from '../../../src/client/admin/cluster.ts'
+import { deleteRecords } from '../../../src/client/admin/offsets.ts'
 import { describePartitions } from '../../../src/client/admin/topics.ts'
 import { LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
@@ -9,6 +10,7 @@ import { errorCode } from '../../../src/protocol/errors.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
+import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
 import type { SimulatedNode } from '../../../src/simulation/simulated-node.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { createTopic } from '../../client/admin-calls.ts'
@@ -74,6 +76,45 @@ for (const [loss, lose] of Object.entries(losses))
       }
     },
   )
+
+/** Copies the log and the checkpoints. Returns a function that puts the copy back. */
+function backUp({ disk }: SimulatedNode): () => void {
+  const paths = () => [
+    ...disk.list(LOG).map(({ name }) => `${LOG}/${name}`),
+    ...disk.list('/data').flatMap(({ name }) => (name.endsWith('-checkpoint') ? `/data/${name}` : [])),
+  ]
+  const files = paths().map((path) => [path, contentOf(disk, path) ?? Buffer.alloc(0)] as const)
+  return () => {
+    for (const path of paths()) disk.remove(path)
+    for (const [path, content] of files) {
+      const file = disk.open(path, 'create')
+      file.writeSync([content], 0)
+      file.close()
+    }
+  }
+}
+
+it.each([0, RECORDS])(
+  'an old copy that starts at %i does not lead followers whose records were all deleted',
+  async (startOffset) => {
+    for (const victim of [0, 1, 2] as const) {
+      const { simulation, client, replicas, write, killAll, endOffset } = await clusterWithRecords(3, 3)
+      const deleteBefore = async (offset: number) => {
+        await simulation.settled(deleteRecords(client, [{ topic: 't', partition: 0, offset }]))
+        await simulation.pass(10_000)
+      }
+      await deleteBefore(startOffset)
+      const restore = backUp(replicas[victim])
+      await write(5)
+      await deleteBefore(RECORDS + 5)
+
+      killAll()
+      restore()
+      await simulation.start()
+      expect(await endOffset()).toBe(RECORDS + 5)
+    }
+  },
+)
 
 it('a replica that lost its directory waits as long as the other replica is down', async () => {
   const { simulation, replicas, killAll, endOffset, log } = await clusterWithRecords(3, 2)

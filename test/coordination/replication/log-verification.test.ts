@@ -26,6 +26,8 @@ it.each([
   ['a longer log that diverged in a later epoch', summary(12, { 1: 0, 2: 5 }), false],
   ['committed records beyond the end, in a later epoch', summary(12, { 2: 11 }, 12), true],
   ['committed records that an unclean election gave up', summary(12, { 0: 0 }, 12), false],
+  ['an empty log that starts beyond the end', summary(12, { 1: 12 }, 12), true],
+  ['an empty log that an unclean election gave up', summary(12, { 0: 12 }, 12), false],
 ])('a follower with %s is fuller: %#', (_name, follower, expected) => {
   expect(isFuller(follower, own)).toBe(expected)
 })
@@ -55,6 +57,12 @@ describe('an elected replica with an unverified log', () => {
 
   it('leads when every follower has reported no more than it has', () => {
     expect(verify(false, { 2: summary(10), 3: summary(4) })).toEqual({ kind: 'lead', isVerified: true })
+  })
+
+  it('counts an empty follower that knows no epoch only if it is electable', () => {
+    const reports = { 2: summary(12, {}, 12), 3: summary(4) }
+    expect(verify(false, reports, { eligible: [2] })).toEqual({ kind: 'transfer', isr: [2] })
+    expect(verify(false, reports)).toEqual({ kind: 'lead', isVerified: true })
   })
 
   it('waits for a missing report, then leads unverified', () => {
