@@ -302,6 +302,11 @@ export const limits = {
   payloadChunkBytes: 128 * KiB,
   /** Batches that a broker streams at once. Each needs a thread and its codec's window. */
   payloadStreamsMax: 4,
+  /** A decoder that needs no more is bounded by the number of streams. It is zstd's window at level 19. */
+  smallDecoderBytesMax: 8 * MiB,
+  /** Memory for all larger decoders together, and its largest share of a container's memory. */
+  decodersBytesMax: 512 * MiB,
+  memoryForDecodersShare: 1 / 3,
   /** Decompressed size of a batch whose codec cannot stream: zstd on Node.js 20, gzip and zstd without a codec pool. */
   bufferedPayloadBytesMax: 512 * MiB,
   /** Records in one batch. The cleaner keeps a bit for each. */

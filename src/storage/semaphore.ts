@@ -5,31 +5,50 @@ export class Semaphore {
   readonly #slotsMax: number
   #used = 0
   /** The queue is two stacks, because `shift` copies a long array, and every log of a directory may be waiting. */
-  #waiting: Array<() => void> = []
+  #waiting: Waiter[] = []
   /** Older than all of `#waiting`, with the oldest last. */
-  #due: Array<() => void> = []
+  #due: Waiter[] = []
 
   constructor(slotsMax: number) {
     this.#slotsMax = slotsMax
   }
 
-  /** Runs `start` when a slot is free. The caller must call `release` exactly once. */
-  acquire(start: () => void): void {
-    if (this.#used >= this.#slotsMax) {
-      this.#waiting.push(start)
+  /**
+   * Runs `start` when `slots` are free and all earlier callers have started. A caller that needs more than there are runs
+   * alone. The caller must call `release` exactly once, with the same number.
+   */
+  acquire(start: () => void, slots = 1): void {
+    if (this.#due.length + this.#waiting.length > 0 || !this.#fits(slots)) {
+      this.#waiting.push({ start, slots })
       return
     }
-    this.#used++
+    this.#used += slots
     start()
   }
 
-  release(): void {
+  release(slots = 1): void {
+    this.#used -= slots
+    for (let next = this.#oldest(); next !== undefined && this.#fits(next.slots); next = this.#oldest()) {
+      this.#due.pop()
+      this.#used += next.slots
+      next.start()
+    }
+  }
+
+  #fits(slots: number): boolean {
+    return this.#used === 0 || this.#used + slots <= this.#slotsMax
+  }
+
+  #oldest(): Waiter | undefined {
     if (this.#due.length === 0 && this.#waiting.length > 0) {
       this.#due = this.#waiting.reverse()
       this.#waiting = []
     }
-    const next = this.#due.pop()
-    if (next === undefined) this.#used--
-    else next()
+    return this.#due.at(-1)
   }
+}
+
+interface Waiter {
+  readonly start: () => void
+  readonly slots: number
 }

@@ -57,6 +57,8 @@ export async function validateStreaming(
     const batch = wholeBatch(inspected.records, info.position)
     const validator = new RecordValidator(config, nowMs, recordsBefore, check)
     await streams.yieldIfBusy()
+    const decoderBytes = streams.decoderBytesOf(batch)
+    if (decoderBytes > streams.decoderBytesMax) return decoderTooLarge(decoderBytes, streams.decoderBytesMax)
     const scan = await streams.scan(batch, validator)
     const failure = validator.finish(scan, batch, info)
     if (failure !== null) return failure
@@ -145,6 +147,13 @@ function joinBatches(parts: readonly Buffer[]): InspectedBatches {
   for (let at = 0; at < records.length; at += batchSizeBytes(records, at))
     batches.push(readBatchInfo(records, at))
   return { ok: true, records, batches, sizeBytes: records.length }
+}
+
+function decoderTooLarge(neededBytes: number, allowedBytes: number): AppendFailure {
+  return appendFailure(
+    errorCode.MESSAGE_TOO_LARGE,
+    `Decompressing the batch needs ${neededBytes} bytes of memory, and the broker's memory limit allows ${allowedBytes}. Send smaller batches, or lower the compression level.`,
+  )
 }
 
 function recompressedTooLarge(sizeBytesMax: number): AppendFailure {

@@ -17,6 +17,33 @@ import { splitZstdFrames } from '../../protocol/records/zstd-frames.ts'
 import type { CodecPool, EncodeOptions } from '../../runtime/codec-pool.ts'
 import { limits } from '../../runtime/limits.ts'
 
+/**
+ * The memory that `decodeChunks` holds at once, as far as the payload's headers choose it. It is 0 for gzip and LZ4, whose
+ * formats bound it, and for what the decoder will reject.
+ */
+export function decoderBytes(
+  codec: CompressionCodec | null,
+  payload: Buffer,
+  pool: CodecPool | undefined,
+): number {
+  let largestBytes = 0
+  if (codec === 'zstd')
+    for (const { windowBytes, contentBytesMax } of splitZstdFrames(payload) ?? []) {
+      // The part of a window that is never written takes no memory.
+      const usedBytes = Math.min(windowBytes, contentBytesMax)
+      largestBytes = Math.max(largestBytes, usedBytes + (pool?.streamsZstd ? 0 : contentBytesMax))
+    }
+  else if (codec === 'snappy')
+    try {
+      for (const { contentBytes } of splitSnappyBlocks(payload))
+        largestBytes = Math.max(largestBytes, contentBytes)
+    } catch (error) {
+      // The decoder reports it, after the blocks that were counted.
+      if (!(error instanceof CodecError)) throw error
+    }
+  return largestBytes
+}
+
 /** Yields the decompressed payload. */
 export async function* decodeChunks(
   codec: CompressionCodec,

@@ -1,7 +1,7 @@
 /**
  * Scans and rewrites batches of any decompressed size, with bounded memory and without blocking the event loop.
  *
- * One instance serves all logs of a broker, and limits how many streams run at once.
+ * One instance serves all logs of a broker, and limits how many streams run at once and how much memory their decoders hold.
  */
 
 import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
@@ -10,7 +10,13 @@ import { type CompressionCodec, compress } from '../../protocol/records/compress
 import { RecordScanner, type RecordVisitor } from '../../protocol/records/record-scanner.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { CodecPool, EncodeOptions } from '../../runtime/codec-pool.ts'
-import { type ContainerLimits, limits, payloadStreamsMax, UNLIMITED } from '../../runtime/limits.ts'
+import {
+  type ContainerLimits,
+  limits,
+  memoryBudget,
+  payloadStreamsMax,
+  UNLIMITED,
+} from '../../runtime/limits.ts'
 import { Semaphore } from '../semaphore.ts'
 import {
   codecOf,
@@ -21,7 +27,7 @@ import {
   scanResult,
   withPayload,
 } from './batch-records.ts'
-import { collectChunks, decodeChunks, encodeChunks } from './payload-codecs.ts'
+import { collectChunks, decodeChunks, decoderBytes, encodeChunks } from './payload-codecs.ts'
 
 export interface Rewrite extends EncodeOptions {
   readonly codec: CompressionCodec
@@ -32,23 +38,32 @@ export interface Rewrite extends EncodeOptions {
 }
 
 export class PayloadStreams {
+  /** The most that the decoder of a new batch may need. A stored batch that needs more is decoded alone. */
+  readonly decoderBytesMax: number
   readonly #pool: CodecPool | undefined
   readonly #slots: Semaphore
+  readonly #memory: Semaphore
   readonly #clock: Clock
   /** When the first stream ran in this turn of the event loop. */
   #sliceStartMs: number | null = null
 
   constructor(clock: Clock, pool: CodecPool | undefined, container: ContainerLimits = UNLIMITED) {
     this.#slots = new Semaphore(payloadStreamsMax(container))
+    this.decoderBytesMax = memoryBudget(container, limits.memoryForDecodersShare, Number.POSITIVE_INFINITY)
+    this.#memory = new Semaphore(Math.min(this.decoderBytesMax, limits.decodersBytesMax))
     this.#pool = pool
     this.#clock = clock
+  }
+
+  decoderBytesOf(batch: Buffer): number {
+    return decoderBytes(codecOf(batch), batch.subarray(BATCH_HEADER_BYTES), this.#pool)
   }
 
   /** Visits the records of one batch. A small batch is scanned at once, so callers with many must yield. */
   async scan(batch: Buffer, visitor: RecordVisitor): Promise<ScanResult> {
     const inline = scanInline(batch, visitor, limits.inlinePayloadBytes)
     if (inline !== null) return inline
-    const result = await this.#withSlot(async () => {
+    const result = await this.#withSlot(batch, async () => {
       const scanner = new RecordScanner(batch, visitor)
       for await (const chunk of this.#read(batch)) if (!scanner.push(chunk)) break
       return scanResult(scanner)
@@ -72,7 +87,7 @@ export class PayloadStreams {
     const small = level === null ? decompressInline(batch, limits.payloadChunkBytes) : null
     const payload = Buffer.isBuffer(small)
       ? compress(codec, transform(small))
-      : await this.#withSlot(() =>
+      : await this.#withSlot(batch, () =>
           collectChunks(
             encodeChunks(codec, this.#read(batch, transform), rewrite, this.#pool),
             payloadBytesMax,
@@ -109,7 +124,11 @@ export class PayloadStreams {
     return new Promise((resolve) => this.#clock.schedule(0, resolve))
   }
 
-  async #withSlot<T>(work: () => Promise<T>): Promise<T | CompressionFailure> {
+  async #withSlot<T>(batch: Buffer, work: () => Promise<T>): Promise<T | CompressionFailure> {
+    const neededBytes = this.decoderBytesOf(batch)
+    const isLarge = neededBytes > limits.smallDecoderBytesMax
+    // Memory comes first, so that batches that wait for it leave the slots to ordinary ones.
+    if (isLarge) await new Promise<void>((resolve) => this.#memory.acquire(resolve, neededBytes))
     await new Promise<void>((resolve) => this.#slots.acquire(resolve))
     try {
       return await work()
@@ -118,6 +137,7 @@ export class PayloadStreams {
       throw error
     } finally {
       this.#slots.release()
+      if (isLarge) this.#memory.release(neededBytes)
     }
   }
 }
