@@ -123,7 +123,14 @@ export interface Disk {
   /** Returns null if another live process holds the lock. */
   lock(path: string): DirectoryLock | null
   /** The size and usable space of the file system at `path`; null if unknown. */
-  space(path: string): { readonly totalBytes: number; readonly usableBytes: number } | null
+  space(path: string): DiskSpace | null
+}
+
+interface DiskSpace {
+  readonly totalBytes: number
+  readonly usableBytes: number
+  /** Whether few inodes or none are free. Absent if the file system does not count them. */
+  readonly lacksInodes?: boolean
 }
 
 export function joinPath(...parts: string[]): string {

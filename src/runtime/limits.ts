@@ -126,6 +126,8 @@ export const limits = {
   /** Size of one write to that file, and what a failed operation frees beyond its own size. */
   reserveChunkBytes: 256 * KiB,
   reserveStepBytes: 64 * KiB,
+  /** Empty files that a log directory keeps, to free their inodes when there are no others. */
+  reserveInodes: 32,
   /** A write to a segment up to this size may be transaction markers, which a full disk still takes. */
   markerAppendBytesMax: KiB,
   /** Segments roll early on a disk that would hold fewer than this, but not below the given size. */

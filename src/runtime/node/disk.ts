@@ -299,6 +299,7 @@ export function createNodeDisk(log: Log = silentLog): Disk {
         return {
           totalBytes: space.blocks * space.bsize,
           usableBytes: lacksInodes ? 0 : space.bavail * space.bsize,
+          ...(space.files > 0 ? { lacksInodes } : {}),
         }
       })
     },

@@ -9,7 +9,7 @@
  * 4. The other half is for the metadata log, the vote and the checkpoints.
  *
  * The reserve file is shrunk only when a write has failed, and that write is repeated at once. Space that is freed any
- * earlier would go to the program that is filling the disk.
+ * earlier would go to the program that is filling the disk. Reserved inodes are freed in the same way, and in the same halves.
  */
 import { BATCH_HEADER_BYTES, isControl } from '../../protocol/records/batch.ts'
 import type { Timer } from '../../runtime/clock.ts'
@@ -23,6 +23,7 @@ import { catchDiskError } from '../disk-errors.ts'
 import type { AppendOrigin } from '../log/append-outcome.ts'
 import type { LogVolume } from './log-volume.ts'
 import { ReserveFile } from './reserve-file.ts'
+import { ReserveInodes } from './reserve-inodes.ts'
 import { StallDetector } from './stall-detector.ts'
 
 export type VolumeWorld = Pick<World, 'clock' | 'disk' | 'random'>
@@ -46,12 +47,15 @@ export class Volume implements LogVolume {
   readonly #world: VolumeWorld
   readonly #settings: VolumeSettings
   readonly #file: ReserveFile
+  readonly #inodes: ReserveInodes
   readonly #removals = new Set<PendingRemoval>()
   /** Both are infinite if the file system does not report them. Nothing is reserved then. */
   #totalBytes = Number.POSITIVE_INFINITY
   /** As last measured, minus what was admitted since. */
   #usableBytes = Number.POSITIVE_INFINITY
   #reserveBytes = 0
+  /** Undefined if the file system does not count inodes. None are reserved then. */
+  #lacksInodes: boolean | undefined
   /** What was admitted during the current stall. */
   #stalledBytes = 0
   /** Until the first tick, so that a disk that was full before a restart needs the same room to resume. */
@@ -64,6 +68,7 @@ export class Volume implements LogVolume {
     this.#world = world
     this.#settings = settings
     this.#file = new ReserveFile(world, path)
+    this.#inodes = new ReserveInodes(world.disk, path)
   }
 
   get isFull(): boolean {
@@ -140,20 +145,29 @@ export class Volume implements LogVolume {
     this.#needsProbe = this.#reserveBytes > 0
     this.#isFull ||= this.#needsProbe
 
-    const keptBytes = this.#keptBytesFor(path, sizeBytes)
+    const keptShare = this.#keptShareFor(path, sizeBytes)
+    if (keptShare === 1) return false
+    const freeInode = (): boolean =>
+      sizeBytes === 0 &&
+      this.#lacksInodes !== undefined &&
+      this.#inodes.freeOne(limits.reserveInodes * keptShare)
+    if (this.#lacksInodes === true && freeInode()) return true
+
+    const keptBytes = Math.floor(this.#fileBytes * keptShare)
     const wantedBytes = this.#file.sizeBytes - sizeBytes - limits.reserveStepBytes
-    return this.#file.shrinkTo(Math.max(keptBytes, wantedBytes))
+    // The measurement does not show a quota on inodes.
+    return this.#file.shrinkTo(Math.max(keptBytes, wantedBytes)) || freeInode()
   }
 
-  /** How much of the reserve file is out of reach for a write to `path`. */
-  #keptBytesFor(path: string, sizeBytes: number): number {
+  /** The share of the reserve that is out of reach for a write to `path`. */
+  #keptShareFor(path: string, sizeBytes: number): number {
     const [name = ''] = path.slice(this.path.length + 1).split('/')
     const topic = parsePartitionDirName(name)?.topic
     if (topic === undefined || topic === METADATA_TOPIC) return 0
-    if (path.endsWith(SPILL_FILE)) return Number.POSITIVE_INFINITY
+    if (path.endsWith(SPILL_FILE)) return 1
     const isRecords = /\.(log|cleaned)$/.test(path) && sizeBytes > limits.markerAppendBytesMax
     const mayUseFile = !isRecords || (this.#settings.isInternalTopic(topic) && path.endsWith('.log'))
-    return mayUseFile ? Math.floor(this.#fileBytes / 2) : Number.POSITIVE_INFINITY
+    return mayUseFile ? 1 / 2 : 1
   }
 
   scheduleRemoval(delayMs: number, remove: () => void): void {
@@ -183,6 +197,7 @@ export class Volume implements LogVolume {
     this.#isFull = this.#usableBytes < neededBytes || this.#needsProbe
     if (this.#isFull) this.runRemovals()
     this.#maybeResizeFile()
+    if (this.#reserveBytes > 0 && this.#lacksInodes !== undefined && !this.isSlow) this.#inodes.fill()
   }
 
   #measure(): void {
@@ -193,6 +208,7 @@ export class Volume implements LogVolume {
       this.#totalBytes = isKnown ? space.totalBytes : Number.POSITIVE_INFINITY
       this.#usableBytes = isKnown ? space.usableBytes : Number.POSITIVE_INFINITY
       this.#reserveBytes = isKnown ? reserveBytesOf(space.totalBytes, this.#settings.reserveBytes()) : 0
+      this.#lacksInodes = space?.lacksInodes
       this.#needsProbe &&= this.#reserveBytes > 0
     })
   }
