@@ -26,7 +26,7 @@ import { METADATA_TOPIC_ID, metadataLogConfig, updateProperties } from './broker
 import { RESTORE_MARKER_FILE } from './directory-check.ts'
 
 /** What a new file system or an earlier lock leaves in a directory that has no data. */
-const IGNORED_NAME = /^(lost\+found$|\.lock|restore-in-progress)/
+const IGNORED_NAME = /^(lost\+found$|\.lock|\.reserved-inode\.|restore-in-progress)/
 const OPEN_FILES_MAX = 256
 const CHECKPOINT_INTERVAL_MS = 60_000
 
