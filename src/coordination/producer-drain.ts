@@ -21,6 +21,7 @@ export interface ProducerActivity {
 
 export interface DrainedProducer {
   readonly isIdempotent: boolean
+  readonly isProxied: boolean
   /** Since this broker's last Produce response, or 0 while it has a request. */
   readonly idleMs: number
   /** The sum of its pauses between a response and the next request, since the hold began. */
@@ -40,6 +41,8 @@ export const drainLimits = {
   holdPatienceMs: 200,
   /** An idempotent one first works off its queue, one request at a time. Only its pauses count, so a slow disk does not. */
   pausedMsMax: 1_000,
+  /** How long a transaction may write without a request to its coordinator, before the broker stops waiting for its end. */
+  transactionMsMax: 10_000,
   /** The client may have refreshed from a broker that had not applied the hand-over. */
   redirectAgainMs: 4_000,
   /** How long a request of kafkajs can wait in the client after the other requests of its send. */
@@ -61,7 +64,9 @@ export function latestActivity(one: ProducerActivity, other: ProducerActivity): 
 }
 
 export function isRunningTransactions({ here, elsewhere }: DrainedProducer): boolean {
-  return latestActivity(here, elsewhere).msSinceCoordinatorRequest < drainLimits.settledMs
+  const { msSinceProduce, msSinceCoordinatorRequest } = latestActivity(here, elsewhere)
+  const isWriting = msSinceProduce < drainLimits.settledMs
+  return msSinceCoordinatorRequest < (isWriting ? drainLimits.transactionMsMax : drainLimits.settledMs)
 }
 
 function writesElsewhere({ elsewhere }: DrainedProducer): boolean {
@@ -70,7 +75,9 @@ function writesElsewhere({ elsewhere }: DrainedProducer): boolean {
 
 /** The first way, `heldMs` after the other brokers began to hold their responses. A `busy` producer needs another way. */
 export function planHold(producer: DrainedProducer, heldMs: number): 'idle' | 'wait' | 'busy' {
-  if (isRunningTransactions(producer)) return 'busy'
+  const { msSinceCoordinatorRequest } = latestActivity(producer.here, producer.elsewhere)
+  if (msSinceCoordinatorRequest < drainLimits.settledMs) return 'busy'
+  if (producer.isProxied && isRunningTransactions(producer)) return 'busy'
   if (producer.idleMs >= drainLimits.idleMs) return 'idle'
   const mayFallIdle = producer.isIdempotent
     ? producer.pausedMs < drainLimits.pausedMsMax

@@ -379,7 +379,7 @@ export const limits = {
   /** The default `metadataMaxAge` of kafkajs. */
   clientMetadataAgeMs: 300_000,
   /** How long a legacy producer's write waits out a retriable error, and how long on a broker that is shutting down. */
-  forwardWaitMsMax: 10_000,
+  forwardWaitMsMax: 15_000,
   forwardWaitMsLeaving: 3_000,
   /** How long it waits for the batch with the preceding sequence numbers. */
   forwardSequenceWaitMs: 2_000,

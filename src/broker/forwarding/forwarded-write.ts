@@ -1,10 +1,14 @@
 /** One partition's records on their way to its leader, and the Produce request that carries them. */
+
 import { errorCode } from '../../protocol/errors.ts'
+import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
 import {
   type AppendPosition,
+  type ForwardedClient,
   readAppendPosition,
   writeAppendPosition,
-  writeTaggedText,
+  writeForwardedClient,
+  writeTopicId,
 } from '../../protocol/extensions/forwarding-tags.ts'
 import { type ProduceResponse, produce } from '../../protocol/messages/produce.ts'
 import { atMostVersion, type BrokerConnection } from '../peers/broker-channel.ts'
@@ -18,10 +22,9 @@ export interface WriteResult {
 }
 
 /** What the writes of one client request share. */
-export interface WriteOrigin {
+export interface WriteOrigin extends ForwardedClient {
   readonly acks: number
   readonly transactionalId: string | null
-  readonly principal: string
   /** The monotonic time at which the request expires. */
   readonly deadlineMs: number
 }
@@ -67,16 +70,22 @@ export interface LeaderResponse extends WriteResult {
  */
 const forwardedProduce = atMostVersion(produce, 11)
 
-/** These concern the forwarding broker's own login, and must not reach the client as if they were about its rights. */
-const PEER_DENIALS: ReadonlySet<number> = new Set([
-  errorCode.CLUSTER_AUTHORIZATION_FAILED,
+const RESOURCE_DENIALS: ReadonlySet<number> = new Set([
   errorCode.GROUP_AUTHORIZATION_FAILED,
   errorCode.TOPIC_AUTHORIZATION_FAILED,
   errorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED,
 ])
 
-export function isPeerDenial(code: number): boolean {
-  return PEER_DENIALS.has(code)
+/** A broker of an earlier release authorizes the forwarding broker in place of the client. */
+export function authorizesClient(peer: BrokerConnection): boolean {
+  return peer.versionOf(drainProducers) !== null
+}
+
+/** Whether the code concerns the forwarding broker's own rights. The client must not take it for a verdict on its own. */
+export function isPeerDenial(peer: BrokerConnection, code: number): boolean {
+  return (
+    code === errorCode.CLUSTER_AUTHORIZATION_FAILED || (RESOURCE_DENIALS.has(code) && !authorizesClient(peer))
+  )
 }
 
 export function canShareRequest(one: WriteOrigin, other: WriteOrigin): boolean {
@@ -112,14 +121,20 @@ export async function sendWrites(
           _unknownTaggedFields: writeAppendPosition(write.position),
         },
       ],
-      _unknownTaggedFields: writeTaggedText(write.topicId),
+      _unknownTaggedFields: writeTopicId(write.topicId),
     })),
-    _unknownTaggedFields: writeTaggedText(origin.principal),
+    _unknownTaggedFields: writeForwardedClient(origin),
   }
-  return await connection.request(forwardedProduce, request, (response) => match(writes, response), timeoutMs)
+  return await connection.request(
+    forwardedProduce,
+    request,
+    (response) => match(connection, writes, response),
+    timeoutMs,
+  )
 }
 
 function match(
+  connection: BrokerConnection,
   writes: readonly ForwardedWrite[],
   { responses }: ProduceResponse,
 ): Map<ForwardedWrite, LeaderResponse> {
@@ -129,7 +144,9 @@ function match(
     if (responses[at]?.name !== write.topicName || partition?.index !== write.index)
       throw new Error('the Produce response does not match its request')
     results.set(write, {
-      errorCode: isPeerDenial(partition.errorCode) ? errorCode.NOT_LEADER_OR_FOLLOWER : partition.errorCode,
+      errorCode: isPeerDenial(connection, partition.errorCode)
+        ? errorCode.NOT_LEADER_OR_FOLLOWER
+        : partition.errorCode,
       message: partition.errorMessage,
       baseOffset: Number(partition.baseOffset),
       logAppendTimeMs: Number(partition.logAppendTimeMs),

@@ -3,8 +3,14 @@ import type { PartitionImage } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
-import { BrokerChannel, type ChannelServices } from '../peers/broker-channel.ts'
-import { type ForwardedWrite, type LeaderHint, type LeaderResponse, sendWrites } from './forwarded-write.ts'
+import { BrokerChannel, type BrokerConnection, type ChannelServices } from '../peers/broker-channel.ts'
+import {
+  authorizesClient,
+  type ForwardedWrite,
+  type LeaderHint,
+  type LeaderResponse,
+  sendWrites,
+} from './forwarded-write.ts'
 
 export type Route = number | 'local' | 'no-leader' | 'deleted'
 
@@ -38,9 +44,10 @@ export class LeaderRouter {
 
   constructor(services: () => ChannelServices, metrics: MetricsRegistry) {
     this.#services = services
-    this.channel = new BrokerChannel(services, 'forwarding', (connection, requests) => {
+    this.channel = new BrokerChannel(services, 'forwarding', async (connection, requests) => {
+      if (!this.mayForwardTo(connection)) return []
       const nowMs = services().world.clock.monotonicMs()
-      return Promise.all(requests.map((writes) => sendWrites(connection, writes, nowMs)))
+      return await Promise.all(requests.map((writes) => sendWrites(connection, writes, nowMs)))
     })
     this.#forwarded = metrics.counter(
       'sluice_produce_forwarded_total',
@@ -52,7 +59,7 @@ export class LeaderRouter {
   route(write: ForwardedWrite, attempt: number): Route {
     const partition = this.#partitionOf(write)
     if (partition === undefined) return 'deleted'
-    const { config, quorum } = this.#services()
+    const { config } = this.#services()
     const leaderId = this.#hints.get(partition)?.leaderId ?? partition.leader
     if (!this.isMetadataStale) {
       if (leaderId < 0) return 'no-leader'
@@ -61,8 +68,19 @@ export class LeaderRouter {
 
     // Any other broker names the leader in its response. Every second attempt tries one, in case the known leader is gone.
     if (leaderId >= 0 && leaderId !== config.nodeId && attempt % 2 === 0) return leaderId
+    return this.otherBroker(attempt >> 1) ?? 'no-leader'
+  }
+
+  /** Each of the other brokers in turn. */
+  otherBroker(turn: number): number | undefined {
+    const { config, quorum } = this.#services()
     const others = [...quorum.image.brokers.keys()].filter((id) => id !== config.nodeId)
-    return others[(attempt >> 1) % others.length] ?? 'no-leader'
+    return others[turn % others.length]
+  }
+
+  /** Stale ACLs must not be the only ones that a request has passed. */
+  mayForwardTo(peer: BrokerConnection): boolean {
+    return !this.isMetadataStale || authorizesClient(peer)
   }
 
   /** A write without a response may have been stored all the same. */

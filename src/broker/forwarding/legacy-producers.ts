@@ -24,6 +24,8 @@ import { LegacyProducer, mayBeKafkajs } from './legacy-producer.ts'
 import { isPlaintextProxied } from './proxy-detection.ts'
 
 export const LAST_LEGACY_PRODUCE_VERSION = 7
+/** Of AddPartitionsToTxn, AddOffsetsToTxn, TxnOffsetCommit and EndTxn. */
+export const LAST_LEGACY_TRANSACTION_VERSION = 1
 
 export interface ForwardingServices extends ChannelServices {
   readonly config: BrokerConfig

@@ -142,6 +142,7 @@ export class ProducerDrainer {
     const nowMs = this.#clock.monotonicMs()
     return {
       isIdempotent: producer.isIdempotent,
+      isProxied: producer.isProxied,
       idleMs: producer.idleMs(nowMs),
       pausedMs: producer.pausedMs,
       msSinceRedirect: nowMs - producer.redirectedMs,

@@ -10,7 +10,7 @@ import { errorCode } from '../../protocol/errors.ts'
 import { type ProduceRequest, type ProduceResponseInput, produce } from '../../protocol/messages/produce.ts'
 import { BATCH_HEADER_BYTES, batchSizeBytes, isTransactional } from '../../protocol/records/batch.ts'
 import { type Permissions, unrestricted } from '../security/authorizer.ts'
-import { topicDenialCode, unlessForwarded } from './common/access.ts'
+import { topicDenialCode } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, type Call, serve } from './common/handler.ts'
 import { ACKS_ALL, ACKS_NONE, type TopicData } from './produce/partition-write.ts'
@@ -92,7 +92,7 @@ const access: AccessTo<typeof produce> = (request, call, permissions, proceed) =
 
 export const produceHandler = serve(
   produce,
-  unlessForwarded(access, errorResponses.Produce),
+  access,
   (request, call, permissions) => {
     if (request.acks < ACKS_ALL || request.acks > 1) {
       failAll(
@@ -108,5 +108,5 @@ export const produceHandler = serve(
     }
     new ProduceInFlight(call, request).start((topic) => authorizeTopic(topic, call, permissions))
   },
-  { advertised: { min: 0, max: produce.versions.max } },
+  { advertised: { min: 0, max: produce.versions.max }, forwardingDenial: errorResponses.Produce },
 )

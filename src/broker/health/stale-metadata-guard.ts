@@ -5,7 +5,7 @@
  * metadata. Every client responds to a closed connection by turning to another broker.
  *
  * - `fenced`: the controller has said that this broker's metadata is stale. It serves only logins and diagnostics, and
- *   forwards the records of kafkajs, which would drop them after a disconnect.
+ *   forwards the records of kafkajs (`fenced-producers.ts`).
  * - `cut-off`: neither the controller nor any follower is in contact. The others may have moved on or may be down, so the
  *   broker keeps serving reads, on short-lived connections. It refuses the writes that a successor would discard.
  */
@@ -22,14 +22,13 @@ import { limits } from '../../runtime/limits.ts'
 import type { World } from '../../runtime/world.ts'
 import type { Settings } from '../config/settings.ts'
 import type { ControllerLease } from '../controller/controller-lease.ts'
-import { mayBeKafkajs } from '../forwarding/legacy-producer.ts'
-import { LAST_LEGACY_PRODUCE_VERSION, type LegacyProducers } from '../forwarding/legacy-producers.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { MajorityContact } from '../quorum/voters/majority-contact.ts'
 import type { Call } from '../requests/call.ts'
 import type { RequestContext, RequestInterceptor } from '../requests/interceptor.ts'
+import type { FencedProducers } from './fenced-producers.ts'
 
 export type MetadataState = 'current' | 'fenced' | 'cut-off'
 
@@ -40,7 +39,7 @@ export interface GuardSources {
   readonly partitions: PartitionRegistry
   readonly lease: Pick<ControllerLease, 'holds'>
   readonly majority: Pick<MajorityContact, 'wasFollowed'>
-  readonly legacyProducers: Pick<LegacyProducers, 'setMetadataStale' | 'find' | 'isForwarding'>
+  readonly producers: FencedProducers
 }
 
 /** The running broker. */
@@ -85,39 +84,28 @@ export class StaleMetadataGuard implements RequestInterceptor {
       return
 
     const { log } = this.#sources.world
+    const { producers } = this.#sources
     this.#state = found
     this.#firstRequestMs = new WeakMap()
-    this.#sources.legacyProducers.setMetadataStale(found === 'fenced')
+    producers.setFenced(found === 'fenced')
     if (found === 'current') log.info('This broker serves all requests again')
     else {
       log.warn(`Sending clients to other brokers: ${REASONS[found]}`)
       for (const connection of connections)
-        if (!this.#keepsProducer(connection)) connection.close(REASONS[found])
+        if (found !== 'fenced' || !producers.keeps(connection)) connection.close(REASONS[found])
     }
   }
 
   onRequest(request: unknown, call: RequestContext & Call<unknown>): boolean {
     if (this.#state === 'current') return true
+    const { producers } = this.#sources
+    if (this.#state === 'fenced' && producers.failLookup(call)) return false
     const isServed =
       this.#state === 'fenced'
-        ? SERVED_WHILE_FENCED.has(call.api.key) || this.#isForwarded(call)
+        ? SERVED_WHILE_FENCED.has(call.api.key) || producers.forwards(call)
         : this.#isServedWhileCutOff(request, call)
     if (!isServed) call.disconnect(REASONS[this.#state])
     return isServed
-  }
-
-  #forwardsFor(connection: ClientConnection): boolean {
-    return this.#state === 'fenced' && mayBeKafkajs(connection) && this.#sources.legacyProducers.isForwarding
-  }
-
-  #keepsProducer(connection: ClientConnection): boolean {
-    return this.#forwardsFor(connection) && this.#sources.legacyProducers.find(connection) !== undefined
-  }
-
-  #isForwarded({ api, apiVersion, connection }: RequestContext): boolean {
-    return (
-      api.key === produce.key && apiVersion <= LAST_LEGACY_PRODUCE_VERSION && this.#forwardsFor(connection)
-    )
   }
 
   #isServedWhileCutOff(request: unknown, { api, connection }: RequestContext): boolean {

@@ -82,7 +82,6 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   const legacyProducers = new LegacyProducers(() => services, world, metrics)
   const watched = { controller, lease, majority, partitions, fetchers, legacyProducers }
   const health: HealthParts = assembleHealth(context, watched)
-  const slabs = new SlabPool()
 
   const services: BrokerServices = {
     world,
@@ -103,8 +102,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     logs: storage.manager,
     logDirectoryMoves: new LogDirectoryMoves(storage.manager, partitions, world),
     producerIds: new ProducerIdManager(config.nodeId, controller, quorum),
-    connectToBroker: (host, port, options) =>
-      PeerConnection.open(world, slabs, host, port, options, context.security.interBroker),
+    connectToBroker: peerConnector(context),
     legacyProducers,
     groups: new GroupCoordinators(() => services),
     transactions: new TransactionCoordinators(() => services, metrics),
@@ -123,15 +121,30 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     services,
     health: health.node,
     close() {
-      const { shareLeaders, shares, transactions, groups } = services
-      for (const part of [shareLeaders, shares, transactions, groups, health.cluster, reporter, proposals])
-        part.close()
-      legacyProducers.close()
+      closeServices(services)
+      for (const part of [reporter, proposals]) part.close()
       health.node.stop()
       fetchers.stop()
       partitions.stop()
     },
   }
+}
+
+function closeServices({
+  legacyProducers,
+  shareLeaders,
+  shares,
+  transactions,
+  groups,
+  health,
+}: BrokerServices): void {
+  for (const part of [legacyProducers, shareLeaders, shares, transactions, groups, health]) part.close()
+}
+
+/** Connects to other brokers. The connections share their receive buffers. */
+function peerConnector({ world, security }: NodeContext): BrokerServices['connectToBroker'] {
+  const slabs = new SlabPool()
+  return (host, port, options) => PeerConnection.open(world, slabs, host, port, options, security.interBroker)
 }
 
 function createShareServices(

@@ -4,7 +4,9 @@ import { ClusterHealth } from '../controller/cluster-health.ts'
 import type { Controller } from '../controller/controller.ts'
 import type { ControllerLease } from '../controller/controller-lease.ts'
 import type { LegacyProducers } from '../forwarding/legacy-producers.ts'
+import { anyErrorResponse } from '../handlers/any-error-response.ts'
 import { DirectoryAssignments } from '../health/directory-assignments.ts'
+import { FencedProducers } from '../health/fenced-producers.ts'
 import { HealthMonitor } from '../health/health-monitor.ts'
 import { NodeHealth } from '../health/node-health.ts'
 import { SelfCheck } from '../health/self-check.ts'
@@ -41,6 +43,7 @@ export function assembleHealth(
     isClockSkewed: () => clusterClock.verdict.state !== 'trusted',
     log: world.log,
   })
+  const producers = new FencedProducers(legacyProducers, anyErrorResponse)
   const node = new NodeHealth({
     nodeId,
     clock: world.clock,
@@ -48,7 +51,7 @@ export function assembleHealth(
     quorum,
     selfCheck,
     hurryRetention: () => storage.hurryRetention(),
-    guard: new StaleMetadataGuard({ nodeId, world, settings, partitions, lease, majority, legacyProducers }),
+    guard: new StaleMetadataGuard({ nodeId, world, settings, partitions, lease, majority, producers }),
     assignments: new DirectoryAssignments(nodeId, storage.manager, controller),
   })
   const cluster = new ClusterHealth(quorum, config, world, {

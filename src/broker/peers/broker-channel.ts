@@ -20,6 +20,8 @@ export interface BrokerConnection {
     take: (response: StructValue<R>) => T,
     waitMs?: number,
   ): Promise<T>
+  /** The highest version that both sides support, or null. */
+  versionOf(api: Pick<Api, 'key' | 'versions' | 'latestVersionUnstable'>): number | null
   close(): void
 }
 

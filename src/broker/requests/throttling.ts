@@ -4,7 +4,7 @@
  */
 
 import { drainProducers } from '../../protocol/extensions/drain-producers.ts'
-import { readTaggedText, type Tagged } from '../../protocol/extensions/forwarding-tags.ts'
+import { readForwardedClient, type Tagged } from '../../protocol/extensions/forwarding-tags.ts'
 import { addPartitionsToTxn } from '../../protocol/messages/add-partitions-to-txn.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { type FetchRequest, type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
@@ -43,7 +43,7 @@ function claimsToBeBroker({ api, apiVersion, request }: RequestContext): boolean
       return (request as { readonly replicaId: number }).replicaId >= 0
     // The forwarding broker has charged the client.
     case produce.key:
-      return readTaggedText(request as Tagged) !== null
+      return readForwardedClient(request as Tagged) !== null
     case drainProducers.key:
       return true
     case addPartitionsToTxn.key:

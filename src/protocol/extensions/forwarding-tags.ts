@@ -9,6 +9,11 @@ export interface Tagged {
   readonly _unknownTaggedFields?: Tags | undefined
 }
 
+export interface ForwardedClient {
+  readonly address: string
+  readonly principal: string
+}
+
 const TAG = 10_001
 
 const appendPosition = message({
@@ -25,13 +30,25 @@ function tagData({ _unknownTaggedFields: fields }: Tagged): Buffer | undefined {
   return fields?.find(({ tag }) => tag === TAG)?.data
 }
 
-/** In a request, the client's principal. In a topic of a Produce request, the topic id. */
-export function writeTaggedText(text: string): Tags {
-  return [{ tag: TAG, data: Buffer.from(text) }]
+/** In the request. */
+export function writeForwardedClient({ address, principal }: ForwardedClient): Tags {
+  return [{ tag: TAG, data: Buffer.from(`${address} ${principal}`) }]
 }
 
-export function readTaggedText(struct: Tagged): string | null {
-  return tagData(struct)?.toString() ?? null
+export function readForwardedClient(request: Tagged): ForwardedClient | null {
+  const text = tagData(request)?.toString()
+  if (text === undefined) return null
+  const [address = ''] = text.split(' ', 1)
+  return { address, principal: text.slice(address.length + 1) }
+}
+
+/** In a topic of a Produce request, whose version has only the name. */
+export function writeTopicId(topicId: string): Tags {
+  return [{ tag: TAG, data: Buffer.from(topicId) }]
+}
+
+export function readTopicId(topic: Tagged): string | null {
+  return tagData(topic)?.toString() ?? null
 }
 
 /** In a partition of a Produce request or response. */

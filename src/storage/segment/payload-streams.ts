@@ -73,7 +73,7 @@ export class PayloadStreams {
 
   /** Passes the decompressed payload to `onChunk`, in order. */
   async forEachChunk(batch: Buffer, onChunk: (chunk: Buffer) => void): Promise<CompressionFailure | null> {
-    return await this.#withSlot(async () => {
+    return await this.#withSlot(batch, async () => {
       for await (const chunk of this.#read(batch)) onChunk(chunk)
       return null
     })

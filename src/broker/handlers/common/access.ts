@@ -11,10 +11,10 @@ import { configResourceType } from '../../../coordination/configs/definition.ts'
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import { errorMessage } from '../../../protocol/error-messages.ts'
 import { errorCode } from '../../../protocol/errors.ts'
-import { readTaggedText, type Tagged } from '../../../protocol/extensions/forwarding-tags.ts'
+import { readForwardedClient, type Tagged } from '../../../protocol/extensions/forwarding-tags.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import type { Call } from '../../requests/call.ts'
-import { type Permissions, unrestricted } from '../../security/authorizer.ts'
+import type { Permissions } from '../../security/authorizer.ts'
 import { withOverrides } from './call-overrides.ts'
 import type { BrokerServices } from './services.ts'
 
@@ -112,15 +112,27 @@ export function needsCluster<Request, Response>(
   )
 }
 
-/** The broker that forwards a request has authorized its client. Only a broker may claim that. */
-export function unlessForwarded<Request, Response>(
-  access: Access<Request, Response>,
+/**
+ * A forwarded request has the rights of its client, and only a broker may send one. That broker has checked those rights
+ * too, but its ACLs may be stale.
+ */
+export function asForwardedClient<Request, Response>(
+  apiName: string,
   errorResponse: ErrorResponse<NoInfer<Request>, NoInfer<Response>>,
-): Access<Request, Response> {
-  const forwarded = needsCluster<Request, Response>('CLUSTER_ACTION', errorResponse)
-  return (request, call, permissions, proceed) => {
-    if (readTaggedText(request as Tagged) === null) access(request, call, permissions, proceed)
-    else forwarded(request, call, permissions, () => proceed(request, call, unrestricted))
+  proceed: (request: Request, call: Call<Response, BrokerServices>, permissions: Permissions) => void,
+): (request: Request, call: Call<Response, BrokerServices>, permissions: Permissions) => void {
+  const fromBroker = needsCluster<Request, Response>('CLUSTER_ACTION', errorResponse)
+  return (request, call, permissions) => {
+    const client = readForwardedClient(request as Tagged)
+    if (client === null) proceed(request, call, permissions)
+    else
+      fromBroker(request, call, permissions, () =>
+        proceed(
+          request,
+          call,
+          call.broker.authorizer.permissionsOf(client.principal, client.address, apiName),
+        ),
+      )
   }
 }
 

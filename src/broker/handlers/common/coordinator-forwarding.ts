@@ -4,26 +4,27 @@
  * kafkajs sends AddPartitionsToTxn as a part of each Produce request, so its failure drops records in the same way. It does
  * not retry the other requests of a transaction at all. Moves are rare, because it looks the coordinator up every time.
  */
+
 import { backoffMs } from '../../../common/backoff.ts'
 import { coordinatorPartition } from '../../../coordination/coordinator-partition.ts'
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../../protocol/errors.ts'
-import { type Tagged, writeTaggedText } from '../../../protocol/extensions/forwarding-tags.ts'
+import { type Tagged, writeForwardedClient } from '../../../protocol/extensions/forwarding-tags.ts'
 import { endTxn } from '../../../protocol/messages/end-txn.ts'
 import type { Fields, StructInput, StructValue } from '../../../protocol/schema/field.ts'
 import type { Api } from '../../../protocol/schema/message.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { pause } from '../../../runtime/waiting.ts'
 import { isPeerDenial } from '../../forwarding/forwarded-write.ts'
-import type { LegacyProducer } from '../../forwarding/legacy-producer.ts'
+import { type LegacyProducer, mayBeKafkajs } from '../../forwarding/legacy-producer.ts'
+import { LAST_LEGACY_TRANSACTION_VERSION } from '../../forwarding/legacy-producers.ts'
 import { atMostVersion } from '../../peers/broker-channel.ts'
 import { connectTo } from '../../peers/broker-request.ts'
 import { codeForVersion } from '../../requests/legacy-error-codes.ts'
 import { errorFinder } from '../../requests/response-errors.ts'
-import { type Access, type ErrorResponse, unlessForwarded } from './access.ts'
+import type { Access, ErrorResponse } from './access.ts'
 import { type Call, type Handler, replyAsync, type ServeOptions, serve } from './handler.ts'
 
-const LAST_LEGACY_VERSION = 1
 /** In all these APIs it has tagged fields and the meaning of the legacy versions. The receiver never forwards it. */
 const FORWARDED_VERSION = 3
 
@@ -34,7 +35,7 @@ const RETRIABLE: ReadonlySet<number> = new Set([
   errorCode.CONCURRENT_TRANSACTIONS,
 ])
 
-export interface CoordinatorApi<Q extends Fields, R extends Fields> extends ServeOptions {
+export interface CoordinatorApi<Q extends Fields, R extends Fields> extends Pick<ServeOptions, 'versions'> {
   readonly api: Api<Q, R>
   readonly access: NoInfer<Access<StructValue<Q>, StructInput<R>>>
   readonly errorResponse: NoInfer<ErrorResponse<StructValue<Q>, StructInput<R>>>
@@ -57,12 +58,12 @@ export function serveByCoordinator<Q extends Fields, R extends Fields>(
     return codes
   }
   const handle = (request: StructValue<Q>, call: Call<StructInput<R>>): void => {
-    const isLegacy = call.apiVersion <= LAST_LEGACY_VERSION
+    const isLegacy = call.apiVersion <= LAST_LEGACY_TRANSACTION_VERSION && mayBeKafkajs(call.connection)
     const producer = isLegacy ? call.broker.legacyProducers.admit(call.connection) : null
     if (producer === null) replyAsync(call, served.handle(request, call))
     else replyAsync(call, new CoordinatorRequest(served, codesIn, request, call).run(producer))
   }
-  return serve(served.api, unlessForwarded(served.access, served.errorResponse), handle, served)
+  return serve(served.api, served.access, handle, { ...served, forwardingDenial: served.errorResponse })
 }
 
 class CoordinatorRequest<Q extends Fields, R extends Fields> {
@@ -104,7 +105,7 @@ class CoordinatorRequest<Q extends Fields, R extends Fields> {
     const { clock } = broker.world
     const startMs = clock.monotonicMs()
     for (let retries = 0; ; retries++) {
-      const response = await this.#attempt()
+      const response = await this.#attempt(retries)
       if (this.#isInDoubt || !this.#codesIn(response).some((code) => RETRIABLE.has(code))) return response
       await pause(clock, backoffMs(limits.forwardBackoff, retries))
       // A client that has disconnected may have begun its next transaction.
@@ -112,8 +113,11 @@ class CoordinatorRequest<Q extends Fields, R extends Fields> {
     }
   }
 
-  async #attempt(): Promise<StructInput<R>> {
+  async #attempt(retries: number): Promise<StructInput<R>> {
     const { broker } = this.#call
+    const { router } = broker.legacyProducers
+    if (router.isMetadataStale) return await this.#forward(router.otherBroker(retries) ?? -1)
+
     const { topic, key } = this.#served.locate(this.#request)
     const partitions = topicByName(broker.quorum.image, topic)?.partitions
     const leader = partitions?.get(coordinatorPartition(key, partitions.size))?.leader ?? -1
@@ -134,8 +138,10 @@ class CoordinatorRequest<Q extends Fields, R extends Fields> {
     ).catch(() => null)
     if (connection === null) return fail(errorCode.NOT_COORDINATOR)
 
-    const request: Tagged = { ...this.#request, _unknownTaggedFields: writeTaggedText(client.principal) }
+    const tags = writeForwardedClient({ principal: client.principal, address: client.socket.remoteAddress })
+    const request: Tagged = { ...this.#request, _unknownTaggedFields: tags }
     try {
+      if (!broker.legacyProducers.router.mayForwardTo(connection)) return fail(errorCode.NOT_COORDINATOR)
       const response = await connection.request(
         atMostVersion(api, FORWARDED_VERSION),
         request as StructInput<Q>,
@@ -143,7 +149,7 @@ class CoordinatorRequest<Q extends Fields, R extends Fields> {
         limits.transactionResponseTimeoutMs,
       )
       const codes = this.#codesIn(response)
-      if (codes.some(isPeerDenial)) return fail(errorCode.NOT_COORDINATOR)
+      if (codes.some((code) => isPeerDenial(connection, code))) return fail(errorCode.NOT_COORDINATOR)
       const tooNew = codes.find((code) => codeForVersion(api.key, apiVersion, code) !== code)
       return tooNew === undefined ? response : fail(tooNew)
     } catch {

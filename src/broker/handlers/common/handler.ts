@@ -7,7 +7,7 @@ import type { ControllerCommand } from '../../controller/command.ts'
 import type { Requester } from '../../controller/envelope.ts'
 import type { Call as RequestCall, Handler as RequestHandler } from '../../requests/call.ts'
 import { type Permissions, unrestricted } from '../../security/authorizer.ts'
-import type { Access } from './access.ts'
+import { type Access, asForwardedClient, type ErrorResponse } from './access.ts'
 import type { BrokerServices } from './services.ts'
 
 export type Call<Response> = RequestCall<Response, BrokerServices>
@@ -16,7 +16,9 @@ export type Handler = RequestHandler<BrokerServices>
 /** The type of an API's access declaration. */
 export type AccessTo<A> = A extends Api<infer Q, infer R> ? Access<StructValue<Q>, StructInput<R>> : never
 
-export interface ServeOptions {
+export interface ServeOptions<Request = never, Response = unknown> {
+  /** Set for an API that brokers forward to each other. It builds the response to a sender that is not a broker. */
+  readonly forwardingDenial?: NoInfer<ErrorResponse<Request, Response>>
   readonly versions?: VersionRange
   readonly advertised?: VersionRange
 }
@@ -26,20 +28,26 @@ export function serve<Q extends Fields, R extends Fields>(
   api: Api<Q, R>,
   access: NoInfer<Access<StructValue<Q>, StructInput<R>>>,
   handle: (request: StructValue<Q>, call: Call<StructInput<R>>, permissions: Permissions) => void,
-  options: ServeOptions = {},
+  options: ServeOptions<StructValue<Q>, StructInput<R>> = {},
 ): Handler {
   const released = {
     min: api.versions.min,
     max: api.latestVersionUnstable ? api.versions.max - 1 : api.versions.max,
   }
   const versions = options.versions ?? released
+  const authorize: typeof handle = (request, call, permissions) => {
+    if (permissions === unrestricted) handle(request, call, permissions)
+    else access(request, call, permissions, handle)
+  }
+  const { forwardingDenial } = options
+  const proceed =
+    forwardingDenial === undefined ? authorize : asForwardedClient(api.name, forwardingDenial, authorize)
   const authorizeAndHandle = (request: StructValue<Q>, call: Call<StructInput<R>>): void => {
     const { broker, connection } = call
     const permissions = broker.authorizer.isEnabled
       ? broker.authorizer.permissionsOf(connection.principal, connection.socket.remoteAddress, api.name)
       : unrestricted
-    if (permissions === unrestricted) handle(request, call, permissions)
-    else access(request, call, permissions, handle)
+    proceed(request, call, permissions)
   }
   return {
     api: api as unknown as Api,

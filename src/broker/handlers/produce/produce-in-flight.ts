@@ -1,6 +1,10 @@
 /** A Produce request, until all its partitions have a result. */
 import { errorCode } from '../../../protocol/errors.ts'
-import { readAppendPosition, readTaggedText } from '../../../protocol/extensions/forwarding-tags.ts'
+import {
+  readAppendPosition,
+  readForwardedClient,
+  readTopicId,
+} from '../../../protocol/extensions/forwarding-tags.ts'
 import type { ProduceRequest, ProduceResponseInput } from '../../../protocol/messages/produce.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
@@ -51,12 +55,12 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
 
   constructor(call: Call<ProduceResponseInput>, request: ProduceRequest) {
     const { legacyProducers } = call.broker
-    const forwardedFor = readTaggedText(request)
+    const forwardedFor = readForwardedClient(request)
     const isLegacy = call.apiVersion <= LAST_LEGACY_PRODUCE_VERSION
     this.call = call
     this.acks = request.acks
     this.transactionalId = request.transactionalId
-    this.principal = forwardedFor ?? call.connection.principal
+    this.principal = forwardedFor?.principal ?? call.connection.principal
     this.#request = request
     this.#isForwarded = forwardedFor !== null
     this.refused = this.#isForwarded ? new Set() : null
@@ -64,6 +68,10 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
     this.mayReuseSequences = this.#isForwarded || (isLegacy && legacyProducers.isEnabled)
     this.#releaseFrame = call.keepFrame()
     if (this.producer !== null) this.#register(this.producer)
+  }
+
+  get address(): string {
+    return this.call.connection.socket.remoteAddress
   }
 
   /** `authorize` returns 0 if the client may write to the topic. Responds when the last partition has its result. */
@@ -159,7 +167,7 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
     this.#writes.push(write)
     this.#unsettled++
     if (this.#isForwarded) {
-      write.topicId = readTaggedText(topic) ?? ''
+      write.topicId = readTopicId(topic) ?? ''
       write.position = readAppendPosition(data)
     }
     if (code === 0) write.append()
