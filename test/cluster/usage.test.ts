@@ -18,7 +18,7 @@ const LOGIN = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
 const VALUE_BYTES = 20_000
 
 let cluster: BrokerCluster
-/** The records in each topic. kafkajs repeats a whole request if one of its partitions has a new leader, so this can exceed what was sent. */
+/** The records in each topic. */
 const stored = { orders: 0, secrets: 0 }
 let readCount = 0
 

@@ -161,6 +161,19 @@ export const deliberateDifferences: readonly DeliberateDifference[] = [
     changesState: true,
   },
   {
+    // Kafka either refuses the batch, or returns the offset of the batch that it takes for the original.
+    title: 'Reused sequences',
+    apis: ['Produce'],
+    matches: (seen) =>
+      seen.version <= 7 &&
+      hasBatch(seen, /^(epoch \d|transactional), sequence \d/) &&
+      ((seen.sluice === 'NONE' && seen.peer === 'OUT_OF_ORDER_SEQUENCE_NUMBER') ||
+        (seen.path.endsWith('baseOffset') &&
+          Number(seen.peer) >= 0 &&
+          Number(seen.sluice) > Number(seen.peer))),
+    changesState: true,
+  },
+  {
     title: 'Several batches',
     apis: ['Produce'],
     matches: (seen) => seen.peer === 'INVALID_RECORD' && hasBatch(seen, /^two batches/),

@@ -229,7 +229,7 @@ try {
   await admin.createTopics([{ name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 }])
   if (network === 'secure')
     await admin.createAcls(
-      ['Topic', 'Group', 'TransactionalId'].map((resourceType) => ({
+      ['topic', 'group', 'transactionalId'].map((resourceType) => ({
         principal: 'User:app',
         operation: 'ALL',
         resourceType,

@@ -1,6 +1,7 @@
 /**
  * One-line bugs in safety-critical code. `--planted` measures how quickly the simulator catches each.
  */
+import { forwardingMutations } from './forwarding-mutations.ts'
 
 export interface Mutation {
   readonly name: string
@@ -77,11 +78,12 @@ export const mutations: readonly Mutation[] = [
     from: '    file.syncSync()\n',
     to: '',
   },
+  ...forwardingMutations,
   {
     name: 'duplicates are not recognised',
     file: 'src/storage/producers/producer-entry.ts',
-    from: '  if (batch.producerEpoch !== entry.producerEpoch) return null\n  const lastSequence',
-    to: '  if (batch.producerEpoch <= entry.producerEpoch) return null\n  const lastSequence',
+    from: '  if (batch.producerEpoch !== entry.producerEpoch) return null\n  return entry.batches.find',
+    to: '  if (batch.producerEpoch <= entry.producerEpoch) return null\n  return entry.batches.find',
   },
   {
     name: 'the leader does not report a diverging epoch',

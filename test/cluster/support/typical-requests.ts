@@ -9,6 +9,7 @@ import { consumerProtocolSubscription } from '../../../src/protocol/consumer-pro
 import { backup, backupAction, backupStep, stepAction } from '../../../src/protocol/extensions/backup.ts'
 import { balance, balanceAction } from '../../../src/protocol/extensions/balance.ts'
 import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'
+import { drainProducers } from '../../../src/protocol/extensions/drain-producers.ts'
 import { explain } from '../../../src/protocol/extensions/explain.ts'
 import { usage, usageAction } from '../../../src/protocol/extensions/usage.ts'
 import { addOffsetsToTxn } from '../../../src/protocol/messages/add-offsets-to-txn.ts'
@@ -222,6 +223,7 @@ const adminRequests: readonly TypicalRequest[] = [
   typical(describeHealth, () => ({})),
   typical(usage, () => ({ action: usageAction.describe, toMs: 1 })),
   typical(backup, () => ({ action: backupAction.status })),
+  typical(drainProducers, () => ({ brokerId: 1, producers: [], clientIds: [] })),
   typical(backupStep, () => ({ action: stepAction.finish })),
   typical(explain, (_version, { topic }) => ({ groupId: 'g', topics: [{ name: topic, partitions: [0] }] })),
   typical(balance, () => ({ action: balanceAction.describe, topics: [] })),

@@ -23,8 +23,20 @@ import {
   violated,
 } from './valid-history.ts'
 
+const kafkajsSend = { labels: ['k:0'], isExact: true, isOrdered: true, phase: 'planned moves', error: null }
+
 const breaks: readonly (readonly [string, (history: History) => void])[] = [
   ['no lost writes', (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1']))],
+  ['planned moves are invisible to kafkajs', ({ kafkajs }) => kafkajs.sends.push(kafkajsSend)],
+  [
+    'acks to kafkajs are true',
+    ({ kafkajs }) => kafkajs.batches.push({ partition: 0, baseOffset: 0, labels: ['k:0'] }),
+  ],
+  [
+    'kafkajs producers survive faults',
+    ({ kafkajs }) =>
+      kafkajs.sends.push({ ...kafkajsSend, phase: 'recovered', error: 'OUT_OF_ORDER_SEQUENCE_NUMBER' }),
+  ],
   ['no phantom records', (history) => history.finalLogs.splice(0, 1, logOf(['w:0', 'w:1', 'w:2', '?x']))],
   [
     'replicas give the same read_committed state',

@@ -93,7 +93,9 @@ function withKafkasDefaults(
     configs: result.configs
       .filter(
         ({ name }) =>
-          !/^(backup|balancer|disk|object.store|observability|remote.log.cache|usage)\./.test(name),
+          !/^(backup|balancer|clock|disk|object.store|observability|produce|remote.log.cache|sasl.plain|security.downgrade|usage)\./.test(
+            name,
+          ),
       )
       .map((row) => {
         const value = KAFKAS_DEFAULTS[row.name]

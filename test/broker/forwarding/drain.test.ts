@@ -1,0 +1,209 @@
+/** A broker that shuts down sends its legacy producers away without costing them a record. */
+import { describe, expect, it } from 'vitest'
+import { isPlaintextProxied } from '../../../src/broker/forwarding/proxy-detection.ts'
+import { drainProducers } from '../../../src/protocol/extensions/drain-producers.ts'
+import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
+import { metadata } from '../../../src/protocol/messages/metadata.ts'
+import { limits } from '../../../src/runtime/limits.ts'
+import { forwardingCluster, TOPIC } from './support.ts'
+
+const NOT_LEADER = 'NOT_LEADER_OR_FOLLOWER'
+
+async function restartEach({ simulation, run, move, until, partitions }) {
+  for (const id of [1, 2, 3]) {
+    await run(simulation.node(id).stop())
+    await simulation.pass(500)
+    await simulation.start()
+    await until('in sync', 10_000, () => partitions(TOPIC).every(({ isr }) => isr.length === 3))
+    await move(partitions(TOPIC)[id - 1].replicas, id - 1)
+  }
+}
+
+async function listedBrokers(connection) {
+  const { brokers } = await connection.request(metadata, 6, { topics: [], allowAutoTopicCreation: false })
+  return brokers.map(({ nodeId }) => nodeId).sort()
+}
+
+/** Stops node 1 while `connection` sends, until a send fails. Resolves with the number of sends and the error. */
+async function sendUntilRedirected({ simulation, run }, connection, batchOf = (_count) => ({})) {
+  let count = 0
+  let result = await run(connection.send('x', batchOf(count++)))
+  const stopping = simulation.node(1).stop()
+  while (typeof result === 'number') {
+    await simulation.pass(20)
+    result = await run(connection.send('x', batchOf(count++)))
+  }
+  return { count, result, stopping }
+}
+
+it.each([
+  { idempotent: false, hasKeys: true },
+  { idempotent: false, concurrency: 5, pauseMsMax: 500 },
+  { hasKeys: true },
+  { concurrency: 20 },
+  { pauseMsMax: 3_000 },
+])('a rolling restart is invisible to %j', async (kind) => {
+  const cluster = await forwardingCluster()
+  const application = await cluster.application(kind)
+  await restartEach(cluster)
+  expect(await application.stop()).toEqual([])
+})
+
+it('with the config off, the same restart loses records', async () => {
+  const cluster = await forwardingCluster({ settings: { 'produce.forwarding.enable': 'false' } })
+  const application = await cluster.application({ concurrency: 20 })
+  await restartEach(cluster)
+  expect((await application.stop()).join()).toContain('was acknowledged and is lost')
+})
+
+it('refuses a request of a busy producer that writes to no other broker', async () => {
+  const cluster = await forwardingCluster()
+  const { count, result, stopping } = await sendUntilRedirected(cluster, cluster.connect(1))
+  expect(result).toBe(NOT_LEADER)
+  expect((await cluster.timed(stopping)).ms).toBeLessThan(2_000)
+  expect(await cluster.read()).toHaveLength(count - 1)
+})
+
+it.each([
+  ['without', () => ({})],
+  ['with', (baseSequence) => ({ producerId: 7_000n, producerEpoch: 0, baseSequence })],
+])(
+  'stores the request that it fails for a producer %s an id that never falls idle, and stays in its metadata',
+  async (_name, batchOf) => {
+    const cluster = await forwardingCluster()
+    const { connect, run, simulation } = cluster
+    const [leaving, staying] = [connect(1), connect(2)]
+    await run(staying.send('x', { partition: 1, ...batchOf(0) }))
+    const startMs = simulation.queue.nowMs
+    const { count, result, stopping } = await sendUntilRedirected(cluster, leaving, batchOf)
+    expect(result).toBe(NOT_LEADER)
+    expect(simulation.queue.nowMs - startMs).toBeLessThan(3_000)
+
+    expect(await run(listedBrokers(staying))).toEqual([1, 2, 3])
+    await expect(run(connect(1).connect())).rejects.toThrow('refused')
+    await simulation.pass(700)
+    expect(await run(leaving.send('queued', batchOf(count)))).toBe(count)
+    await run(stopping)
+    expect(await run(listedBrokers(staying))).toEqual([2, 3])
+  },
+)
+
+it('stores a request that crosses the close', async () => {
+  const { connect, simulation, run, read } = await forwardingCluster()
+  const connection = connect(1)
+  await run(connection.send('a'))
+  await simulation.pass(500)
+  simulation.links.cut('node-1', 'app')
+  const stopping = simulation.node(1).stop()
+  await simulation.pass(900)
+  const crossing = connection.send('b').catch(({ kind }) => kind)
+  await run(stopping)
+  simulation.links.heal()
+  expect(await run(crossing)).toBe('closed')
+  expect(await read()).toEqual(['a', 'b'])
+})
+
+it('has the other brokers fail a compressed send that begins at the close', async () => {
+  const { connect, simulation, run } = await forwardingCluster()
+  const [leaving, staying] = [connect(1), connect(2)]
+  await run(Promise.all([leaving.send('a', { compression: 'gzip' }), staying.send('a', { partition: 1 })]))
+  const stopping = simulation.node(1).stop()
+  while (leaving.isConnected) await simulation.pass(5)
+  expect(await run(staying.send('b', { partition: 1 }))).toBe(NOT_LEADER)
+  expect(await run(staying.send('c', { partition: 1 }))).toBe(2)
+  await run(stopping)
+})
+
+it('stops in bounded time under a producer that never leaves, and says so', async () => {
+  const { connect, simulation, run, timed, log } = await forwardingCluster()
+  const connection = connect(1)
+  await run(connection.send('x'))
+  const stopping = simulation.node(1).stop()
+  const sendOn = async () => {
+    for (;;) {
+      await connection.send('x')
+      await new Promise((resolve) => simulation.clientClock().schedule(100, resolve))
+    }
+  }
+  sendOn().catch(() => {})
+  expect((await timed(stopping)).ms).toBeLessThan(limits.drainMsMax + 2_000)
+  expect(log(1)).toContain('Shutting down while producers that may be kafkajs are still sending')
+})
+
+it('redirects a transactional producer by its lookup, and stays until the transaction has ended', async () => {
+  const { connect, simulation, run, read, transactional } = await forwardingCluster()
+  const { batch, begin, end } = await transactional()
+  const [leaving, staying] = [connect(1), connect(2)]
+  const lookUp = async () => {
+    await simulation.pass(100)
+    return (await run(leaving.request(findCoordinator, 2, { key: 'payments', keyType: 1 }))).nodeId
+  }
+  await run(begin(staying))
+  await run(leaving.send('a', { ...batch, baseSequence: 0 }))
+  const stopping = simulation.node(1).stop()
+  while ((await lookUp()) <= 3) {}
+  expect(await run(listedBrokers(staying))).toEqual([1, 2, 3])
+
+  for (let round = 0; round < 6; round++) {
+    await simulation.pass(500)
+    await run(begin(staying))
+  }
+  expect(await run(listedBrokers(staying))).toEqual([1, 2, 3])
+  expect(await run(leaving.send('b', { ...batch, baseSequence: 1 }))).toBe(1)
+  await run(end(true, staying))
+
+  // The second refresh removes the broker from the client's pool.
+  while ((await lookUp()) <= 3) {}
+  expect(await run(listedBrokers(staying))).toEqual([2, 3])
+  await run(stopping)
+  expect(await read()).toEqual(['a', 'b'])
+})
+
+describe('a held response', () => {
+  async function held() {
+    const cluster = await forwardingCluster()
+    const producers = [
+      { key: 'client:app', hold: true, list: false, redirect: false, redirectProxied: false },
+    ]
+    await cluster.run(
+      cluster.connect(1).request(drainProducers, 0, { brokerId: 2, producers, clientIds: [] }),
+    )
+    const connection = cluster.connect(1)
+    return { ...cluster, connection, response: connection.send('a') }
+  }
+
+  it('is sent if the leaving broker goes silent', async () => {
+    const { timed, response } = await held()
+    expect(Math.abs((await timed(response)).ms - limits.drainLeaseMs)).toBeLessThan(100)
+  })
+
+  it('is sent when another request waits behind it', async () => {
+    const { timed, response, connection, simulation } = await held()
+    await simulation.pass(500)
+    expect((await timed(Promise.all([response, listedBrokers(connection)]))).ms).toBeLessThan(100)
+  })
+})
+
+it.each([
+  [false, undefined, '10.0.0.1'],
+  [false, { host: 'localhost', port: 9092 }, '127.0.0.1'],
+  [false, { host: '127.0.0.1', port: 9092 }, '::1'],
+  [false, { host: 'sluice-1', port: 9092 }, '172.18.0.2'],
+  [false, { host: '10.0.0.1', port: 9092 }, '10.0.0.1'],
+  [false, { host: 'localhost', port: 9092 }, '172.18.0.2', 'SSL'],
+  [true, { host: 'localhost', port: 9092 }, '172.18.0.2'],
+  [true, { host: 'sluice-1', port: 31_000 }, '172.18.0.2'],
+  [true, { host: '10.0.0.1', port: 9092 }, '172.18.0.2'],
+  [true, undefined, '172.18.0.2', 'PLAINTEXT', ['172.18.0.1']],
+])(
+  'proxied is %s if %j is advertised and %s accepts',
+  (expected, advertised, localAddress, protocol = 'PLAINTEXT', hostGateways = []) => {
+    const config = {
+      advertised: new Map([['L', advertised]]),
+      securityProtocols: new Map([['L', protocol]]),
+      hostGateways,
+    }
+    const socket = { localAddress, localPort: 9092, remoteAddress: '172.18.0.1' }
+    expect(isPlaintextProxied(config, { listenerName: 'L', socket })).toBe(expected)
+  },
+)

@@ -1,0 +1,138 @@
+/** In Produce v7 and below, the records decide whether a batch with known sequence numbers is a retry. */
+import { describe, expect, it } from 'vitest'
+import { forwardingCluster, TOPIC } from './support.ts'
+
+const OUT_OF_ORDER = 'OUT_OF_ORDER_SEQUENCE_NUMBER'
+
+async function start(options = {}, node = 1) {
+  const cluster = await forwardingCluster({ nodes: 1, ...options })
+  const connection = cluster.connect(node)
+  const post = (baseSequence, values, more = {}) =>
+    connection.send(values, { producerId: 7_000n, producerEpoch: 1, baseSequence, ...more })
+  return { ...cluster, post, send: (...batch) => cluster.run(post(...batch)) }
+}
+
+it.each([
+  ['at the leader', {}, 1],
+  ['through another broker', { nodes: 3 }, 2],
+  [
+    'in a topic that recompresses',
+    { configs: { 'compression.type': 'lz4', 'message.timestamp.type': 'LogAppendTime' } },
+    1,
+  ],
+])('stores other records, and a retry once, %s', async (_name, options, node) => {
+  const { send, read, log } = await start(options, node)
+  expect(await send(0, ['a', 'b'])).toBe(0)
+  expect(await send(0, ['c', 'd'])).toBe(2)
+  expect(log(1)).not.toContain('as a retry')
+  expect(await send(0, ['a', 'b'], { compression: 'gzip' })).toBe(0)
+  expect(await send(0, ['c', 'd'])).toBe(2)
+  expect(log(1)).toContain('Acknowledged a batch as a retry')
+  expect(await send(0, ['e', 'f', 'g'])).toBe(4)
+  expect(await send(0, ['h'])).toBe(7)
+  expect(await send(1, ['i'])).toBe(8)
+  expect(await read()).toEqual([...'abcdefghi'])
+})
+
+it('compares keys, headers, nulls and the last byte of a large record, and no timestamps', async () => {
+  const { send } = await start()
+  const [a, empty] = [Buffer.from('a'), Buffer.alloc(0)]
+  const large = (last) => ({ value: Buffer.from('x'.repeat(400_000) + last) })
+  const header = (value) => ({ value: a, headers: [{ key: 'h', value }] })
+  const records = [
+    { value: a },
+    { key: a, value: null },
+    { key: a, value: empty },
+    header(a),
+    header(null),
+    large('y'),
+    large('z'),
+  ]
+  for (const [index, record] of records.entries()) {
+    expect(await send(0, ['first', record])).toBe(2 * index)
+    expect(await send(0, ['first', { ...record, timestampMs: 1 }])).toBe(2 * index)
+  }
+})
+
+it('compares with a batch that is not written yet, and after a restart', async () => {
+  const { post, send, run, simulation } = await start()
+  expect(
+    await run(Promise.all([post(0, 'a', { timestampMs: 1 }), post(0, 'a'), post(0, 'b'), post(1, 'c')])),
+  ).toEqual([0, 0, 1, 2])
+  await run(simulation.node(1).stop())
+  await simulation.start()
+  expect([await send(1, 'c'), await send(1, 'd')]).toEqual([2, 3])
+})
+
+it('recognizes the retry of a deleted batch', async () => {
+  const { send, run, admin } = await start()
+  await send(0, 'a', { timestampMs: 5 })
+  await run(admin.deleteRecords([{ topic: TOPIC, partition: 0, offset: 1 }]))
+  expect([await send(0, 'a', { timestampMs: 5 }), await send(0, 'b')]).toEqual([0, 1])
+})
+
+it('continues after a delayed request, and after a rollback of several batches', async () => {
+  const { send, read } = await start()
+  for (const [sequence, value] of [
+    [0, 'a'],
+    [1, 'b'],
+    [0, 'c'],
+    [2, 'd'],
+    [0, 'e'],
+    [1, 'f'],
+  ])
+    await send(sequence, value)
+  expect(await read()).toEqual([...'abcdef'])
+})
+
+it('still refuses a gap, a sequence before the recent batches, and an old epoch', async () => {
+  const { send } = await start()
+  for (let sequence = 0; sequence < 6; sequence++) await send(sequence, 'a')
+  expect([await send(7, 'b'), await send(0, 'b')]).toEqual([OUT_OF_ORDER, OUT_OF_ORDER])
+  expect(await send(5, 'b', { producerEpoch: 0 })).toBe('INVALID_PRODUCER_EPOCH')
+  expect(await send(5, 'b', { producerEpoch: 2 })).toBe(OUT_OF_ORDER)
+})
+
+it.each([
+  ['in version 8', {}, 8],
+  ['with the config off', { 'produce.forwarding.enable': 'false' }, 7],
+])("keeps Kafka's rules %s", async (_name, settings, version) => {
+  const { send } = await start({ settings })
+  await send(0, 'a', { version })
+  expect([await send(0, 'b', { version }), await send(0, ['b', 'c'], { version })]).toEqual([0, OUT_OF_ORDER])
+})
+
+describe('in transactions', () => {
+  async function afterFirst(committed) {
+    const cluster = await start()
+    const { batch, begin, end } = await cluster.transactional()
+    const send = (values, timestampMs) => cluster.send(0, values, { ...batch, timestampMs })
+    await cluster.run(begin())
+    expect([await send('a', 100), await send('a', 200)]).toEqual([0, 0])
+    await cluster.run(end(committed))
+    await cluster.run(begin())
+    return { send, commit: () => cluster.run(end(true)).then(() => cluster.read()) }
+  }
+
+  it('stores records again that were aborted', async () => {
+    const { send, commit } = await afterFirst(false)
+    expect([await send('a', 100), await send('a', 300)]).toEqual([2, 2])
+    expect(await commit()).toEqual(['a'])
+  })
+
+  it('takes committed records for new ones only if they are newer', async () => {
+    const { send, commit } = await afterFirst(true)
+    expect([await send('a', 100), await send('a', 300)]).toEqual([0, 2])
+    expect(await commit()).toEqual(['a', 'a'])
+  })
+
+  it('keeps a delayed request of an aborted transaction out of the next', async () => {
+    const { send, commit } = await afterFirst(false)
+    expect([await send('b', 300), await send('delayed', 250), await send('c', 300)]).toEqual([
+      2,
+      OUT_OF_ORDER,
+      3,
+    ])
+    expect(await commit()).toEqual(['b', 'c'])
+  })
+})

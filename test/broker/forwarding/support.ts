@@ -1,0 +1,162 @@
+/** A simulated cluster, and clients of Produce v7 that choose their broker. */
+import { expect } from 'vitest'
+import { Admin, Consumer } from '../../../src/client/internal.ts'
+import { errorName } from '../../../src/protocol/errors.ts'
+import { addPartitionsToTxn } from '../../../src/protocol/messages/add-partitions-to-txn.ts'
+import { endTxn } from '../../../src/protocol/messages/end-txn.ts'
+import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
+import { initProducerId } from '../../../src/protocol/messages/init-producer-id.ts'
+import { produce } from '../../../src/protocol/messages/produce.ts'
+import { buildBatch } from '../../../src/protocol/records/builder.ts'
+import {
+  legacyAcksAreTrue,
+  plannedMovesAreInvisible,
+} from '../../../src/simulation/invariants/records/kafkajs-sends.ts'
+import { KafkajsHistory } from '../../../src/simulation/kafkajs-history.ts'
+import { KafkajsApplication } from '../../../src/simulation/workload/kafkajs/application.ts'
+import { KafkajsConnection } from '../../../src/simulation/workload/kafkajs/connection.ts'
+import { sickCluster } from '../../simulation/support/sick-cluster.ts'
+
+export const TOPIC = 'legacy'
+
+/** Node N leads partition N - 1. */
+export async function forwardingCluster({ settings = {}, configs = {}, ...options } = {}) {
+  const base = await sickCluster({
+    ...options,
+    settings: {
+      'transaction.state.log.num.partitions': '1',
+      'auto.leader.rebalance.enable': 'false',
+      ...settings,
+    },
+  })
+  const { simulation, run } = base
+  const admin = new Admin(base.client)
+  const replicas =
+    options.nodes === 1
+      ? [[1]]
+      : [
+          [1, 2, 3],
+          [2, 3, 1],
+          [3, 1, 2],
+        ]
+  const createTopic = () => run(admin.createTopics([{ name: TOPIC, replicas, configs }]))
+  await createTopic()
+  const { world } = simulation.client('app')
+
+  function connect(node: number) {
+    const connection = new KafkajsConnection(world, 'app', { host: `node-${node}`, port: 9092 })
+    /** Resolves with the base offset, or the name of the error. A value may also be a whole record. */
+    async function send(
+      values,
+      { partition = 0, version = 7, request = {}, timestampMs = world.clock.wallMs(), ...batch } = {},
+    ) {
+      const records = buildBatch(
+        [values].flat().map((value) => ({
+          key: null,
+          timestampMs,
+          ...(typeof value === 'string' ? { value: Buffer.from(value) } : value),
+        })),
+        { compression: 'none', ...batch },
+      )
+      const topicData = [{ name: TOPIC, partitionData: [{ index: partition, records }] }]
+      const response = await connection.request(produce, version, {
+        acks: -1,
+        timeoutMs: 30_000,
+        topicData,
+        ...request,
+      })
+      const { errorCode, baseOffset } = response.responses[0].partitionResponses[0]
+      return errorCode === 0 ? Number(baseOffset) : errorName(errorCode)
+    }
+    return Object.assign(connection, { send })
+  }
+
+  async function readCommitted(partition: number) {
+    const place = { topic: TOPIC, partition }
+    const [end] = await admin.listOffsets([place], 'latest', { isolation: 'read_uncommitted' })
+    await using consumer = new Consumer(base.client, {})
+    consumer.assign([{ ...place, offset: 0 }])
+    const values: string[] = []
+    while ((consumer.position(place) ?? 0) < end.offset)
+      for (const { records } of await consumer.poll({ timeoutMs: 100 }))
+        values.push(...records.map(({ value }) => String(value).trim()))
+    return values
+  }
+  const read = (partition = 0) => run(readCommitted(partition))
+
+  return {
+    ...base,
+    admin,
+    connect,
+    createTopic,
+    read,
+
+    /** Resolves with the result and the virtual time that it took. */
+    async timed(work) {
+      const startMs = simulation.queue.nowMs
+      return { result: await run(work), ms: simulation.queue.nowMs - startMs }
+    },
+
+    /** Makes the first of the replicas the leader. */
+    async move(replicas: number[], partition = 0, topic = TOPIC) {
+      await run(admin.alterReassignments([{ topic, partition, replicas }]))
+      await base.until(
+        'reassigned',
+        10_000,
+        () => base.partitions(topic)[partition].replicas.length === replicas.length,
+      )
+      await run(admin.electLeaders([{ topic, partition }]))
+    },
+
+    /** A producer of classic transactions on partition 0. `via` selects the broker of a request. */
+    async transactional() {
+      const transactionalId = 'payments'
+      const { nodeId } = await run(
+        connect(1).request(findCoordinator, 2, { key: transactionalId, keyType: 1 }),
+      )
+      await simulation.pass(500)
+      const coordinator = connect(nodeId)
+      const { producerId, producerEpoch, errorCode } = await run(
+        coordinator.request(initProducerId, 1, { transactionalId, transactionTimeoutMs: 60_000 }),
+      )
+      expect(errorCode).toBe(0)
+      const id = { transactionalId, producerId, producerEpoch }
+      return {
+        id,
+        coordinatorId: nodeId,
+        batch: { producerId, producerEpoch, isTransactional: true, request: { transactionalId } },
+        async begin(via = coordinator, version = 1) {
+          const response = await via.request(addPartitionsToTxn, version, {
+            v3AndBelowTransactionalId: transactionalId,
+            v3AndBelowProducerId: producerId,
+            v3AndBelowProducerEpoch: producerEpoch,
+            v3AndBelowTopics: [{ name: TOPIC, partitions: [0] }],
+          })
+          return errorName(response.resultsByTopicV3AndBelow[0].resultsByPartition[0].partitionErrorCode)
+        },
+        end: async (committed: boolean, via = coordinator) =>
+          errorName((await via.request(endTxn, 1, { ...id, committed })).errorCode),
+      }
+    },
+
+    /** Starts an application with the retry rules of kafkajs. `stop` resolves with what went wrong for it. */
+    async application({ pauseMsMax = 0, ...kind }) {
+      const kafkajs = new KafkajsHistory()
+      const defaults = { name: 'shop', topic: TOPIC, idempotent: true, hasKeys: false, concurrency: 1 }
+      const application = new KafkajsApplication(simulation, kafkajs, { ...defaults, ...kind })
+      await run(application.producer.connect())
+      let isOver = false
+      const running = application.run('planned moves', pauseMsMax, () => isOver)
+      await simulation.pass(200)
+      return {
+        producer: application.producer,
+        async stop() {
+          isOver = true
+          await run(running)
+          kafkajs.logs = [await read(0), await read(1), await read(2)]
+          return [...plannedMovesAreInvisible({ kafkajs }), ...legacyAcksAreTrue({ kafkajs })]
+        },
+      }
+    },
+  }
+}

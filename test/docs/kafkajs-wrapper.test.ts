@@ -1,0 +1,53 @@
+/** The wrapper on the kafkajs page keeps the records that kafkajs alone drops when a leader crashes. */
+import { expect, it } from 'vitest'
+import { startCluster } from '../../src/embedded/testing.ts'
+import { kafkaOf } from '../cluster/support/kafkajs-client.ts'
+import { readPartition } from '../faults/support/read-partition.ts'
+import { connectTo } from '../faults/support/test-client.ts'
+import { read } from './pages.ts'
+
+const PARTITIONS = 6
+const [, WRAPPER] = /## Crashes.*?```js\n(.*?)```/s.exec(read('docs/build/kafkajs.md'))
+const STOCK = 'const producer = kafka.producer(); const send = (record) => producer.send(record)'
+
+/** Kills a node while its request is in flight, after the other two have responded. Resolves with the number of lost records. */
+async function lostInCrash(code: string): Promise<number> {
+  await using cluster = await startCluster({ nodes: 3, topics: [{ name: 'orders', partitions: PARTITIONS }] })
+  const bootstrap = cluster.bootstrap.join()
+  const { producer, send } = new Function('kafka', `${code}; return { producer, send }`)(
+    kafkaOf({ bootstrap }),
+  )
+  await producer.connect()
+
+  // Node 1 appends its records, but cannot replicate them.
+  await cluster.partition([1], [2, 3])
+  const othersResponded = Promise.withResolvers()
+  let responses = 0
+  producer.on(producer.events.REQUEST, ({ payload }) => {
+    if (payload.apiName === 'Produce' && ++responses === 2) othersResponded.resolve()
+  })
+  const messages = Array.from({ length: PARTITIONS }, (_, partition) => ({
+    partition,
+    value: `${partition}`,
+  }))
+  await Promise.all([
+    send({ topic: 'orders', messages }),
+    othersResponded.promise.then(() => cluster.kill(1)),
+  ])
+  await producer.disconnect()
+
+  const reader = connectTo(bootstrap, 30_000)
+  const stored = new Set()
+  for (const { partition } of messages)
+    await readPartition(reader, 'orders', partition, 0, (value) => stored.add(String(value)))
+  await reader.close()
+  return messages.length - stored.size
+}
+
+it('kafkajs alone resolves a send without the records of the crashed leader', async () => {
+  expect(await lostInCrash(STOCK)).toBe(2)
+})
+
+it('the wrapper stores them', async () => {
+  expect(await lostInCrash(WRAPPER)).toBe(0)
+})

@@ -1,0 +1,31 @@
+/** Short runs of the leader moves script. It gets a process of its own, because kafkajs has other defaults under NODE_ENV=test. */
+import { execFile } from 'node:child_process'
+import { join } from 'node:path'
+import { expect, test } from 'vitest'
+
+const SCRIPT = join(import.meta.dirname, 'leader-moves.ts')
+/** Few enough to leave a core to the other tests. */
+const PRODUCERS = '^(keys|idempotent|transactional|wakes-.*)$'
+
+function run(options: string): Promise<string> {
+  const { NODE_ENV: _, ...env } = process.env
+  return new Promise((resolve) =>
+    execFile(process.execPath, [SCRIPT, ...options.split(' ')], { env }, (_error, output, errors) =>
+      resolve(output + errors),
+    ),
+  )
+}
+
+test.each(['--network secure --restarts 3 --moves 4', '--network proxy --restarts 3 --moves 0'])(
+  'stock kafkajs loses nothing with %s',
+  { timeout: 300_000 },
+  async (options) => {
+    expect(await run(`${options} --only ${PRODUCERS}`)).toContain('OK: no acknowledged record was lost')
+  },
+)
+
+test('it loses records with the config off', { timeout: 300_000 }, async () => {
+  expect(await run('--forwarding off --restarts 3 --moves 0 --only ^(concurrent|no-keys)$')).toMatch(
+    /lost \d+ acknowledged/,
+  )
+})

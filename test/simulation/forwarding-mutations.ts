@@ -1,0 +1,24 @@
+/** The planted bugs that only producers with the retry rules of kafkajs can show. */
+export const forwardingMutations = [
+  {
+    name: 'a forwarded write is acknowledged at a position that its new leader lacks',
+    file: 'src/broker/handlers/produce/partition-write.ts',
+    from: '    const isStored =\n',
+    to: '    const isStored = endOffset >= 0 ||\n',
+    invariant: 'acks to kafkajs are true',
+  },
+  {
+    name: 'a leaving broker refuses a producer that also writes to other brokers',
+    file: 'src/coordination/producer-drain.ts',
+    from: 'elsewhere.msSinceProduce < drainLimits.sendSpreadMs',
+    to: 'elsewhere.msSinceProduce < 0',
+    invariant: 'planned moves are invisible to kafkajs',
+  },
+  {
+    name: 'a reused sequence is out of order',
+    file: 'src/storage/producers/sequence-reuse.ts',
+    from: 'predecessor(entry, batch) !== undefined\n',
+    to: 'false\n',
+    invariant: 'kafkajs producers survive faults',
+  },
+]
