@@ -1,7 +1,9 @@
 /** The wrapper on the kafkajs page keeps the records that kafkajs alone drops when a leader crashes. */
+
+import { connect } from 'node:net'
+import kafkajs from 'kafkajs'
 import { expect, it } from 'vitest'
 import { startCluster } from '../../src/embedded/testing.ts'
-import { kafkaOf } from '../cluster/support/kafkajs-client.ts'
 import { readPartition } from '../faults/support/read-partition.ts'
 import { connectTo } from '../faults/support/test-client.ts'
 import { read } from './pages.ts'
@@ -14,34 +16,43 @@ const STOCK = 'const producer = kafka.producer(); const send = (record) => produ
 async function lostInCrash(code: string): Promise<number> {
   await using cluster = await startCluster({ nodes: 3, topics: [{ name: 'orders', partitions: PARTITIONS }] })
   const bootstrap = cluster.bootstrap.join()
-  const { producer, send } = new Function('kafka', `${code}; return { producer, send }`)(
-    kafkaOf({ bootstrap }),
-  )
+  const sockets = []
+  const socketFactory = ({ host, port, onConnect }) => {
+    const socket = connect({ host, port }, onConnect)
+    if (cluster.bootstrap[0].endsWith(`:${port}`)) sockets.push(socket)
+    return socket
+  }
+  const retry = { initialRetryTime: 100, retries: 10 }
+  const kafka = new kafkajs.Kafka({
+    brokers: cluster.bootstrap,
+    socketFactory,
+    retry,
+    logLevel: kafkajs.logLevel.NOTHING,
+  })
+  const { producer, send } = new Function('kafka', `${code}; return { producer, send }`)(kafka)
+  const sendToAll = (value) =>
+    send({
+      topic: 'orders',
+      messages: Array.from({ length: PARTITIONS }, (_, partition) => ({ partition, value })),
+    })
   await producer.connect()
+  await sendToAll('first')
 
-  // Node 1 appends its records, but cannot replicate them.
-  await cluster.partition([1], [2, 3])
+  for (const socket of sockets) socket.cork()
   const othersResponded = Promise.withResolvers()
   let responses = 0
   producer.on(producer.events.REQUEST, ({ payload }) => {
     if (payload.apiName === 'Produce' && ++responses === 2) othersResponded.resolve()
   })
-  const messages = Array.from({ length: PARTITIONS }, (_, partition) => ({
-    partition,
-    value: `${partition}`,
-  }))
-  await Promise.all([
-    send({ topic: 'orders', messages }),
-    othersResponded.promise.then(() => cluster.kill(1)),
-  ])
+  await Promise.all([sendToAll('second'), othersResponded.promise.then(() => cluster.kill(1))])
   await producer.disconnect()
 
   const reader = connectTo(bootstrap, 30_000)
   const stored = new Set()
-  for (const { partition } of messages)
-    await readPartition(reader, 'orders', partition, 0, (value) => stored.add(String(value)))
+  for (let partition = 0; partition < PARTITIONS; partition++)
+    await readPartition(reader, 'orders', partition, 0, (value) => stored.add(`${partition} ${value}`))
   await reader.close()
-  return messages.length - stored.size
+  return 2 * PARTITIONS - stored.size
 }
 
 it('kafkajs alone resolves a send without the records of the crashed leader', async () => {
