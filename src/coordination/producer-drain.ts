@@ -21,6 +21,7 @@ export interface ProducerActivity {
 
 export interface DrainedProducer {
   readonly isIdempotent: boolean
+  readonly isTransactional: boolean
   readonly isProxied: boolean
   /** Since this broker's last Produce response, or 0 while it has a request. */
   readonly idleMs: number
@@ -35,7 +36,7 @@ export interface DrainedProducer {
 export const drainLimits = {
   /** Longer than the pauses of a busy client, which may have further requests queued. */
   idleMs: 300,
-  /** The same while no other producer waits for the result. It also covers the first back-off of kafkajs. */
+  /** Longer than a step of a send, including a metadata refresh and the first back-off of kafkajs. */
   settledMs: 1_000,
   /** A producer that still sends this long into the hold does not await its sends. */
   holdPatienceMs: 200,
@@ -43,6 +44,8 @@ export const drainLimits = {
   pausedMsMax: 1_000,
   /** How long a transaction may write without a request to its coordinator, before the broker stops waiting for its end. */
   transactionMsMax: 10_000,
+  /** How long the broker waits for the next lookup of a transactional producer that pauses. */
+  transactionPauseMs: 4_000,
   /** The client may have refreshed from a broker that had not applied the hand-over. */
   redirectAgainMs: 4_000,
   /** How long a request of kafkajs can wait in the client after the other requests of its send. */
@@ -63,21 +66,32 @@ export function latestActivity(one: ProducerActivity, other: ProducerActivity): 
   }
 }
 
-export function isRunningTransactions({ here, elsewhere }: DrainedProducer): boolean {
-  const { msSinceProduce, msSinceCoordinatorRequest } = latestActivity(here, elsewhere)
-  const isWriting = msSinceProduce < drainLimits.settledMs
-  return msSinceCoordinatorRequest < (isWriting ? drainLimits.transactionMsMax : drainLimits.settledMs)
+/**
+ * Whether a send that began more than `agoMs` ago may be waiting for its coordinator, with a request for this broker still to
+ * come. The end of a transaction is the end of all its sends.
+ */
+export function mayHaveOlderSend({ here, elsewhere }: DrainedProducer, agoMs: number): boolean {
+  const { msSinceCoordinatorRequest, msSinceEndTxn } = latestActivity(here, elsewhere)
+  return msSinceCoordinatorRequest < drainLimits.settledMs && msSinceEndTxn >= agoMs
 }
 
-function writesElsewhere({ elsewhere }: DrainedProducer): boolean {
+/** Whether the producer can be expected to look up its coordinator soon. */
+export function isRunningTransactions({ isTransactional, here, elsewhere }: DrainedProducer): boolean {
+  const { msSinceProduce, msSinceCoordinatorRequest } = latestActivity(here, elsewhere)
+  return (
+    isTransactional && Math.min(msSinceProduce, msSinceCoordinatorRequest) < drainLimits.transactionPauseMs
+  )
+}
+
+export function writesElsewhere({ elsewhere }: DrainedProducer): boolean {
   return elsewhere.msSinceProduce < drainLimits.sendSpreadMs
 }
 
 /** The first way, `heldMs` after the other brokers began to hold their responses. A `busy` producer needs another way. */
 export function planHold(producer: DrainedProducer, heldMs: number): 'idle' | 'wait' | 'busy' {
   const { msSinceCoordinatorRequest } = latestActivity(producer.here, producer.elsewhere)
-  if (msSinceCoordinatorRequest < drainLimits.settledMs) return 'busy'
-  if (producer.isProxied && isRunningTransactions(producer)) return 'busy'
+  if (msSinceCoordinatorRequest < drainLimits.transactionPauseMs) return 'busy'
+  if (producer.isProxied && producer.isTransactional) return 'busy'
   if (producer.idleMs >= drainLimits.idleMs) return 'idle'
   const mayFallIdle = producer.isIdempotent
     ? producer.pausedMs < drainLimits.pausedMsMax
@@ -92,18 +106,26 @@ export interface RedirectStep {
   readonly isDone: boolean
 }
 
+function chooseRedirect(producer: DrainedProducer): RedirectStep['redirect'] {
+  const { msSinceProduce, msSinceCoordinatorRequest } = latestActivity(producer.here, producer.elsewhere)
+  const isLongTransaction = msSinceCoordinatorRequest - msSinceProduce >= drainLimits.transactionMsMax
+  if (producer.isTransactional && !isLongTransaction) return 'lookup'
+  return writesElsewhere(producer) ? 'store' : 'refuse'
+}
+
 /** The other ways, `elapsedMs` after the broker stopped listening. */
 export function planRedirect(producer: DrainedProducer, elapsedMs: number): RedirectStep {
-  const { idleMs, msSinceRedirect, here, elsewhere } = producer
-  const isTransacting = isRunningTransactions(producer)
-  const way = isTransacting ? 'lookup' : writesElsewhere(producer) ? 'store' : 'refuse'
+  const { idleMs, msSinceRedirect } = producer
   const isSettled = idleMs >= drainLimits.settledMs
-  // A producer that was held has been idle for long, and is about to send again.
-  if (msSinceRedirect > elapsedMs)
-    return { redirect: way, isDone: isSettled && !isTransacting && elapsedMs >= drainLimits.idleMs }
+  if (msSinceRedirect > elapsedMs) {
+    // A producer that was held has been idle for long, and is about to send again.
+    const isIdle = isSettled && elapsedMs >= drainLimits.idleMs && !isRunningTransactions(producer)
+    return { redirect: chooseRedirect(producer), isDone: isIdle }
+  }
 
-  // The transaction that was open at the refresh may still have a request for this broker.
-  const hasEndedTransaction = latestActivity(here, elsewhere).msSinceEndTxn < msSinceRedirect
-  const isDone = isSettled && (!isTransacting || hasEndedTransaction)
-  return { redirect: !isSettled && msSinceRedirect >= drainLimits.redirectAgainMs ? way : null, isDone }
+  const hasStayed = !isSettled && msSinceRedirect >= drainLimits.redirectAgainMs
+  return {
+    redirect: hasStayed ? chooseRedirect(producer) : null,
+    isDone: isSettled && !mayHaveOlderSend(producer, msSinceRedirect),
+  }
 }

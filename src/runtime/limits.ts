@@ -370,6 +370,9 @@ export const limits = {
   /** How long it then takes at most to send its legacy producers away, and for how much of that they may be held. */
   drainMsMax: 20_000,
   drainHoldMsMax: 8_000,
+  /** How often it closes idle producers that connect again, and how long it waits for a client to close in return. */
+  drainRoundsMax: 4,
+  drainBlockedMsMax: 10_000,
   /** Time between its DrainProducers requests, their timeout, and how long one stays in force. */
   drainIntervalMs: 20,
   drainRequestTimeoutMs: 2_000,
@@ -378,14 +381,18 @@ export const limits = {
   drainReconnectMs: 100,
   /** The default `metadataMaxAge` of kafkajs. */
   clientMetadataAgeMs: 300_000,
-  /** How long a legacy producer's write waits out a retriable error, and how long on a broker that is shutting down. */
+  /** How long a legacy producer's write waits out a retriable error. The short time is for a leaving broker, and for clients other than kafkajs. */
   forwardWaitMsMax: 15_000,
-  forwardWaitMsLeaving: 3_000,
-  /** How long it waits for the batch with the preceding sequence numbers. */
+  forwardWaitMsShort: 3_000,
+  /** How long a log remembers an abort, to refuse the writes of that transaction that are still waiting. */
+  abortMemoryMs: 120_000,
+  /** How long a write waits for the batch with the preceding sequence numbers. */
   forwardSequenceWaitMs: 2_000,
   /** The timeout of a forwarded write with acks=0 or acks=1, if its request names a shorter one. */
   forwardTimeoutMsMin: 1_000,
   forwardBackoff: { initialMs: 1, maxMs: 50 },
+  /** Connections to one broker for forwarded writes. A write that waits for a slow partition occupies one. */
+  forwardConnectionsPerBrokerMax: 64,
   /** The writes in one forwarded request. A larger one is sent alone. */
   forwardedRequestBytesMax: MiB,
   forwardedWritesPerRequestMax: 1_000,

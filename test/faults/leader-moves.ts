@@ -36,6 +36,7 @@ const KINDS: Record<string, SenderKind> = {
   'wakes-down': { delivery: 'plain', keys: false, wakes: 'down' },
   'wakes-back': { delivery: 'plain', keys: true, wakes: 'back' },
   idempotent: { delivery: 'idempotent', keys: true },
+  'idempotent-pausing': { delivery: 'idempotent', keys: false, pauseMs: 700 },
   'idempotent-no-keys': { delivery: 'idempotent', keys: false, gzip: true },
   'idempotent-concurrent': { delivery: 'idempotent', keys: false, concurrency: 20 },
   'idempotent-one-partition': { delivery: 'idempotent', keys: true, concurrency: 5, partition: 0 },
@@ -43,6 +44,7 @@ const KINDS: Record<string, SenderKind> = {
   'idempotent-wakes-down': { delivery: 'idempotent', keys: true, wakes: 'down' },
   'idempotent-wakes-back': { delivery: 'idempotent', keys: false, wakes: 'back' },
   transactional: { delivery: 'transactional', keys: false },
+  'transactional-pausing': { delivery: 'transactional', keys: false, pauseMs: 1_300 },
   'transactional-concurrent': { delivery: 'transactional', keys: true, concurrency: 20 },
 }
 

@@ -48,6 +48,7 @@ export class ForwardQueue {
   readonly #deferredAppends: () => Promise<void> | undefined
   readonly #lanes = new Map<string, Lane>()
   #isPassScheduled = false
+  #isPaused = false
   #timer: Timer | null = null
 
   /** `deferredAppends` returns what resolves when the connection's appends that are being validated have ended. */
@@ -63,6 +64,11 @@ export class ForwardQueue {
 
   get isEmpty(): boolean {
     return this.#lanes.size === 0
+  }
+
+  setPaused(isPaused: boolean): void {
+    this.#isPaused = isPaused
+    if (!isPaused) this.#schedulePass()
   }
 
   /** Whether an earlier write to the same partition is waiting. */
@@ -97,7 +103,7 @@ export class ForwardQueue {
     this.#schedulePass()
   }
 
-  /** A local retry ends the lane, so its back-off grows with the time that the write has waited. */
+  /** Each local attempt starts a new lane, which has no count of failures. The back-off is the time since the first failure instead. */
   #localRetryMs({ failedSinceMs, outOfOrderSinceMs }: ForwardedWrite): number {
     const { initialMs, maxMs } = limits.forwardBackoff
     const nowMs = this.#clock.monotonicMs()
@@ -118,6 +124,7 @@ export class ForwardQueue {
   }
 
   #pass(lanes: readonly Lane[]): void {
+    if (this.#isPaused) return
     const nowMs = this.#clock.monotonicMs()
     const requests: PeerRequest[] = []
     for (const lane of lanes)
@@ -134,12 +141,14 @@ export class ForwardQueue {
   }
 
   #advance(lane: Lane, requests: PeerRequest[]): void {
+    // The client retries on another connection, and these copies would be stored after its newer records.
+    for (const write of lane.writes) if (!write.isSettled && write.origin.isAbandoned) write.settle()
     const [first] = this.#removeSettled(lane)
     if (first === undefined) return
     const route = this.#router.route(first, lane.failures)
     if (typeof route === 'number') this.#addToRequest(lane, route, requests)
     else if (route === 'local') this.#retryLocally(lane)
-    else if (route === 'no-leader') this.#onAttempt(lane, [...lane.writes], new Map())
+    else if (route === 'no-leader') this.#onAttempt(lane, [...lane.writes], null)
     else
       for (const write of lane.writes.filter(({ topicId }) => topicId === first.topicId)) {
         write.errorCode = errorCode.UNKNOWN_TOPIC_OR_PARTITION
@@ -162,6 +171,8 @@ export class ForwardQueue {
     const start = request.writes.length
     for (const write of lane.writes) {
       if (!hasRoom(request, write)) break
+      // If the request expires now, the write may have been stored.
+      write.errorCode = errorCode.REQUEST_TIMED_OUT
       request.writes.push(write)
       request.sizeBytes += write.sizeBytes
     }
@@ -179,18 +190,21 @@ export class ForwardQueue {
     this.#schedulePass()
   }
 
+  /** `responses` is null if nothing was sent. */
   #onAttempt(
     lane: Lane,
     writes: readonly ForwardedWrite[],
-    responses: ReadonlyMap<ForwardedWrite, LeaderResponse>,
+    responses: ReadonlyMap<ForwardedWrite, LeaderResponse> | null,
   ): void {
     let hasFailed = false
     for (const write of writes) {
       if (write.isSettled) continue
-      const response = responses.get(write)
+      const response = responses?.get(write)
       write.errorCode = response?.errorCode ?? errorCode.NOT_LEADER_OR_FOLLOWER
       write.position = response?.position ?? write.position
-      if (this.#router.mayRetry(write)) hasFailed = true
+      // Sending it again could repeat the records. Clients other than kafkajs can decide that themselves.
+      const isInDoubt = responses !== null && response === undefined && !write.mayBeKafkajs
+      if (!isInDoubt && this.#router.mayRetry(write)) hasFailed = true
       else write.settle(response)
     }
 

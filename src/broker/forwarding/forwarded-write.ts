@@ -7,8 +7,8 @@ import {
   type ForwardedClient,
   readAppendPosition,
   writeAppendPosition,
+  writeForwardContext,
   writeForwardedClient,
-  writeTopicId,
 } from '../../protocol/extensions/forwarding-tags.ts'
 import { type ProduceResponse, produce } from '../../protocol/messages/produce.ts'
 import { atMostVersion, type BrokerConnection } from '../peers/broker-channel.ts'
@@ -27,6 +27,8 @@ export interface WriteOrigin extends ForwardedClient {
   readonly transactionalId: string | null
   /** The monotonic time at which the request expires. */
   readonly deadlineMs: number
+  /** The client has closed its connection instead of waiting for the response. */
+  readonly isAbandoned: boolean
 }
 
 export interface ForwardedWrite {
@@ -39,6 +41,9 @@ export interface ForwardedWrite {
   /** The request has its result, so the records are gone. */
   readonly isSettled: boolean
   readonly sizeBytes: number
+  readonly mayBeKafkajs: boolean
+  /** The monotonic time at which the client's request arrived. */
+  readonly arrivedMs: number
   /** Of the last attempt. */
   errorCode: number
   /** A leader whose log has this position acknowledges the records there, and does not append them again. */
@@ -121,7 +126,11 @@ export async function sendWrites(
           _unknownTaggedFields: writeAppendPosition(write.position),
         },
       ],
-      _unknownTaggedFields: writeTopicId(write.topicId),
+      _unknownTaggedFields: writeForwardContext({
+        topicId: write.topicId,
+        waitedMs: nowMs - write.arrivedMs,
+        mayBeKafkajs: write.mayBeKafkajs,
+      }),
     })),
     _unknownTaggedFields: writeForwardedClient(origin),
   }

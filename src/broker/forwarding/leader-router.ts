@@ -40,15 +40,21 @@ export class LeaderRouter {
   readonly #forwarded: Counter
   /** Both are keyed by the partition's state, so that any change of the partition ends an entry. */
   readonly #hints = new WeakMap<PartitionImage, LeaderHint>()
-  readonly #givenUpMs = new WeakMap<PartitionImage, number>()
+  readonly #outages = new WeakMap<PartitionImage, { readonly sinceMs: number; readonly lastMs: number }>()
 
   constructor(services: () => ChannelServices, metrics: MetricsRegistry) {
     this.#services = services
-    this.channel = new BrokerChannel(services, 'forwarding', async (connection, requests) => {
-      if (!this.mayForwardTo(connection)) return []
-      const nowMs = services().world.clock.monotonicMs()
-      return await Promise.all(requests.map((writes) => sendWrites(connection, writes, nowMs)))
-    })
+    this.channel = new BrokerChannel(
+      services,
+      'forwarding',
+      async (connection, requests) => {
+        if (!this.mayForwardTo(connection)) return []
+        const nowMs = services().world.clock.monotonicMs()
+        return await Promise.all(requests.map((writes) => sendWrites(connection, writes, nowMs)))
+      },
+      undefined,
+      limits.forwardConnectionsPerBrokerMax,
+    )
     this.#forwarded = metrics.counter(
       'sluice_produce_forwarded_total',
       "Writes to a partition that this broker passed on, and that the partition's leader acknowledged.",
@@ -91,16 +97,19 @@ export class LeaderRouter {
       if (partition === undefined) continue
       if (code === 0) {
         this.#forwarded.add()
-        this.#givenUpMs.delete(partition)
+        this.onRecovered(write)
       } else if (currentLeader.leaderEpoch > (this.#hints.get(partition) ?? partition).leaderEpoch)
         this.#hints.set(partition, currentLeader)
     }
     return responses
   }
 
-  /** Whether a write whose attempt has just failed gets another one. */
+  /** Whether a write whose attempt has just failed gets another one. Just before its deadline it does not, so that the client gets the real error. */
   mayRetry(write: ForwardedWrite): boolean {
     const nowMs = this.#services().world.clock.monotonicMs()
+    if (write.origin.deadlineMs - nowMs < 2 * limits.forwardBackoff.maxMs && write.failedSinceMs !== null)
+      return false
+
     // After a metadata refresh, a batch can overtake its predecessor, which another broker is still forwarding.
     if (write.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER) {
       write.outOfOrderSinceMs ??= nowMs
@@ -110,12 +119,19 @@ export class LeaderRouter {
     const partition = this.#partitionOf(write)
     if (!isRetriable(write.errorCode) || partition === undefined) return false
     write.failedSinceMs ??= nowMs
-    // Once a state has outlasted one wait, writes fail at once, so that they do not delay the connection's other partitions.
-    const givenUpMs = this.#givenUpMs.get(partition) ?? Number.NEGATIVE_INFINITY
-    const isLasting =
-      nowMs - givenUpMs < limits.forwardWaitMsMax || nowMs - write.failedSinceMs >= this.waitMsMax
-    if (isLasting) this.#givenUpMs.set(partition, nowMs)
-    return !isLasting
+    // The wait counts per partition. In a lasting outage, writes fail at once and do not delay the connection's other partitions.
+    const outage = this.#outages.get(partition)
+    const isOngoing = outage !== undefined && nowMs - outage.lastMs < limits.forwardWaitMsMax
+    const sinceMs = Math.min(write.failedSinceMs, isOngoing ? outage.sinceMs : nowMs)
+    this.#outages.set(partition, { sinceMs, lastMs: nowMs })
+    const waitMs = write.mayBeKafkajs ? this.waitMsMax : Math.min(this.waitMsMax, limits.forwardWaitMsShort)
+    return nowMs - sinceMs < waitMs
+  }
+
+  /** Call when a retried write has succeeded. */
+  onRecovered(write: ForwardedWrite): void {
+    const partition = this.#partitionOf(write)
+    if (partition !== undefined) this.#outages.delete(partition)
   }
 
   #partitionOf({ topicId, index }: ForwardedWrite): PartitionImage | undefined {

@@ -69,7 +69,7 @@ export class LeavingBrokers {
     return this.#drains.size > 0 && this.#isAmong('held', producer.key)
   }
 
-  /** A request behind the response ends the hold, because the client may need it to finish a send to the leaving broker. */
+  /** Responses keep their order, so the hold ends if the connection gets another request: a send to the leaving broker may wait for that. */
   hold({ key, connection }: LegacyProducer, respond: () => void): void {
     const release = (): void => {
       if (!this.#held.delete(response)) return

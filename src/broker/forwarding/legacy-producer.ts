@@ -6,6 +6,7 @@ import {
   BATCH_HEADER_BYTES,
   compressionCode,
   hasProducerId,
+  isTransactional,
   producerId,
 } from '../../protocol/records/batch.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
@@ -13,7 +14,7 @@ import type { ForwardQueue } from './forward-queue.ts'
 
 /**
  * How a client is made to refresh its metadata.
- * - `refuse`: its next Produce request gets NOT_LEADER_OR_FOLLOWER, as in Kafka.
+ * - `refuse`: its next Produce request gets NOT_LEADER_OR_FOLLOWER, as in Kafka, if it proves to be a whole send.
  * - `store`: the same, but after the request has been stored. The client may leave out the retry.
  * - `lookup`: its next FindCoordinator response names a broker that it does not know. No send fails.
  */
@@ -22,6 +23,8 @@ export type Redirect = 'refuse' | 'store' | 'lookup'
 export interface PendingProduce {
   /** Stops waiting for this broker's followers, and turns to the present leader. */
   forwardUnacknowledged(): void
+  /** Fails the writes that are not stored yet. */
+  refuse(): void
 }
 
 const NEVER = Number.NEGATIVE_INFINITY
@@ -38,6 +41,8 @@ export class LegacyProducer {
   readonly isProxied: boolean
   readonly pending = new SlotSet<PendingProduce>()
   clientId = ''
+  /** Its latest request belongs to a transaction. */
+  isTransactional = false
   /** Applies to the next request of its kind. */
   redirect: Redirect | null = null
   /** kafkajs compresses in the thread pool. If the connection closes meanwhile, it fails the request without sending it. */
@@ -56,6 +61,7 @@ export class LegacyProducer {
   /** One kafkajs producer uses another id inside its transactions than outside. */
   #previousProducerId: bigint | null = null
   #isIdentified = false
+  #toRefuse: PendingProduce | null = null
 
   constructor(connection: ClientConnection, queue: ForwardQueue, isProxied: boolean) {
     this.connection = connection
@@ -74,10 +80,24 @@ export class LegacyProducer {
   onProduce(request: PendingProduce, clientId: string | null, records: Buffer, nowMs: number): number {
     const hasHeader = records.length >= BATCH_HEADER_BYTES
     this.identify(clientId, hasHeader && hasProducerId(records, 0) ? producerId(records, 0) : -1n)
+    this.isTransactional = hasHeader && isTransactional(records, 0)
     this.compresses ||= hasHeader && compressionCode(records, 0) !== 0
     if (this.pending.count === 0) this.pausedMs += Math.min(nowMs - this.respondedMs, drainLimits.idleMs)
     this.producedMs = nowMs
     return this.pending.add(request)
+  }
+
+  /** Forwards nothing until `decideRefusal`. */
+  proposeRefusal(request: PendingProduce): void {
+    this.#toRefuse = request
+    this.queue.setPaused(true)
+  }
+
+  decideRefusal(isSafe: boolean): void {
+    if (this.#toRefuse === null) return
+    if (isSafe) this.#toRefuse.refuse()
+    this.#toRefuse = null
+    this.queue.setPaused(false)
   }
 
   /** The client is refreshing its metadata. */

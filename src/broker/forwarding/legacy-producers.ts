@@ -29,7 +29,7 @@ export const LAST_LEGACY_TRANSACTION_VERSION = 1
 
 export interface ForwardingServices extends ChannelServices {
   readonly config: BrokerConfig
-  readonly settings: Pick<Settings, 'boolean'>
+  readonly settings: Pick<Settings, 'boolean' | 'list'>
   readonly partitions: Pick<PartitionRegistry, 'appendOrder'>
 }
 
@@ -99,9 +99,10 @@ export class LegacyProducers {
     if (!this.isForwarding || (this.#isLeaving && !mayBeKafkajs(connection))) return null
     if (known !== undefined) return known
 
-    const { world, config, partitions } = this.#services()
+    const { world, config, settings, partitions } = this.#services()
     const queue = new ForwardQueue(world.clock, this.router, () => partitions.appendOrder.pending(connection))
-    const producer = new LegacyProducer(connection, queue, isPlaintextProxied(config, connection))
+    const isProxied = isPlaintextProxied(config, connection, settings.list('proxied.listeners'))
+    const producer = new LegacyProducer(connection, queue, isProxied)
     connection.onClosed(() => this.onRequestEnded(producer))
     this.#producers.set(connection, producer)
     return producer
@@ -149,7 +150,7 @@ export class LegacyProducers {
   /** Call when this broker has handed over its partitions. Those that are unavailable now stay so until it returns. */
   onLeaving(): void {
     this.#isLeaving = true
-    this.router.waitMsMax = limits.forwardWaitMsLeaving
+    this.router.waitMsMax = limits.forwardWaitMsShort
   }
 
   follow(image: MetadataImage): void {

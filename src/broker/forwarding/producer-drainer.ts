@@ -4,8 +4,10 @@ import {
   type DrainedProducer,
   drainLimits,
   isRunningTransactions,
+  mayHaveOlderSend,
   planHold,
   planRedirect,
+  writesElsewhere,
 } from '../../coordination/producer-drain.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -30,6 +32,9 @@ export class ProducerDrainer {
   readonly #stale = new Set<string>()
   /** kafkajs disconnects from a broker that its metadata omits, even if it has requests left for that broker. */
   #isListed = true
+  /** The producers whose connections this broker has ended, and those of them that may be connecting again. */
+  readonly #closed: LegacyProducer[] = []
+  #returning: LegacyProducer[] = []
   #hasSentRequest = false
   #deadlineMs = Number.POSITIVE_INFINITY
 
@@ -65,58 +70,103 @@ export class ProducerDrainer {
     return this.#producers.all.filter(({ connection }) => mayBeKafkajs(connection) && connection.canRespond)
   }
 
+  /** A producer that was only pausing connects again. By the next round it waits for a held response. */
   async #closeIdleProducers(): Promise<void> {
+    const endMs = this.#clock.monotonicMs() + limits.drainHoldMsMax
     for (const producer of this.#open) producer.pausedMs = 0
+    const isWorthHolding = (producer: LegacyProducer): boolean =>
+      producer.isIdempotent && !producer.isProxied && planHold(this.#facts(producer), 0) !== 'busy'
+
+    for (let round = 0; round < limits.drainRoundsMax; round++) {
+      await this.#closeWhileListening(await this.#holdUntilIdle(endMs - this.#clock.monotonicMs()))
+      if (!this.#open.some(isWorthHolding)) return
+    }
+  }
+
+  /** Resolves with the producers that are idle and held. */
+  async #holdUntilIdle(msMax: number): Promise<LegacyProducer[]> {
     let idle: LegacyProducer[] = []
     await this.#until((heldMs) => {
-      const steps = this.#open.map((producer) => ({
-        producer,
-        step: planHold(this.#facts(producer), heldMs),
-      }))
-      const wasHeld = this.#held
-      this.#held = new Set(steps.filter(({ step }) => step !== 'busy').map(({ producer }) => producer.key))
-      idle = steps.flatMap(({ producer, step }) =>
-        step === 'idle' && wasHeld.has(producer.key) ? producer : [],
-      )
-      return idle.length === steps.filter(({ step }) => step !== 'busy').length
-    }, limits.drainHoldMsMax)
+      const steps = Map.groupBy(this.#open, (producer) => planHold(this.#facts(producer), heldMs))
+      const held = [...(steps.get('idle') ?? []), ...(steps.get('wait') ?? [])]
+      idle = (steps.get('idle') ?? []).filter(({ key }) => this.#held.has(key))
+      this.#held = new Set([...held, ...this.#closed].map(({ key }) => key))
+      return idle.length === held.length
+    }, msMax)
+    return idle
+  }
 
+  async #closeWhileListening(idle: readonly LegacyProducer[]): Promise<void> {
     // A proxied producer is between two sends now. If all brokers fail the next, its retry has the same sequence numbers.
     for (const { isProxied, isIdempotent, key } of idle) if (isProxied && isIdempotent) this.#stale.add(key)
     for (const { isProxied, compresses, key } of idle) if (compresses && !isProxied) this.#closing.add(key)
-    const closing = idle.filter(({ isProxied }) => !isProxied).map(({ connection }) => connection)
     await this.#sendRequest()
-    if (closing.length === 0) return
 
-    for (const connection of closing) connection.halfClose()
-    await this.#until(() => closing.every(({ closed }) => closed), drainLimits.settledMs)
+    const closing = idle.filter((one) => !one.isProxied && planHold(this.#facts(one), 0) === 'idle')
+    this.#halfClose(closing)
+    this.#returning.push(...closing.filter(({ isTransactional }) => isTransactional))
+    await this.#until(() => closing.every(({ connection }) => connection.closed), drainLimits.settledMs)
+
     // A send that had begun at the close connects again.
-    await pause(this.#clock, limits.drainReconnectMs)
+    if (closing.length > 0) await this.#until(() => false, limits.drainReconnectMs)
+    this.#closing.clear()
+    await this.#until(
+      (elapsedMs) => this.#expectedBack(elapsedMs).length === 0,
+      drainLimits.transactionPauseMs,
+    )
+  }
+
+  /** The closed producers that have not produced on a new connection, and may have begun a send more than `agoMs` ago. */
+  #expectedBack(agoMs: number): LegacyProducer[] {
+    const openKeys = new Set(this.#open.map(({ key }) => key))
+    return this.#returning.filter(
+      (one) => !openKeys.has(one.key) && mayHaveOlderSend(this.#facts(one), agoMs),
+    )
   }
 
   async #redirectProducers(): Promise<void> {
     const startMs = this.#clock.monotonicMs()
     let busy: LegacyProducer[] = []
     this.#held.clear()
-    this.#closing.clear()
     await this.#sendRequest()
     await this.#until((elapsedMs) => {
-      busy = []
-      for (const producer of this.#open) {
-        const { redirect, isDone } = planRedirect(this.#facts(producer), elapsedMs)
-        producer.redirect = redirect
-        if (!isDone) busy.push(producer)
-      }
-      return busy.length === 0
+      if (elapsedMs >= limits.drainReconnectMs) this.#returning = this.#expectedBack(elapsedMs)
+      busy = this.#open.filter((producer) => !this.#redirect(producer, elapsedMs))
+      return busy.length + this.#returning.length === 0
     })
 
-    for (const { isProxied, redirectedMs, key } of this.#open)
-      if (isProxied && redirectedMs < startMs) this.#stale.add(key)
-    if (busy.length > 0)
-      this.#services.world.log.warn(
-        'Shutting down while producers that may be kafkajs are still sending here: their retries can drop records',
-        { connections: busy.length, clientId: busy[0]?.shortClientId ?? '' },
-      )
+    for (const producer of this.#producers.all) {
+      producer.redirect = null
+      producer.decideRefusal(false)
+    }
+    this.#warnOf(busy, 'are still sending here')
+    await this.#closeUnredirected(this.#open.filter(({ redirectedMs }) => redirectedMs < startMs))
+  }
+
+  /** Returns whether the producer has nothing left for this broker. */
+  #redirect(producer: LegacyProducer, elapsedMs: number): boolean {
+    const facts = this.#facts(producer)
+    const { redirect, isDone } = planRedirect(facts, elapsedMs)
+    producer.redirect = redirect
+    // By now the other brokers have reported any other request of the same send.
+    if (facts.msSinceRedirect >= limits.drainReconnectMs) producer.decideRefusal(!writesElsewhere(facts))
+    return isDone
+  }
+
+  /** A send that is just beginning cannot connect again, so the other brokers fail it too. */
+  async #closeUnredirected(producers: readonly LegacyProducer[]): Promise<void> {
+    if (producers.length === 0) return
+    for (const { isProxied, compresses, isTransactional, key } of producers)
+      if (isProxied) this.#stale.add(key)
+      else if (compresses || isTransactional) this.#closing.add(key)
+    await this.#sendRequest()
+    this.#halfClose(producers)
+    this.#warnOf(
+      producers.filter(({ isProxied }) => isProxied),
+      'are idle behind a proxy',
+    )
+    await pause(this.#clock, limits.drainReconnectMs)
+    this.#closing.clear()
   }
 
   /** kafkajs sends FindCoordinator to any broker of its metadata, and a stopped one can fail a commit. */
@@ -126,7 +176,7 @@ export class ProducerDrainer {
     const transacting = (): LegacyProducer[] =>
       this.#open.filter((producer) => isRunningTransactions(this.#facts(producer)))
     for (const producer of transacting()) producer.redirect = 'lookup'
-    await this.#until(() => transacting().length === 0, drainLimits.redirectAgainMs)
+    await this.#until(() => transacting().length === 0)
   }
 
   /** Also closes connections that have not produced yet, because their first request may be on its way. */
@@ -135,13 +185,37 @@ export class ProducerDrainer {
     const idle = connections.filter(({ busy }) => !busy)
     for (const connection of connections) connection.halfClose()
     await this.#until(() => idle.every(({ closed }) => closed), drainLimits.idleMs)
+
+    // An application that blocks its event loop makes its next send before it reads the end of the connection.
+    const sinceMs = this.#clock.monotonicMs() - drainLimits.sendSpreadMs
+    const blocked = (): LegacyProducer[] => this.#closed.filter(({ connection }) => !connection.closed)
+    await this.#until(
+      () => blocked().every(({ producedMs }) => producedMs < sinceMs),
+      limits.drainBlockedMsMax,
+    )
     await this.#until(() => this.#producers.all.every(({ pending }) => pending.count === 0))
+    this.#warnOf(blocked(), 'have not noticed the end of their connection')
+  }
+
+  #halfClose(producers: readonly LegacyProducer[]): void {
+    for (const { connection } of producers) connection.halfClose()
+    this.#closed.push(...producers)
+  }
+
+  #warnOf(producers: readonly LegacyProducer[], state: string): void {
+    const [first] = producers
+    if (first === undefined) return
+    this.#services.world.log.warn(
+      `Shutting down while producers that may be kafkajs ${state}: their retries can drop records`,
+      { connections: producers.length, clientId: first.shortClientId },
+    )
   }
 
   #facts(producer: LegacyProducer): DrainedProducer {
     const nowMs = this.#clock.monotonicMs()
     return {
       isIdempotent: producer.isIdempotent,
+      isTransactional: producer.isTransactional,
       isProxied: producer.isProxied,
       idleMs: producer.idleMs(nowMs),
       pausedMs: producer.pausedMs,
@@ -169,15 +243,17 @@ export class ProducerDrainer {
   }
 
   async #sendRequest(): Promise<void> {
-    const open = this.#open
+    const open = [...this.#open, ...this.#returning]
     const openKeys = new Set(open.map(({ key }) => key))
-    const producers = [...new Set([...openKeys, ...this.#held, ...this.#stale])].map((key) => ({
-      key,
-      hold: this.#held.has(key),
-      list: this.#isListed && openKeys.has(key),
-      redirect: this.#closing.has(key),
-      redirectProxied: this.#stale.has(key),
-    }))
+    const producers = [...new Set([...openKeys, ...this.#held, ...this.#closing, ...this.#stale])].map(
+      (key) => ({
+        key,
+        hold: this.#held.has(key),
+        list: this.#isListed && openKeys.has(key),
+        redirect: this.#closing.has(key),
+        redirectProxied: this.#stale.has(key),
+      }),
+    )
     if (producers.length === 0 && !this.#hasSentRequest) return
     this.#hasSentRequest = true
 

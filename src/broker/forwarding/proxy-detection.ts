@@ -10,13 +10,15 @@ function isLoopback(host: string): boolean {
 
 /**
  * True if the client dialled another address than the one that accepted it. With TLS or SASL it is always false, because
- * the client then notices a missing broker in the handshake. A proxy that keeps the port and has a host name goes unnoticed.
+ * the client then notices a missing broker in the handshake. A proxy that keeps the port and has a host name must be declared.
  */
 export function isPlaintextProxied(
   config: Pick<BrokerConfig, 'advertised' | 'securityProtocols' | 'hostGateways'>,
   { listenerName, socket }: Pick<ClientConnection, 'listenerName' | 'socket'>,
+  declaredListeners: readonly string[],
 ): boolean {
   if ((config.securityProtocols.get(listenerName) ?? 'PLAINTEXT') !== 'PLAINTEXT') return false
+  if (declaredListeners.some((name) => name.toUpperCase() === listenerName)) return true
   if (config.hostGateways.includes(socket.remoteAddress)) return true
   const advertised = config.advertised.get(listenerName)
   if (advertised === undefined) return false

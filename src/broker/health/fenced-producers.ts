@@ -8,8 +8,8 @@ import { addOffsetsToTxn } from '../../protocol/messages/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../../protocol/messages/add-partitions-to-txn.ts'
 import { endTxn } from '../../protocol/messages/end-txn.ts'
 import { findCoordinator } from '../../protocol/messages/find-coordinator.ts'
-import { metadata } from '../../protocol/messages/metadata.ts'
-import { produce } from '../../protocol/messages/produce.ts'
+import { type MetadataRequest, metadata } from '../../protocol/messages/metadata.ts'
+import { type ProduceRequest, produce } from '../../protocol/messages/produce.ts'
 import { txnOffsetCommit } from '../../protocol/messages/txn-offset-commit.ts'
 import { mayBeKafkajs } from '../forwarding/legacy-producer.ts'
 import {
@@ -27,11 +27,6 @@ const LAST_FORWARDED_VERSIONS: ReadonlyMap<number, number> = new Map([
   ...[addPartitionsToTxn, addOffsetsToTxn, txnOffsetCommit, endTxn].map(
     ({ key }) => [key, LAST_LEGACY_TRANSACTION_VERSION] as const,
   ),
-])
-
-const LOOKUP_ERRORS: ReadonlyMap<number, number> = new Map([
-  [metadata.key, errorCode.NOT_LEADER_OR_FOLLOWER],
-  [findCoordinator.key, errorCode.NOT_COORDINATOR],
 ])
 
 export class FencedProducers {
@@ -57,16 +52,29 @@ export class FencedProducers {
     return connection.sasl === null ? this.#mayForwardFor(connection) : this.keeps(connection)
   }
 
-  /** Returns false, without a response, unless the request is a lookup of a producer that is kept. */
-  failLookup(call: RequestContext & Call<unknown>): boolean {
+  /** Responds with an error where a disconnect would make kafkajs drop records. Returns whether it did. */
+  refuse(call: RequestContext & Call<unknown>): boolean {
+    const code = this.#mayForwardFor(call.connection) ? this.#errorFor(call) : undefined
+    if (code !== undefined) call.reply(this.#errorResponse(call.api, call.request, code, call.apiVersion))
+    return code !== undefined
+  }
+
+  #errorFor(call: RequestContext): number | undefined {
     const { api, apiVersion, request, connection } = call
-    const code = LOOKUP_ERRORS.get(api.key)
+    if (api.key === produce.key) {
+      const hasResponse = apiVersion <= LAST_LEGACY_PRODUCE_VERSION && (request as ProduceRequest).acks !== 0
+      // kafkajs does not retry this code, so the send fails.
+      return hasResponse && !this.forwards(call) ? errorCode.BROKER_NOT_AVAILABLE : undefined
+    }
+
     const producer = this.#producers.find(connection)
-    if (code === undefined || producer === undefined || !this.#mayForwardFor(connection)) return false
-    // A second Metadata request in a row may come from a client that has no other connection.
-    if (api.key === metadata.key && producer.redirectedMs > producer.producedMs) connection.halfClose()
-    call.reply(this.#errorResponse(api, request, code, apiVersion))
-    return true
+    if (producer === undefined) return undefined
+    if (api.key === findCoordinator.key) return errorCode.NOT_COORDINATOR
+    // Only a topic can carry the error of a Metadata response.
+    if (api.key !== metadata.key || !(request as MetadataRequest).topics?.length) return undefined
+    // A second one in a row may come from a client that has no other connection.
+    if (producer.redirectedMs > producer.producedMs) connection.halfClose()
+    return errorCode.NOT_LEADER_OR_FOLLOWER
   }
 
   #mayForwardFor(connection: ClientConnection): boolean {

@@ -99,7 +99,7 @@ export class StaleMetadataGuard implements RequestInterceptor {
   onRequest(request: unknown, call: RequestContext & Call<unknown>): boolean {
     if (this.#state === 'current') return true
     const { producers } = this.#sources
-    if (this.#state === 'fenced' && producers.failLookup(call)) return false
+    if (this.#state === 'fenced' && producers.refuse(call)) return false
     const isServed =
       this.#state === 'fenced'
         ? SERVED_WHILE_FENCED.has(call.api.key) || producers.forwards(call)

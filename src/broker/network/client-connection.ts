@@ -212,6 +212,11 @@ export class ClientConnection implements ExchangeOwner {
     this.#scheduleFlush()
   }
 
+  /** Closed without `halfClose`, so the client has given up its requests. */
+  get wasDropped(): boolean {
+    return this.#closed && this.#output !== 'ended'
+  }
+
   get canRespond(): boolean {
     return !this.#closed && this.#output !== 'ended'
   }

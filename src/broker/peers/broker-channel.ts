@@ -71,6 +71,7 @@ export class BrokerChannel<Item, Result> {
   readonly #name: string
   readonly #exchange: Exchange<Item, Result>
   readonly #elementsOf: (item: Item) => number
+  readonly #connectionsMax: number
   readonly #destinations = new Map<number, Destination<Item, Result>>()
   #isClosed = false
 
@@ -80,7 +81,9 @@ export class BrokerChannel<Item, Result> {
     name: string,
     exchange: Exchange<Item, Result>,
     elementsOf: (item: Item) => number = () => 1,
+    connectionsMax: number = limits.transactionConnectionsPerBrokerMax,
   ) {
+    this.#connectionsMax = connectionsMax
     this.#elementsOf = elementsOf
     this.#services = services
     this.#name = name
@@ -93,8 +96,7 @@ export class BrokerChannel<Item, Result> {
     if (destination === null) return Promise.resolve(null)
     return new Promise((resolve) => {
       destination.queue.push({ item, resolve })
-      if (destination.requestsInFlight < limits.transactionConnectionsPerBrokerMax)
-        void this.#drain(destination)
+      if (destination.requestsInFlight < this.#connectionsMax) void this.#drain(destination)
     })
   }
 

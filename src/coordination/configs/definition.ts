@@ -203,6 +203,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'observability.names.enable': { type: 'BOOLEAN', default: 'true' },
   'observability.series.max': { type: 'INT', default: '10000', valid: '[1,...,100000]' },
   'produce.forwarding.enable': { type: 'BOOLEAN', default: 'true' },
+  'proxied.listeners': { type: 'LIST', default: '' },
   'sasl.plain.scram.users.enable': { type: 'BOOLEAN', default: 'false', update: 'read-only' },
   'schema.registry.topic': { type: 'STRING', default: '_schemas', valid: 'non-empty string', internal: true },
   'security.downgrade.enable': { type: 'BOOLEAN', default: 'false', update: 'read-only' },

@@ -121,6 +121,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
     'Hides planned changes of leader from [kafkajs](../build/kafkajs.md) and other clients of Produce v7 and below.',
   'producer.id.expiration.check.interval.ms': 'Time between checks for expired producer ids.',
   'producer.id.expiration.ms': 'Time a partition remembers an inactive idempotent producer.',
+  'proxied.listeners':
+    'Plaintext listeners behind [a proxy](../build/kafkajs.md#what-a-restart-can-still-cost) that their advertised address does not reveal.',
   'remote.fetch.max.wait.ms':
     'Time a fetch without records waits for tiered ones, if its own wait is shorter.',
   'remote.list.offsets.request.timeout.ms': 'Longest search for a timestamp in tiered storage.',

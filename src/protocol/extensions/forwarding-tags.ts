@@ -1,6 +1,6 @@
 /** The tagged fields of a request that a broker forwards for a client. Brokers of earlier releases ignore them. */
 import { compile, encodeToBuffer } from '../codec/compile.ts'
-import { float64, int32, type UnknownTaggedField, type Value } from '../schema/field.ts'
+import { bool, float64, int32, type UnknownTaggedField, uuid, type Value } from '../schema/field.ts'
 import { message } from '../schema/message.ts'
 
 type Tags = readonly UnknownTaggedField[]
@@ -15,6 +15,13 @@ export interface ForwardedClient {
 }
 
 const TAG = 10_001
+
+const forwardContext = message({
+  name: 'ForwardContext',
+  versions: [0, 0],
+  flexibleSince: 0,
+  fields: { topicId: uuid(), waitedMs: float64(), mayBeKafkajs: bool() },
+})
 
 const appendPosition = message({
   name: 'AppendPosition',
@@ -42,13 +49,15 @@ export function readForwardedClient(request: Tagged): ForwardedClient | null {
   return { address, principal: text.slice(address.length + 1) }
 }
 
-/** In a topic of a Produce request, whose version has only the name. */
-export function writeTopicId(topicId: string): Tags {
-  return [{ tag: TAG, data: Buffer.from(topicId) }]
+/** In a topic of a Produce request, which holds one write. */
+export function writeForwardContext(context: Value<typeof forwardContext>): Tags {
+  return [{ tag: TAG, data: encodeToBuffer(forwardContext, 0, context) }]
 }
 
-export function readTopicId(topic: Tagged): string | null {
-  return tagData(topic)?.toString() ?? null
+export function readForwardContext(topic: Tagged): Value<typeof forwardContext> | null {
+  const data = tagData(topic)
+  const decoded = data === undefined ? null : compile(forwardContext, 0).decode(data)
+  return decoded?.ok === true ? decoded.value : null
 }
 
 /** In a partition of a Produce request or response. */

@@ -40,6 +40,8 @@ export interface AppendOptions {
   readonly verificationGuard?: VerificationGuard | null
   /** The caller has found that the batch is new, although it has recent sequence numbers (`sequence-reuse.ts`). */
   readonly reusesSequence?: boolean
+  /** The monotonic time since which a broker has had the records. A transactional batch from before an abort is refused. */
+  readonly arrivedMs?: number
   /** For a transaction marker. Version 2 requires a producer epoch above the current one (KIP-890). */
   readonly transactionVersion?: number
   /**

@@ -10,6 +10,7 @@ import { setBaseOffset, setLeaderEpoch, setLogAppendTime } from '../../protocol/
 import type { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { isTransient, toDiskError } from '../disk-errors.ts'
+import type { TransactionMarker } from '../producers/producer-entry.ts'
 import type { ProducerChange } from '../producers/producer-state.ts'
 import { readTransactionMarker } from '../producers/transaction-marker.ts'
 import type { TransactionVerifications } from '../producers/transaction-verification.ts'
@@ -132,7 +133,7 @@ export class LogAppender {
       if (marker === null) return null
       const result = producers.checkMarker(marker, options.transactionVersion ?? 0)
       if (result.kind === 'reject') return appendFailure(result.errorCode, result.message)
-      changes.push(producers.applyMarker(marker, offset))
+      changes.push(this.#applyMarker(marker, offset))
       this.#verifications.onMarker(marker, options.transactionVersion ?? 0)
       return null
     }
@@ -161,6 +162,12 @@ export class LogAppender {
     return null
   }
 
+  #applyMarker(marker: TransactionMarker, offset: number): ProducerChange {
+    const { producers, environment } = this.#state
+    if (marker.isAbort) this.#verifications.onAbort(marker.producerId, environment.clock.monotonicMs())
+    return producers.applyMarker(marker, offset)
+  }
+
   /** The first batch of a transaction requires the coordinator to have verified the partition (KIP-890). */
   #verify(batch: BatchInfo, options: AppendOptions): AppendFailure | null {
     if (!batch.isTransactional) return null
@@ -168,6 +175,14 @@ export class LogAppender {
     // A coordinator's batches have no sequence, so `checkBatch` has not seen them.
     if (entry !== undefined && batch.producerEpoch < entry.producerEpoch)
       return appendFailure(errorCode.INVALID_PRODUCER_EPOCH, `Producer ${batch.producerId} has been fenced`)
+    if (
+      options.arrivedMs !== undefined &&
+      this.#verifications.hasAbortedSince(batch.producerId, options.arrivedMs)
+    )
+      return appendFailure(
+        errorCode.INVALID_TXN_STATE,
+        'The transaction was aborted while the batch was waiting',
+      )
     if (!this.#state.config.verifiesTransactions) return null
     if (options.origin === 'coordinator' && options.verificationGuard === undefined) return null
     if (this.#state.producers.hasOpenTransaction(batch.producerId, batch.producerEpoch)) return null
@@ -185,7 +200,7 @@ export class LogAppender {
     for (const batch of inspected.batches) {
       if (!batch.hasProducer) continue
       const marker = batch.isControl ? readTransactionMarker(records, batch.position) : null
-      if (marker !== null) changes.push(this.#state.producers.applyMarker(marker, batch.baseOffset))
+      if (marker !== null) changes.push(this.#applyMarker(marker, batch.baseOffset))
       else if (!batch.isControl)
         changes.push(this.#state.producers.applyBatch(batch, batch.baseOffset, options.nowMs))
     }

@@ -53,6 +53,7 @@ export async function judgeSequence(
   entry: ProducerEntry,
   batch: ProducerBatch,
   bytes: Buffer,
+  mayBeKafkajs: boolean,
 ): Promise<SequenceVerdict> {
   const timestampMs = baseTimestamp(bytes, 0)
   for (const original of entry.batches.toReversed()) {
@@ -63,12 +64,13 @@ export async function judgeSequence(
       stored === null ? batch.maxTimestampMs - original.timestampMs : timestampMs - baseTimestamp(stored, 0)
     const isSame = stored === null ? ageMs === 0 : await haveSameRecords(log, stored, bytes)
     if (!isSame) continue
-    if (batch.isTransactional && isForNextTransaction(log, entry, original, ageMs)) return { kind: 'new' }
+    if (batch.isTransactional && mayBeKafkajs && isForLaterTransaction(log, entry, original, ageMs)) continue
     return { kind: 'retry', original, isIdentical: ageMs === 0 }
   }
 
   const previous = batch.isTransactional ? predecessor(entry, batch) : undefined
-  const stored = previous === undefined ? null : await readBatch(log, previous)
+  const stored =
+    previous === undefined || isAborted(log, entry, previous) ? null : await readBatch(log, previous)
   return { kind: stored !== null && timestampMs < baseTimestamp(stored, 0) ? 'delayed' : 'new' }
 }
 
@@ -76,10 +78,23 @@ export async function judgeSequence(
  * kafkajs keeps its epoch across transactions. An application that aborts after a failed send, and sends the same records
  * again, must not get the offsets of the aborted ones.
  */
-function isForNextTransaction(log: Log, entry: ProducerEntry, original: RecentBatch, ageMs: number): boolean {
-  if (entry.transactionStartOffset >= 0 || original !== entry.batches.at(-1)) return false
-  const aborted = log.abortedRanges(original.lastOffset, original.lastOffset + 1)
-  return ageMs > 0 || (aborted?.some(({ producerId }) => producerId === entry.producerId) ?? true)
+function isForLaterTransaction(
+  log: Log,
+  entry: ProducerEntry,
+  original: RecentBatch,
+  ageMs: number,
+): boolean {
+  return hasEnded(entry, original) && (ageMs > 0 || isAborted(log, entry, original))
+}
+
+function hasEnded({ transactionStartOffset }: ProducerEntry, { lastOffset }: RecentBatch): boolean {
+  return transactionStartOffset < 0 || transactionStartOffset > lastOffset
+}
+
+/** Also true if the transaction has ended and its outcome cannot be read. */
+function isAborted(log: Log, entry: ProducerEntry, batch: RecentBatch): boolean {
+  const aborted = hasEnded(entry, batch) ? log.abortedRanges(batch.lastOffset, batch.lastOffset + 1) : []
+  return aborted?.some(({ producerId }) => producerId === entry.producerId) ?? true
 }
 
 /** Returns null if the batch cannot be read, or a cleanup has removed some of its records. */

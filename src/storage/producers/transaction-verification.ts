@@ -6,6 +6,7 @@
  */
 
 import { errorCode } from '../../protocol/errors.ts'
+import { limits } from '../../runtime/limits.ts'
 import type { ProducerBatch, TransactionMarker } from './producer-entry.ts'
 
 export interface VerificationGuard {
@@ -23,6 +24,8 @@ interface Verification {
 
 export class TransactionVerifications {
   readonly #byProducer = new Map<bigint, Verification>()
+  /** The monotonic time at which this replica appended each producer's last abort marker. Null until the first. */
+  #abortedMs: Map<bigint, number> | null = null
   #tokens = 0
 
   /** Concurrent appends of one producer share a guard. */
@@ -80,6 +83,22 @@ export class TransactionVerifications {
     const isNext =
       transactionVersion >= 2 && this.#byProducer.get(producerId)?.producerEpoch === producerEpoch
     if (!isNext) this.end(producerId)
+  }
+
+  /** Call on followers too, because a write may wait for their election. */
+  onAbort(producerId: bigint, monotonicMs: number): void {
+    this.#abortedMs ??= new Map()
+    this.#abortedMs.delete(producerId)
+    for (const [id, abortedMs] of this.#abortedMs) {
+      if (monotonicMs - abortedMs < limits.abortMemoryMs) break
+      this.#abortedMs.delete(id)
+    }
+    this.#abortedMs.set(producerId, monotonicMs)
+  }
+
+  /** Without the epoch bump, the coordinator would confirm a write that has waited since then as a part of the next transaction. */
+  hasAbortedSince(producerId: bigint, monotonicMs: number): boolean {
+    return (this.#abortedMs?.get(producerId) ?? Number.NEGATIVE_INFINITY) > monotonicMs
   }
 
   expire(nowMs: number, expirationMs: number): void {

@@ -1,7 +1,9 @@
 /** A broker that shuts down sends its legacy producers away without costing them a record. */
+
 import { describe, expect, it } from 'vitest'
 import { isPlaintextProxied } from '../../../src/broker/forwarding/proxy-detection.ts'
 import { drainProducers } from '../../../src/protocol/extensions/drain-producers.ts'
+import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
 import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { limits } from '../../../src/runtime/limits.ts'
@@ -88,19 +90,75 @@ it.each([
   },
 )
 
-it('stores a request that crosses the close', async () => {
+it.each([900, 5_000])('stores a request that crosses the close after %i ms', async (blockedMs) => {
   const { connect, simulation, run, read } = await forwardingCluster()
   const connection = connect(1)
   await run(connection.send('a'))
   await simulation.pass(500)
   simulation.links.cut('node-1', 'app')
   const stopping = simulation.node(1).stop()
-  await simulation.pass(900)
+  await simulation.pass(blockedMs)
   const crossing = connection.send('b').catch(({ kind }) => kind)
   await run(stopping)
   simulation.links.heal()
   expect(await run(crossing)).toBe('closed')
   expect(await read()).toEqual(['a', 'b'])
+})
+
+it('stores the request after all if it is part of the first send to several brokers', async () => {
+  const { connect, simulation, run, read } = await forwardingCluster()
+  const [leaving, staying] = [connect(1), connect(2)]
+  await run(leaving.send('a'))
+  const stopping = simulation.node(1).stop()
+  await simulation.pass(600)
+  expect(await run(Promise.all([leaving.send('b'), staying.send('b', { partition: 1 })]))).toEqual([
+    NOT_LEADER,
+    0,
+  ])
+  await run(stopping)
+  expect(await read()).toEqual(['a', 'b'])
+})
+
+it('closes an idempotent producer again that was only pausing', async () => {
+  const { connect, simulation, run } = await forwardingCluster()
+  const [leaving, staying] = [connect(1), connect(2)]
+  const send = (baseSequence) =>
+    Promise.all(
+      [leaving, staying].map((to, partition) =>
+        to.send('x', { producerId: 7_000n, producerEpoch: 0, baseSequence, partition }),
+      ),
+    )
+  await run(send(0))
+  const stopping = simulation.node(1).stop()
+  while (leaving.isConnected) await simulation.pass(5)
+  expect(await run(send(1))).toEqual([1, 1])
+  await expect(run(leaving.connect())).rejects.toThrow('refused')
+  await run(stopping)
+})
+
+it('waits for a transaction that begins at the close, and fails none of its requests', async () => {
+  const { connect, simulation, run, read, transactional } = await forwardingCluster()
+  const { batch, begin, end } = await transactional()
+  const [leaving, staying] = [connect(1), connect(2)]
+  const complete = async (baseSequence) => {
+    expect(await run(leaving.send(`${baseSequence}`, { ...batch, baseSequence }))).toBeTypeOf('number')
+    await run(end(true, staying))
+    await simulation.pass(1_500)
+  }
+  await run(begin(staying))
+  await complete(0)
+  await simulation.pass(3_000)
+  const stopping = simulation.node(1).stop()
+  while (leaving.isConnected) await simulation.pass(5)
+
+  for (const sequence of [1, 2]) {
+    await run(begin(staying))
+    await simulation.pass(400)
+    expect(await run(listedBrokers(staying))).toEqual([1, 2, 3])
+    await complete(sequence)
+  }
+  await run(stopping)
+  expect(await read()).toEqual(['0', '1', '2'])
 })
 
 it('has the other brokers fail a compressed send that begins at the close', async () => {
@@ -159,6 +217,73 @@ it('redirects a transactional producer by its lookup, and stays until the transa
   expect(await read()).toEqual(['a', 'b'])
 })
 
+describe('behind a proxy', () => {
+  const settings = { 'proxied.listeners': 'plaintext' }
+
+  it('the others fail one request of a producer that slept through the shutdown, until the broker is back', async () => {
+    const { connect, simulation, run, log } = await forwardingCluster({ settings })
+    await run(connect(1).send('a'))
+    await run(simulation.node(1).stop())
+    const staying = connect(2)
+    expect([await run(staying.send('b')), await run(staying.send('c'))]).toEqual([NOT_LEADER, 2])
+    expect(log(1)).toContain('are idle behind a proxy')
+    await simulation.start()
+    expect(await run(connect(3).send('d'))).toBe(3)
+  })
+
+  it('all brokers fail the same send of an idempotent producer, so that its retry is stored once', async () => {
+    const { connect, simulation, run } = await forwardingCluster({ settings })
+    const [leaving, staying] = [connect(1), connect(2)]
+    const send = (baseSequence, brokers) =>
+      run(
+        Promise.all(
+          brokers.map((to, partition) =>
+            to.send('x', { producerId: 7_000n, producerEpoch: 0, baseSequence, partition }),
+          ),
+        ),
+      )
+    let sequence = 0
+    let results = await send(sequence, [leaving, staying])
+    const stopping = simulation.node(1).stop()
+    while (!results.includes(NOT_LEADER)) results = await send(++sequence, [leaving, staying])
+    expect(results).toEqual([NOT_LEADER, NOT_LEADER])
+    await simulation.pass(300)
+    expect(await send(sequence, [staying, staying])).toEqual([sequence, sequence])
+    await run(stopping)
+  })
+})
+
+it('stores what a producer with acks=0 has sent, and sends it away by closing', async () => {
+  const { connect, simulation, run, read } = await forwardingCluster()
+  const connection = connect(1)
+  await run(connection.send('x'))
+  const stopping = simulation.node(1).stop()
+  await simulation.pass(300)
+  let count = 1
+  for (; connection.isConnected; count++) {
+    connection.send('x', { request: { acks: 0 } }).catch(() => {})
+    await simulation.pass(1)
+  }
+  await run(stopping)
+  expect(await read()).toHaveLength(count)
+})
+
+it('stays until a client that names its software has its forwarded write', async () => {
+  const { connect, simulation, run } = await forwardingCluster()
+  const connection = connect(1)
+  await run(
+    connection.request(apiVersions, 3, { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '1' }),
+  )
+  simulation.links.cut('node-1', 'node-2')
+  const waiting = connection.send('a', { partition: 1 })
+  await simulation.pass(20)
+  const stopping = simulation.node(1).stop()
+  await simulation.pass(1_000)
+  simulation.links.heal()
+  expect(await run(waiting)).toBe(0)
+  await run(stopping)
+})
+
 describe('a held response', () => {
   async function held() {
     const cluster = await forwardingCluster()
@@ -204,6 +329,6 @@ it.each([
       hostGateways,
     }
     const socket = { localAddress, localPort: 9092, remoteAddress: '172.18.0.1' }
-    expect(isPlaintextProxied(config, { listenerName: 'L', socket })).toBe(expected)
+    expect(isPlaintextProxied(config, { listenerName: 'L', socket }, [])).toBe(expected)
   },
 )

@@ -1,8 +1,10 @@
 /** A broker passes Produce v7 and below on to the leader, and waits out short retriable states. */
+
 import { describe, expect, it } from 'vitest'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { writeForwardedClient } from '../../../src/protocol/extensions/forwarding-tags.ts'
 import { addOffsetsToTxn } from '../../../src/protocol/messages/add-offsets-to-txn.ts'
+import { apiVersions } from '../../../src/protocol/messages/api-versions.ts'
 import { findCoordinator } from '../../../src/protocol/messages/find-coordinator.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { txnOffsetCommit } from '../../../src/protocol/messages/txn-offset-commit.ts'
@@ -123,7 +125,7 @@ describe.each([1, 2])('below the min ISR, through broker %i', (via) => {
     const connection = connect(via)
     for (const [timeoutMs, waitMs] of [
       [2_000, 2_000],
-      [30_000, limits.forwardWaitMsMax],
+      [30_000, limits.forwardWaitMsMax - 1_950],
       [30_000, 0],
     ]) {
       const { result, ms } = await timed(connection.send('a', { request: { timeoutMs } }))
@@ -131,6 +133,32 @@ describe.each([1, 2])('below the min ISR, through broker %i', (via) => {
       expect(Math.abs(ms - waitMs)).toBeLessThan(200)
     }
     expect(log(via)).toMatch(/whose retry can drop records.*legacy/)
+  })
+
+  it('waits only briefly for a client that names its software', async () => {
+    const { connect, simulation, run, timed } = await start()
+    await run(simulation.node(3).stop())
+    const connection = connect(via)
+    await run(
+      connection.request(apiVersions, 3, { clientSoftwareName: 'librdkafka', clientSoftwareVersion: '1' }),
+    )
+    expect(Math.abs((await timed(connection.send('a'))).ms - limits.forwardWaitMsShort)).toBeLessThan(200)
+  })
+
+  it('drops the waiting writes of a client that has disconnected', async () => {
+    const { connect, simulation, run, read } = await start()
+    await run(simulation.node(3).stop())
+    const impatient = connect(via)
+    const abandoned = impatient.send('old').catch(({ kind }) => kind)
+    await simulation.pass(500)
+    simulation.network.breakSome('app', 1)
+    impatient.send('cut off').catch(() => {})
+    expect(await run(abandoned)).toBe('closed')
+    await simulation.pass(200)
+    await simulation.start()
+    await run(connect(via).send('new'))
+    await simulation.pass(500)
+    expect(await read()).toEqual(['new'])
   })
 
   it('admits that it may have stored what it gives up on', async () => {
@@ -266,6 +294,36 @@ describe('transactions', () => {
     expect(await run(connect(2).send('zombie', { ...batch, baseSequence: 0 }))).toBe('INVALID_PRODUCER_EPOCH')
   })
 
+  it('wait for a coordinator that cannot verify their write yet', async () => {
+    const { connect, simulation, run, transactional, move } = await forwardingCluster({ extraBrokers: 1 })
+    const { batch, begin } = await transactional()
+    await run(begin())
+    await move([4], 0, '__transaction_state')
+    simulation.node(4).kill()
+    const send = (version) => connect(1).send('a', { ...batch, baseSequence: 0, version })
+    const waiting = send(7)
+    expect(await run(send(8))).toBe('NOT_ENOUGH_REPLICAS')
+    await simulation.pass(1_000)
+    await simulation.start()
+    expect(await run(waiting)).toBe(0)
+  })
+
+  it('do not inherit a write that was waiting when their predecessor aborted', async () => {
+    const { connect, simulation, run, read, transactional } = await forwardingCluster({ extraBrokers: 1 })
+    const { batch, begin, end } = await transactional()
+    await run(begin())
+    simulation.links.cut('node-4', 'node-1')
+    const waiting = connect(4).send('aborted', { ...batch, baseSequence: 0 })
+    await simulation.pass(50)
+    await run(end(false))
+    await run(begin())
+    simulation.links.heal()
+    expect(await run(waiting)).toBe('INVALID_TXN_STATE')
+    await run(connect(4).send('next', { ...batch, baseSequence: 0 }))
+    await run(end(true))
+    expect(await read()).toEqual(['next'])
+  })
+
   it('continue through a coordinator whose disk hangs, which leaves lookups to the other brokers', async () => {
     const { connect, simulation, run, read, transactional } = await forwardingCluster()
     const { batch, begin, end, coordinatorId } = await transactional()
@@ -279,6 +337,7 @@ describe('transactions', () => {
     expect((await lookup).errorCode).toBe(errorCode.NOT_COORDINATOR)
     expect((await refresh).topics[0].errorCode).toBe(errorCode.NOT_LEADER_OR_FOLLOWER)
     expect(await run(end(true, via))).toBe('NONE')
+    await expect(run(via.request(metadata, 6, { topics: null }))).rejects.toThrow('Closed connection')
     expect(await read()).toEqual(['a'])
   })
 })

@@ -120,6 +120,18 @@ describe('in transactions', () => {
     expect(await commit()).toEqual(['a'])
   })
 
+  it('stores all aborted batches again that shared a sequence number', async () => {
+    const { transactional, send, run, read } = await start()
+    const { batch, begin, end } = await transactional()
+    for (const committed of [false, true]) {
+      await run(begin())
+      await send(0, 'a', { ...batch, timestampMs: 1 })
+      await send(0, 'b', { ...batch, timestampMs: 2 })
+      await run(end(committed))
+    }
+    expect(await read()).toEqual(['a', 'b'])
+  })
+
   it('takes committed records for new ones only if they are newer', async () => {
     const { send, commit } = await afterFirst(true)
     expect([await send('a', 100), await send('a', 300)]).toEqual([0, 2])

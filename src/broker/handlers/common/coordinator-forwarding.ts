@@ -89,6 +89,7 @@ class CoordinatorRequest<Q extends Fields, R extends Fields> {
   async run(producer: LegacyProducer): Promise<StructInput<R>> {
     const { clientId, broker } = this.#call
     producer.identify(clientId, this.#served.locate(this.#request).producerId)
+    producer.isTransactional = true
     producer.coordinatorRequestsInFlight++
     try {
       return await this.#retry()

@@ -58,7 +58,7 @@ export interface WriteRequest extends WriteOrigin {
   verify(partition: Partition, batch: BatchInfo, isRetry: boolean): PendingVerification | number | null
   retainFrame(): void
   readonly releaseFrame: () => void
-  /** Keeps the frame until `append` has ended. */
+  /** Keeps the frame until `append` has ended. A rejection is an internal error, and closes the connection. */
   defer(append: Promise<void>): void
   limitRecordErrors(errors: readonly RecordError[]): readonly RecordError[]
   onQueued(): void
@@ -76,6 +76,9 @@ export class PartitionWrite implements ForwardedWrite {
   topicName: string
   /** Once it is set, the write goes to no other topic of the same name. */
   topicId = ''
+  mayBeKafkajs: boolean
+  /** Infinity for a write that is neither retried nor forwarded. */
+  arrivedMs: number
   isSettled = false
   errorCode = 0
   message: string | null = null
@@ -99,6 +102,8 @@ export class PartitionWrite implements ForwardedWrite {
     this.topicName = topic.name
     this.index = index
     this.order = origin.producer === null ? 0 : origin.producer.writeCount++
+    this.mayBeKafkajs = origin.mayReuseSequences && mayBeKafkajs(origin.call.connection)
+    this.arrivedMs = origin.producer?.producedMs ?? Number.POSITIVE_INFINITY
     this.#records = records
   }
 
@@ -134,7 +139,11 @@ export class PartitionWrite implements ForwardedWrite {
     if (this.#isPatched) this.#records = this.copyRecords()
     this.#isPatched = false
     this.#isRetry = true
-    this.append()
+    try {
+      this.append()
+    } catch (error) {
+      this.origin.defer(Promise.reject(error))
+    }
   }
 
   /** Fails the wait for this broker's followers, if there is one. */
@@ -187,7 +196,7 @@ export class PartitionWrite implements ForwardedWrite {
     this.message = message
     const { producer, refused } = this.origin
     if (partition !== null && isRetriable(code)) refused?.add(partition)
-    if (producer === null || !this.#mayBeForwarded(producer)) {
+    if (producer === null || !this.#mayBeForwarded()) {
       this.#finish()
       return
     }
@@ -195,12 +204,12 @@ export class PartitionWrite implements ForwardedWrite {
     producer.queue.add(this)
   }
 
-  #mayBeForwarded({ connection }: LegacyProducer): boolean {
+  #mayBeForwarded(): boolean {
     const { image } = this.origin.call.broker.quorum
     this.topicId ||= image.topicIds.get(this.topicName) ?? ''
     if (image.topics.get(this.topicId)?.partitions.has(this.index) !== true) return false
     return this.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER
-      ? mayBeKafkajs(connection)
+      ? this.mayBeKafkajs
       : isRetriable(this.errorCode)
   }
 
@@ -318,7 +327,13 @@ export class PartitionWrite implements ForwardedWrite {
     const endOffset = (entry.batches.at(-1)?.lastOffset ?? -1) + 1
     if (partition.log.writtenOffset < endOffset)
       await new Promise((settle) => partition.whenWritten({ endOffset, settle }))
-    return await judgeSequence(partition.log, entry, validated.batches[0] as BatchInfo, validated.records)
+    return await judgeSequence(
+      partition.log,
+      entry,
+      validated.batches[0] as BatchInfo,
+      validated.records,
+      this.mayBeKafkajs,
+    )
   }
 
   #acknowledgeRetry(
@@ -366,6 +381,7 @@ export class PartitionWrite implements ForwardedWrite {
       validated,
       verificationGuard,
       reusesSequence: isReuse,
+      arrivedMs: this.arrivedMs,
       origin: 'client',
       nowMs: broker.world.clock.wallMs(),
       released: origin.releaseFrame,
@@ -424,6 +440,7 @@ export class PartitionWrite implements ForwardedWrite {
         if (this.#ack !== ack) return
         this.#ack = null
         if (code === 0) {
+          if (this.#isRetry) this.origin.call.broker.legacyProducers.router.onRecovered(this)
           this.#finish()
           return
         }

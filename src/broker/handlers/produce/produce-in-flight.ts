@@ -2,8 +2,8 @@
 import { errorCode } from '../../../protocol/errors.ts'
 import {
   readAppendPosition,
+  readForwardContext,
   readForwardedClient,
-  readTopicId,
 } from '../../../protocol/extensions/forwarding-tags.ts'
 import type { ProduceRequest, ProduceResponseInput } from '../../../protocol/messages/produce.ts'
 import type { Timer } from '../../../runtime/clock.ts'
@@ -41,7 +41,8 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
   readonly #writes: PartitionWrite[] = []
   readonly #releaseFrame: () => void
   #verification: RequestVerification | null = null
-  #redirect: 'refuse' | 'store' | null = null
+  /** The response reports NOT_LEADER_OR_FOLLOWER, even if everything was stored. */
+  #isRedirected = false
   #pendingSlot = -1
   /** Both count the handler too, until it has started all writes. */
   #unsettled = 1
@@ -70,6 +71,10 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
     if (this.producer !== null) this.#register(this.producer)
   }
 
+  get isAbandoned(): boolean {
+    return this.acks !== ACKS_NONE && this.call.connection.wasDropped
+  }
+
   get address(): string {
     return this.call.connection.socket.remoteAddress
   }
@@ -78,7 +83,7 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
   start(authorize: (topic: TopicData) => number): void {
     try {
       for (const topic of this.#request.topicData) {
-        const code = authorize(topic) || (this.#redirect === 'refuse' ? errorCode.NOT_LEADER_OR_FOLLOWER : 0)
+        const code = authorize(topic)
         for (const data of topic.partitionData) this.#startWrite(topic, data, code)
       }
     } catch (error) {
@@ -140,6 +145,10 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
     else this.#complete()
   }
 
+  refuse(code: number = errorCode.NOT_LEADER_OR_FOLLOWER): void {
+    for (const write of this.#writes) if (!write.isSettled) write.refuse(code)
+  }
+
   forwardUnacknowledged(): void {
     for (const write of this.#writes) write.failAck(errorCode.NOT_LEADER_OR_FOLLOWER)
   }
@@ -156,10 +165,11 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
     this.deadlineMs = nowMs + Math.max(timeoutMs, this.acks === ACKS_ALL ? 0 : limits.forwardTimeoutMsMin)
 
     if (producer.redirect === 'refuse' || producer.redirect === 'store') {
-      this.#redirect = this.acks === ACKS_NONE ? 'store' : producer.redirect
+      if (producer.redirect === 'refuse' && this.acks !== ACKS_NONE) producer.proposeRefusal(this)
+      this.#isRedirected = true
       producer.onRedirected(nowMs)
     } else if (this.acks !== ACKS_NONE && broker.legacyProducers.leavingBrokers.mustRedirect(producer))
-      this.#redirect = 'store'
+      this.#isRedirected = true
   }
 
   #startWrite(topic: TopicData, data: TopicData['partitionData'][number], code: number): void {
@@ -167,7 +177,10 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
     this.#writes.push(write)
     this.#unsettled++
     if (this.#isForwarded) {
-      write.topicId = readTopicId(topic) ?? ''
+      const context = readForwardContext(topic)
+      write.topicId = context?.topicId ?? ''
+      write.mayBeKafkajs = context?.mayBeKafkajs === true
+      write.arrivedMs = this.call.broker.world.clock.monotonicMs() - (context?.waitedMs ?? 0)
       write.position = readAppendPosition(data)
     }
     if (code === 0) write.append()
@@ -193,7 +206,7 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
   /** After an internal error, which closes the connection. */
   #abandon(): void {
     this.#hasCrashed = true
-    for (const write of this.#writes) if (!write.isSettled) write.refuse(errorCode.UNKNOWN_SERVER_ERROR)
+    this.refuse(errorCode.UNKNOWN_SERVER_ERROR)
   }
 
   #complete(): void {
@@ -218,9 +231,9 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
     producer.pending.delete(this.#pendingSlot)
     legacyProducers.onRequestEnded(producer)
 
-    if (this.#redirect !== null) producer.onRedirected(producer.respondedMs)
+    if (this.#isRedirected) producer.onRedirected(producer.respondedMs)
     // kafkajs acts on the first error of a response, so a real one must not be hidden.
-    if (this.#redirect === 'store' && this.#writes.every((write) => write.errorCode === 0)) {
+    if (this.#isRedirected && this.#writes.every((write) => write.errorCode === 0)) {
       const [first] = this.#writes
       if (this.acks === ACKS_NONE) producer.connection.halfClose()
       else if (first !== undefined) first.errorCode = errorCode.NOT_LEADER_OR_FOLLOWER
