@@ -1,4 +1,4 @@
-/** A connection that behaves like that of kafkajs: it sends no ApiVersions, connects on demand and outlasts a timeout. */
+/** A connection that behaves like that of kafkajs: it does not name its software, and connects on demand. */
 import { FrameReceiver } from '../../../broker/network/frame-receiver.ts'
 import { SlabPool } from '../../../broker/network/slab-pool.ts'
 import { decodeResponse, encodeRequest } from '../../../protocol/header.ts'
@@ -71,9 +71,11 @@ export class KafkajsConnection {
     const correlationId = this.#correlationId++
     const response = Promise.withResolvers<Buffer>()
     this.#inFlight.set(correlationId, response)
-    const timer = this.#world.clock.schedule(REQUEST_TIMEOUT_MS, () =>
-      response.reject(new KafkajsError('retriable', `${api.name} timed out`)),
-    )
+    const timer = this.#world.clock.schedule(REQUEST_TIMEOUT_MS, () => {
+      response.reject(new KafkajsError('retriable', `${api.name} timed out`))
+      // kafkajs leaves this to TCP's keep-alive, which the virtual network does not have.
+      this.#socket?.destroy()
+    })
     this.#socket.write(encodeRequest(api, version, correlationId, this.#clientId, body))
 
     try {
