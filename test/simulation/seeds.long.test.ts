@@ -17,6 +17,7 @@ const WORKLOADS = [
   'group member',
   'group without members',
   'high watermark poller',
+  'kafkajs producers',
   'keyed producer with acks=-1',
   'keyed producer with acks=1',
   'node changes',
