@@ -145,7 +145,7 @@ const webConsole = [
   ],
 
   [/\/topics$/, [DESCRIBE], { lists: '$' }],
-  [/\/(topic|group)\/chart$/, [], { input: { ...topic, ...group } }],
+  [/\/(topic\/warnings|topic\/chart|group\/chart)$/, [], { input: { ...topic, ...group } }],
   [/\/topic(\/explanation)?$/, [DESCRIBE], { input: topic }],
   [/\/topic\/create$/, ['CREATE topic $-new'], { input: { topic: '$-new', configs: {} } }],
   [/\/topic\/add-partitions$/, ['ALTER topic $'], { input: { ...topic, count: 2 } }],
