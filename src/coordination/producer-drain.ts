@@ -42,6 +42,8 @@ export const drainLimits = {
   holdPatienceMs: 200,
   /** An idempotent one first works off its queue, one request at a time. Only its pauses count, so a slow disk does not. */
   pausedMsMax: 1_000,
+  /** A few long pauses suggest a few loops that await their sends, which the hold stops one by one. */
+  countedPauseMsMax: 80,
   /** How long a transaction may write without a request to its coordinator, before the broker stops waiting for its end. */
   transactionMsMax: 10_000,
   /** How long the broker waits for the next lookup of a transactional producer that pauses. */

@@ -371,7 +371,7 @@ export const limits = {
   drainMsMax: 20_000,
   drainHoldMsMax: 8_000,
   /** How often it closes idle producers that connect again, and how long it waits for a client to close in return. */
-  drainRoundsMax: 4,
+  drainRoundsMax: 6,
   drainBlockedMsMax: 10_000,
   /** Time between its DrainProducers requests, their timeout, and how long one stays in force. */
   drainIntervalMs: 20,

@@ -82,7 +82,8 @@ export class LegacyProducer {
     this.identify(clientId, hasHeader && hasProducerId(records, 0) ? producerId(records, 0) : -1n)
     this.isTransactional = hasHeader && isTransactional(records, 0)
     this.compresses ||= hasHeader && compressionCode(records, 0) !== 0
-    if (this.pending.count === 0) this.pausedMs += Math.min(nowMs - this.respondedMs, drainLimits.idleMs)
+    if (this.pending.count === 0)
+      this.pausedMs += Math.min(nowMs - this.respondedMs, drainLimits.countedPauseMsMax)
     this.producedMs = nowMs
     return this.pending.add(request)
   }
