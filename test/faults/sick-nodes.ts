@@ -164,8 +164,9 @@ async function injectFaults(
   const bulk = kafka.producer()
   await bulk.connect()
   const messages = [{ value: randomBytes(300_000) }]
+  // A broker waits for space until the timeout, and each retry tries another partition.
   while (
-    await bulk.send({ topic: 'big', messages }).then(
+    await bulk.send({ topic: 'big', messages, timeout: 1_000 }).then(
       () => true,
       () => false,
     )
