@@ -5,6 +5,7 @@ import { errorResponses } from '../broker/handlers/common/error-responses.ts'
 import { describeHealthError } from '../broker/handlers/describe-health.ts'
 import { drainProducersError } from '../broker/handlers/drain-producers.ts'
 import { explainError } from '../broker/handlers/explain.ts'
+import { readReplicaError } from '../broker/handlers/read-replica.ts'
 import { usageError } from '../broker/handlers/usage.ts'
 import { describeAclsError } from '../coordination/acls/describe-acls.ts'
 import { describeScramError } from '../coordination/scram/describe-credentials.ts'
@@ -13,6 +14,7 @@ import { balance } from '../protocol/extensions/balance.ts'
 import { describeHealth } from '../protocol/extensions/describe-health.ts'
 import { drainProducers } from '../protocol/extensions/drain-producers.ts'
 import { explain } from '../protocol/extensions/explain.ts'
+import { readReplica } from '../protocol/extensions/read-replica.ts'
 import { usage } from '../protocol/extensions/usage.ts'
 import { addOffsetsToTxn } from '../protocol/messages/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../protocol/messages/add-partitions-to-txn.ts'
@@ -151,6 +153,7 @@ export const errorResponders = {
   Backup: responder(backup, backupError),
   BackupStep: responder(backupStep, backupError),
   DrainProducers: responder(drainProducers, drainProducersError),
+  ReadReplica: responder(readReplica, readReplicaError),
   Explain: responder(explain, explainError),
   CreateAcls: commandResponder(createAcls),
   DeleteAcls: commandResponder(deleteAcls),

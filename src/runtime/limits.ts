@@ -174,6 +174,18 @@ export const limits = {
   pendingAppendBytesPerLogMax: 128 * MiB,
   /** Size of the cleaner's reads and writes. */
   compactionChunkBytes: 256 * KiB,
+  /** What a check of a segment reads, and verifies in one turn. */
+  verificationChunkBytes: 256 * KiB,
+  /** A larger length may be corrupt, so it gets memory only if another batch follows there. */
+  plausibleBatchBytesMax: 16 * MiB,
+  /** A repair holds its range in memory. For a larger one the whole log is copied. */
+  repairBytesMax: 32 * MiB,
+  /** Another replica may check a whole segment before it responds. */
+  repairRequestTimeoutMs: 10_000,
+  repairConnectTimeoutMs: 3_000,
+  repairRetryMsMin: 100,
+  repairRetryMsMax: 5_000,
+  concurrentRepairsMax: 2,
   /** Memory for the cleaner's offset map: the default, and the most that a config can give it. */
   compactionMapBytes: 128 * MiB,
   compactionMapBytesMax: 2048 * MiB,

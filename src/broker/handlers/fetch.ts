@@ -139,7 +139,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
       maxBytes: this.#maxBytes,
       readCommitted: request.isolationLevel === READ_COMMITTED,
       byTopicId: call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS,
-      acceptsRegions: call.connection.sendsRegions,
+      acceptsRegions: call.connection.sendsRegions && !call.broker.settings.boolean('log.read.verify.enable'),
       gate: this,
       reader: {
         kind: 'consumer',

@@ -47,6 +47,7 @@ import { offsetFetchHandler } from './offset-fetch.ts'
 import { offsetForLeaderEpochHandler } from './offset-for-leader-epoch.ts'
 import { produceHandler } from './produce.ts'
 import { addRaftVoterHandler, removeRaftVoterHandler } from './raft-voters.ts'
+import { readReplicaHandler } from './read-replica.ts'
 import { aclHandlers } from './security/acls.ts'
 import { quotaHandlers } from './security/client-quotas.ts'
 import { tokenHandlers } from './security/delegation-tokens.ts'
@@ -115,6 +116,7 @@ export const handlers: readonly Handler[] = [
   backupHandler,
   backupStepHandler,
   drainProducersHandler,
+  readReplicaHandler,
   ...saslHandlers,
   ...scramHandlers,
   ...aclHandlers,

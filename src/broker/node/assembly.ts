@@ -27,11 +27,12 @@ import { burstLimitedLog } from '../monitoring/burst-limited-log.ts'
 import { TopicTraffic } from '../monitoring/topic-traffic.ts'
 import { SlabPool } from '../network/slab-pool.ts'
 import { LogDirectoryMoves } from '../partitions/log-directory-moves.ts'
-import { PartitionRegistry } from '../partitions/partition-registry.ts'
+import { PartitionRegistry, type PartitionReplication } from '../partitions/partition-registry.ts'
 import { PeerConnection } from '../peers/peer-connection.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { MajorityContact } from '../quorum/voters/majority-contact.ts'
 import { MutationQuotas } from '../quotas/mutation-quotas.ts'
+import { LogRepairs } from '../repair/log-repairs.ts'
 import { ReplicaFetchers } from '../replication/replica-fetchers.ts'
 import { SuspectedLeaders } from '../replication/suspected-leaders.ts'
 import { SchemaValidation } from '../schemas/schema-validation.ts'
@@ -66,15 +67,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   const suspectedLeaders = new SuspectedLeaders(world.clock)
   quorum.onPeerLost((nodeId) => suspectedLeaders.suspectBriefly(nodeId))
   const fetchers = createFetchers(context, suspectedLeaders, brokerEpoch)
-  const partitions = new PartitionRegistry(
-    config.nodeId,
-    storage.logs,
-    settings,
-    world.clock,
-    metrics,
-    { controller: proposals, following: fetchers },
-    world.log,
-  )
+  const partitions = createPartitions(context, { controller: proposals, following: fetchers })
 
   const reporter = reportLoad(context, controller, partitions, brokerEpoch)
   const majority = new MajorityContact(config.nodeId, quorum, world.clock)
@@ -104,6 +97,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     producerIds: new ProducerIdManager(config.nodeId, controller, quorum),
     connectToBroker: peerConnector(context),
     legacyProducers,
+    repairs: new LogRepairs(() => services, metrics),
     groups: new GroupCoordinators(() => services),
     transactions: new TransactionCoordinators(() => services, metrics),
     ...createShareServices(context, () => services),
@@ -116,18 +110,34 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     rejectedBatches: new RateLimitedWarning(world.clock, world.log, 'Rejected a record batch'),
   }
 
+  services.repairs.start()
   startMonitoring(services, quorum)
   return {
     services,
     health: health.node,
     close() {
       closeServices(services)
-      for (const part of [reporter, proposals]) part.close()
+      for (const part of [services.repairs, reporter, proposals]) part.close()
       health.node.stop()
       fetchers.stop()
       partitions.stop()
     },
   }
+}
+
+function createPartitions(
+  { config, storage, settings, world, metrics }: NodeContext,
+  replication: PartitionReplication,
+): PartitionRegistry {
+  return new PartitionRegistry(
+    config.nodeId,
+    storage.logs,
+    settings,
+    world.clock,
+    metrics,
+    replication,
+    world.log,
+  )
 }
 
 function closeServices({

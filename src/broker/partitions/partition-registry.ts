@@ -92,6 +92,7 @@ export class PartitionRegistry {
   readonly appendOrder: AppendOrder = new AppendOrder()
   /** Set on a broker with tiered storage. */
   remote: RemoteRecords | null = null
+  onOpened: (partition: Partition) => void = () => {}
   readonly #byName = new Map<string, HostedTopic>()
   readonly #byId = new Map<string, HostedTopic>()
   readonly #store: LogStore
@@ -402,7 +403,16 @@ export class PartitionRegistry {
     })
 
     this.#getOrAddTopic(topicName, topicId).partitions.set(index, partition)
+    this.onOpened(partition)
     return partition
+  }
+
+  /** Continues with the log that a repair has made usable. A follower starts afresh, without its report of corruption. */
+  onRecoveredAgain(partition: Partition, log: PartitionLog): void {
+    const { following } = this.#cluster
+    following.unfollow(partition)
+    partition.onRecoveredAgain(log, this.#clock.monotonicMs())
+    if (!partition.isElected) following.follow(partition, partition.assigned.leader, partition.leaderEpoch)
   }
 
   #setAside(partition: Partition): void {

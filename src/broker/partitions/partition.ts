@@ -151,7 +151,7 @@ export class Partition implements LogListener {
   /** The error for a request that any replica may serve (KIP-392), or 0. */
   replicaError(currentLeaderEpoch: number): number {
     if (this.#isRemoved) return errorCode.UNKNOWN_TOPIC_OR_PARTITION
-    if (this.#log.isOffline || this.#isLogEndUnknown()) return errorCode.KAFKA_STORAGE_ERROR
+    if (this.#log.isOffline || this.#awaitsRepair()) return errorCode.KAFKA_STORAGE_ERROR
     if (currentLeaderEpoch >= 0 && currentLeaderEpoch < this.leaderEpoch) return errorCode.FENCED_LEADER_EPOCH
     if (currentLeaderEpoch > this.leaderEpoch) return errorCode.UNKNOWN_LEADER_EPOCH
     // Clients take an elected replica for the leader, and would believe a divergence from its unverified log.
@@ -159,9 +159,9 @@ export class Partition implements LogListener {
     return isWaiting ? errorCode.NOT_LEADER_OR_FOLLOWER : 0
   }
 
-  /** A corrupt log must not report its end offset, or other replicas would truncate to it. */
-  #isLogEndUnknown(): boolean {
-    return this.#log.corruption?.isEndUnknown === true && this.#assigned.replicas.length > 1
+  /** An unusable log does not begin to lead other replicas: they would truncate to its end, or by its epochs. */
+  #awaitsRepair(): boolean {
+    return this.#log.corruption !== null && this.#leader === null && this.#assigned.replicas.length > 1
   }
 
   append(records: Buffer, options: Omit<AppendOptions, 'leaderEpoch'>): AppendOutcome {
@@ -243,7 +243,7 @@ export class Partition implements LogListener {
   }
 
   tick(nowMs: number): void {
-    if (this.#unverified !== null) this.#maybeBecomeLeader(nowMs)
+    if (this.#unverified !== null || this.#leader === null) this.#maybeBecomeLeader(nowMs)
     if (this.#leader === null) return
     this.#resignIfLogUnusable(nowMs)
     this.#receive({ type: 'tick', nowMs })
@@ -277,9 +277,13 @@ export class Partition implements LogListener {
     this.#unverified = null
   }
 
-  /** As a follower: keeps committed records that the leader lacks. Returns false if the topic accepts their loss. */
+  /** As a follower: keeps a log that is corrupt, or has committed records that the leader lacks. False if the topic accepts their loss. */
   setAside(): boolean {
-    if (this.#settings.allowsUnclean === true || this.#setAside === undefined) return false
+    if (
+      (this.#settings.allowsUnclean === true && this.#log.corruption === null) ||
+      this.#setAside === undefined
+    )
+      return false
     this.#setAside(this)
     return true
   }
@@ -368,6 +372,12 @@ export class Partition implements LogListener {
     this.#onLogAdvanced()
   }
 
+  onRecoveredAgain(log: PartitionLog, nowMs: number): void {
+    this.replaceLog(log)
+    this.#maybeBecomeLeader(nowMs)
+    this.#persistAll()
+  }
+
   /** Marks the replica as deleted and fails everything that waits on it. */
   remove(code: number = errorCode.UNKNOWN_TOPIC_OR_PARTITION): void {
     this.#isRemoved = true
@@ -411,6 +421,10 @@ export class Partition implements LogListener {
   /** Starts leading if this broker is elected and its log is ready. Stops again if verification finds a fuller log. */
   #maybeBecomeLeader(nowMs: number): void {
     if (this.#assigned.leader !== this.#nodeId || this.#isTruncating || this.#isRemoved) return
+    if (this.#awaitsRepair()) {
+      this.#resignIfLogUnusable(nowMs)
+      return
+    }
     if (!this.#verify(nowMs) || this.#leader !== null || !this.#continuesTier()) return
     const log = this.#log
     this.#leader = new PartitionLeader({
@@ -511,7 +525,7 @@ export class Partition implements LogListener {
     if (this.#log.persistedOffset < this.#log.writtenOffset) this.#log.requestDurable()
   }
 
-  /** A leader with a corrupt or offline log resigns. As a follower it can refetch the corrupt range. */
+  /** A leader with an unusable or offline log resigns. */
   #resignIfLogUnusable(nowMs: number): void {
     const { corruption, isOffline } = this.#log
     const reason = isOffline ? 'the log directory is offline' : (corruption?.reason ?? null)

@@ -235,7 +235,7 @@ export class FollowedPartition implements FollowerListener {
         this.#append()
         return
       case 'truncate-to':
-        this.#truncate((log, done) => log.truncateTo(effect.offset, done))
+        if (!this.#setCorruptLogAside()) this.#truncate((log, done) => log.truncateTo(effect.offset, done))
         return
       case 'restart-at':
         this.#restartAt(effect.offset)
@@ -265,20 +265,34 @@ export class FollowedPartition implements FollowerListener {
     }
   }
 
-  /** The leader lacks records that were committed. Unless they are corrupt here, this may be their last copy. */
+  /** The leader lacks records that were committed, so this may be their last copy. */
   #onTruncationBelowHighWatermark(offset: number, highWatermark: number): void {
-    const { topic, index, log } = this.partition
+    if (this.#setCorruptLogAside()) return
+    const { topic, index } = this.partition
     const fields = { ...this.#logFields, offset, highWatermark }
     const lacks = `The leader of ${topic}-${index} lacks committed records from offset ${offset}`
     this.#metrics.truncationsBelowHighWatermark.add()
-    if (log.corruption !== null)
-      this.#world.log.warn(`Truncating the corrupt log of ${topic}-${index} to offset ${offset}`, fields)
-    else if (this.partition.setAside())
+    if (this.partition.setAside())
       this.#world.log.error(
         `${lacks}. This replica keeps its log as a -stray directory and copies the leader's.`,
         fields,
       )
     else this.#world.log.warn(`${lacks}; truncating them`, fields)
+  }
+
+  #setCorruptLogAside(): boolean {
+    const { topic, index, log, isElectable } = this.partition
+    if (
+      isElectable ||
+      log.corruption?.replaceableEpoch !== this.#machine.leaderEpoch ||
+      !this.partition.setAside()
+    )
+      return false
+    this.#world.log.warn(
+      `Cannot repair ${topic}-${index}. This replica keeps its log as a -stray directory and copies the leader's.`,
+      this.#logFields,
+    )
+    return true
   }
 
   #onMissedPurge(purgedOffset: number): void {

@@ -202,6 +202,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'remote.log.cache.bytes': { type: 'LONG', default: '134217728', valid: '[4194304,...]' },
   'observability.names.enable': { type: 'BOOLEAN', default: 'true' },
   'observability.series.max': { type: 'INT', default: '10000', valid: '[1,...,100000]' },
+  'log.read.verify.enable': { type: 'BOOLEAN', default: 'true' },
   'produce.forwarding.enable': { type: 'BOOLEAN', default: 'true' },
   'proxied.listeners': { type: 'LIST', default: '' },
   'sasl.plain.scram.users.enable': { type: 'BOOLEAN', default: 'false', update: 'read-only' },

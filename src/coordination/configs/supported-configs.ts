@@ -87,6 +87,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'log.dir': 'Fallback for `log.dirs`.',
   'log.dirs': 'Directories that hold the partition logs.',
   'log.level': 'One of `debug`, `info`, `warn`, `error` and `silent`, in any letter case.',
+  'log.read.verify.enable':
+    'Verifies the checksum of every batch that a consumer gets from a file. `false` allows `sendfile`, which can serve corrupt bytes.',
   'log.retention.check.interval.ms': 'Time between checks for expired segments.',
   'max.connections': 'Most client connections to one broker.',
   'max.connections.per.ip': 'Most connections from one address.',

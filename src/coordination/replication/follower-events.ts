@@ -6,8 +6,8 @@ export interface FollowedLog {
   readonly logEndOffset: number
   readonly highWatermark: number
   readonly latestLeaderEpoch: number
-  /** The first corrupt offset, or null if the log is valid. */
-  readonly corruption: { readonly offset: number } | null
+  /** Set while corruption from `offset` on makes the log unusable. In `replaceableEpoch` the leader has verified its own log. */
+  readonly corruption: { readonly offset: number; readonly replaceableEpoch?: number } | null
   readonly isCompacted: boolean
   /** Whether the local metadata lists this replica in the ISR or the eligible leader replicas. */
   readonly isElectable: boolean

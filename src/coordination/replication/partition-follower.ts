@@ -8,13 +8,13 @@
  * never truncated to the high watermark, which lags and would drop committed records. Truncation below the
  * high watermark is always reported.
  *
- * A corrupt log is truncated to its valid prefix and refetched. If committed records are corrupt, that must
- * wait until the replica is no longer electable, or the others could truncate to its shortened log:
+ * Corruption is repaired elsewhere. If it makes the log unusable meanwhile, the replica must not stay electable. Committed
+ * records are given up only after that, or the others could truncate to the shortened log:
  *
  * 1. The follower fetches from the end of the valid prefix, or from the divergence point if that is lower.
  * 2. The leader sees the loss and has the controller remove the replica from the ISR and the eligible leader
  *    replicas. It rejects the fetch while it still counts on the replica.
- * 3. The follower sees the change in the metadata and truncates.
+ * 3. The follower sees the change in the metadata. It truncates if the repair has failed and the leader has verified its own log.
  *
  * A compacted log that ends below the leader's purge mark may have missed a tombstone or transaction marker. It is
  * emptied and copied again. The part below the mark must come from one leader, with no purge in between.
@@ -286,7 +286,11 @@ export class PartitionFollower {
 
   /** The leader knows of the corruption at `offset`. */
   #truncateUnlessElectable(offset: number, nowMs: number): readonly FollowerEffect[] {
-    return this.#log.isElectable
+    const { isElectable, corruption } = this.#log
+    // This log may have the last copy of a batch that is corrupt on the leader.
+    const isNeeded =
+      corruption !== null && offset >= corruption.offset && corruption.replaceableEpoch !== this.#leaderEpoch
+    return isElectable || isNeeded
       ? this.#backOff(errorCode.KAFKA_STORAGE_ERROR, nowMs)
       : this.#truncateTo(offset)
   }

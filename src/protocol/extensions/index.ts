@@ -10,6 +10,7 @@ import { balance } from './balance.ts'
 import { describeHealth } from './describe-health.ts'
 import { drainProducers } from './drain-producers.ts'
 import { explain } from './explain.ts'
+import { readReplica } from './read-replica.ts'
 import { reportLoad } from './report-load.ts'
 import { updateTiers } from './tier.ts'
 import { usage } from './usage.ts'
@@ -25,6 +26,7 @@ export const extensionApis = [
   updateBackup,
   updateTiers,
   drainProducers,
+  readReplica,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'

@@ -29,6 +29,8 @@ const RECORD_COUNT = 57
 /** The positions of the header fields that the log rewrites. */
 export const BatchField = {
   LENGTH,
+  MAGIC_BYTE,
+  CRC,
   ATTRIBUTES,
   BASE_TIMESTAMP,
   MAX_TIMESTAMP,

@@ -59,3 +59,19 @@ export function crc32c(bytes: Buffer, start: number, end: number): number {
   if (native === null || end - start < NATIVE_SIZE_BYTES_MIN) return plainCrc32c(bytes, start, end)
   return native.crc32c(start === 0 && end === bytes.length ? bytes : bytes.subarray(start, end))
 }
+
+/**
+ * The one byte whose change would alter the checksum of `length` bytes by `difference`, or null. A CRC is linear, so running it
+ * backwards over the difference arrives at the change.
+ */
+export function findChangedByte(
+  difference: number,
+  length: number,
+): { readonly index: number; readonly mask: number } | null {
+  let crc = difference | 0
+  for (let index = length - 1; index >= 0; index--) {
+    for (let bit = 0; bit < 8; bit++) crc = crc < 0 ? ((crc ^ POLYNOMIAL) << 1) | 1 : crc << 1
+    if (crc >>> 8 === 0) return { index, mask: crc }
+  }
+  return null
+}

@@ -5,17 +5,17 @@
  * log start on, into new segments that replace the old ones. Both run in time slices, and abort safely if the
  * log is truncated or deleted.
  */
+
 import { BatchField, baseTimestamp, hasDeleteHorizon, maxTimestamp } from '../../protocol/records/batch.ts'
-import { DiskError } from '../../runtime/disk.ts'
-import { limits } from '../../runtime/limits.ts'
 import type { LogState } from '../log/log-state.ts'
 import type { LogSyncer } from '../log/log-syncer.ts'
 import { readTransactionMarker } from '../producers/transaction-marker.ts'
 import type { BatchInfo } from '../segment/batch-info.ts'
 import { wholeBatch } from '../segment/batch-records.ts'
 import { verifiedMaxTimestampMs } from '../segment/index-repair.ts'
-import { Segment } from '../segment/segment.ts'
+import type { Segment } from '../segment/segment.ts'
 import { scanSegmentAsync, TimeSlicer } from '../segment/segment-scan-async.ts'
+import { CleanedOutput, createCleanedSegment } from './cleaned-segment.ts'
 import { type BatchRetention, type FilteredBatch, filterBatch } from './compaction-filter.ts'
 import type { CleanableSegment } from './compaction-plan.ts'
 import { type CleaningPlan, groupSegments } from './compaction-plan.ts'
@@ -23,7 +23,7 @@ import { CompactionTransactions } from './compaction-transactions.ts'
 import { findDirtyKeys } from './dirty-keys.ts'
 import { type DirtyKeys, MalformedBatchError } from './key-scan.ts'
 import { markPurged } from './purge-mark.ts'
-import { CLEANED, finishSwaps, removeCleaned, swapSegments } from './segment-swap.ts'
+import { finishSwaps, removeCleaned, swapSegments } from './segment-swap.ts'
 
 export interface CompactionResult {
   /** The new cleaner checkpoint, or null if the compaction was aborted. */
@@ -161,10 +161,10 @@ export class Compaction {
     // An append that is still queued for one of these segments would be written to a file that the swap
     // deletes.
     const isUnchanged = (segment: Segment, index: number): boolean =>
-      !segment.isRetired && segment.sizeBytes === sizes[index]
+      !segment.isRetired && segment.sizeBytes === sizes[index] && segment.findings.ranges.length === 0
     const isValid = (): boolean => this.#mayContinue() && group.every(isUnchanged)
 
-    const cleaned = this.#createCleanedSegment(group, first.baseOffset)
+    const cleaned = createCleanedSegment(this.#state, group)
     try {
       const output = new CleanedOutput(cleaned, this.#state.config.indexIntervalBytes)
       transactions.onAbortRetained = (entry) => cleaned.transactionIndex.append(entry)
@@ -196,21 +196,6 @@ export class Compaction {
       transactions.onAbortRetained = () => {}
       if (!this.#state.segments.all.includes(cleaned)) removeCleaned(this.#state, cleaned)
     }
-  }
-
-  #createCleanedSegment(group: readonly Segment[], baseOffset: number): Segment {
-    const { environment, dir } = this.#state
-    const noFiles = { hasLog: false, hasIndex: false, hasTimeIndex: false, hasTransactionIndex: false }
-    const modifiedMs = Math.max(...group.map((segment) => segment.modifiedMs))
-    const cleaned = new Segment(
-      environment.files,
-      dir,
-      { baseOffset, sizeBytes: 0, modifiedMs, ...noFiles },
-      CLEANED,
-    )
-    for (const file of cleaned.pooledFiles()) environment.disk.remove(file.path)
-    cleaned.createFile()
-    return cleaned
   }
 
   #writeBatch(
@@ -293,56 +278,4 @@ export class Compaction {
 /** When the batch's tombstones or empty marker may be removed, or null if that is not set yet. */
 function deleteHorizonOf(batch: Buffer): number | null {
   return hasDeleteHorizon(batch, 0) ? baseTimestamp(batch, 0) : null
-}
-
-/** Buffers retained batches and writes them in large chunks. */
-class CleanedOutput {
-  readonly #segment: Segment
-  readonly #indexIntervalBytes: number
-  #pending: Buffer[] = []
-  #pendingBytes = 0
-
-  constructor(segment: Segment, indexIntervalBytes: number) {
-    this.#segment = segment
-    this.#indexIntervalBytes = indexIntervalBytes
-  }
-
-  /** Returns a promise only when the caller must wait for a write. */
-  add(info: BatchInfo, bytes: Buffer): boolean | Promise<boolean> {
-    this.#segment.indexBatch(info, this.#segment.writtenBytes + this.#pendingBytes, this.#indexIntervalBytes)
-    this.#pending.push(bytes)
-    this.#pendingBytes += bytes.length
-    return this.#pendingBytes < limits.compactionChunkBytes ? true : this.#write().then(() => true)
-  }
-
-  async finish(): Promise<void> {
-    if (this.#pendingBytes > 0) await this.#write()
-    this.#segment.seal()
-    // The cleaned segment needs complete indexes, so a full disk aborts the compaction.
-    const { offsetIndex, timeIndex, transactionIndex, log } = this.#segment
-    if ([offsetIndex, timeIndex, transactionIndex].some(({ entries }) => entries.hasBufferedEntries))
-      throw new DiskError('ENOSPC', log.path, 'no disk space for the indexes of a cleaned segment')
-  }
-
-  #write(): Promise<void> {
-    const segment = this.#segment
-    const buffers = this.#pending
-    const sizeBytes = this.#pendingBytes
-    this.#pending = []
-    this.#pendingBytes = 0
-    return new Promise((resolve, reject) => {
-      segment.log.pin().write(buffers, segment.writtenBytes, (error) => {
-        segment.log.unpin()
-        if (error !== null) {
-          reject(error)
-          return
-        }
-        segment.writtenBytes += sizeBytes
-        segment.sizeBytes = segment.writtenBytes
-        segment.syncedBytes = segment.writtenBytes
-        segment.verifiedBytes = segment.writtenBytes
-        resolve()
-      })
-    })
-  }
 }

@@ -7,6 +7,7 @@ import type { LogState } from '../log/log-state.ts'
 import type { LogSyncer } from '../log/log-syncer.ts'
 import { syncEpochs } from '../log/metadata-files.ts'
 import { CorruptBatchError } from '../segment/segment-scan-async.ts'
+import type { LogIntegrity } from '../verification/log-integrity.ts'
 import { Compaction, type CompactionBounds, type CompactionResult, cleanableSegments } from './compaction.ts'
 import { type CleaningPlan, planCleaning } from './compaction-plan.ts'
 import { MalformedBatchError } from './key-scan.ts'
@@ -23,6 +24,7 @@ export interface CleanedLog {
   /** A truncation is pending, and the checkpoints may already be lowered. */
   readonly isTruncating: boolean
   readonly corruption: unknown
+  readonly integrity: Pick<LogIntegrity, 'corruptRanges' | 'suspect'>
   readonly lastStableOffset: number
   readonly durableOffset: number
   roll(nowMs: number): void
@@ -30,7 +32,6 @@ export interface CleanedLog {
 
 export interface CleanupOwner {
   diskFailed(error: DiskError): void
-  onCorruption(offset: number, reason: string): void
   logStartMoved(): void
 }
 
@@ -40,10 +41,26 @@ export class LogCleanup {
   /** The offset of a batch with malformed records, or -1. Compaction is suspended while that batch exists. */
   #malformedOffset = -1
   #pauseCount = 0
+  #isRewriting = false
 
   constructor(log: CleanedLog, owner: CleanupOwner) {
     this.#log = log
     this.#owner = owner
+  }
+
+  /** Compaction and repair use the same file names, so only one of them rewrites segments at a time. Null if the other does. */
+  async rewriteExclusively<T>(rewrite: () => Promise<T>): Promise<T | null> {
+    if (this.#isRewriting) return null
+    this.#isRewriting = true
+    try {
+      return await rewrite()
+    } finally {
+      this.#isRewriting = false
+    }
+  }
+
+  get isRewriting(): boolean {
+    return this.#isRewriting
   }
 
   #tryRun<T>(work: () => T): T | null {
@@ -94,6 +111,7 @@ export class LogCleanup {
   ): CleaningPlan | null {
     const { state, corruption, lastStableOffset, durableOffset } = this.#log
     if (!state.config.compacts || corruption !== null || state.environment.volume.isStalled) return null
+    if (this.#log.integrity.corruptRanges.length > 0) return null
     if (this.#pauseCount > 0 || this.#malformedOffset >= state.segments.first.baseOffset) return null
     return this.#tryRun(() =>
       planCleaning({
@@ -108,7 +126,7 @@ export class LogCleanup {
     )
   }
 
-  /** Returns null if the compaction was aborted. A corrupt batch marks the log as corrupt. */
+  /** Returns null if the compaction was aborted. A corrupt batch has its segment checked. */
   async clean(
     plan: CleaningPlan,
     mapBytes: number = limits.compactionMapBytes,
@@ -126,9 +144,11 @@ export class LogCleanup {
     }
     try {
       if (!syncEpochs(state)) return null
-      return await new Compaction(state, syncer, mayContinue, plan, bounds).run(mapBytes)
+      return await this.rewriteExclusively(() =>
+        new Compaction(state, syncer, mayContinue, plan, bounds).run(mapBytes),
+      )
     } catch (error) {
-      if (error instanceof CorruptBatchError) this.#owner.onCorruption(error.offset, error.message)
+      if (error instanceof CorruptBatchError) this.#log.integrity.suspect(error.segment)
       else if (error instanceof MalformedBatchError) this.#suspendCompaction(error)
       else this.#onDiskError(toDiskError(error))
       return null

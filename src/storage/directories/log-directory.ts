@@ -66,7 +66,7 @@ export class LogDirectory {
   constructor(
     path: string,
     world: DirectoryWorld,
-    pools: Pick<LogEnvironment, 'files' | 'buffers' | 'recentAppends' | 'payloads'>,
+    shared: Pick<LogEnvironment, 'files' | 'buffers' | 'recentAppends' | 'payloads' | 'corruptionFound'>,
     onFailure: (directory: LogDirectory, error: DiskError) => void,
   ) {
     this.path = path
@@ -77,7 +77,7 @@ export class LogDirectory {
       clock: world.clock,
       disk: world.disk,
       logger: world.log,
-      ...pools,
+      ...shared,
       rollbackWarnings: new RateLimitedWarning(
         world.clock,
         world.log,

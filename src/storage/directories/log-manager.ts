@@ -13,7 +13,7 @@ import type { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import { RecentAppends } from '../log/recent-appends.ts'
-import { createLog, type LogCheckpoints, openLog } from '../recovery/log-open.ts'
+import { createLog, type LogCheckpoints, openLog, reopenLog } from '../recovery/log-open.ts'
 import { BufferPool } from '../segment/buffer-pool.ts'
 import { OpenFiles } from '../segment/open-files.ts'
 import { PayloadStreams } from '../segment/payload-streams.ts'
@@ -96,21 +96,23 @@ export class LogManager {
   /** Called once for each directory that fails after startup. */
   onDirectoryFailed: (directory: { readonly path: string; readonly directoryId: string | null }) => void =
     () => {}
+  onCorruptionFound: (topic: string, partition: number) => void = () => {}
 
   constructor(world: StorageWorld, options: LogManagerOptions) {
     this.#world = world
     this.#options = options
     this.#deleter = new PartitionDeleter(world, this)
     this.#strays = new StrayLogs(world.disk)
-    const pools = {
+    const shared = {
       files: new OpenFiles(world.disk, options.openFilesMax),
       buffers: new BufferPool(),
       recentAppends: new RecentAppends(),
       payloads: new PayloadStreams(world.clock, world.codecPool, world.container),
+      corruptionFound: (topic: string, partition: number) => this.onCorruptionFound(topic, partition),
     }
     const { directories, metadataDirectory } = options
     this.#directories = (metadataDirectory ? [...directories, metadataDirectory] : directories).map(
-      (path) => new LogDirectory(path, world, pools, (directory) => this.#onDirectoryFailed(directory)),
+      (path) => new LogDirectory(path, world, shared, (directory) => this.#onDirectoryFailed(directory)),
     )
   }
 
@@ -228,6 +230,17 @@ export class LogManager {
       if (log !== null) this.#add(directory, log)
       this.#world.log.warn(`Restored partition ${topic}-${partition} from ${path}`, { topic, partition })
     })
+  }
+
+  /** Replaces an unusable log with the result of another recovery. Returns null if that is not possible now. */
+  recoverAgain(log: Log): Log | null {
+    const directory = this.#directoryOf.get(log)
+    const key = partitionDirName(log.topic, log.partition)
+    const recovered = directory && reopenLog(log, directory.cleanerOffsets.get(key) ?? -1)
+    if (!directory || !recovered) return null
+    this.#logs.delete(key)
+    this.#add(directory, recovered)
+    return recovered
   }
 
   #add(directory: LogDirectory, log: Log): void {

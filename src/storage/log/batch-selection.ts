@@ -4,16 +4,19 @@
  * The checksum of a batch does not cover its base offset, so a corrupt offset shows only against the
  * neighbouring batches. Such a batch must not be served: the consumer would skip the records that follow it.
  */
+
 import {
   BATCH_HEADER_BYTES,
   baseOffset,
   batchSizeBytes,
   isCrcValid,
   lastOffsetDelta,
+  leaderEpoch,
   MAGIC,
   magicOf,
   recordCount,
 } from '../../protocol/records/batch.ts'
+import type { EpochLookup } from './leader-epoch-cache.ts'
 
 export interface SelectionOptions {
   /** Batches that end below this offset are skipped. */
@@ -22,16 +25,22 @@ export interface SelectionOptions {
   readonly boundOffset: number
   /** Every batch of the segment must end below this offset. */
   readonly segmentEndOffset: number
-  /** The lowest valid base offset of the first batch, or -1 if unknown. */
+  /** The offset after the batch before the chunk, or -1 if unknown. */
   readonly baseOffsetMin: number
   readonly spaceBytes: number
   /** Selects the first batch even if it exceeds `spaceBytes`. */
   readonly allowsOversizedFirst: boolean
   /** Skips leading batches that have no records. */
   readonly skipsEmpty: boolean
-  /** Checksums are verified for batches that start at chunk positions in [verifyFrom, verifyTo). */
-  readonly verifyFrom: number
-  readonly verifyTo: number
+  /** Null for bytes that were verified as a whole. */
+  readonly checks: BatchChecks | null
+}
+
+export interface BatchChecks {
+  readonly allowsGaps: boolean
+  /** No batch follows the chunk. */
+  readonly isLastChunk: boolean
+  readonly epochOf: EpochLookup
 }
 
 /** `stop`: the selection is complete. `more`: the chunk ended first. */
@@ -46,7 +55,7 @@ export interface Selection {
   readonly sizeBytes: number
   readonly baseOffset: number
   readonly nextOffset: number
-  /** The size of the partial batch at the end of the chunk, or 0 if unknown. */
+  /** What the next chunk must hold for the selection to advance, or 0 if unknown. */
   readonly neededBytes: number
   readonly skippedEmpty: boolean
   /** Why the chunk is corrupt, or null. */
@@ -55,14 +64,12 @@ export interface Selection {
 
 /** Selects from the batches in `chunk[0, length)`. */
 export function selectBatches(chunk: Buffer, length: number, options: SelectionOptions): Selection {
+  const { checks } = options
   let end: ChunkEnd = 'more'
   let start = -1
   let at = 0
   let first = -1
   let next = options.baseOffsetMin
-  // If the previous batch follows an offset gap: its position, and the offset at which the gap starts.
-  let gapPosition = -1
-  let gapOffset = -1
   let neededBytes = 0
   let skippedEmpty = false
   let fault: string | null = null
@@ -71,17 +78,19 @@ export function selectBatches(chunk: Buffer, length: number, options: SelectionO
     const sizeBytes = batchSizeBytes(chunk, at)
     const base = baseOffset(chunk, at)
     const last = base + lastOffsetDelta(chunk, at)
-    if (!isBatchAt(chunk, at) || base < next || last >= options.segmentEndOffset) {
-      fault = `invalid record batch header (offset ${base}, size ${sizeBytes})`
-      // This batch fits into the gap before the previous one, so the previous batch has the corrupt offset.
-      if (gapPosition >= 0 && isBatchAt(chunk, at) && base >= gapOffset && base < next) {
-        at = gapPosition
-        next = gapOffset
-        if (start === at) start = -1
-      }
-      break
-    }
-    if (base >= options.boundOffset) {
+    const followsGap = next >= 0 && base > next
+    fault = headerFault(chunk, at, next, options)
+    if (fault !== null) break
+
+    // Only the next header can show that a gap is a corrupt base offset.
+    const isLast = checks?.isLastChunk === true && at + sizeBytes === length
+    const checksNext = checks !== null && followsGap && !isLast
+    const checkedBytes = sizeBytes + (checksNext ? BATCH_HEADER_BYTES : 0)
+    const isLoaded = at + checkedBytes <= length
+    if (checksNext && isLoaded) fault = headerFault(chunk, at + sizeBytes, last + 1, options)
+    if (fault !== null) break
+
+    if (base >= options.boundOffset && (!checksNext || isLoaded || start >= 0)) {
       end = 'stop'
       break
     }
@@ -93,11 +102,11 @@ export function selectBatches(chunk: Buffer, length: number, options: SelectionO
       end = 'stop'
       break
     }
-    if (at + sizeBytes > length) {
-      neededBytes = sizeBytes
+    if (!isLoaded) {
+      neededBytes = checkedBytes
       break
     }
-    if (at >= options.verifyFrom && at < options.verifyTo && !isCrcValid(chunk, at)) {
+    if (checks !== null && !isCrcValid(chunk, at)) {
       fault = `checksum mismatch in the record batch at offset ${base}`
       break
     }
@@ -106,8 +115,6 @@ export function selectBatches(chunk: Buffer, length: number, options: SelectionO
       start = at
       first = base
     }
-    gapPosition = base > (next < 0 ? options.fromOffset : next) ? at : -1
-    gapOffset = next
     at += sizeBytes
     next = last + 1
   }
@@ -125,6 +132,24 @@ export function selectBatches(chunk: Buffer, length: number, options: SelectionO
     skippedEmpty,
     fault: isDeferred ? null : fault,
   }
+}
+
+function headerFault(
+  chunk: Buffer,
+  at: number,
+  expectedOffset: number,
+  { segmentEndOffset, checks }: SelectionOptions,
+): string | null {
+  const base = baseOffset(chunk, at)
+  const epoch = checks?.epochOf(base) ?? -1
+  const isInOrder =
+    checks?.allowsGaps === false && expectedOffset >= 0 ? base === expectedOffset : base >= expectedOffset
+  const isValid =
+    isBatchAt(chunk, at) &&
+    isInOrder &&
+    base + lastOffsetDelta(chunk, at) < segmentEndOffset &&
+    (epoch < 0 || epoch === leaderEpoch(chunk, at))
+  return isValid ? null : `invalid record batch header (offset ${base}, size ${batchSizeBytes(chunk, at)})`
 }
 
 /** Checks the header only. */

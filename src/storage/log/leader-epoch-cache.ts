@@ -10,6 +10,11 @@ import type { EpochEndOffset } from './read-outcome.ts'
 
 const UNKNOWN: EpochEndOffset = { leaderEpoch: -1, endOffset: -1 }
 
+/** Returns the epoch that wrote an offset, or -1 if that is unknown. */
+export type EpochLookup = (offset: number) => number
+
+export const NO_EPOCHS: EpochLookup = () => -1
+
 export class LeaderEpochCache {
   #entries: EpochStart[]
   #isDirty = false
@@ -121,6 +126,19 @@ export class LeaderEpochCache {
   /** The epoch that wrote `offset`, or -1 if it precedes all known epochs. */
   epochOf(offset: number): number {
     return this.#entries.findLast((entry) => entry.startOffset <= offset)?.epoch ?? -1
+  }
+
+  /** Like `epochOf` as of now, and fast for a series of nearby offsets. */
+  lookup(): EpochLookup {
+    // Entries are added in place, but removed only from a copy.
+    const entries = this.#entries
+    const count = entries.length
+    let index = count - 1
+    return (offset) => {
+      while (index >= 0 && (entries[index] as EpochStart).startOffset > offset) index--
+      while (index + 1 < count && (entries[index + 1] as EpochStart).startOffset <= offset) index++
+      return entries[index]?.epoch ?? -1
+    }
   }
 
   /** Removes the epochs that start at or above `offset`. */

@@ -50,6 +50,8 @@ export interface LogEnvironment {
   saveLogStarts(done: () => void): void
   /** Reports a truncation, so that the records appended from `offset` on count as dirty. */
   onTruncated(topic: string, partition: number, offset: number): void
+  /** A log has a new corrupt range, or has become unusable. */
+  corruptionFound(topic: string, partition: number): void
   /** Schedules a rewrite of the checkpoint files. */
   checkpointsChanged(): void
 }

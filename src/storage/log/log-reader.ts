@@ -1,23 +1,27 @@
 /**
  * Reads whole batches, from the cache of recent appends or from the segment files into pooled buffers.
  *
- * The tail is in the page cache and is read synchronously. Older data is read asynchronously, and data from
- * before startup has its checksums verified on first read. A corrupt batch is never served. Leading batches
+ * The tail is in the page cache and is read synchronously. Older data is read asynchronously. Leading batches
  * that compaction emptied are skipped if records follow, so a consumer never stalls on them.
+ *
+ * Every batch from a file is verified. After a fault the segment is checked and the read is repeated, and it fails only if it
+ * begins in a corrupt range. If the segment is valid there, the index was wrong.
  *
  * A reader that continues through large, committed batches gets a region of the file instead, if it accepts one.
  */
+
 import { errorCode } from '../../protocol/errors.ts'
-import { BATCH_HEADER_BYTES, baseOffset, batchSizeBytes } from '../../protocol/records/batch.ts'
+import { BATCH_HEADER_BYTES, batchSizeBytes, lastOffset } from '../../protocol/records/batch.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { isTransient } from '../disk-errors.ts'
-import { ReadCursors } from '../segment/read-cursors.ts'
+import { type ReadCursor, ReadCursors } from '../segment/read-cursors.ts'
 import type { Segment } from '../segment/segment.ts'
-import { validPrefixEnd } from '../segment/segment-scan.ts'
-import { type ChunkEnd, selectBatches } from './batch-selection.ts'
+import { type CorruptRange, describeOffsets } from '../verification/corrupt-range.ts'
+import { type Selection, selectBatches } from './batch-selection.ts'
+import { NO_EPOCHS } from './leader-epoch-cache.ts'
 import type { LogState } from './log-state.ts'
-import type { LogCorruption } from './partition-log.ts'
+import type { PartitionLog } from './partition-log.ts'
 import {
   borrowedSlice,
   type LogSlice,
@@ -28,12 +32,10 @@ import {
 import { selectRegion } from './region-selection.ts'
 
 export interface ReaderOwner {
-  /** A batch at or after `offset` is corrupt. The log serves nothing from that offset on. */
-  onCorruption(offset: number, reason: string): void
   diskFailed(error: DiskError): void
   /** Returns false if the indexes cannot be rebuilt. */
   rebuildIndexes(segment: Segment): boolean
-  readonly log: { readonly corruption: LogCorruption | null; readonly isOffline: boolean }
+  readonly log: Pick<PartitionLog, 'corruption' | 'isOffline' | 'integrity'>
 }
 
 type ReadDone = (outcome: ReadOutcome) => void
@@ -41,6 +43,8 @@ type ReadDone = (outcome: ReadOutcome) => void
 /** Extra bytes to read after an index lookup, which lands before the first wanted batch. */
 const SEEK_SLACK_BYTES = 8 * 1024
 const CHUNK_BYTES_MIN = 4 * 1024
+/** Enough for a check, a new index, and checks of the segments that the read enters. */
+const FAULTS_MAX = 4
 
 export function emptySlice(offset: number): LogSlice {
   return { ok: true, buffers: [], sizeBytes: 0, baseOffset: offset, nextOffset: offset, release() {} }
@@ -60,10 +64,11 @@ export class LogReader {
     this.owner = owner
   }
 
-  read(fromOffset: number, options: ReadOptions, done: ReadDone): void {
+  read(fromOffset: number, options: ReadOptions, done: ReadDone, faults = 0): void {
     const { state } = this
     const { isOffline, corruption } = this.owner.log
-    const corruptFrom = corruption?.offset ?? Number.POSITIVE_INFINITY
+    const corruptFrom =
+      corruption === null || options.includesUnusable ? Number.POSITIVE_INFINITY : corruption.offset
     if (isOffline) {
       done(readFailure(errorCode.KAFKA_STORAGE_ERROR, 'the log directory is offline'))
       return
@@ -84,7 +89,7 @@ export class LogReader {
       return
     }
     const recent = state.environment.recentAppends.read(state, fromOffset, bound, options.sizeBytesMax)
-    if (recent === null) new ReadJob(this, fromOffset, bound, options, done).run()
+    if (recent === null) new ReadJob(this, fromOffset, bound, options, done, faults).run()
     else done(recent)
   }
 }
@@ -98,12 +103,15 @@ class ReadJob {
   readonly #truncationCount: number
   #segment: Segment
   #position: number
-  /** The position is known to be the start of the next wanted batch. */
-  #isExact: boolean
+  /** The offset after the batch that ends at the position, or -1 at an index entry. */
+  #expectedOffset: number
+  /** The first corrupt range of the segment that ends above `fromOffset`. */
+  #nextRange: CorruptRange | undefined
+  /** How many earlier attempts at this read have met a fault. */
+  readonly #faults: number
   /** The offset of the index entry that gave the position, until a batch confirms it. Otherwise -1. */
   #indexedOffset = -1
-  /** The previous read ended here, and had large batches. */
-  readonly #expectsLargeBatches: boolean
+  readonly #cursor: ReadCursor | undefined
   #neededBytes = 0
   #skippedEmpty = false
   readonly #buffers: Buffer[] = []
@@ -112,7 +120,15 @@ class ReadJob {
   #baseOffset: number
   #nextOffset: number
 
-  constructor(reader: LogReader, fromOffset: number, bound: number, options: ReadOptions, done: ReadDone) {
+  constructor(
+    reader: LogReader,
+    fromOffset: number,
+    bound: number,
+    options: ReadOptions,
+    done: ReadDone,
+    faults: number,
+  ) {
+    this.#faults = faults
     this.#reader = reader
     this.#fromOffset = fromOffset
     this.#bound = bound
@@ -123,33 +139,32 @@ class ReadJob {
     this.#nextOffset = fromOffset
     const { segments } = reader.state
     this.#segment = segments.at(Math.max(0, segments.indexOf(fromOffset))) ?? segments.active
-    const cursor = reader.cursors.find(fromOffset, this.#segment)
-    this.#position = cursor?.position ?? -1
-    this.#isExact = cursor !== undefined
-    this.#expectsLargeBatches = cursor?.hadLargeBatches === true
+    this.#nextRange = this.#segment.findings.ranges.find(({ toOffset }) => toOffset > fromOffset)
+    this.#cursor = faults === 0 ? reader.cursors.find(fromOffset, this.#segment) : undefined
+    this.#position = this.#cursor?.position ?? -1
+    this.#expectedOffset = fromOffset
+  }
+
+  /** Where the valid bytes end. */
+  get #endPosition(): number {
+    return this.#nextRange?.startPosition ?? this.#segment.writtenBytes
+  }
+
+  get #endOffset(): number {
+    const { segments, logEndOffset } = this.#reader.state
+    return this.#nextRange?.fromOffset ?? segments.nextBaseOffset(this.#segment) ?? logEndOffset
+  }
+
+  get #allowsGaps(): boolean {
+    return this.#reader.state.config.compacts || this.#segment.findings.hasGaps
   }
 
   /** Reads chunks until the result is full or the upper bound is reached. */
   run(): void {
     try {
-      if (this.#finishWithRegion()) return
-      if (this.#position < 0) {
-        const entry = this.#segment.offsetIndex.floor(this.#fromOffset)
-        this.#position = entry.position
-        this.#indexedOffset = entry.position > 0 ? entry.offset : -1
-      }
+      if (this.#finishWithRegion() || (this.#position < 0 && !this.#seek())) return
       for (;;) {
-        const isAtEnd = this.#position >= this.#segment.writtenBytes
-        if (isAtEnd && this.#sizeBytes === 0 && this.#segment.isRetired) {
-          // Compaction may have merged this segment with its successors. Restart, or their records would be
-          // skipped.
-          this.#reader.read(this.#fromOffset, this.#options, this.#done)
-          return
-        }
-        if (isAtEnd && !this.#enterNextSegment()) {
-          this.#finish()
-          return
-        }
+        while (this.#position >= this.#endPosition) if (!this.#enterNextSegment()) return
         const length = this.#chunkLength()
         const buffer = this.#reader.state.environment.buffers.acquire(length)
         if (!this.#isWarm()) {
@@ -166,7 +181,8 @@ class ReadJob {
 
   /** Returns false if the batches must be read. */
   #finishWithRegion(): boolean {
-    if (!this.#options.acceptsRegion || !this.#expectsLargeBatches || this.#sizeBytes > 0) return false
+    const cursor = this.#cursor
+    if (!this.#options.acceptsRegion || !cursor?.regionReads || this.#sizeBytes > 0) return false
     const { state, cursors } = this.#reader
     const segment = this.#segment
     const position = this.#position
@@ -174,14 +190,16 @@ class ReadJob {
       position,
       fromOffset: this.#fromOffset,
       boundOffset: this.#bound,
-      segmentEndOffset: state.segments.nextBaseOffset(segment) ?? state.logEndOffset,
+      segmentEndOffset: this.#endOffset,
+      epochOf: state.epochs.lookup(),
       sizeBytesMax: this.#options.sizeBytesMax,
     })
     // A socket holds on to the file's pages, and a truncation changes them in place. So they must be committed.
     if (selected === null || selected.nextOffset > state.highWatermark) return false
 
     const { sizeBytes, nextOffset } = selected
-    cursors.remember({ offset: nextOffset, segment, position: position + sizeBytes, hadLargeBatches: true })
+    cursor.regionReads--
+    cursors.remember({ offset: nextOffset, segment, position: position + sizeBytes, regionReads: 1 })
     if (position <= segment.verifiedBytes)
       segment.verifiedBytes = Math.max(segment.verifiedBytes, position + sizeBytes)
     if (nextOffset >= this.#bound) state.hasTailReader = true
@@ -192,20 +210,52 @@ class ReadJob {
     return true
   }
 
+  /** Starts before the wanted batch, whose base offset only its predecessor can confirm. Returns whether to continue. */
+  #seek(): boolean {
+    const { offsetIndex, findings, baseOffset } = this.#segment
+    if (this.#nextRange !== undefined && this.#nextRange.fromOffset <= this.#fromOffset)
+      return this.#failIn(this.#nextRange)
+    const passed = findings.ranges.findLast(({ toOffset }) => toOffset <= this.#fromOffset)
+    const entry = offsetIndex.floor(this.#fromOffset - 1)
+    this.#position = passed?.endPosition ?? 0
+    this.#expectedOffset = passed?.toOffset ?? baseOffset
+    if (entry.position <= this.#position) return true
+
+    this.#position = entry.position
+    this.#expectedOffset = -1
+    this.#indexedOffset = Math.max(0, entry.offset)
+    return entry.position < this.#endPosition || this.#onFault('an index entry points past the segment')
+  }
+
+  /** Returns whether to continue. */
   #enterNextSegment(): boolean {
-    if (this.#sizeBytes > 0) return false
-    const { segments } = this.#reader.state
-    const next = segments.all.find((segment) => segment.baseOffset > this.#segment.baseOffset)
-    if (next === undefined || next.baseOffset >= this.#bound) return false
+    if (this.#sizeBytes > 0) return this.#finish()
+    if (this.#segment.isRetired) {
+      // Compaction may have merged this segment with its successors. Restart, or their records would be skipped.
+      this.#reader.read(this.#fromOffset, this.#options, this.#done)
+      return false
+    }
+    if (this.#nextRange !== undefined)
+      return this.#skippedEmpty ? this.#finish() : this.#failIn(this.#nextRange)
+    if (this.#expectedOffset < Math.min(this.#endOffset, this.#bound) && !this.#allowsGaps)
+      return this.#onFault(`offsets from ${this.#expectedOffset} on are missing`)
+
+    const next = this.#reader.state.segments.all.find(
+      ({ baseOffset }) => baseOffset > this.#segment.baseOffset,
+    )
+    if (next === undefined || next.baseOffset >= this.#bound) return this.#finish()
     this.#segment = next
     this.#position = 0
-    return next.writtenBytes > 0 || this.#enterNextSegment()
+    this.#expectedOffset = next.baseOffset
+    this.#nextRange = next.findings.ranges[0]
+    return true
   }
 
   #chunkLength(): number {
-    const left = this.#segment.writtenBytes - this.#position
+    const left = this.#endPosition - this.#position
     const wanted =
-      Math.max(0, this.#options.sizeBytesMax - this.#sizeBytes) + (this.#isExact ? 0 : SEEK_SLACK_BYTES)
+      Math.max(0, this.#options.sizeBytesMax - this.#sizeBytes) +
+      (this.#expectedOffset >= this.#fromOffset ? 0 : SEEK_SLACK_BYTES)
     const length = Math.max(CHUNK_BYTES_MIN, Math.min(wanted, limits.readChunkBytes), this.#neededBytes)
     return Math.min(left, length)
   }
@@ -251,33 +301,29 @@ class ReadJob {
 
   /** Adds the wanted batches of a chunk to the result. Returns whether to continue. */
   #consumeChunk(buffer: Buffer, bytesRead: number): boolean {
-    // The batch at an index entry must contain the entry's offset. A later batch would skip records.
+    const isLastChunk = this.#position + bytesRead >= this.#endPosition
+    const epochOf = this.#segment.findings.contradictsEpochs ? NO_EPOCHS : this.#reader.state.epochs.lookup()
+    // An index entry that points to a later batch would skip records. Kafka's may point to an earlier one.
     const isIndexWrong =
       this.#indexedOffset >= 0 &&
       bytesRead >= BATCH_HEADER_BYTES &&
-      baseOffset(buffer, 0) > this.#indexedOffset
-    if (isIndexWrong && this.#retryWithRebuiltIndex()) {
-      this.#reader.state.environment.buffers.release(buffer)
-      return true
-    }
-
-    const { segments, logEndOffset } = this.#reader.state
+      lastOffset(buffer, 0) > this.#indexedOffset
     const selection = selectBatches(buffer, bytesRead, {
       fromOffset: this.#fromOffset,
       boundOffset: this.#bound,
-      segmentEndOffset: segments.nextBaseOffset(this.#segment) ?? logEndOffset,
-      baseOffsetMin: this.#isExact ? this.#nextOffset : -1,
+      segmentEndOffset: this.#endOffset,
+      baseOffsetMin: this.#expectedOffset,
       spaceBytes: this.#options.sizeBytesMax - this.#sizeBytes,
       allowsOversizedFirst: this.#options.atLeastOneBatch && this.#sizeBytes === 0,
       skipsEmpty: this.#options.skipsEmptyBatches && this.#sizeBytes === 0,
-      verifyFrom: this.#segment.verifiedBytes - this.#position,
-      verifyTo: this.#segment.coldBytes - this.#position,
+      checks: { allowsGaps: this.#allowsGaps, isLastChunk, epochOf },
     })
-    if (selection.fault !== null) {
+    if (selection.fault !== null || isIndexWrong) {
       this.#reader.state.environment.buffers.release(buffer)
-      return this.#retryWithRebuiltIndex() || this.#failCorrupt(selection.fault)
+      return this.#onFault(selection.fault ?? 'an index entry points to another record batch')
     }
 
+    this.#expectedOffset = selection.nextOffset
     this.#skippedEmpty ||= selection.skippedEmpty
     if (this.#position <= this.#segment.verifiedBytes) {
       this.#segment.verifiedBytes = Math.max(
@@ -293,24 +339,26 @@ class ReadJob {
       this.#sizeBytes += selection.sizeBytes
       this.#nextOffset = selection.nextOffset
     } else this.#reader.state.environment.buffers.release(buffer)
-    return this.#advance(selection.end, selection.endPosition, selection.neededBytes, bytesRead)
+    return this.#advance(selection, bytesRead)
   }
 
-  #advance(end: ChunkEnd, consumedBytes: number, neededBytes: number, bytesRead: number): boolean {
+  #advance({ end, endPosition: consumedBytes, neededBytes }: Selection, bytesRead: number): boolean {
     this.#position += consumedBytes
     // Avoid another read if the next batch cannot fit.
     const leftBytes = this.#options.sizeBytesMax - this.#sizeBytes
     const isFull = this.#sizeBytes > 0 && leftBytes < Math.max(neededBytes, BATCH_HEADER_BYTES)
-    if (end === 'stop' || isFull) {
-      this.#finish()
-      return false
-    }
+    if (end === 'stop' || isFull) return this.#finish()
+
     // The chunk ended inside a batch. The next read starts at that batch and covers all of it.
+    const isStuck =
+      consumedBytes === 0 && (bytesRead < BATCH_HEADER_BYTES || neededBytes === this.#neededBytes)
+    const batchBytesMax = Math.max(limits.plausibleBatchBytesMax, this.#segment.findings.batchBytesMax)
+    if (
+      isStuck ||
+      neededBytes - BATCH_HEADER_BYTES > Math.min(batchBytesMax, this.#endPosition - this.#position)
+    )
+      return this.#onFault('a record batch has an invalid length')
     this.#neededBytes = neededBytes
-    this.#isExact ||= this.#sizeBytes > 0
-    if (consumedBytes === 0 && bytesRead >= this.#segment.writtenBytes - this.#position) {
-      return this.#retryWithRebuiltIndex() || this.#failCorrupt('the segment ends inside a record batch')
-    }
     if (
       neededBytes > this.#options.sizeBytesMax &&
       this.#options.gate?.admitsOversized(neededBytes) === false
@@ -318,23 +366,23 @@ class ReadJob {
       this.#done(emptySlice(this.#fromOffset))
       return false
     }
-    this.#indexedOffset = -1
+    if (consumedBytes > 0) this.#indexedOffset = -1
     return true
   }
 
-  #finish(): void {
+  #finish(): false {
     if (this.#sizeBytes === 0) {
       if (this.#skippedEmpty) {
         // There are only empty batches up to the bound. Return them, so that the consumer can advance.
         this.#reader.read(this.#fromOffset, { ...this.#options, skipsEmptyBatches: false }, this.#done)
       } else this.#done(emptySlice(this.#fromOffset))
-      return
+      return false
     }
     this.#reader.cursors.remember({
       offset: this.#nextOffset,
       segment: this.#segment,
       position: this.#position,
-      hadLargeBatches: batchSizeBytes(this.#buffers[0] as Buffer, 0) >= limits.regionBatchBytesMin,
+      regionReads: Number(batchSizeBytes(this.#buffers[0] as Buffer, 0) >= limits.regionBatchBytesMin),
     })
     const acquired = this.#acquired
     const { buffers } = this.#reader.state.environment
@@ -350,29 +398,29 @@ class ReadJob {
         for (const buffer of acquired) buffers.release(buffer)
       }),
     )
+    return false
   }
 
   #releaseBuffers(): void {
     for (const buffer of this.#acquired.splice(0)) this.#reader.state.environment.buffers.release(buffer)
   }
 
-  /** The index entry did not lead to a valid batch. Rebuilds the index and retries the lookup once. */
-  #retryWithRebuiltIndex(): boolean {
-    if (this.#indexedOffset < 0) return false
-    this.#indexedOffset = -1
-    this.#position = this.#reader.owner.rebuildIndexes(this.#segment)
-      ? this.#segment.offsetIndex.floor(this.#fromOffset).position
-      : 0
-    return true
+  #onFault(reason: string): false {
+    // Return the valid batches. The next read begins at the fault.
+    if (this.#sizeBytes > 0) return this.#finish()
+    const { owner } = this.#reader
+    const retry = (): void => this.#reader.read(this.#fromOffset, this.#options, this.#done, this.#faults + 1)
+    if (this.#faults >= FAULTS_MAX) this.#done(readFailure(errorCode.KAFKA_STORAGE_ERROR, reason))
+    else if (this.#faults === 1 && this.#indexedOffset >= 0 && !this.#segment.isRetired) {
+      owner.rebuildIndexes(this.#segment)
+      retry()
+    } else owner.log.integrity.suspect(this.#segment, retry)
+    return false
   }
 
-  #failCorrupt(reason: string): false {
-    this.#releaseBuffers()
-    const { owner, state } = this.#reader
-    const trusted = validPrefixEnd(this.#segment, state.environment.buffers)
-    const offset = Math.min(trusted, Math.max(this.#nextOffset, this.#fromOffset))
-    owner.onCorruption(offset, `${reason} (${this.#segment.log.path} near ${this.#position})`)
-    this.#done(readFailure(errorCode.KAFKA_STORAGE_ERROR, reason))
+  #failIn(range: CorruptRange): false {
+    const message = `the log is corrupt at ${describeOffsets(range)}: ${range.reason}`
+    this.#done(readFailure(errorCode.KAFKA_STORAGE_ERROR, message))
     return false
   }
 

@@ -8,6 +8,7 @@
  *
  * The caller must not append until then. A transient disk error causes a retry.
  */
+
 import type { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { awaitAll, isTransient, toDiskError } from '../disk-errors.ts'
@@ -20,11 +21,12 @@ import {
   snapshotOffsets,
 } from '../producers/producer-replay.ts'
 import type { RecoveryPointTracker } from '../recovery/recovery-point.ts'
-import { nextOffsetOf } from '../segment/batch-info.ts'
+import { type BatchInfo, nextOffsetOf } from '../segment/batch-info.ts'
 import { rebuildIndexes } from '../segment/index-repair.ts'
 import { Segment } from '../segment/segment.ts'
 import { deleteSegmentFiles } from '../segment/segment-deletion.ts'
-import { corruptionFoundBy, type ScanResult, scanHeaders } from '../segment/segment-scan.ts'
+import { corruptionFoundBy, corruptionIn, type ScanResult, scanHeaders } from '../segment/segment-scan.ts'
+import { findCorruptRanges } from '../verification/log-integrity.ts'
 import { assertOffset, type LogState } from './log-state.ts'
 import type { LogSyncer } from './log-syncer.ts'
 import { saveEpochs } from './metadata-files.ts'
@@ -212,11 +214,11 @@ function planTruncation(
   isCorrupt: boolean,
 ): TruncationPlan | RejectedTruncation {
   assertOffset(offset)
-  const { segments, logStartOffset, environment } = state
+  const { segments, logStartOffset } = state
   const restart: Restart = { type: 'restart', endOffset: offset }
   if (offset < segments.first.baseOffset) return restart
   const last = lastSegmentBelow(state, offset, isCorrupt)
-  const { isInsideBatch, ...retained } = scanRetained(state, last, offset)
+  const { isInsideBatch, endsAtGap, ...retained } = scanRetained(state, last, offset)
   const { nextOffset: endOffset } = retained
   const removesFiles =
     last !== segments.active || snapshotOffsets(state).some((snapshot) => snapshot > endOffset)
@@ -225,7 +227,11 @@ function planTruncation(
   // Only deleted records remain, and they end before `offset`. Keeping them would put the log end below
   // committed offsets, which this replica would assign again as leader.
   if (offset <= logStartOffset && endOffset < offset && !isInsideBatch) return restart
-  const corruption = corruptionFoundBy(retained, last, environment.buffers)
+  // A corrupt base offset looks like a gap, and would cost the batches between it and `offset`.
+  const ranges = endsAtGap ? findCorruptRanges(state, last) : last.findings.ranges
+  const split = ranges.find((range) => range.fromOffset < offset && range.toOffset > endOffset)
+  const fault = endOffset < offset ? corruptionFoundBy(retained, last) : null
+  const corruption = split === undefined ? fault : corruptionIn(split, last)
   return corruption === null ? plan : { type: 'rejected', corruption }
 }
 
@@ -244,13 +250,15 @@ function overrunsInto({ segments, environment }: LogState, offset: number): bool
   const index = segments.indexOf(offset)
   const before = segments.at(index - 1)
   if (before === undefined || segments.at(index)?.baseOffset !== offset) return false
-  const { fault, nextOffset } = scanHeaders(before, environment.buffers, 0, () => true)
+  const { fault, nextOffset } = scanHeaders(before, environment.buffers, 0, () => true, [])
   return nextOffset > offset || (nextOffset === offset && fault !== null)
 }
 
 interface RetainedRange extends ScanResult, Pick<Shortening, 'largest' | 'isIndexWrong'> {
   /** The offset falls inside a batch, which is removed in full. */
   readonly isInsideBatch: boolean
+  /** Offsets below the truncation offset are missing before the first removed batch. */
+  readonly endsAtGap: boolean
 }
 
 /** Scans the part of the segment that a truncation to `offset` retains. */
@@ -263,22 +271,28 @@ function scanRetained(
   fromPosition = segment.offsetIndex.floor(offset - 1).position,
 ): RetainedRange {
   let largest: LargestTimestamp = { timestampMs: -1, offset: -1 }
-  let isInsideBatch = false
-  const scanned = scanHeaders(segment, state.environment.buffers, fromPosition, (info) => {
+  let removedOffset = -1
+  const visit = (info: BatchInfo): boolean => {
     const lastOffset = nextOffsetOf(info) - 1
     if (lastOffset >= offset) {
-      isInsideBatch = info.baseOffset < offset
+      removedOffset = info.baseOffset
       return false
     }
     if (info.maxTimestampMs > largest.timestampMs)
       largest = { timestampMs: info.maxTimestampMs, offset: lastOffset }
     return true
-  })
+  }
+  const retainedRanges = segment.findings.ranges.filter(
+    (range) => range.fromOffset < offset && range.toOffset <= offset,
+  )
+  const scanned = scanHeaders(segment, state.environment.buffers, fromPosition, visit, retainedRanges)
   // Everything after a corrupt batch is truncated with it. But the index may be at fault instead, and point
   // to no batch or to a removed one, so rescan from the start.
-  if (fromPosition > 0 && (scanned.fault !== null || scanned.endPosition === fromPosition))
+  if (fromPosition !== 0 && (scanned.fault !== null || scanned.endPosition === fromPosition))
     return { ...scanRetained(state, segment, offset, 0), isIndexWrong: true }
-  return { ...scanned, isInsideBatch, largest, isIndexWrong: false }
+  const isInsideBatch = removedOffset >= 0 && removedOffset < offset
+  const endsAtGap = scanned.nextOffset < Math.min(offset, removedOffset)
+  return { ...scanned, isInsideBatch, endsAtGap, largest, isIndexWrong: false }
 }
 
 /**

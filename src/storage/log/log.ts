@@ -19,6 +19,7 @@ import { TransactionVerifications, type VerificationGuard } from '../producers/t
 import { RecoveryPointTracker } from '../recovery/recovery-point.ts'
 import { rebuildIndexes } from '../segment/index-repair.ts'
 import type { PayloadStreams } from '../segment/payload-streams.ts'
+import { LogIntegrity } from '../verification/log-integrity.ts'
 import { type AppendOptions, type AppendOutcome, appendFailure } from './append-outcome.ts'
 import { LogAppender } from './log-appender.ts'
 import type { LogConfig } from './log-config.ts'
@@ -69,6 +70,7 @@ export class Log implements PartitionLog {
   readonly #reader: LogReader
   readonly recoveryTracker: RecoveryPointTracker
   readonly cleanup: LogCleanup
+  readonly integrity: LogIntegrity
   readonly #recentEndOffsets = new RecentValues<number>()
   readonly #truncator: LogTruncator
   readonly #verifications = new TransactionVerifications()
@@ -100,13 +102,14 @@ export class Log implements PartitionLog {
     )
     const owner: CleanupOwner = {
       diskFailed: (error) => this.#onDiskFailed(error),
-      onCorruption: (offset, reason) => this.#onCorruption(offset, reason),
       logStartMoved: () => this.#listener.onLogStartOffsetMoved(state.logStartOffset),
     }
 
+    this.integrity = new LogIntegrity(this, owner.diskFailed)
     this.cleanup = new LogCleanup(this, owner)
     this.#truncator = new LogTruncator(this, {
       ...owner,
+      onCorruption: (offset, reason) => this.markUnusable(offset, reason),
       whenIdle: (callback) => this.#whenIdle(callback),
       clearReadCursors: () => this.#reader.cursors.clear(),
       clearCorruption: () => {
@@ -116,7 +119,6 @@ export class Log implements PartitionLog {
     this.#appender = new LogAppender(state, this.#writer, this.#verifications, this.recoveryTracker)
     this.#reader = new LogReader(state, {
       log: this,
-      onCorruption: (offset, reason) => this.#onCorruption(offset, reason),
       diskFailed: (error) => this.#onDiskFailed(error),
       rebuildIndexes: (segment) => rebuildIndexes(state, segment),
     })
@@ -188,6 +190,12 @@ export class Log implements PartitionLog {
   }
   get isTruncating(): boolean {
     return this.#truncator.isPending
+  }
+  /** The log is open, and nothing is changing its files. */
+  get isIdle(): boolean {
+    const isWriting =
+      this.writtenOffset < this.logEndOffset || this.syncer.isSyncing || this.state.epochFile.isWriting
+    return !(isWriting || this.isTruncating || this.cleanup.isRewriting || this.#isOffline || this.isClosing)
   }
 
   setListener(listener: LogListener): void {
@@ -323,7 +331,8 @@ export class Log implements PartitionLog {
     return true
   }
 
-  #onCorruption(offset: number, reason: string): void {
+  /** See `LogCorruption`. */
+  markUnusable(offset: number, reason: string): void {
     if (this.#corruption !== null && this.#corruption.offset <= offset) return
     this.#corruption = { offset, reason, isEndUnknown: this.#corruption?.isEndUnknown === true }
     this.state.environment.logger.error('Log is corrupt: appends fail, and so do reads from this offset on', {
@@ -332,6 +341,11 @@ export class Log implements PartitionLog {
       offset,
       reason,
     })
+    this.state.environment.corruptionFound(this.topic, this.partition)
+  }
+
+  markReplaceable(replaceableEpoch: number): void {
+    this.#corruption &&= { ...this.#corruption, replaceableEpoch }
   }
 
   requestDurable(): void {

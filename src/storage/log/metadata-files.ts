@@ -20,7 +20,7 @@ export const LEADER_EPOCH_FILE = 'leader-epoch-checkpoint'
 export const PARTITION_METADATA_FILE = 'partition.metadata'
 
 /** Not atomic. Use only for a file that nothing relies on yet, or that has a checksum. */
-function writeInPlace(disk: Disk, path: string, content: Buffer): void {
+export function writeInPlace(disk: Disk, path: string, content: Buffer): void {
   const file = disk.open(path, 'create')
   try {
     file.truncateSync(0)

@@ -10,6 +10,7 @@ import type { RetentionInput } from '../cleanup/retention-plan.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
 import type { VerificationGuard } from '../producers/transaction-verification.ts'
 import type { PayloadStreams } from '../segment/payload-streams.ts'
+import type { LogIntegrity } from '../verification/log-integrity.ts'
 import type { AppendOptions, AppendOutcome } from './append-outcome.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogListener } from './log-listener.ts'
@@ -23,13 +24,15 @@ import type {
   TimestampedOffset,
 } from './read-outcome.ts'
 
-/** A corrupt batch below the recovery point. The log serves only the records before it. */
+/** Corruption that makes the log unusable, because its end, its epochs or its producers are not known without those batches. */
 export interface LogCorruption {
-  /** Reads below this offset work. Appends fail until the log is truncated to this offset or lower. */
+  /** Reads below this offset work. Appends fail until the log is recovered again, or truncated to this offset. */
   readonly offset: number
   readonly reason: string
   /** The log may have been longer than its log end offset now shows. */
   readonly isEndUnknown: boolean
+  /** The leader epoch in which the leader has verified its whole log, so that this one may be copied again. */
+  readonly replaceableEpoch?: number
 }
 
 /** An active producer, for DescribeProducers. */
@@ -76,6 +79,7 @@ export interface PartitionLog {
   readonly segmentCount: number
   readonly isOffline: boolean
   readonly corruption: LogCorruption | null
+  readonly integrity: LogIntegrity
   readonly purgeMark: PurgeMark
 
   /** Replaces the previous listener. */

@@ -28,7 +28,9 @@ export interface ReadOptions {
   readonly skipsEmptyBatches: boolean
   /** Also reads below the log start offset, while the segments exist. */
   readonly includesDeleted?: boolean
-  /** The caller only sends the batches, and can do so from a file. */
+  /** For another replica's repair: also reads the valid batches of an unusable log. */
+  readonly includesUnusable?: boolean
+  /** The caller only sends the batches, and can do so from a file. Their checksums are then not verified. */
   readonly acceptsRegion?: boolean | undefined
 }
 

@@ -4,17 +4,20 @@
  * Only the headers are read. The run must be plainly valid: consecutive offsets, in bytes that this process wrote
  * or has verified. Anything else is left to the ordinary read, which alone decides that a batch is corrupt.
  */
+
 import {
   BATCH_HEADER_BYTES,
   baseOffset,
   batchSizeBytes,
   isTransactional,
   lastOffset,
+  leaderEpoch,
   recordCount,
 } from '../../protocol/records/batch.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Segment } from '../segment/segment.ts'
 import { isBatchAt } from './batch-selection.ts'
+import type { EpochLookup } from './leader-epoch-cache.ts'
 
 export interface RegionBounds {
   /** The position of the batch that must begin at `fromOffset`. */
@@ -25,6 +28,7 @@ export interface RegionBounds {
   /** Every batch of the segment must end below this offset. */
   readonly segmentEndOffset: number
   readonly sizeBytesMax: number
+  readonly epochOf: EpochLookup
 }
 
 export interface SelectedRegion {
@@ -49,7 +53,7 @@ export function selectRegion(segment: Segment, bounds: RegionBounds): SelectedRe
   for (let count = 0; sizeBytes + header.length <= spaceBytes && nextOffset < bounds.boundOffset; count++) {
     if (sizeBytes < (count - 1) * limits.regionBatchBytesMin) return null
     if (file.readSync(header, 0, header.length, position + sizeBytes) < header.length) return null
-    if (!isPlainBatch(nextOffset, bounds.segmentEndOffset)) return null
+    if (!isPlainBatch(nextOffset, bounds)) return null
     const endBytes = sizeBytes + batchSizeBytes(header, 0)
     if (endBytes > writtenBytes) return null
     if (endBytes > spaceBytes) break
@@ -60,11 +64,12 @@ export function selectRegion(segment: Segment, bounds: RegionBounds): SelectedRe
 }
 
 /** A response orders its aborted transactions by their batches, so it needs to see those. */
-function isPlainBatch(expectedOffset: number, segmentEndOffset: number): boolean {
+function isPlainBatch(expectedOffset: number, { segmentEndOffset, epochOf }: RegionBounds): boolean {
   return (
     isBatchAt(header, 0) &&
     baseOffset(header, 0) === expectedOffset &&
     lastOffset(header, 0) < segmentEndOffset &&
+    leaderEpoch(header, 0) === epochOf(expectedOffset) &&
     recordCount(header, 0) > 0 &&
     !isTransactional(header, 0)
   )

@@ -2,10 +2,10 @@
 
 import { type LogState, pathIn } from '../log/log-state.ts'
 import { readSnapshot } from '../log/metadata-files.ts'
-import type { LogCorruption } from '../log/partition-log.ts'
 import type { BatchInfo } from '../segment/batch-info.ts'
+import { verifiedFloor } from '../segment/index-repair.ts'
 import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
-import { corruptionFoundBy, scanSegment } from '../segment/segment-scan.ts'
+import { corruptionFoundBy, corruptionIn, type ScanFault, scanHeaders } from '../segment/segment-scan.ts'
 import type { ProducerEntry } from './producer-entry.ts'
 import { type CompletedTransaction, ProducerState } from './producer-state.ts'
 import { readTransactionMarker } from './transaction-marker.ts'
@@ -43,16 +43,10 @@ export function producersAsOf(state: LogState, offset: number): ProducerEntry[] 
   for (const segment of segments.from(fromOffset)) {
     if (segment.baseOffset >= offset) break
     if (segment.writtenBytes === 0) continue
-    scanSegment(segment.log, environment.buffers, {
-      startPosition: 0,
-      endPosition: segment.writtenBytes,
-      verifyFromPosition: 0,
-      offsetMin: segment.baseOffset,
-      visit: (info, chunk, at) => {
-        if (info.baseOffset >= offset) return false
-        if (info.baseOffset >= fromOffset) applyBatch(producers, nowMs, info, chunk, at)
-        return true
-      },
+    scanHeaders(segment, environment.buffers, 0, (info, chunk, at) => {
+      if (info.baseOffset >= offset) return false
+      if (info.baseOffset >= fromOffset) applyBatch(producers, nowMs, info, chunk, at)
+      return true
     })
   }
   return [...producers.entries()]
@@ -115,7 +109,8 @@ export function replayProducers(
   state: LogState,
   fromOffset: number,
   syncedOffset = Number.POSITIVE_INFINITY,
-): LogCorruption | null {
+): ScanFault | null {
+  let skipped: ScanFault | null = null
   const { segments, environment } = state
   const nowMs = environment.clock.wallMs()
   for (const segment of segments.from(fromOffset)) {
@@ -124,23 +119,18 @@ export function replayProducers(
     const abortsFrom = isLost ? fromOffset : Math.max(fromOffset, syncedOffset)
     if (Number.isFinite(syncedOffset)) transactionIndex.recoverTo(abortsFrom)
     if (segment.writtenBytes === 0) continue
-    const startPosition = fromOffset > segment.baseOffset ? segment.offsetIndex.floor(fromOffset).position : 0
-    const scanned = scanSegment(segment.log, environment.buffers, {
-      startPosition,
-      endPosition: segment.writtenBytes,
-      // Verify checksums: a corrupt batch can have a plausible header with a producer id that never existed.
-      verifyFromPosition: startPosition,
-      offsetMin: segment.baseOffset,
-      visit: (info, chunk, at) => {
-        if (info.baseOffset < fromOffset) return true
-        const completed = applyBatch(state.producers, nowMs, info, chunk, at)
-        if (completed?.isAbort === true && info.baseOffset >= abortsFrom) transactionIndex.append(completed)
-        return true
-      },
+    const startPosition =
+      fromOffset > segment.baseOffset ? verifiedFloor(state, segment, fromOffset).position : 0
+    const scanned = scanHeaders(segment, environment.buffers, startPosition, (info, chunk, at) => {
+      if (info.baseOffset < fromOffset) return true
+      const completed = applyBatch(state.producers, nowMs, info, chunk, at)
+      if (completed?.isAbort === true && info.baseOffset >= abortsFrom) transactionIndex.append(completed)
+      return true
     })
-    const corruption = corruptionFoundBy(scanned, segment, environment.buffers)
-    if (corruption !== null) return corruption
+    if (scanned.fault !== null) return corruptionFoundBy(scanned, segment)
+    const range = segment.findings.ranges.find((one) => one.mayHaveProducers && one.toOffset > fromOffset)
+    if (range !== undefined) skipped ??= corruptionIn(range, segment)
   }
   state.producers.onHighWatermark(state.highWatermark)
-  return null
+  return skipped
 }

@@ -8,6 +8,7 @@ import { AtomicFile } from '../atomic-file.ts'
 import { loadPurgeMark, NEVER_PURGED, PURGED_OFFSET_FILE } from '../cleanup/purge-mark.ts'
 import { DELETED_TOPIC_ID, removeMarkedDir } from '../directories/deletion-marker.ts'
 import { markAsNew, NEW_LOG_FILE } from '../directories/stale-checkpoints.ts'
+import { isTransient, toDiskError } from '../disk-errors.ts'
 import { LeaderEpochCache } from '../log/leader-epoch-cache.ts'
 import { Log } from '../log/log.ts'
 import type { LogConfig } from '../log/log-config.ts'
@@ -23,13 +24,15 @@ import {
 } from '../log/metadata-files.ts'
 import { snapshotOffsets } from '../producers/producer-replay.ts'
 import { ProducerState } from '../producers/producer-state.ts'
+import { nextOffsetOf } from '../segment/batch-info.ts'
 import { PooledFile } from '../segment/open-files.ts'
 import { Segment, type SegmentFiles } from '../segment/segment.ts'
 import { SegmentList } from '../segment/segment-list.ts'
 import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
 import { scanSegment } from '../segment/segment-scan.ts'
+import { CORRUPT_SEGMENTS_FILE } from '../verification/log-integrity.ts'
 import { completeSwaps, type FileInfo, planLeftoverFiles, type SwapEnd } from './leftover-files.ts'
-import { earliestCorruption, type RecoveryInput, recoverLog, repairFirstEpoch } from './log-recovery.ts'
+import { type RecoveryInput, recoverLog } from './log-recovery.ts'
 import { rewriteTail } from './tail-rewrite.ts'
 
 export interface LogIdentity {
@@ -135,21 +138,20 @@ export function openLog(
   state.logStartOffset = Math.max(checkpoints.logStartOffset ?? 0, state.segments.first.baseOffset)
 
   const recovered = recoverLog(state, checkpoints, epochs !== null, snapshotOffsets(state, files))
-  state.logStartOffset = Math.min(state.logStartOffset, recovered.endOffset)
-  const corruption = earliestCorruption(recovered.corruption, repairFirstEpoch(state))
+  const { corruption } = recovered
   state.epochs.truncateFromStart(state.logStartOffset)
   if (has(PURGED_OFFSET_FILE)) loadPurgeMark(state)
 
   const durableOffset = checkpoints.wasClean
     ? recovered.endOffset
     : Math.min(checkpoints.recoveryPoint ?? 0, recovered.endOffset)
-  if (checkpoints.rewritesTail && corruption === null) rewriteTail(state, durableOffset)
+  if (checkpoints.rewritesTail) rewriteTail(state, durableOffset)
   if (checkpoints.rewritesTail) rewriteSmallFiles(state)
   const highWatermark = checkpoints.highWatermark ?? state.logStartOffset
   state.highWatermark = Math.min(Math.max(highWatermark, state.logStartOffset), recovered.endOffset)
   state.producers.onHighWatermark(state.highWatermark)
 
-  return new Log({
+  const log = new Log({
     state,
     wasClean: checkpoints.wasClean,
     durableOffset,
@@ -160,6 +162,31 @@ export function openLog(
     corruption,
     topicId,
   })
+  log.integrity.onOpened(has(CORRUPT_SEGMENTS_FILE))
+  return log
+}
+
+/** Recovers an open log as after a crash, and retires it in favour of the result. Returns null if it is busy or the disk fails. */
+export function reopenLog(log: Log, cleanedOffset: number): Log | null {
+  const { environment, topic, partition, dir: folder, config, logStartOffset, highWatermark } = log.state
+  if (!log.isIdle) return null
+  try {
+    const reopened = openLog(environment, { topic, partition, folder }, config, {
+      wasClean: false,
+      recoveryPoint: log.recoveryTracker.recoveryPoint,
+      cleanedOffset,
+      logStartOffset,
+      highWatermark,
+      rewritesTail: false,
+    })
+    log.retire()
+    log.closeFiles()
+    return reopened
+  } catch (thrown) {
+    const error = toDiskError(thrown)
+    if (!isTransient(error)) environment.directoryFailed(error)
+    return null
+  }
 }
 
 function newState(
@@ -224,15 +251,23 @@ function swapEnd(
 ): SwapEnd {
   const name = `${segmentFileName(baseOffset, 'log')}.swap`
   const file = new PooledFile(environment.files, joinPath(dir, name))
+  let lastGapOffset: number | null = null
+  let expected = baseOffset
   const { nextOffset } = scanSegment(file, environment.buffers, {
     startPosition: 0,
     endPosition: files.find((candidate) => candidate.name === name)?.sizeBytes ?? 0,
-    verifyFromPosition: Number.POSITIVE_INFINITY,
+    verifyFromPosition: 0,
     offsetMin: baseOffset,
-    visit: () => true,
+    visit: (info) => {
+      lastGapOffset = info.baseOffset > expected ? expected : null
+      expected = nextOffsetOf(info)
+      return true
+    },
   })
   file.close()
-  return { baseOffset, nextOffset }
+  // A corrupt base offset in the last batch must not cost the segments that it seems to cover.
+  const isAtSegment = files.some((other) => other.name === segmentFileName(nextOffset, 'log'))
+  return { baseOffset, nextOffset: isAtSegment ? nextOffset : (lastGapOffset ?? nextOffset) }
 }
 
 function segmentsIn(files: readonly FileInfo[]): SegmentFiles[] {

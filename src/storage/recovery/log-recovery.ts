@@ -1,26 +1,29 @@
 /**
  * Finds the end of a log at startup. After an unclean shutdown, validates the batches from the recovery point
  * on, and rebuilds the indexes, leader epochs and producer state.
+ *
+ * A step that meets corruption has its ranges found, and runs again without them. The log is unusable if a skipped range may
+ * hide its end, the start of an epoch, or a producer's batch.
  */
 
 import type { EpochStart } from '../checkpoint-format.ts'
-import { LeaderEpochCache } from '../log/leader-epoch-cache.ts'
+import type { EpochLookup } from '../log/leader-epoch-cache.ts'
 import type { LogState } from '../log/log-state.ts'
 import type { LogCorruption } from '../log/partition-log.ts'
 import { restoreLogStartSnapshot } from '../producers/log-start-snapshot.ts'
 import { loadSnapshot, removeSnapshots, replayProducers } from '../producers/producer-replay.ts'
 import { type BatchInfo, nextOffsetOf } from '../segment/batch-info.ts'
-import { rebuildIndexes } from '../segment/index-repair.ts'
-import type { OffsetPosition } from '../segment/offset-index.ts'
+import { rebuildIndexes, verifiedFloor } from '../segment/index-repair.ts'
 import type { Segment } from '../segment/segment.ts'
 import { deleteSegmentFiles } from '../segment/segment-deletion.ts'
 import {
   corruptionFoundBy,
+  corruptionIn,
+  type ScanFault,
   type ScanResult,
   scanHeaders,
-  scanSegment,
-  validPrefixEnd,
 } from '../segment/segment-scan.ts'
+import { CorruptionSearch } from './corruption-search.ts'
 import { classifyFault, recoveryStartOffset, type ShutdownState } from './recovery-policy.ts'
 
 export interface RecoveryInput extends ShutdownState {
@@ -34,15 +37,10 @@ export interface RecoveredLog {
 }
 
 /** Returns the corruption with the lower offset, because nothing after it is served. */
-export function earliestCorruption(
-  one: LogCorruption | null,
-  other: LogCorruption | null,
-): LogCorruption | null {
-  if (one === null || other === null) return one ?? other
-  return {
-    ...(other.offset < one.offset ? other : one),
-    isEndUnknown: one.isEndUnknown || other.isEndUnknown,
-  }
+function earliestCorruption(one: LogCorruption | null, other: LogCorruption | null): LogCorruption | null {
+  if (other === null) return one
+  const { offset, reason } = one === null || other.offset < one.offset ? other : one
+  return { offset, reason, isEndUnknown: one?.isEndUnknown === true || other.isEndUnknown }
 }
 
 /**
@@ -57,31 +55,90 @@ export function recoverLog(
   snapshots: readonly number[],
 ): RecoveredLog {
   const checkedFrom = recoveryStartOffset(shutdown, state.segments.first.baseOffset)
-  let corruption: LogCorruption | null = null
-  if (checkedFrom !== null) {
-    const savedEpochs = new LeaderEpochCache(epochsKnown ? state.epochs.entries : [])
-    corruption = recoverTail(state, shutdown, checkedFrom, savedEpochs)
-  }
-  rebuildMissingIndexes(state)
-  const end = findEnd(state)
-  corruption ??= end.corruption
-  const recoveryPoint = shutdown.wasClean ? null : shutdown.recoveryPoint
-  if (corruption === null && recoveryPoint !== null && end.offset < recoveryPoint) {
-    corruption = {
-      offset: validPrefixEnd(state.segments.active, state.environment.buffers),
-      reason: `the log ends at ${end.offset}, but was durable up to ${recoveryPoint}`,
-      isEndUnknown: true,
-    }
-  }
-  if (corruption !== null && end.corruption !== null) corruption = { ...corruption, isEndUnknown: true }
+  const search = new CorruptionSearch(state, shutdown)
+  const tail =
+    checkedFrom === null
+      ? null
+      : (runStep(state, search, () => recoverTail(state, shutdown, checkedFrom, search)) ??
+        firstSkipped(state, checkedFrom))
+  rebuildMissingIndexes(state, search)
+  const end = recoverEnd(state, shutdown, search)
   state.logEndOffset = end.offset
   state.writtenOffset = end.offset
-  corruption = earliestCorruption(corruption, recoverEpochs(state, end, epochsKnown))
+
+  const epochs = runStep(state, search, () => recoverEpochs(state, end, epochsKnown))
   // Keep an epoch that starts at the log end offset and has no records yet.
   state.epochs.truncateFromEnd(end.offset + 1)
   removeSnapshotsAbove(state, snapshots, end.offset)
-  corruption = earliestCorruption(corruption, recoverProducers(state, snapshots, end.offset, checkedFrom))
+  const producers = runStep(state, search, () => recoverProducers(state, snapshots, end.offset, checkedFrom))
+  state.logStartOffset = Math.min(state.logStartOffset, end.offset)
+  const firstEpoch = runStep(state, search, () => repairFirstEpoch(state))
+
+  const corruption = [tail, end.corruption, epochs, producers, firstEpoch].reduce(earliestCorruption, null)
   return { endOffset: end.offset, corruption }
+}
+
+/** Repeats `step` for as long as it meets corruption whose ranges were not known. */
+function runStep(
+  state: LogState,
+  search: CorruptionSearch,
+  step: () => ScanFault | 'again' | null,
+): ScanFault | null {
+  const epochs = [...state.epochs.entries]
+  for (;;) {
+    const fault = step()
+    if (fault === null || (fault !== 'again' && !search.search(fault.segment))) return fault
+    // The step may have taken an epoch from a batch that is now known to be corrupt.
+    state.epochs.load(epochs)
+    state.epochs.markUnsaved()
+  }
+}
+
+/** The first known range that ends above `offset`. */
+function firstSkipped(state: LogState, offset: number): ScanFault | null {
+  for (const segment of state.segments.from(offset)) {
+    const range = segment.findings.ranges.find(({ toOffset }) => toOffset > offset)
+    if (range !== undefined) return corruptionIn(range, segment)
+  }
+  return null
+}
+
+/** Corrupt or missing batches at the end count as part of the log, so that their offsets are never assigned again. */
+function recoverEnd(
+  state: LogState,
+  { wasClean, recoveryPoint }: ShutdownState,
+  search: CorruptionSearch,
+): LogEnd {
+  const { active } = state.segments
+  let end = findEnd(state)
+  // No later batch vouches for the offset and the epoch of the last one.
+  const isCheckpointed = end.lastEpoch >= 0 && (wasClean || end.lastBaseOffset < (recoveryPoint ?? 0))
+  const hasSavedEpoch = [-1, end.lastEpoch].includes(search.savedEpochOf(end.lastBaseOffset))
+  const previous = state.segments.all.at(-2)
+  // A single batch cannot show whether its epoch or the checkpoint is wrong.
+  if (!hasSavedEpoch && previous !== undefined) search.search(previous)
+  const isExpected = end.offset === recoveryPoint && hasSavedEpoch
+  if ((end.corruption !== null || (isCheckpointed && !isExpected)) && search.search(active))
+    end = findEnd(state)
+  if (end.corruption !== null) return end
+
+  if (!wasClean && recoveryPoint !== null && end.offset < recoveryPoint) {
+    const missing = {
+      fromOffset: end.offset,
+      toOffset: recoveryPoint,
+      startPosition: active.writtenBytes,
+      endPosition: active.writtenBytes,
+      reason: `the log ends at ${end.offset}, but was durable up to ${recoveryPoint}`,
+      mayHaveProducers: true,
+    }
+    active.findings = { ...active.findings, ranges: [...active.findings.ranges, missing] }
+  }
+
+  const last = active.findings.ranges.at(-1)
+  if (last?.endPosition !== active.writtenBytes) return end
+  const isEndKnown = wasClean && last.toOffset === recoveryPoint
+  const corruption = isEndKnown ? null : { ...corruptionIn(last, active), isEndUnknown: true }
+  return { ...end, offset: last.toOffset, lastEpoch: -1, corruption }
 }
 
 /**
@@ -89,7 +146,7 @@ export function recoverLog(
  * of epochs whose batches are compacted or corrupt. A checkpoint from before a truncation may contain removed
  * epochs, and is discarded. Returns any corruption found, since an epoch may have started there.
  */
-function recoverEpochs(state: LogState, end: LogEnd, areKnown: boolean): LogCorruption | null {
+function recoverEpochs(state: LogState, end: LogEnd, areKnown: boolean): ScanFault | null {
   const { epochs, segments } = state
   if (end.offset === segments.first.baseOffset) return null
   const savedEpoch = epochs.epochOf(end.offset - 1)
@@ -117,7 +174,7 @@ function recoverProducers(
   snapshots: readonly number[],
   endOffset: number,
   checkedFrom: number | null,
-): LogCorruption | null {
+): ScanFault | null {
   const syncedOffset = checkedFrom ?? endOffset
   const usable = snapshots.filter((offset) => offset <= syncedOffset)
   const from = loadSnapshot(state, usable, endOffset)
@@ -139,8 +196,8 @@ function recoverTail(
   state: LogState,
   shutdown: RecoveryInput,
   checkedFrom: number,
-  savedEpochs: LeaderEpochCache,
-): LogCorruption | null {
+  search: CorruptionSearch,
+): ScanFault | 'again' | null {
   const { segments } = state
   // Include a segment that ends at the recovery point, because it may have been sealed after the checkpoint.
   let index = Math.max(0, segments.indexOf(checkedFrom - 1))
@@ -154,7 +211,7 @@ function recoverTail(
     const follows = segment.baseOffset === nextOffset || segment.baseOffset <= gapsUpTo || exceedsIndexRange
     const scanned: ScanResult =
       follows && segment.baseOffset >= nextOffset
-        ? recoverSegment(state, segment, checkedFrom, shutdown.cleanedOffset, savedEpochs)
+        ? recoverSegment(state, segment, checkedFrom, shutdown.cleanedOffset, search.savedEpochOf)
         : {
             endPosition: 0,
             nextOffset,
@@ -166,8 +223,9 @@ function recoverTail(
       continue
     }
     const fault = { offset: scanned.nextOffset, reason: scanned.fault, isLastSegment }
-    if (classifyFault(shutdown, fault).kind === 'corruption')
-      return corruptionFoundBy(scanned, segment, state.environment.buffers)
+    if (classifyFault(shutdown, fault).kind === 'corruption') return corruptionFoundBy(scanned, segment)
+    if (follows && search.searchTail(segment, { position: scanned.endPosition, offset: nextOffset }))
+      return 'again'
     truncateTornTail(state, index, scanned)
     return null
   }
@@ -180,7 +238,7 @@ function recoverSegment(
   segment: Segment,
   checkedFrom: number,
   cleanedOffset: number,
-  savedEpochs: LeaderEpochCache,
+  savedEpochOf: EpochLookup,
 ): ScanResult {
   const startPosition = trustedPosition(state, segment, checkedFrom)
   if (startPosition === 0) segment.resetIndexes()
@@ -195,22 +253,18 @@ function recoverSegment(
   const isUncleaned = segment === state.segments.active && segment.baseOffset >= cleanedOffset
   const gapMeansLoss = !state.config.compacts && isUncleaned
 
-  const scanned = scanSegment(segment.log, state.environment.buffers, {
-    startPosition,
-    endPosition: segment.writtenBytes,
-    verifyFromPosition: startPosition,
-    offsetMin: segment.baseOffset,
-    visit: (info) => {
-      // The recovery point was once the log end offset, so some batch must end there.
-      if (expected < checkedFrom && checkedFrom <= info.baseOffset) missingFrom = expected
-      if (gapMeansLoss && missingFrom >= 0) return false
-      if (info.baseOffset < checkedFrom) epochFault = epochFaultOf(savedEpochs, info)
-      if (epochFault !== null) return false
-      expected = nextOffsetOf(info)
-      segment.indexBatch(info, info.position, state.config.indexIntervalBytes)
-      recoverEpoch(state, info)
-      return true
-    },
+  const scanned = scanHeaders(segment, state.environment.buffers, startPosition, (info) => {
+    expected =
+      segment.findings.ranges.find(({ endPosition }) => endPosition === info.position)?.toOffset ?? expected
+    // The recovery point was once the log end offset, so some batch must end there.
+    if (expected < checkedFrom && checkedFrom <= info.baseOffset) missingFrom = expected
+    if (gapMeansLoss && missingFrom >= 0) return false
+    epochFault = epochFaultOf(savedEpochOf, info)
+    if (epochFault !== null) return false
+    expected = nextOffsetOf(info)
+    segment.indexBatch(info, info.position, state.config.indexIntervalBytes)
+    recoverEpoch(state, info)
+    return true
   })
 
   segment.verifiedBytes = startPosition === 0 ? scanned.endPosition : 0
@@ -221,14 +275,10 @@ function recoverSegment(
   return { ...scanned, nextOffset: missingFrom, fault: fault ?? `offsets from ${missingFrom} on are missing` }
 }
 
-/**
- * Checks the leader epoch of a durable batch, which its checksum does not cover. An epoch is checkpointed
- * before the recovery point passes its first batch, so a batch cannot have a higher epoch than the
- * checkpoint. It can have a lower one, if the checkpoint holds an epoch in which nothing was written.
- */
-function epochFaultOf(saved: LeaderEpochCache, { baseOffset, leaderEpoch }: BatchInfo): string | null {
-  const savedEpoch = saved.epochOf(baseOffset)
-  return savedEpoch >= 0 && leaderEpoch > savedEpoch
+/** Checks the leader epoch of a batch, which its checksum does not cover. */
+function epochFaultOf(savedEpochOf: EpochLookup, { baseOffset, leaderEpoch }: BatchInfo): string | null {
+  const savedEpoch = savedEpochOf(baseOffset)
+  return savedEpoch >= 0 && leaderEpoch !== savedEpoch
     ? `leader epoch ${leaderEpoch} at ${baseOffset}, not ${savedEpoch}`
     : null
 }
@@ -253,31 +303,12 @@ function trustedPosition(state: LogState, segment: Segment, checkedFrom: number)
   if (!offsetIndex.isValid(segment.writtenBytes) || !timeIndex.isValid(Number.POSITIVE_INFINITY)) return 0
   const lastTimeEntry = timeIndex.last
   if (lastTimeEntry === null) return 0
-  const floor = offsetIndex.floor(Math.min(checkedFrom - 1, lastTimeEntry.offset))
-  if (floor.position === 0 || !isBatchOf(state, segment, floor)) return 0
+  const floor = verifiedFloor(state, segment, Math.min(checkedFrom - 1, lastTimeEntry.offset))
+  if (floor.position === 0) return 0
   // Keep the entry itself, so that reindexing continues from it as the original appends did.
   offsetIndex.truncateTo(floor.offset + 1)
   timeIndex.truncateTo(floor.offset + 1)
   return floor.position
-}
-
-/**
- * Whether the entry points to a valid batch that contains its offset. A crash may have undone a truncation in
- * the index only.
- */
-function isBatchOf(state: LogState, segment: Segment, entry: OffsetPosition): boolean {
-  let matches = false
-  const scanned = scanSegment(segment.log, state.environment.buffers, {
-    startPosition: entry.position,
-    endPosition: segment.writtenBytes,
-    verifyFromPosition: entry.position,
-    offsetMin: segment.baseOffset,
-    visit: (info) => {
-      matches = info.baseOffset <= entry.offset && entry.offset < nextOffsetOf(info)
-      return false
-    },
-  })
-  return scanned.fault === null && matches
 }
 
 /** Truncates the segment before the torn batch and deletes all later segments. */
@@ -312,49 +343,53 @@ function truncateTornTail(state: LogState, index: number, scanned: ScanResult): 
 
 interface LogEnd {
   readonly offset: number
-  /** The epoch of the last batch, or -1 if the active segment is empty. */
+  /** The epoch of the last batch, or -1 if that is corrupt or the active segment is empty. */
   readonly lastEpoch: number
+  readonly lastBaseOffset: number
   readonly corruption: LogCorruption | null
 }
 
 /** A crash between the renames of a swap can leave a segment without indexes. */
-function rebuildMissingIndexes(state: LogState): void {
+function rebuildMissingIndexes(state: LogState, search: CorruptionSearch): void {
   for (const segment of state.segments.all) {
     if (segment.writtenBytes === 0) continue
     const isLarge = segment.writtenBytes > state.config.indexIntervalBytes
     const lacksIndex = isLarge && segment.offsetIndex.entries.isMissing
-    if (lacksIndex || segment.timeIndex.entries.isMissing) rebuildIndexes(state, segment)
+    if (!lacksIndex && !segment.timeIndex.entries.isMissing) continue
+    if (!rebuildIndexes(state, segment) && search.search(segment)) rebuildIndexes(state, segment)
   }
 }
 
 /** Finds the log end by scanning the active segment from its last index entry. */
 function findEnd(state: LogState): LogEnd {
   const { active } = state.segments
-  if (active.writtenBytes === 0) return { offset: active.baseOffset, lastEpoch: -1, corruption: null }
-  const last = active.offsetIndex.last
-  const isPlausible = last !== null && last.position > 0 && last.position < active.writtenBytes
   let lastEpoch = -1
-  const recordEpoch = ({ leaderEpoch }: BatchInfo): boolean => {
-    lastEpoch = leaderEpoch
+  let lastBaseOffset = -1
+  if (active.writtenBytes === 0)
+    return { offset: active.baseOffset, lastEpoch, lastBaseOffset, corruption: null }
+
+  const { position } = verifiedFloor(state, active, Number.POSITIVE_INFINITY)
+  const scanned = scanHeaders(active, state.environment.buffers, position, (info) => {
+    lastEpoch = info.leaderEpoch
+    lastBaseOffset = info.baseOffset
     return true
+  })
+  const fault = corruptionFoundBy(scanned, active)
+  const isIndexWrong = fault === null && position !== (active.offsetIndex.last?.position ?? 0)
+  if (isIndexWrong) rebuildIndexes(state, active)
+  return {
+    offset: scanned.nextOffset,
+    lastEpoch,
+    lastBaseOffset,
+    corruption: fault && { ...fault, isEndUnknown: true },
   }
-  const { buffers } = state.environment
-  let scanned = scanHeaders(active, buffers, isPlausible ? last.position : 0, recordEpoch)
-  if (scanned.fault !== null && isPlausible) {
-    rebuildIndexes(state, active)
-    scanned = scanHeaders(active, buffers, 0, recordEpoch)
-  }
-  const { nextOffset: offset, fault: reason } = scanned
-  if (reason === null) return { offset, lastEpoch, corruption: null }
-  const corruption = { offset: validPrefixEnd(active, buffers), reason, isEndUnknown: true }
-  return { offset, lastEpoch, corruption }
 }
 
 /**
  * Repairs epochs that start after the first batch. That happens if they were checkpointed for a log start
  * offset that was not. Returns any corruption found.
  */
-export function repairFirstEpoch(state: LogState): LogCorruption | null {
+function repairFirstEpoch(state: LogState): ScanFault | null {
   const first = state.epochs.entries[0]
   if (first === undefined || first.startOffset <= state.logStartOffset) return null
   const segment = state.segments.at(Math.max(0, state.segments.indexOf(state.logStartOffset)))
@@ -378,15 +413,15 @@ export function repairFirstEpoch(state: LogState): LogCorruption | null {
 }
 
 /** Rebuilds the epochs from the batches, from the log start offset on. Returns any corruption found. */
-function replayEpochs(state: LogState): LogCorruption | null {
+function replayEpochs(state: LogState): ScanFault | null {
   const { segments, environment, logStartOffset } = state
-  let corruption: LogCorruption | null = null
+  let corruption: ScanFault | null = null
   for (const segment of segments.from(logStartOffset)) {
     const scanned = scanHeaders(segment, environment.buffers, 0, (info) => {
       recoverEpoch(state, info)
       return true
     })
-    corruption ??= corruptionFoundBy(scanned, segment, environment.buffers)
+    corruption ??= corruptionFoundBy(scanned, segment)
   }
-  return corruption
+  return corruption ?? firstSkipped(state, logStartOffset)
 }

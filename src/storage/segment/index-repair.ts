@@ -1,10 +1,27 @@
 /** Verifies a segment's time index against its batches, and rebuilds the offset and time indexes. */
+
 import { DiskError } from '../../runtime/disk.ts'
 import type { LogState } from '../log/log-state.ts'
 import { nextOffsetOf } from './batch-info.ts'
+import type { OffsetPosition } from './offset-index.ts'
 import type { Segment } from './segment.ts'
 import { scanHeaders } from './segment-scan.ts'
 import type { TimestampOffset } from './time-index.ts'
+
+/**
+ * The last index entry at or below `offset` if a valid batch confirms it, or else the start of the segment. The index may be
+ * corrupt, or a crash may have undone a truncation in it. Throws `DiskError`.
+ */
+export function verifiedFloor(state: LogState, segment: Segment, offset: number): OffsetPosition {
+  const entry = segment.offsetIndex.floor(offset)
+  let matches = false
+  if (entry.position !== 0)
+    scanHeaders(segment, state.environment.buffers, entry.position, (info) => {
+      matches = info.position === entry.position && nextOffsetOf(info) === entry.offset + 1
+      return false
+    })
+  return matches ? entry : { offset: segment.baseOffset, position: 0 }
+}
 
 /**
  * Whether the batch at the entry's offset has the entry's timestamp. Indexes have no checksum. Throws
@@ -59,8 +76,8 @@ export function verifiedMaxTimestampMs(state: LogState, segment: Segment): numbe
 }
 
 /**
- * Scans the whole segment. Returns false if it is corrupt or unreadable. For the records after a corrupt
- * batch, the file's modification time serves as the max timestamp.
+ * Scans the whole segment. Returns false if it is unreadable, or corrupt outside its known ranges. For the
+ * records that corruption hides, the file's modification time serves as the max timestamp.
  */
 export function rebuildIndexes(state: LogState, segment: Segment): boolean {
   const isSealed = segment !== state.segments.active
@@ -70,7 +87,7 @@ export function rebuildIndexes(state: LogState, segment: Segment): boolean {
       segment.indexBatch(info, info.position, state.config.indexIntervalBytes)
       return true
     })
-    if (scanned.fault !== null)
+    if (scanned.fault !== null || segment.findings.ranges.length > 0)
       segment.unindexedMaxTimestampMs = state.environment.disk.status(segment.log.path)?.modifiedMs ?? -1
     if (isSealed) segment.seal()
     state.environment.logger.info('Rebuilt the indexes of a segment', { path: segment.log.path })

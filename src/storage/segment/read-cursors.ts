@@ -12,7 +12,11 @@ export interface ReadCursor {
   readonly segment: Segment
   /** The position in `segment` at which to continue reading from `offset`. */
   readonly position: number
-  readonly hadLargeBatches: boolean
+  /**
+   * The reads of large batches that ended here and have not continued. Each may continue with an unverified region. A follower
+   * that rejects its region reads the same offset again, and that read is verified.
+   */
+  regionReads: number
 }
 
 export class ReadCursors {
@@ -24,7 +28,11 @@ export class ReadCursors {
   }
 
   remember(cursor: ReadCursor): void {
-    if (this.find(cursor.offset, cursor.segment) !== undefined) return
+    const known = this.find(cursor.offset, cursor.segment)
+    if (known !== undefined) {
+      known.regionReads = Math.min(CURSORS_MAX, known.regionReads + cursor.regionReads)
+      return
+    }
     this.#cursors[this.#next] = cursor
     this.#next = (this.#next + 1) % CURSORS_MAX
   }

@@ -16,15 +16,13 @@ import { limits } from '../../runtime/limits.ts'
 import type { LogState } from '../log/log-state.ts'
 import { type BatchInfo, nextOffsetOf, readBatchInfo } from './batch-info.ts'
 import type { Segment } from './segment.ts'
-import { validPrefixEnd } from './segment-scan.ts'
 
 export class CorruptBatchError extends Error {
-  /** The first offset that cannot be trusted. */
-  readonly offset: number
-  constructor(offset: number, reason: string) {
+  readonly segment: Segment
+  constructor(segment: Segment, reason: string) {
     super(reason)
     this.name = 'BadBatchError'
-    this.offset = offset
+    this.segment = segment
   }
 }
 
@@ -50,7 +48,12 @@ export class TimeSlicer {
   }
 }
 
-function readChunk(segment: Segment, chunk: Buffer, length: number, position: number): Promise<number> {
+export function readChunk(
+  segment: Segment,
+  chunk: Buffer,
+  length: number,
+  position: number,
+): Promise<number> {
   return new Promise((resolve, reject) => {
     segment.log.pin().read(chunk, 0, length, position, (error, bytesRead) => {
       segment.log.unpin()
@@ -69,19 +72,16 @@ export async function scanSegmentAsync(
   segment: Segment,
   slicer: TimeSlicer,
   visit: (info: BatchInfo, chunk: Buffer, at: number) => boolean | Promise<boolean>,
+  startPosition = 0,
+  endPosition = segment.writtenBytes,
 ): Promise<boolean> {
-  const endPosition = segment.writtenBytes
   const endOffset = segments.nextBaseOffset(segment) ?? logEndOffset
-  let position = 0
+  let position = startPosition
   let nextOffset = segment.baseOffset
   let chunk = buffers.acquire(Math.min(limits.compactionChunkBytes, endPosition))
 
-  // The offset in a corrupt batch cannot be trusted either.
   const corrupt = (problem: string): CorruptBatchError =>
-    new CorruptBatchError(
-      validPrefixEnd(segment, buffers),
-      `${problem} at ${position} of ${segment.log.path}`,
-    )
+    new CorruptBatchError(segment, `${problem} at ${position} of ${segment.log.path}`)
   try {
     while (position < endPosition) {
       // The file may already be removed.

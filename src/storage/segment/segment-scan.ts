@@ -17,10 +17,12 @@ import {
 } from '../../protocol/records/batch.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { LogCorruption } from '../log/partition-log.ts'
+import type { CorruptRange } from '../verification/corrupt-range.ts'
 import { type BatchInfo, nextOffsetOf, readBatchInfo } from './batch-info.ts'
 import type { BufferPool } from './buffer-pool.ts'
 import { RELATIVE_OFFSET_MAX } from './offset-index.ts'
 import type { PooledFile } from './open-files.ts'
+import type { Segment } from './segment.ts'
 
 export interface ScanOptions {
   readonly startPosition: number
@@ -34,12 +36,6 @@ export interface ScanOptions {
   readonly visit: (info: BatchInfo, chunk: Buffer, at: number) => boolean
 }
 
-interface ScannedSegment {
-  readonly log: PooledFile
-  readonly baseOffset: number
-  readonly writtenBytes: number
-}
-
 export interface ScanResult {
   /** The position after the last accepted batch. */
   readonly endPosition: number
@@ -51,48 +47,47 @@ export interface ScanResult {
   readonly fault: string | null
 }
 
-/**
- * The offset of the first gap or invalid batch in a corrupt segment. Corruption affects whole pages, and a
- * misdirected page may start with valid batches. A batch does not identify its log, so one that follows a gap
- * may be such a foreign batch. Throws `DiskError`.
- */
-export function validPrefixEnd(
-  { log, baseOffset: offsetMin, writtenBytes: endPosition }: ScannedSegment,
-  buffers: BufferPool,
-): number {
-  let expected = offsetMin
-  const visit = (info: BatchInfo): boolean => {
-    if (info.baseOffset !== expected) return false
-    expected = nextOffsetOf(info)
-    return true
-  }
-  const options = { startPosition: 0, endPosition, verifyFromPosition: 0, offsetMin, visit }
-  return scanSegment(log, buffers, options).nextOffset
+/** Corruption that a scan has met. */
+export interface ScanFault extends LogCorruption {
+  readonly segment: Segment
 }
 
-/** The corruption that ended a scan, or null. Throws `DiskError`. */
-export function corruptionFoundBy(
-  scanned: ScanResult,
-  segment: ScannedSegment,
-  buffers: BufferPool,
-): LogCorruption | null {
-  if (scanned.fault === null) return null
-  return {
-    offset: Math.min(scanned.nextOffset, validPrefixEnd(segment, buffers)),
-    reason: `${scanned.fault} (${segment.log.path})`,
-    isEndUnknown: false,
-  }
+/** The corruption that ended a scan, or null. */
+export function corruptionFoundBy({ fault, nextOffset }: ScanResult, segment: Segment): ScanFault | null {
+  if (fault === null) return null
+  return { offset: nextOffset, reason: `${fault} (${segment.log.path})`, isEndUnknown: false, segment }
 }
 
-/** Like `scanSegment`, from a position to the end and without verifying checksums. */
+/** For a scan whose result is incomplete because it has skipped `range`. */
+export function corruptionIn({ fromOffset, reason }: CorruptRange, segment: Segment): ScanFault {
+  return { offset: fromOffset, reason, isEndUnknown: false, segment }
+}
+
+/** Like `scanSegment`, from a position to the end. It passes the `skipped` ranges as if they were batches. */
 export function scanHeaders(
-  { log, baseOffset: offsetMin, writtenBytes: endPosition }: ScannedSegment,
+  segment: Segment,
   buffers: BufferPool,
-  startPosition: number,
+  fromPosition: number,
   visit: ScanOptions['visit'],
+  skipped: readonly CorruptRange[] = segment.findings.ranges,
 ): ScanResult {
-  const verifyFromPosition = Number.POSITIVE_INFINITY
-  return scanSegment(log, buffers, { startPosition, endPosition, verifyFromPosition, offsetMin, visit })
+  const offsetMin = segment.baseOffset
+  if (fromPosition < 0 || fromPosition > segment.writtenBytes)
+    return { endPosition: 0, nextOffset: offsetMin, fault: `no record batch at position ${fromPosition}` }
+
+  let start = { position: fromPosition, offset: offsetMin }
+  const scanUpTo = (endPosition: number): ScanResult => {
+    const options = { startPosition: start.position, endPosition, verifyFromPosition: 0, offsetMin, visit }
+    const scanned = scanSegment(segment.log, buffers, options)
+    return { ...scanned, nextOffset: Math.max(scanned.nextOffset, start.offset) }
+  }
+  for (const range of skipped) {
+    if (range.endPosition < fromPosition) continue
+    const scanned = scanUpTo(range.startPosition)
+    if (scanned.endPosition < range.startPosition) return scanned
+    start = { position: range.endPosition, offset: range.toOffset }
+  }
+  return scanUpTo(segment.writtenBytes)
 }
 
 /** Scans synchronously; throws `DiskError` when reading fails. */

@@ -4,8 +4,10 @@
  * It tracks how many bytes are appended, written and synced. As in Kafka, it adds an index entry after more
  * than `index.interval.bytes`.
  */
+
 import { BATCH_HEADER_BYTES, maxTimestamp } from '../../protocol/records/batch.ts'
 import { joinPath } from '../../runtime/disk.ts'
+import { NO_FINDINGS, type SegmentFindings } from '../verification/corrupt-range.ts'
 import type { BatchInfo } from './batch-info.ts'
 import { OffsetIndex, RELATIVE_OFFSET_MAX } from './offset-index.ts'
 import { type OpenFiles, PooledFile } from './open-files.ts'
@@ -39,6 +41,7 @@ export class Segment {
   syncedBytes: number
   /** The length of the prefix whose checksums this process has verified. */
   verifiedBytes = 0
+  findings: SegmentFindings = NO_FINDINGS
   /** The file size at startup. These bytes may not be in the page cache. */
   coldBytes: number
   /** Whether the log file exists. False between a roll and the first write. */
@@ -51,7 +54,7 @@ export class Segment {
   /** This process wrote the time index, or verified its last entry against the batches. */
   isTimeIndexVerified: boolean
   /**
-   * An upper bound for the timestamps after a corrupt batch, or -1 if the indexes cover the whole segment.
+   * An upper bound for the timestamps that corruption hides, or -1 if the indexes cover the whole segment.
    */
   unindexedMaxTimestampMs = -1
   #bytesSinceEntry = 0
@@ -200,6 +203,8 @@ export class Segment {
     this.syncedBytes = Math.min(this.syncedBytes, position)
     this.verifiedBytes = Math.min(this.verifiedBytes, position)
     this.coldBytes = Math.min(this.coldBytes, position)
+    const ranges = this.findings.ranges.filter(({ startPosition }) => startPosition < position)
+    this.findings = { ...this.findings, ranges }
   }
 
   /** Removes index entries at or above `offset`. The max timestamp is reloaded on next use. */

@@ -300,30 +300,20 @@ describe('returning replicas', () => {
     await made.until(() => highWatermarks(made).every((offset) => offset === 21))
   })
 
-  it('a corrupt log is truncated to its valid prefix and refetched', async () => {
+  it('an unusable log leaves the ISR, and is kept until it may be replaced', async () => {
     const made = await start()
     for (let i = 0; i < 5; i++) append(made, 1, 2)
     await made.until(() => highWatermarks(made).every((offset) => offset === 10))
     const { log } = made.node(2).partition()
-    // A read detects the corruption.
-    const { disk } = made.node(2).storage
-    const path = '/data/t-0/00000000000000000000.log'
-    const file = disk.open(path, 'read-write')
-    const size = file.sizeBytes()
-    file.writeSync([Buffer.alloc(20, 0xff)], (size / 5) * 3)
-    file.close()
-    log.read(
-      6,
-      { sizeBytesMax: 1e6, upperBoundOffset: 10, atLeastOneBatch: true, skipsEmptyBatches: false },
-      (read) => {
-        if (read.ok) read.release()
-      },
-    )
-    await made.until(() => log.corruption !== null)
-    await made.until(() => log.corruption === null && log.logEndOffset === 10)
-    await made.until(() => log.highWatermark === 10)
+    log.markUnusable(6, 'checksum mismatch')
+    await made.until(() => !made.assigned().isr.includes(2))
+    append(made, 1, 2)
+    await made.until(() => made.node(3).partition().log.highWatermark === 12)
+    expect(log.logEndOffset).toBe(10)
+
+    log.markReplaceable(made.assigned().leaderEpoch)
+    await made.until(() => made.node(2).partition().log.highWatermark === 12)
     expect(made.node(2).bytes()).toEqual(made.node(1).bytes())
-    expect(made.node(2).metric('sluice_replication_cuts_below_high_watermark_total')).toBe(1)
     await made.until(() => made.assigned().isr.includes(2))
   })
 

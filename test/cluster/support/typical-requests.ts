@@ -11,6 +11,7 @@ import { balance, balanceAction } from '../../../src/protocol/extensions/balance
 import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'
 import { drainProducers } from '../../../src/protocol/extensions/drain-producers.ts'
 import { explain } from '../../../src/protocol/extensions/explain.ts'
+import { readReplica } from '../../../src/protocol/extensions/read-replica.ts'
 import { usage, usageAction } from '../../../src/protocol/extensions/usage.ts'
 import { addOffsetsToTxn } from '../../../src/protocol/messages/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../../../src/protocol/messages/add-partitions-to-txn.ts'
@@ -224,6 +225,13 @@ const adminRequests: readonly TypicalRequest[] = [
   typical(usage, () => ({ action: usageAction.describe, toMs: 1 })),
   typical(backup, () => ({ action: backupAction.status })),
   typical(drainProducers, () => ({ brokerId: 1, producers: [], clientIds: [] })),
+  typical(readReplica, ({ topicId }) => ({
+    topicId,
+    partitionIndex: 0,
+    fromOffset: 0n,
+    toOffset: 1n,
+    includeRecords: true,
+  })),
   typical(backupStep, () => ({ action: stepAction.finish })),
   typical(explain, (_version, { topic }) => ({ groupId: 'g', topics: [{ name: topic, partitions: [0] }] })),
   typical(balance, () => ({ action: balanceAction.describe, topics: [] })),

@@ -24,7 +24,7 @@ function corruptLog(): { -readonly [field in keyof FollowedLog]: FollowedLog[fie
   }
 }
 
-it('reports corruption with a back-off, and truncates once it is not electable', () => {
+it('reports corruption with a back-off, and truncates once it is not electable and the leader is verified', () => {
   const log = corruptLog()
   const follower = new PartitionFollower({ log, backOffMsMax: 1_000 })
   const types = (effects: readonly { readonly type: string }[]): string[] => effects.map(({ type }) => type)
@@ -40,6 +40,10 @@ it('reports corruption with a back-off, and truncates once it is not electable',
   expect(types(follower.receive({ type: 'tick', nowMs: backOff.untilMs }))).toEqual(['ready'])
   expect(follower.phase).toBe('reporting-corruption')
   log.isElectable = false
+  log.corruption = { offset: 5, replaceableEpoch: -1 }
+  expect(types(follower.receive({ ...answered, nowMs: 200 }))).toEqual(['back-off'])
+  follower.receive({ type: 'tick', nowMs: 10_000 })
+  log.corruption = { offset: 5, replaceableEpoch: 0 }
   expect(follower.receive({ ...answered, nowMs: 200 })).toContainEqual({ type: 'truncate-to', offset: 5 })
 })
 

@@ -274,6 +274,9 @@ export class StoryNode {
   }
 
   follow(event: FollowerEvent): void {
+    // The stories have no repair by batch, so every leader may replace a corrupt log.
+    if ('leaderEpoch' in event)
+      this.log.corruption &&= { ...this.log.corruption, replaceableEpoch: event.leaderEpoch }
     for (const effect of this.follower?.receive(event) ?? []) this.#carryOutFollower(effect)
   }
 

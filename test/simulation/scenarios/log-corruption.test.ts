@@ -1,4 +1,4 @@
-/** A leader never serves corrupt records. It resigns, fetches the range again and ends with a valid log. */
+/** A leader never serves corrupt records. It fetches the range from another replica, and ends with a valid log. */
 import { expect, it } from 'vitest'
 import { requestElections } from '../../../src/client/admin/cluster.ts'
 import { describePartitions } from '../../../src/client/admin/topics.ts'
@@ -84,7 +84,6 @@ it.each(BITS)(
     }
     void node.start()
     await simulation.settled(until(simulation, 'the ISR is full', () => isIntact(null)))
-    // A leader resigns when it detects corruption, and may lead again after the repair.
     const leads = async (): Promise<boolean> => {
       await requestElections(admin, [{ topic: TOPIC, partitions: [0] }], false)
       return await isIntact(node.id)
@@ -92,7 +91,7 @@ it.each(BITS)(
     await simulation.settled(until(simulation, 'the corrupted node leads', leads))
     expect(await simulation.settled(readAll(simulation))).toEqual(sent)
     const { lines } = simulation.transcript
-    expect(lines.some((line) => /Log is corrupt|Resigning as leader/.test(line))).toBe(true)
+    expect(lines.some((line) => /Repaired offset/.test(line))).toBe(true)
     const other = simulation.nodes.find(({ id }) => id !== node.id)
     const isGood = (): boolean =>
       node.segmentBytes(TOPIC, 0).equals(other?.segmentBytes(TOPIC, 0) ?? Buffer.alloc(0))

@@ -5,7 +5,7 @@ import { markerBatch, testBatch, wrapBatch } from '../support/batches.ts'
 import { clean, settle } from '../support/cleaning.ts'
 import { consume, Model } from '../support/compacted-model.ts'
 import { dice, ManagedWorld } from '../support/managed-world.ts'
-import { TestWorld } from '../support/world.ts'
+import { corruptOffsets, TestWorld } from '../support/world.ts'
 
 /** The size of a value that is written asynchronously. */
 const ASYNC_BYTES = limits.syncWriteBytesMax
@@ -169,7 +169,8 @@ describe('compaction', () => {
     })
     world.disk.corrupt(second.log.path, 0, stray.subarray(0, 512))
     expect(await clean(world, log)).toBeNull()
-    expect(log.corruption).toMatchObject({ offset: second.baseOffset })
+    world.settle()
+    expect(corruptOffsets(log)).toEqual([[second.baseOffset, second.baseOffset + 8]])
     world.kill()
   })
 
@@ -183,7 +184,9 @@ describe('compaction', () => {
     offset.writeBigInt64BE(BigInt(second.baseOffset - 1 + 2 ** 20))
     world.disk.corrupt(first.log.path, last, offset)
     expect(await clean(world, log)).toBeNull()
-    expect(log.corruption).toMatchObject({ offset: second.baseOffset - 1 })
+    world.settle()
+    expect(corruptOffsets(log)).toEqual([[second.baseOffset - 1, second.baseOffset]])
+    expect(log.cleanup.planCleaning(null)).toBeNull()
     world.kill()
   })
 

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { limits } from '../../../src/runtime/limits.ts'
 import { sizedBatch, testBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
+import { corruptOffsets } from '../support/world.ts'
 
 const OPTIONS = { origin: 'client', leaderEpoch: 0, nowMs: 0 } as const
 
@@ -118,13 +119,12 @@ describe('the log manager', () => {
     world.kill()
     world.disk.corrupt('/data/t-0/00000000000000000000.log', 100, Buffer.alloc(20))
     await world.start()
-    const found = world.log().corruption
-    expect(found).toMatchObject({ offset: 0, isEndUnknown: false })
+    expect(corruptOffsets(world.log())).toEqual([[0, 1]])
     await world.checkpoint()
     await world.stop()
-    // The data after the corruption was never scanned, so its indexes are those of the first incarnation.
-    expect((await world.start()).wasClean).toBe(false)
-    expect(world.log().corruption).toEqual(found)
+    await world.start()
+    world.settle()
+    expect(corruptOffsets(world.log())).toEqual([[0, 1]])
   })
 
   it('never mistakes corruption at the end of durable data for a torn tail on later startups', async () => {

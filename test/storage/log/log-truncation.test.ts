@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import type { LogConfig } from '../../../src/storage/log/log-config.ts'
 import { sizedBatch, testBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
+import { corruptOffsets } from '../support/world.ts'
 
 const CHECKPOINT = '/data/recovery-point-offset-checkpoint.tmp'
 
@@ -323,12 +324,11 @@ it('a truncation above corruption found by a concurrent read leaves the log corr
     skipsEmptyBatches: false,
   }
   log.read(1, options, ({ ok }) => expect(ok).toBe(false))
-  expect([log.corruption?.offset, log.logEndOffset]).toEqual([1, 5])
   world.settle()
-  expect([log.corruption?.offset, log.logEndOffset]).toEqual([1, 4])
+  expect([corruptOffsets(log), log.logEndOffset]).toEqual([[[1, 2]], 4])
   log.truncateTo(1, () => {})
   world.settle()
-  expect([log.corruption, log.logEndOffset]).toEqual([null, 1])
+  expect([log.corruption, corruptOffsets(log), log.logEndOffset]).toEqual([null, [], 1])
 })
 
 it('a truncation removes nothing and reports corruption if the retained data is corrupt', async () => {
@@ -345,7 +345,7 @@ it('a truncation removes nothing and reports corruption if the retained data is 
   expect([isTruncated, log.corruption?.offset, log.logEndOffset, log.highWatermark]).toEqual([false, 1, 5, 4])
   world.kill(() => 0)
   await world.start()
-  expect(world.log().corruption?.offset).toBe(1)
+  expect([corruptOffsets(world.log()), world.log().logEndOffset]).toEqual([[[1, 2]], 5])
 })
 
 it.each([

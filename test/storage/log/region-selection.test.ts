@@ -104,6 +104,7 @@ it.each<[string, number[], (index: number) => TestBatch]>([
 ])('reads %s', (_, sizes, batchAt) => {
   const world = new CachedWorld()
   const log = world.logOf(sizes, batchAt)
+  log.updateConfig({ ...log.config, compacts: true })
   const slice = world.continued(log)
   expect([slice.region, slice.nextOffset]).toEqual([undefined, log.logEndOffset])
 })

@@ -3,7 +3,7 @@ import { setBaseOffset } from '../../../src/protocol/records/batch.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import type { LogConfig } from '../../../src/storage/log/log-config.ts'
 import { sizedBatch, testBatch } from '../support/batches.ts'
-import { DIRECTORY, TestWorld } from '../support/world.ts'
+import { corruptOffsets, DIRECTORY, TestWorld } from '../support/world.ts'
 
 const FOLDER = `${DIRECTORY}/t-0`
 const FIRST = '00000000000000000000'
@@ -105,7 +105,7 @@ describe('an invalid batch in a segment with gaps', () => {
 
   it('is a torn tail if valid batches reach the recovery point', () => {
     const world = withGaps()
-    world.disk.flipBit(`${FOLDER}/${FIRST}.log`, 3 * 300 + 100, 3)
+    world.disk.corrupt(`${FOLDER}/${FIRST}.log`, 1_024, Buffer.alloc(512))
     const log = world.open({ recoveryPoint: 71 }, { compacts: true })
     expect([log.corruption, log.logEndOffset]).toEqual([null, 71])
   })
@@ -115,7 +115,7 @@ describe('an invalid batch in a segment with gaps', () => {
     const log = world.open({ wasClean: true, recoveryPoint: 81 }, { segmentBytes: 1_200 })
     misdirect(world, 65)
     expect(world.read(log, 66)).toMatchObject({ ok: false, errorCode: 56 })
-    expect(log.corruption).toMatchObject({ offset: 0 })
+    expect(corruptOffsets(log)).toEqual([[0, 80]])
   })
 })
 
@@ -136,7 +136,7 @@ describe('recovery after an unclean shutdown', () => {
     }
   })
 
-  it('truncates at a flipped bit in the unsynced tail', () => {
+  it('does not take a flipped bit above the recovery point for a torn write', () => {
     const world = killed(4)
     const whole = world.content(`${FIRST}.log`)
     const third = whole.length - sizedBatch(303).length
@@ -146,7 +146,7 @@ describe('recovery after an unclean shutdown', () => {
       bad[at] = (bad[at] ?? 0) ^ 1
       overwrite(world, `${FIRST}.log`, bad)
       const log = world.open({ recoveryPoint: 2 })
-      expect([log.logEndOffset, log.corruption], `bit flipped at ${at - third}`).toEqual([3, null])
+      expect([log.logEndOffset, log.corruption?.offset], `bit flipped at ${at - third}`).toEqual([4, 3])
       world.die()
     }
   })
@@ -161,7 +161,7 @@ describe('recovery after an unclean shutdown', () => {
       bad[second + at] = (bad[second + at] ?? 0) ^ 0x40
       overwrite(world, `${FIRST}.log`, bad)
       const log = world.open({ recoveryPoint: 6 }, { indexIntervalBytes: 1_000_000 })
-      expect(log.corruption, `byte ${at}`).toMatchObject({ offset: 1, isEndUnknown: true })
+      expect([corruptOffsets(log), log.logEndOffset], `byte ${at}`).toEqual([[[1, 2]], 6])
       world.die()
     }
   })
@@ -187,7 +187,7 @@ describe('recovery after an unclean shutdown', () => {
     corrupted[15] = (corrupted[15] ?? 0) ^ 8
     overwrite(world, path, corrupted)
     const log = world.open({ recoveryPoint: 5 }, config)
-    expect(log.corruption).toMatchObject({ offset: 4 })
+    expect(corruptOffsets(log)).toEqual([[4, 5]])
     expect([0, 2, 3, 5].map((offset) => log.leaderEpochOf(offset))).toEqual([1, 1, 2, 2])
   })
 
@@ -247,7 +247,7 @@ describe('recovery after an unclean shutdown', () => {
       const note = `batch ${batch} says ${offset}`
       expect(world.offsets(log, 0), note).toEqual(Array.from({ length: batch }, (_, index) => index))
       expect(world.read(log, batch), note).toMatchObject({ ok: false, errorCode: 56 })
-      expect(log.corruption, note).toMatchObject({ offset: batch })
+      expect(corruptOffsets(log), note).toEqual([[batch, batch + 1]])
       expect(world.offsets(log, batch - 1), note).toEqual([batch - 1])
     }
   })
@@ -258,8 +258,8 @@ describe('recovery after an unclean shutdown', () => {
     world.disk.flipBit(`${FOLDER}/${FIRST}.log`, 400, 3)
     expect(world.offsets(log, 0)).toEqual([0])
     expect(world.read(log, 1)).toMatchObject({ ok: false, errorCode: 56 })
-    expect(log.corruption).toMatchObject({ offset: 1 })
-    expect(world.read(log, 2)).toMatchObject({ ok: false })
+    expect(corruptOffsets(log)).toEqual([[1, 2]])
+    expect(world.offsets(log, 2)).toEqual([2, 3])
   })
 
   it('rebuilds indexes that are missing, misaligned, unordered or past the log end', () => {
@@ -361,7 +361,7 @@ describe('recovery after an unclean shutdown', () => {
     const log = world.open({ recoveryPoint: 8 }, config)
     expect(log.endOffsetForLeaderEpoch(1)).toEqual({ leaderEpoch: 1, endOffset: 2 })
     expect([1, 2, 3, 9].map((offset) => log.leaderEpochOf(offset))).toEqual([1, 2, 2, 3])
-    expect(log.corruption).toMatchObject({ offset: 1 })
+    expect(corruptOffsets(log)).toContainEqual([6, 7])
   })
 
   it.each([

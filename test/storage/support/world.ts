@@ -134,6 +134,7 @@ export class TestWorld {
       lowerCleanedOffset: (_topic, _partition, _offset, done) => done(),
       saveLogStarts: (done) => done(),
       onTruncated: () => {},
+      corruptionFound() {},
       checkpointsChanged: () => {},
     }
   }
@@ -233,4 +234,8 @@ export function batchOffsets(slice: LogSlice): number[] {
   for (let at = 0; at < bytes.length; at += 12 + bytes.readInt32BE(at + 8))
     offsets.push(Number(bytes.readBigInt64BE(at)))
   return offsets
+}
+
+export function corruptOffsets(log: Log): number[][] {
+  return log.integrity.corruptRanges.map(({ fromOffset, toOffset }) => [fromOffset, toOffset])
 }

@@ -39,7 +39,7 @@ class Loader<State> {
     const { corruption, isOffline } = this.#log
     if (corruption !== null || isOffline) {
       const reason = corruption?.reason ?? 'the log directory is offline'
-      this.#done({ ok: false, reason, isRetriable: false })
+      this.#done({ ok: false, reason, isRetriable: !isOffline })
       return
     }
     if (this.#offset >= this.#log.writtenOffset) {
@@ -58,7 +58,7 @@ class Loader<State> {
     }
     this.#log.read(this.#offset, options, (outcome) => {
       if (!outcome.ok) {
-        // If the failure is permanent, the retry finds the log corrupt or offline.
+        // A corrupt batch may be repaired by the time of the retry.
         this.#done({ ok: false, reason: outcome.message, isRetriable: true })
         return
       }

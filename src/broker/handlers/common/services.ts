@@ -23,6 +23,7 @@ import type { ChannelServices } from '../../peers/broker-channel.ts'
 import type { ClusterClock } from '../../quorum/cluster-clock.ts'
 import type { MetadataQuorum } from '../../quorum/metadata-quorum.ts'
 import type { Backups } from '../../remote/backups.ts'
+import type { LogRepairs } from '../../repair/log-repairs.ts'
 import type { SuspectedLeaders } from '../../replication/suspected-leaders.ts'
 import type { SupportedApi } from '../../requests/call.ts'
 import type { SchemaValidation } from '../../schemas/schema-validation.ts'
@@ -54,6 +55,7 @@ export interface BrokerServices {
   readonly producerIds: ProducerIdManager
   readonly connectToBroker: ChannelServices['connectToBroker']
   readonly legacyProducers: LegacyProducers
+  readonly repairs: LogRepairs
   readonly groups: GroupCoordinators
   readonly transactions: TransactionCoordinators
   readonly shares: ShareCoordinators

@@ -240,8 +240,7 @@ function select(
       spaceBytes: sizeBytesMax,
       allowsOversizedFirst: atLeastOneBatch,
       skipsEmpty: skipsEmptyBatches,
-      verifyFrom: 0,
-      verifyTo: 0,
+      checks: null,
     },
   )
   const isRefused = sizeBytes > sizeBytesMax && gate?.admitsOversized(sizeBytes) === false

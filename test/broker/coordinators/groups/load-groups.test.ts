@@ -35,9 +35,8 @@ it('fails on a corrupt log instead of rolling offsets back', async () => {
   // Overwrite the batch length.
   world.disk.corrupt('/data/t-0/00000000000000000000.log', 8, Buffer.alloc(4))
   await world.start()
-  const { logEndOffset, corruption } = world.log()
-  expect([logEndOffset, corruption?.isEndUnknown]).toEqual([0, true])
-  expect(loaded(world)).toMatchObject({ ok: false })
+  expect(world.log().logEndOffset).toBe(1)
+  expect(loaded(world)).toMatchObject({ ok: false, isRetriable: true })
 })
 
 it('skips records of retired and future types', async () => {

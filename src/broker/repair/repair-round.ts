@@ -1,0 +1,223 @@
+/** One attempt at every corrupt range of a replica. */
+import { limits } from '../../runtime/limits.ts'
+import type { Log as EventLog } from '../../runtime/log.ts'
+import { isTransient, toDiskError } from '../../storage/disk-errors.ts'
+import { NO_EPOCHS } from '../../storage/log/leader-epoch-cache.ts'
+import type { Log } from '../../storage/log/log.ts'
+import {
+  type CorruptRange,
+  describeOffsets,
+  type OffsetRange,
+} from '../../storage/verification/corrupt-range.ts'
+import type { IntactCopy } from '../../storage/verification/intact-copy.ts'
+import { emptyBatches, fillRange } from '../../storage/verification/placeholders.ts'
+import { RangeReplacement } from '../../storage/verification/range-replacement.ts'
+import {
+  gapsBetween,
+  planRepair,
+  type RepairPlan,
+  totalBytes,
+} from '../../storage/verification/repair-plan.ts'
+import type { ReplicaSources } from './replica-sources.ts'
+
+export interface DiscardOptions {
+  readonly execute: boolean
+  readonly ignoresUnreachable: boolean
+}
+
+export interface LostRange extends OffsetRange {
+  /** The file with the corrupt bytes, once the offsets are given up. */
+  readonly keptAt: string | null
+}
+
+/**
+ * Why a range is still corrupt.
+ * - `no-copy`: no replica that responded has all of it.
+ * - `needs-full-copy`: the copies conflict with this log, or are too large.
+ * - `failed`: the disk failed, or the log changed meanwhile.
+ */
+export type Obstacle = 'no-copy' | 'needs-full-copy' | 'failed'
+
+export class RepairRound {
+  /** By the first offset of the range. */
+  readonly obstacles = new Map<number, Obstacle>()
+  readonly lost: LostRange[] = []
+  readonly warnings = new Set<string>()
+  error: string | null = null
+  repairedRanges = 0
+  repairedBytes = 0
+  hasWritten = false
+  readonly #log: Log
+  readonly #sources: ReplicaSources
+  readonly #events: EventLog
+  readonly #discard: DiscardOptions | null
+
+  /** Only `discard` lets it give anything up. */
+  constructor(log: Log, sources: ReplicaSources, events: EventLog, discard: DiscardOptions | null) {
+    this.#log = log
+    this.#sources = sources
+    this.#events = events
+    this.#discard = discard
+  }
+
+  async run(): Promise<void> {
+    for (const { fromOffset, toOffset } of this.#log.integrity.corruptRanges) {
+      // An earlier replacement may have moved the range to a new segment.
+      const replacement = this.#replacementOf({ fromOffset, toOffset })
+      if (replacement === null) continue
+      const obstacle = await this.#repair(replacement).catch((thrown: unknown) =>
+        this.#onDiskError(replacement, thrown),
+      )
+      if (obstacle !== null) this.obstacles.set(fromOffset, obstacle)
+      if (obstacle === 'failed') this.error ??= 'The log was busy or has changed. Try again.'
+    }
+  }
+
+  #replacementOf({ fromOffset, toOffset }: OffsetRange): RangeReplacement | null {
+    for (const segment of this.#log.state.segments.from(fromOffset - 1)) {
+      const range = segment.findings.ranges.find(
+        (one) => one.fromOffset === fromOffset && one.toOffset === toOffset,
+      )
+      if (range !== undefined) return new RangeReplacement(this.#log, segment, range)
+    }
+    return null
+  }
+
+  #onDiskError(replacement: RangeReplacement, thrown: unknown): Obstacle {
+    const error = toDiskError(thrown)
+    const isDeleted = this.#log.isOffline || (error.code === 'ENOENT' && !replacement.isCurrent)
+    if (!isTransient(error) && !isDeleted) this.#log.state.environment.directoryFailed(error)
+    this.error = error.message
+    return 'failed'
+  }
+
+  async #repair(replacement: RangeReplacement): Promise<Obstacle | null> {
+    const { range } = replacement
+    if (!replacement.isCurrent) return 'failed'
+    const fitsMemory = range.endPosition - range.startPosition <= limits.repairBytesMax
+    const corruptBytes = fitsMemory ? await replacement.readCorruptBytes() : Buffer.alloc(0)
+    const plan = await this.#plan(range, corruptBytes)
+    if (plan === null) {
+      this.error = `Another replica has ${describeOffsets(range)}. They are too many to repair, so this log is copied again once the leader's is intact.`
+      return 'needs-full-copy'
+    }
+    if (!replacement.isCurrent) return 'failed'
+    if (plan.lost.length > 0 || plan.kind === 'conflicting')
+      return await this.#maybeDiscard(replacement, corruptBytes, plan)
+
+    const isWritten =
+      plan.kind === 'original'
+        ? await replacement.overwrite(plan.batches)
+        : await this.#rewrite(replacement, corruptBytes, plan)
+    if (!isWritten) return 'failed'
+    const { topic, partition } = this.#log
+    const { fromOffset, toOffset } = range
+    this.#events.warn(`Repaired ${describeOffsets(range)} of ${topic}-${partition}`, {
+      topic,
+      partition,
+      fromOffset,
+      toOffset,
+    })
+    this.hasWritten = true
+    this.repairedRanges++
+    this.repairedBytes += totalBytes(plan.batches)
+    return null
+  }
+
+  /** Goes through the other replicas until the originals are complete. Null if the copies are too large. */
+  async #plan(range: CorruptRange, corruptBytes: Buffer): Promise<RepairPlan | null> {
+    const log = this.#log
+    // Recovery cannot know whether an epoch began in a range above the recovery point.
+    const isInsideEpoch =
+      range.toOffset < log.logEndOffset &&
+      log.leaderEpochOf(range.fromOffset - 1) === log.leaderEpochOf(range.toOffset)
+    const knowsEpochs =
+      log.corruption === null || isInsideEpoch || range.fromOffset < log.recoveryTracker.recoveryPoint
+    const copies: IntactCopy[] = []
+    const planNow = (): RepairPlan =>
+      planRepair({
+        ...range,
+        corruptBytes,
+        copies,
+        epochOf: knowsEpochs ? log.state.epochs.lookup() : NO_EPOCHS,
+        isCompacted: log.config.compacts,
+        purgedOffset: log.purgeMark.offset,
+        logStartOffset: log.logStartOffset,
+      })
+
+    for (const brokerId of this.#sources.brokerIds) {
+      const fetched = await this.#sources.fetchCopies(brokerId, range)
+      if (fetched === null) return null
+      copies.push(...fetched)
+      const plan = planNow()
+      if (plan.kind === 'original') return plan
+    }
+    return planNow()
+  }
+
+  async #rewrite(
+    replacement: RangeReplacement,
+    corruptBytes: Buffer,
+    { batches }: RepairPlan,
+  ): Promise<boolean> {
+    const { range } = replacement
+    // Bytes between consecutive offsets belong to no record of this log, but nothing says what they are.
+    if (range.fromOffset === range.toOffset) await replacement.keepAside()
+    // Deleted offsets need no copy, but a marker among them still ends its transaction.
+    if (range.fromOffset < this.#log.logStartOffset)
+      return await replacement.rewrite(fillRange(this.#log.state, range, corruptBytes, batches).batches)
+    // A gap at the end of a segment would look like missing batches.
+    const gap = gapsBetween(range, batches).find(
+      ({ toOffset }) => toOffset === range.toOffset && replacement.isAtSegmentEnd,
+    )
+    return await replacement.rewrite(
+      gap === undefined ? batches : [...batches, ...emptyBatches(this.#log.state, gap)],
+    )
+  }
+
+  async #maybeDiscard(
+    replacement: RangeReplacement,
+    corruptBytes: Buffer,
+    plan: RepairPlan,
+  ): Promise<Obstacle | null> {
+    const obstacle = plan.lost.length > 0 ? 'no-copy' : 'needs-full-copy'
+    if (this.#discard === null) return obstacle
+    const { state, topic, partition } = this.#log
+    const { batches, undecided } = fillRange(state, replacement.range, corruptBytes, plan.batches)
+    this.#warnOf(replacement.range, undecided)
+
+    const { unreachable } = this.#sources
+    const isRefused = this.#discard.execute && unreachable.size > 0 && !this.#discard.ignoresUnreachable
+    if (isRefused)
+      this.error = `Nothing was given up: broker ${[...unreachable].join(' or ')} may have a copy, and did not respond.`
+    const path = this.#discard.execute && !isRefused ? await replacement.keepAside() : null
+    const keptAt = path !== null && (await replacement.rewrite(batches)) ? path : null
+    this.lost.push(...plan.lost.map((offsets) => ({ ...offsets, keptAt })))
+    if (keptAt === null) return path === null ? obstacle : 'failed'
+
+    for (const offsets of plan.lost)
+      this.#events.error(
+        `Gave up ${describeOffsets(offsets)} of ${topic}-${partition} at an operator's request`,
+        { topic, partition, ...offsets, keptAt },
+      )
+    this.hasWritten = true
+    return null
+  }
+
+  #warnOf(range: CorruptRange, undecided: readonly bigint[]): void {
+    const { compacts, tiering } = this.#log.config
+    const offsets = describeOffsets(range)
+    if (compacts)
+      this.warnings.add(
+        `The topic is compacted. A key at ${offsets} can go back to an older, deleted or aborted value.`,
+      )
+    if (tiering !== null)
+      this.warnings.add(
+        'The topic is tiered. Records that were uploaded are readable again once the local segment is dropped.',
+      )
+    for (const id of undecided)
+      this.warnings.add(
+        `Producer ${id} had an open transaction. If its marker was at ${offsets}, the transaction can hang, or get the outcome of the producer's next one.`,
+      )
+  }
+}

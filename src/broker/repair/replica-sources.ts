@@ -1,0 +1,102 @@
+/** The other replicas of a partition, as sources for one round of repairs. */
+import { errorName } from '../../protocol/errors.ts'
+import { type ReadReplicaResponse, readReplica } from '../../protocol/extensions/read-replica.ts'
+import { limits } from '../../runtime/limits.ts'
+import type { OffsetRange } from '../../storage/verification/corrupt-range.ts'
+import type { IntactCopy } from '../../storage/verification/intact-copy.ts'
+import type { Partition } from '../partitions/partition.ts'
+import type { BrokerConnection, ChannelServices } from '../peers/broker-channel.ts'
+import { connectTo } from '../peers/broker-request.ts'
+
+export class ReplicaSources {
+  /** Those in the ISR come first, because they are the most likely to respond. */
+  readonly brokerIds: readonly number[]
+  /** A broker that has failed is not tried again in this round. */
+  readonly unreachable = new Set<number>()
+  readonly logEndOffsets = new Map<number, number>()
+  readonly #services: ChannelServices
+  readonly #partition: Partition
+  readonly #connections = new Map<number, BrokerConnection>()
+  #isClosed = false
+
+  constructor(services: ChannelServices, partition: Partition) {
+    const { isr, replicas } = partition.assigned
+    this.brokerIds = [...new Set([...isr, ...replicas])].filter((id) => id !== services.config.nodeId)
+    this.#services = services
+    this.#partition = partition
+  }
+
+  /** The intact parts of `wanted` on one broker, or null if they exceed the memory of a repair. */
+  async fetchCopies(brokerId: number, wanted: OffsetRange): Promise<IntactCopy[] | null> {
+    const copies: IntactCopy[] = []
+    let sizeBytes = 0
+    for (let { fromOffset } = wanted; fromOffset < wanted.toOffset; ) {
+      if (sizeBytes > limits.repairBytesMax) return null
+      const response = await this.#request(brokerId, { ...wanted, fromOffset }, true)
+      if (response === null || response.fromOffset >= response.toOffset) break
+      const { leaderEpoch, records } = response
+      const offsets = { fromOffset: Number(response.fromOffset), toOffset: Number(response.toOffset) }
+      copies.push({ ...offsets, leaderEpoch, purgedOffset: Number(response.purgedOffset), records })
+      sizeBytes += records.length
+      fromOffset = offsets.toOffset
+    }
+    return copies
+  }
+
+  /** Has the broker verify its log from `offset` up to its present end. Returns where that stopped, or null if all is intact. */
+  async verifyFrom(brokerId: number, offset: number): Promise<number | null> {
+    let rest = { fromOffset: offset, toOffset: Number.MAX_SAFE_INTEGER }
+    while (rest.fromOffset < rest.toOffset) {
+      const response = await this.#request(brokerId, rest, false)
+      if (response === null) return rest.fromOffset
+      const toOffset = Math.min(rest.toOffset, Number(response.logEndOffset))
+      const expected = Math.max(rest.fromOffset, Number(response.logStartOffset))
+      if (expected < toOffset && response.fromOffset > expected) return expected
+      rest = { fromOffset: Number(response.toOffset), toOffset }
+    }
+    return null
+  }
+
+  close(): void {
+    this.#isClosed = true
+    for (const connection of this.#connections.values()) connection.close()
+  }
+
+  async #request(
+    brokerId: number,
+    wanted: OffsetRange,
+    includeRecords: boolean,
+  ): Promise<ReadReplicaResponse | null> {
+    if (this.unreachable.has(brokerId)) return null
+    const { topic, topicId, index: partitionIndex } = this.#partition
+    const request = {
+      topicId,
+      partitionIndex,
+      fromOffset: BigInt(wanted.fromOffset),
+      toOffset: BigInt(wanted.toOffset),
+      includeRecords,
+    }
+    try {
+      const connection =
+        this.#connections.get(brokerId) ??
+        (await connectTo(this.#services, brokerId, 'repair', limits.repairConnectTimeoutMs))
+      this.#connections.set(brokerId, connection)
+      if (this.#isClosed) connection.close()
+      const take = (received: ReadReplicaResponse): ReadReplicaResponse => ({
+        ...received,
+        records: Buffer.from(received.records),
+      })
+      const response = await connection.request(readReplica, request, take, limits.repairRequestTimeoutMs)
+      if (response.errorCode !== 0) throw new Error(errorName(response.errorCode))
+      if (response.toOffset <= request.fromOffset) throw new Error('the response does not advance')
+      this.logEndOffsets.set(brokerId, Number(response.logEndOffset))
+      return response
+    } catch (error) {
+      this.#services.world.log.debug(`Cannot read ${topic}-${partitionIndex} on broker ${brokerId}`, {
+        reason: String(error),
+      })
+      this.unreachable.add(brokerId)
+      return null
+    }
+  }
+}

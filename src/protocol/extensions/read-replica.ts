@@ -1,0 +1,35 @@
+/** ReadReplica (1010): a replica with a corrupt log reads verified batches from any other replica. */
+import { bool, bytes, int16, int32, int64, uuid, type Value } from '../schema/field.ts'
+import { api } from '../schema/message.ts'
+
+export const readReplica = api({
+  key: 1_010,
+  name: 'ReadReplica',
+  versions: [0, 0],
+  flexibleSince: 0,
+  listeners: ['broker'],
+  request: {
+    topicId: uuid(),
+    partitionIndex: int32(),
+    fromOffset: int64(),
+    // Exclusive.
+    toOffset: int64(),
+    // False only verifies them.
+    includeRecords: bool(),
+  },
+  response: {
+    errorCode: int16(),
+    logStartOffset: int64(),
+    logEndOffset: int64(),
+    purgedOffset: int64(),
+    // The first intact part of the requested offsets. Both equal the request's `toOffset` if there is none.
+    fromOffset: int64(),
+    toOffset: int64(),
+    // Of the part's last offset.
+    leaderEpoch: int32(),
+    records: bytes(),
+  },
+})
+
+export type ReadReplicaRequest = Value<typeof readReplica.request>
+export type ReadReplicaResponse = Value<typeof readReplica.response>

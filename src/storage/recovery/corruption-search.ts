@@ -1,0 +1,100 @@
+/** Finds the corrupt ranges behind a fault that recovery has met, so that its scans can continue after them. */
+import { limits } from '../../runtime/limits.ts'
+import type { EpochLookup } from '../log/leader-epoch-cache.ts'
+import type { LogState } from '../log/log-state.ts'
+import type { OffsetPosition } from '../segment/offset-index.ts'
+import type { Segment } from '../segment/segment.ts'
+import { endOfChangedBatches } from '../verification/changed-byte.ts'
+import type { CorruptRange } from '../verification/corrupt-range.ts'
+import { FileWindow } from '../verification/file-window.ts'
+import { checkSegment } from '../verification/segment-check.ts'
+import { classifyFault, type ShutdownState } from './recovery-policy.ts'
+
+export class CorruptionSearch {
+  readonly #state: LogState
+  readonly #shutdown: ShutdownState
+  readonly #recoveryPoint: number
+  /** The checkpointed epochs, as far as they are evidence against a batch. */
+  readonly savedEpochOf: EpochLookup
+  readonly #searched = new Set<Segment>()
+  #isCheckpointWrong = false
+
+  /** Call while the epoch cache still equals its checkpoint. */
+  constructor(state: LogState, shutdown: ShutdownState) {
+    this.#state = state
+    this.#shutdown = shutdown
+    this.#recoveryPoint = shutdown.recoveryPoint ?? -1
+    const epochOf = state.epochs.lookup()
+    // An epoch is checkpointed before the recovery point passes its first batch.
+    this.savedEpochOf = (offset) =>
+      offset < this.#recoveryPoint && !this.#isCheckpointWrong ? epochOf(offset) : -1
+  }
+
+  /** Returns whether it has found new ranges, or that the epoch checkpoint is wrong. Throws `DiskError`. */
+  search(segment: Segment): boolean {
+    if (this.#searched.has(segment)) return false
+    this.#searched.add(segment)
+    const known = segment.findings.ranges.length
+    const wasCheckpointWrong = this.#isCheckpointWrong
+    const ranges = this.#findRanges(segment, { position: 0, offset: segment.baseOffset })
+    if (ranges.length > known) segment.findings = { ...segment.findings, ranges }
+    return ranges.length > known || this.#isCheckpointWrong !== wasCheckpointWrong
+  }
+
+  /** The same for what looks like a torn tail from `start` on. Most are, so the bytes before it are not read. */
+  searchTail(segment: Segment, start: OffsetPosition): boolean {
+    const known = segment.findings.ranges
+    if (known.some(({ endPosition }) => endPosition > start.position)) return false
+    const ranges = this.#findRanges(segment, start)
+    segment.findings = { ...segment.findings, ranges: [...known, ...ranges] }
+    return ranges.length > 0
+  }
+
+  /** Leaves out a torn tail, and everything after it. */
+  #findRanges(segment: Segment, start: OffsetPosition): CorruptRange[] {
+    const { segments, environment, config } = this.#state
+    const window = new FileWindow(segment.log, segment.writtenBytes, environment.buffers)
+    const check = checkSegment(segment, window, {
+      start,
+      endPosition: segment.writtenBytes,
+      endOffset: segments.nextBaseOffset(segment) ?? Number.POSITIVE_INFINITY,
+      isEndRequired: 'never',
+      recoveryPoint: this.#recoveryPoint,
+      isCompacted: config.compacts,
+      epochOf: this.savedEpochOf,
+    })
+
+    const findings = window.runSync(check)
+    this.#isCheckpointWrong ||= findings.contradictsEpochs
+    const ranges: CorruptRange[] = []
+    for (const range of findings.ranges) {
+      const toOffset = this.#endOf(segment, range)
+      if (toOffset === null) break
+      ranges.push({ ...range, toOffset })
+    }
+    return ranges
+  }
+
+  /** Null if the range is a torn write. */
+  #endOf(segment: Segment, range: CorruptRange): number | null {
+    const { fromOffset, toOffset, reason } = range
+    const isLastSegment = segment === this.#state.segments.active
+    const isDurable =
+      classifyFault(this.#shutdown, { offset: fromOffset, reason, isLastSegment }).kind === 'corruption'
+    if (isDurable && Number.isFinite(toOffset)) return toOffset
+
+    const writtenOffset = this.#endOfChangedBatches(segment, range)
+    if (isDurable) return Math.max(writtenOffset ?? fromOffset + 1, this.#recoveryPoint)
+    return writtenOffset === toOffset || !Number.isFinite(toOffset) ? writtenOffset : null
+  }
+
+  #endOfChangedBatches(
+    segment: Segment,
+    { fromOffset, startPosition, endPosition }: CorruptRange,
+  ): number | null {
+    if (endPosition - startPosition > limits.plausibleBatchBytesMax) return null
+    const bytes = Buffer.alloc(endPosition - startPosition)
+    segment.log.use().readSync(bytes, 0, bytes.length, startPosition)
+    return endOfChangedBatches(bytes, { position: startPosition, offset: fromOffset }, this.savedEpochOf)
+  }
+}

@@ -1,0 +1,80 @@
+/** Recognizes batches in which a single byte has changed. Does no I/O. */
+import {
+  BATCH_HEADER_BYTES,
+  BATCH_OVERHEAD_BYTES,
+  BatchField,
+  baseOffset,
+  batchSizeBytes,
+  computedCrc,
+  isCrcValid,
+  lastOffset,
+  MAGIC,
+  setBaseOffset,
+  setLeaderEpoch,
+  storedCrc,
+} from '../../protocol/records/batch.ts'
+import { findChangedByte } from '../../protocol/records/crc32c.ts'
+import type { EpochLookup } from '../log/leader-epoch-cache.ts'
+
+const SECTOR_BYTES = 512
+
+function isFramed(bytes: Buffer): boolean {
+  return batchSizeBytes(bytes, 0) >= BATCH_HEADER_BYTES && batchSizeBytes(bytes, 0) <= bytes.length
+}
+
+/**
+ * The first batch of `bytes`, with the fields outside its checksum derived from its place in the log. Null if that changes more
+ * than one byte, or the checksum fails.
+ */
+export function restoreHeader(bytes: Buffer, offset: number, epochOf: EpochLookup): Buffer | null {
+  if (bytes.length < BATCH_HEADER_BYTES) return null
+  const sizeBytes = isFramed(bytes) && isCrcValid(bytes, 0) ? batchSizeBytes(bytes, 0) : bytes.length
+  const batch = Buffer.from(bytes.subarray(0, sizeBytes))
+  setBaseOffset(batch, 0, offset)
+  batch.writeInt32BE(sizeBytes - BATCH_OVERHEAD_BYTES, BatchField.LENGTH)
+  if (epochOf(offset) >= 0) setLeaderEpoch(batch, 0, epochOf(offset))
+  batch[BatchField.MAGIC_BYTE] = MAGIC
+
+  const changed = batch.subarray(0, BatchField.CRC).filter((byte, at) => byte !== bytes[at])
+  return changed.length <= 1 && isCrcValid(batch, 0) ? batch : null
+}
+
+/**
+ * The first batch of `bytes` as it probably was, if one changed byte explains its checksum and no lost sector explains that byte.
+ * Other damage can pass this test by chance, so records are never taken from the result.
+ */
+export function guessOriginal(bytes: Buffer, filePosition: number): Buffer | null {
+  if (bytes.length < BATCH_HEADER_BYTES || !isFramed(bytes) || isCrcValid(bytes, 0)) return null
+  const batch = Buffer.from(bytes.subarray(0, batchSizeBytes(bytes, 0)))
+  const difference = (storedCrc(batch, 0) ^ computedCrc(batch, 0)) >>> 0
+  const isInChecksum = [0, 8, 16, 24].some((shift) => (difference & ~(0xff << shift)) === 0)
+  const change = findChangedByte(difference, batch.length - BatchField.ATTRIBUTES)
+  if (change === null && !isInChecksum) return null
+
+  const at = change === null ? BatchField.CRC : BatchField.ATTRIBUTES + change.index
+  const sectorStart = at - ((filePosition + at) % SECTOR_BYTES)
+  if (batch.subarray(Math.max(0, sectorStart), sectorStart + SECTOR_BYTES).every((byte) => byte === 0))
+    return null
+  batch.writeUInt8(batch.readUInt8(at) ^ (change?.mask ?? 0), at)
+  return batch
+}
+
+/**
+ * The offset after `bytes`, if they are batches that were written whole and have one changed byte each. Null if they may be a
+ * torn write.
+ */
+export function endOfChangedBatches(
+  bytes: Buffer,
+  start: { readonly position: number; readonly offset: number },
+  epochOf: EpochLookup,
+): number | null {
+  let { offset } = start
+  for (let at = 0; at < bytes.length; ) {
+    const rest = bytes.subarray(at)
+    const batch = restoreHeader(rest, offset, epochOf) ?? guessOriginal(rest, start.position + at)
+    if (batch === null || baseOffset(batch, 0) < offset) return null
+    offset = lastOffset(batch, 0) + 1
+    at += batch.length
+  }
+  return offset
+}

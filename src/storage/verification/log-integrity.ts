@@ -1,0 +1,206 @@
+/**
+ * Checks the segments of one open log, and keeps track of their corrupt ranges.
+ *
+ * A corrupt range costs only itself: the log takes appends, and serves what lies before and after it.
+ */
+
+import type { DiskError } from '../../runtime/disk.ts'
+import { readSmallFile } from '../atomic-file.ts'
+import { catchDiskError, isTransient } from '../disk-errors.ts'
+import { type LogState, pathIn } from '../log/log-state.ts'
+import { writeInPlace } from '../log/metadata-files.ts'
+import type { Segment } from '../segment/segment.ts'
+import { type CorruptRange, describeOffsets, type SegmentFindings } from './corrupt-range.ts'
+import { FileWindow, type ReadGate, type Reading } from './file-window.ts'
+import { checkSegment } from './segment-check.ts'
+
+/** The base offsets of the segments to check again after a restart, one on each line. It is only a hint. */
+export const CORRUPT_SEGMENTS_FILE = 'corrupt-segments'
+
+export interface CheckedLog {
+  readonly state: LogState
+  readonly isOffline: boolean
+  readonly isClosing: boolean
+}
+
+export interface CheckedSegment {
+  /** Where the next check begins. */
+  readonly nextOffset: number
+  readonly sizeBytes: number
+  readonly isLast: boolean
+  readonly ranges: readonly CorruptRange[]
+}
+
+function beginCheck(
+  state: LogState,
+  segment: Segment,
+): { window: FileWindow; check: Reading<SegmentFindings> } {
+  const { segments, writtenOffset, environment, config, epochs } = state
+  const nextBaseOffset = segments.nextBaseOffset(segment)
+  const endOffset = Math.max(segment.baseOffset, Math.min(nextBaseOffset ?? writtenOffset, writtenOffset))
+  const sealedRule = segment.fitsOffset(endOffset) ? 'unless-compacted' : 'never'
+  const window = new FileWindow(segment.log, segment.writtenBytes, environment.buffers)
+  const check = checkSegment(segment, window, {
+    start: { position: 0, offset: segment.baseOffset },
+    endPosition: segment.writtenBytes,
+    endOffset,
+    isEndRequired: nextBaseOffset === null ? 'always' : sealedRule,
+    recoveryPoint: -1,
+    isCompacted: config.compacts,
+    epochOf: epochs.lookup(),
+  })
+  return { window, check }
+}
+
+/** For a caller that cannot wait. It records nothing. Throws `DiskError`. */
+export function findCorruptRanges(state: LogState, segment: Segment): readonly CorruptRange[] {
+  const { window, check } = beginCheck(state, segment)
+  return window.runSync(check).ranges
+}
+
+function isSameRange(one: CorruptRange, other: CorruptRange): boolean {
+  return (['fromOffset', 'toOffset', 'startPosition', 'endPosition'] as const).every(
+    (key) => one[key] === other[key],
+  )
+}
+
+export class LogIntegrity {
+  readonly #log: CheckedLog
+  readonly #diskFailed: (error: DiskError) => void
+  /** The callers that wait for each check in flight. Most logs never need it. */
+  #waiters: Map<Segment, (() => void)[]> | null = null
+  #hint = ''
+
+  constructor(log: CheckedLog, diskFailed: (error: DiskError) => void) {
+    this.#log = log
+    this.#diskFailed = diskFailed
+  }
+
+  get corruptRanges(): readonly CorruptRange[] {
+    return this.#log.state.segments.all.flatMap(({ findings }) => findings.ranges)
+  }
+
+  /** Reports the ranges that recovery found, and checks the segments that were corrupt before the restart. */
+  onOpened(hasHint: boolean): void {
+    const { state } = this.#log
+    const hint = hasHint ? readSmallFile(state.environment.disk, pathIn(state, CORRUPT_SEGMENTS_FILE)) : null
+    this.#hint = hint?.toString() ?? ''
+    const baseOffsets = this.#hint.split('\n')
+    const suspects = state.segments.all.filter(({ baseOffset }) => baseOffsets.includes(String(baseOffset)))
+    for (const segment of suspects) this.suspect(segment)
+    this.#report(this.corruptRanges)
+  }
+
+  /** Checks the segment at full speed. `done` runs afterwards, whatever the result. */
+  suspect(segment: Segment, done: () => void = () => {}): void {
+    this.#waiters ??= new Map()
+    const waiters = this.#waiters.get(segment) ?? []
+    if (waiters.push(done) > 1) return
+    this.#waiters.set(segment, waiters)
+    this.#check(
+      segment,
+      (_, proceed) => proceed(true),
+      () => {
+        this.#waiters?.delete(segment)
+        for (const waiter of waiters) waiter()
+      },
+    )
+  }
+
+  /**
+   * Checks the segment that holds `offset`, or the first. `pace` is awaited before each read, and stops the check with false.
+   * Resolves with null if the check was stopped, or the segment changed meanwhile.
+   */
+  checkSegment(
+    offset: number,
+    pace?: (sizeBytes: number) => Promise<boolean>,
+  ): Promise<CheckedSegment | null> {
+    const { segments, writtenOffset } = this.#log.state
+    const segment = segments.at(segments.indexOf(offset)) ?? segments.first
+    const nextBaseOffset = segments.nextBaseOffset(segment)
+    const checked = {
+      nextOffset: nextBaseOffset ?? writtenOffset,
+      sizeBytes: segment.writtenBytes,
+      isLast: nextBaseOffset === null,
+    }
+    const gate: ReadGate = (sizeBytes, proceed) => (pace ? void pace(sizeBytes).then(proceed) : proceed(true))
+    return new Promise((resolve) =>
+      this.#check(segment, gate, (isComplete) =>
+        resolve(isComplete ? { ...checked, ranges: segment.findings.ranges } : null),
+      ),
+    )
+  }
+
+  #check(segment: Segment, gate: ReadGate, done: (isComplete: boolean) => void): void {
+    const log = this.#log
+    const { truncationCount } = log.state
+    const { ranges } = segment.findings
+    // A repair or another check that has changed the ranges knows better than the bytes that this check has read.
+    const isCurrent = (): boolean =>
+      !log.isOffline &&
+      !log.isClosing &&
+      !segment.isRetired &&
+      log.state.truncationCount === truncationCount &&
+      segment.findings.ranges === ranges
+
+    const { window, check } = beginCheck(log.state, segment)
+    window.run(
+      check,
+      (sizeBytes, proceed) => gate(sizeBytes, (mayRead) => proceed(mayRead && isCurrent())),
+      (findings, error) => {
+        if (error !== null && !isTransient(error) && isCurrent()) this.#diskFailed(error)
+        const isComplete = findings !== null && isCurrent()
+        if (isComplete) this.#record(segment, findings)
+        done(isComplete)
+      },
+    )
+  }
+
+  /** A known range keeps its identity, by which a repair in flight recognizes it. */
+  #record(segment: Segment, findings: SegmentFindings): void {
+    const known = segment.findings.ranges
+    const byPosition = new Map(known.map((range) => [range.startPosition, range]))
+    const added: CorruptRange[] = []
+    const ranges = findings.ranges.map((range) => {
+      const earlier = byPosition.get(range.startPosition)
+      if (earlier !== undefined && isSameRange(earlier, range)) return earlier
+      added.push(range)
+      return range
+    })
+    segment.findings = {
+      ...findings,
+      ranges: added.length === 0 && ranges.length === known.length ? known : ranges,
+    }
+    this.#report(added)
+  }
+
+  #report(added: readonly CorruptRange[]): void {
+    const { topic, partition, environment } = this.#log.state
+    const [first] = added
+    if (first !== undefined || this.#hint !== '') this.saveHint()
+    if (first === undefined) return
+    const { fromOffset, toOffset, reason } = first
+    const fields = { topic, partition, fromOffset, toOffset, reason, ranges: added.length }
+    environment.logger.error(
+      `The log of ${topic}-${partition} is corrupt at ${describeOffsets(first)}`,
+      fields,
+    )
+    environment.corruptionFound(topic, partition)
+  }
+
+  /** Call after ranges were repaired. If the file cannot be written, a restart forgets the others until they are read. */
+  saveHint(): void {
+    const { state } = this.#log
+    const { disk } = state.environment
+    const hint = state.segments.all
+      .filter((segment) => segment.findings.ranges.length > 0)
+      .map(({ baseOffset }) => `${baseOffset}\n`)
+      .join('')
+    if (hint === this.#hint) return
+    catchDiskError(() => {
+      if (hint === '') disk.remove(pathIn(state, CORRUPT_SEGMENTS_FILE))
+      else writeInPlace(disk, pathIn(state, CORRUPT_SEGMENTS_FILE), Buffer.from(hint))
+      this.#hint = hint
+    })
+  }
+}

@@ -1,0 +1,131 @@
+/**
+ * Fills the offsets of a corrupt range that no replica could supply. An empty batch lets consumers pass them.
+ *
+ * A transaction marker is written again where it can be known. Without it, a replica that replays the log would give the
+ * transaction the outcome of the producer's next one.
+ */
+
+import {
+  baseOffset,
+  isControl,
+  producerEpoch,
+  producerId,
+  setBaseOffset,
+  setLeaderEpoch,
+} from '../../protocol/records/batch.ts'
+import { assembleBatch } from '../../protocol/records/batch-header.ts'
+import { buildBatch } from '../../protocol/records/builder.ts'
+import { encodeControlRecord } from '../../protocol/records/control.ts'
+import type { LogState } from '../log/log-state.ts'
+import type { TransactionMarker } from '../producers/producer-entry.ts'
+import { producersAsOf } from '../producers/producer-replay.ts'
+import { readTransactionMarker } from '../producers/transaction-marker.ts'
+import { scanHeaders } from '../segment/segment-scan.ts'
+import { guessOriginal } from './changed-byte.ts'
+import type { CorruptRange, OffsetRange } from './corrupt-range.ts'
+import { gapsBetween } from './repair-plan.ts'
+
+export interface FilledRange {
+  /** They cover every offset of the range, in order. */
+  readonly batches: readonly Buffer[]
+  /** Producers with an open transaction whose marker may have been among the missing offsets. */
+  readonly undecided: readonly bigint[]
+}
+
+const MARKER_BYTES = 78
+
+/** The cache has no epochs below the log start offset. There, the preceding batch's keeps the segment in order. */
+function epochAt(state: LogState, offset: number): number {
+  const { epochs, segments, environment } = state
+  let epoch = epochs.epochOf(offset)
+  if (epoch >= 0) return epoch
+  scanHeaders(segments.at(segments.indexOf(offset)) ?? segments.first, environment.buffers, 0, (info) => {
+    if (info.baseOffset < offset) epoch = info.leaderEpoch
+    return info.baseOffset < offset
+  })
+  return Math.max(0, epoch)
+}
+
+/** One for each leader epoch. */
+export function emptyBatches(state: LogState, { fromOffset, toOffset }: OffsetRange): Buffer[] {
+  const starts = state.epochs.entries
+    .map(({ startOffset }) => startOffset)
+    .filter((offset) => offset > fromOffset && offset < toOffset)
+  return [fromOffset, ...starts].map((offset, index) =>
+    assembleBatch(
+      {
+        baseOffset: BigInt(offset),
+        partitionLeaderEpoch: epochAt(state, offset),
+        attributes: 0,
+        lastOffsetDelta: (starts[index] ?? toOffset) - offset - 1,
+        baseTimestamp: -1n,
+        maxTimestamp: -1n,
+        producerId: -1n,
+        producerEpoch: -1,
+        baseSequence: -1,
+        recordCount: 0,
+      },
+      Buffer.alloc(0),
+    ),
+  )
+}
+
+function markerBatch(state: LogState, offset: number, marker: TransactionMarker): Buffer {
+  const { isAbort, coordinatorEpoch, timestampMs, ...producer } = marker
+  const record = encodeControlRecord({ type: isAbort ? 'abort' : 'commit', value: { coordinatorEpoch } })
+  const batch = buildBatch([{ ...record, timestampMs }], {
+    isControl: true,
+    isTransactional: true,
+    ...producer,
+  })
+  setBaseOffset(batch, 0, offset)
+  setLeaderEpoch(batch, 0, epochAt(state, offset))
+  return batch
+}
+
+/** Throws `DiskError`. */
+export function fillRange(
+  state: LogState,
+  range: CorruptRange,
+  corruptBytes: Buffer,
+  found: readonly Buffer[],
+): FilledRange {
+  const gaps = gapsBetween(range, found)
+  const isMissing = (offset: number): boolean =>
+    gaps.some((gap) => gap.fromOffset <= offset && offset < gap.toOffset)
+  const producers = range.mayHaveProducers && gaps.length > 0 ? producersAsOf(state, range.fromOffset) : []
+  const open = producers.filter(({ transactionStartOffset }) => transactionStartOffset >= 0)
+
+  const markers = new Map<number, TransactionMarker>()
+  for (const aborted of state.segments.abortedTransactions(range.fromOffset, range.toOffset)) {
+    const entry = producers.find((one) => one.producerId === aborted.producerId)
+    const batch = found.findLast(
+      (one) => producerId(one, 0) === aborted.producerId && baseOffset(one, 0) < aborted.lastOffset,
+    )
+    const epoch = batch === undefined ? entry?.producerEpoch : producerEpoch(batch, 0)
+    if (epoch === undefined || !isMissing(aborted.lastOffset)) continue
+    const coordinatorEpoch = Math.max(0, entry?.coordinatorEpoch ?? 0)
+    markers.set(aborted.lastOffset, {
+      producerId: aborted.producerId,
+      producerEpoch: epoch,
+      coordinatorEpoch,
+      isAbort: true,
+      timestampMs: -1,
+    })
+  }
+
+  // A marker is so short that a chance match of its checksum, and of its fixed fields, can be ruled out.
+  const guessed = guessOriginal(corruptBytes, range.startPosition)
+  const only = guessed?.length === corruptBytes.length ? guessed : null
+  const marker = only?.length === MARKER_BYTES && isControl(only, 0) ? readTransactionMarker(only, 0) : null
+  if (only !== null && marker !== null && isMissing(baseOffset(only, 0)))
+    markers.set(baseOffset(only, 0), marker)
+
+  const known = [...found, ...[...markers].map(([offset, one]) => markerBatch(state, offset, one))]
+  const batches = [...known, ...gapsBetween(range, known).flatMap((gap) => emptyBatches(state, gap))]
+  const decided = new Set([...markers.values()].map((one) => one.producerId))
+  return {
+    batches: batches.sort((a, b) => baseOffset(a, 0) - baseOffset(b, 0)),
+    undecided: only === null ? open.map((one) => one.producerId).filter((id) => !decided.has(id)) : [],
+  }
+}

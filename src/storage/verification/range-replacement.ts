@@ -1,0 +1,219 @@
+/**
+ * Replaces one corrupt range of a segment with valid batches. A crash at any point costs no valid batch.
+ *
+ * The original batches overwrite the corrupt bytes in place. Other batches go into a copy of the segment, which is swapped in as
+ * after a compaction.
+ */
+import { assert } from '../../common/assert.ts'
+import { baseOffset, isCrcValid, lastOffset, maxTimestamp } from '../../protocol/records/batch.ts'
+import { DiskError } from '../../runtime/disk.ts'
+import { limits } from '../../runtime/limits.ts'
+import { CleanedOutput, createCleanedSegment } from '../cleanup/cleaned-segment.ts'
+import { finishSwaps, removeCleaned, swapSegments } from '../cleanup/segment-swap.ts'
+import type { Log } from '../log/log.ts'
+import { pathIn } from '../log/log-state.ts'
+import { readBatchInfo } from '../segment/batch-info.ts'
+import { wholeBatch } from '../segment/batch-records.ts'
+import { rebuildIndexes } from '../segment/index-repair.ts'
+import { PooledFile } from '../segment/open-files.ts'
+import type { Segment } from '../segment/segment.ts'
+import { CorruptBatchError, readChunk, scanSegmentAsync, TimeSlicer } from '../segment/segment-scan-async.ts'
+import type { CorruptRange } from './corrupt-range.ts'
+import { totalBytes } from './repair-plan.ts'
+
+function sync(file: PooledFile): Promise<void> {
+  return new Promise((resolve, reject) => file.sync((error) => (error === null ? resolve() : reject(error))))
+}
+
+/** All methods throw or reject with `DiskError`. Those that write return false if the log has changed or is busy. */
+export class RangeReplacement {
+  readonly range: CorruptRange
+  readonly #log: Log
+  readonly #segment: Segment
+  readonly #truncationCount: number
+
+  constructor(log: Log, segment: Segment, range: CorruptRange) {
+    this.range = range
+    this.#log = log
+    this.#segment = segment
+    this.#truncationCount = log.state.truncationCount
+  }
+
+  get isCurrent(): boolean {
+    const { isOffline, isClosing, isTruncating, state } = this.#log
+    if (isOffline || isClosing || isTruncating || state.truncationCount !== this.#truncationCount)
+      return false
+    return !this.#segment.isRetired && this.#segment.findings.ranges.includes(this.range)
+  }
+
+  get isAtSegmentEnd(): boolean {
+    return this.range.endPosition === this.#segment.writtenBytes
+  }
+
+  readCorruptBytes(): Promise<Buffer> {
+    return this.#read(this.range.startPosition, this.range.endPosition)
+  }
+
+  async #read(position: number, endPosition: number): Promise<Buffer> {
+    const bytes = Buffer.alloc(endPosition - position)
+    await readChunk(this.#segment, bytes, bytes.length, position)
+    return bytes
+  }
+
+  async *#chunksOf({ startPosition, endPosition }: CorruptRange): AsyncGenerator<Buffer> {
+    for (let at = startPosition; at < endPosition; at += limits.compactionChunkBytes)
+      yield await this.#read(at, Math.min(endPosition, at + limits.compactionChunkBytes))
+  }
+
+  /** Copies the corrupt bytes to a file, and returns its path. Only an operator, or the deletion of the replica, removes it. */
+  async keepAside(): Promise<string> {
+    const { state } = this.#log
+    const { fromOffset, toOffset, startPosition, endPosition } = this.range
+    const path = pathIn(
+      state,
+      `offsets-${fromOffset}-${toOffset}.bytes-${startPosition}-${endPosition}.corrupt`,
+    )
+    const file = new PooledFile(state.environment.files, path)
+    try {
+      let position = 0
+      file.useOrCreate()
+      for await (const chunk of this.#chunksOf(this.range)) {
+        file.use().writeSync([chunk], position)
+        position += chunk.length
+      }
+      // The swap that removes the bytes from the segment syncs the directory first.
+      await sync(file)
+      return path
+    } finally {
+      file.close()
+    }
+  }
+
+  #assertFits(batches: readonly Buffer[]): void {
+    let nextOffset = this.range.fromOffset
+    for (const batch of batches) {
+      assert(
+        isCrcValid(batch, 0) && baseOffset(batch, 0) >= nextOffset,
+        'a replacement is valid and in order',
+      )
+      nextOffset = lastOffset(batch, 0) + 1
+    }
+    assert(nextOffset <= this.range.toOffset, 'a replacement stays within its range')
+  }
+
+  async overwrite(originals: readonly Buffer[]): Promise<boolean> {
+    const segment = this.#segment
+    const { startPosition, endPosition } = this.range
+    this.#assertFits(originals)
+    assert(totalBytes(originals) === endPosition - startPosition, 'only corrupt bytes are overwritten')
+    if (!this.isCurrent || this.#log.state.environment.volume.isSlow) return false
+
+    // Synchronously, because a truncation must not give these positions to other batches while the write is in flight.
+    segment.log.use().writeSync([Buffer.concat(originals)], startPosition)
+    await sync(segment.log)
+    if (!this.isCurrent) return false
+
+    segment.findings = {
+      ...segment.findings,
+      ranges: segment.findings.ranges.filter((one) => one !== this.range),
+    }
+    if (!originals.every((batch) => this.#isInTimeIndex(batch))) rebuildIndexes(this.#log.state, segment)
+    this.#log.integrity.saveHint()
+    return true
+  }
+
+  /** An index that was built while the batch was corrupt lacks its timestamp. */
+  #isInTimeIndex(batch: Buffer): boolean {
+    const { maxTimestampMs, timeIndex } = this.#segment
+    const timestampMs = maxTimestamp(batch, 0)
+    return (
+      timestampMs <= maxTimestampMs &&
+      (timeIndex.lastBefore(timestampMs)?.offset ?? -1) < baseOffset(batch, 0)
+    )
+  }
+
+  async rewrite(batches: readonly Buffer[]): Promise<boolean> {
+    const log = this.#log
+    const { topic, partition, environment, segments } = log.state
+    this.#assertFits(batches)
+    if (!this.isCurrent) return false
+    if (environment.volume.spareBytes < this.#segment.sizeBytes)
+      throw new DiskError('ENOSPC', this.#segment.log.path, 'no disk space for a copy of the segment')
+    // An unusable log takes no appends, and must not write a producer snapshot.
+    if (this.#segment === segments.active && log.corruption === null) log.roll(environment.clock.wallMs())
+    await new Promise((resolve) => log.whenDurable(resolve))
+
+    const isSwapped = await log.cleanup.rewriteExclusively(async () => {
+      // The batches may bring back records that compaction had removed here.
+      await new Promise<void>((resolve) =>
+        environment.lowerCleanedOffset(topic, partition, this.range.fromOffset, resolve),
+      )
+      return this.isCurrent && (await this.#swapInCopy(batches))
+    })
+    if (isSwapped) log.integrity.saveHint()
+    return isSwapped === true
+  }
+
+  async #swapInCopy(batches: readonly Buffer[]): Promise<boolean> {
+    const { state, syncer, integrity } = this.#log
+    const segment = this.#segment
+    const { writtenBytes, findings, transactionIndex } = segment
+    const isValid = (): boolean =>
+      this.isCurrent && segment.sizeBytes === writtenBytes && segment.findings.ranges === findings.ranges
+    finishSwaps(state)
+    const copy = createCleanedSegment(state, [segment])
+    try {
+      const output = new CleanedOutput(copy, state.config.indexIntervalBytes)
+      const ranges = await this.#copyTo(output, batches, isValid)
+      if (!isValid()) return false
+      for (let index = 0; index < transactionIndex.entries.count; index++)
+        copy.transactionIndex.append(transactionIndex.at(index))
+      await output.finish()
+      copy.findings = { ...findings, ranges }
+      if (ranges.length > 0)
+        copy.unindexedMaxTimestampMs = Math.max(segment.maxTimestampMs, segment.unindexedMaxTimestampMs)
+      return await swapSegments(state, syncer, [segment], copy, isValid)
+    } catch (error) {
+      if (!(error instanceof CorruptBatchError)) throw error
+      integrity.suspect(segment)
+      return false
+    } finally {
+      if (!state.segments.all.includes(copy)) removeCleaned(state, copy)
+    }
+  }
+
+  /** The other corrupt ranges are copied as they are. Returns them with their new positions. */
+  async #copyTo(
+    output: CleanedOutput,
+    batches: readonly Buffer[],
+    isValid: () => boolean,
+  ): Promise<CorruptRange[]> {
+    const { state } = this.#log
+    const slicer = new TimeSlicer(state.environment.clock)
+    const copyBatches = (position: number, endPosition: number): Promise<boolean> =>
+      scanSegmentAsync(
+        state,
+        this.#segment,
+        slicer,
+        (info, chunk, at) => isValid() && output.add(info, Buffer.from(wholeBatch(chunk, at))),
+        position,
+        endPosition,
+      )
+
+    const moved: CorruptRange[] = []
+    let position = 0
+    for (const range of this.#segment.findings.ranges) {
+      await copyBatches(position, range.startPosition)
+      position = range.endPosition
+      if (range === this.range) {
+        for (const batch of batches) await output.add(readBatchInfo(batch, 0), batch)
+        continue
+      }
+      const startPosition = output.position
+      for await (const chunk of this.#chunksOf(range)) await output.addUnindexed(chunk)
+      moved.push({ ...range, startPosition, endPosition: output.position })
+    }
+    await copyBatches(position, this.#segment.writtenBytes)
+    return moved
+  }
+}

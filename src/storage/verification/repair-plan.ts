@@ -1,0 +1,190 @@
+/**
+ * Chooses the batches that replace a corrupt range, from the copies of other replicas. Does no I/O.
+ *
+ * A batch with the same offset and leader epoch is the same batch, so any replica can be the source. But compaction may have left
+ * other records of it there, and logs that were compacted differently cannot always be mixed:
+ * - The copy may have a value whose tombstone this log has purged, or lack a tombstone that this log still needs.
+ * - The copy may have records of an aborted transaction that this log no longer lists.
+ */
+import {
+  BATCH_HEADER_BYTES,
+  BatchField,
+  baseOffset,
+  batchSizeBytes,
+  isControl,
+  isCrcValid,
+  isTransactional,
+  lastOffset,
+  lastOffsetDelta,
+  leaderEpoch,
+  recordCount,
+  storedCrc,
+} from '../../protocol/records/batch.ts'
+import { isBatchAt } from '../log/batch-selection.ts'
+import type { EpochLookup } from '../log/leader-epoch-cache.ts'
+import { restoreHeader } from './changed-byte.ts'
+import type { OffsetRange } from './corrupt-range.ts'
+import type { IntactCopy } from './intact-copy.ts'
+
+export interface RepairInput extends OffsetRange {
+  readonly corruptBytes: Buffer
+  readonly copies: readonly IntactCopy[]
+  readonly epochOf: EpochLookup
+  readonly isCompacted: boolean
+  readonly purgedOffset: number
+  readonly logStartOffset: number
+}
+
+export interface RepairPlan {
+  /** In offset order. */
+  readonly batches: readonly Buffer[]
+  /** Retained offsets of which there is no copy. */
+  readonly lost: readonly OffsetRange[]
+  /** How the batches relate to those that the range held. With `conflicting` ones, deleted or aborted records could return. */
+  readonly kind: 'original' | 'equivalent' | 'conflicting'
+}
+
+interface ParsedCopy extends IntactCopy {
+  readonly batches: readonly Buffer[]
+}
+
+export function totalBytes(batches: readonly Buffer[]): number {
+  return batches.reduce((sum, { length }) => sum + length, 0)
+}
+
+/** Leaves out a copy with an invalid batch. */
+function parse(copy: IntactCopy): ParsedCopy[] {
+  const batches: Buffer[] = []
+  for (let rest = copy.records; rest.length > 0; rest = rest.subarray(batchSizeBytes(rest, 0))) {
+    const isWhole =
+      rest.length >= BATCH_HEADER_BYTES && isBatchAt(rest, 0) && batchSizeBytes(rest, 0) <= rest.length
+    if (!isWhole || !isCrcValid(rest, 0)) return []
+    batches.push(rest.subarray(0, batchSizeBytes(rest, 0)))
+  }
+  return [{ ...copy, batches }]
+}
+
+function offsetsOf(batch: Buffer): OffsetRange {
+  return { fromOffset: baseOffset(batch, 0), toOffset: lastOffset(batch, 0) + 1 }
+}
+
+function isWithin(batch: Buffer, { fromOffset, toOffset }: OffsetRange): boolean {
+  return baseOffset(batch, 0) >= fromOffset && lastOffset(batch, 0) < toOffset
+}
+
+/** Of two versions of a batch, the one with more records comes first. */
+function inOrder(batches: readonly Buffer[]): Buffer[] {
+  return batches.toSorted(
+    (a, b) => baseOffset(a, 0) - baseOffset(b, 0) || recordCount(b, 0) - recordCount(a, 0),
+  )
+}
+
+/** The parts of `whole` that none of the `parts` covers. */
+function uncovered(whole: OffsetRange, parts: readonly OffsetRange[]): OffsetRange[] {
+  const end = { fromOffset: whole.toOffset, toOffset: whole.toOffset }
+  const gaps: OffsetRange[] = []
+  let { fromOffset } = whole
+  for (const part of [...parts, end].sort((a, b) => a.fromOffset - b.fromOffset)) {
+    const toOffset = Math.min(part.fromOffset, whole.toOffset)
+    if (fromOffset < toOffset) gaps.push({ fromOffset, toOffset })
+    fromOffset = Math.max(fromOffset, part.toOffset)
+  }
+  return gaps
+}
+
+/** The offsets of `range` that none of the batches has. */
+export function gapsBetween(range: OffsetRange, batches: readonly Buffer[]): OffsetRange[] {
+  return uncovered(range, batches.map(offsetsOf))
+}
+
+/** Whether `bytes` begin with a corrupt form of `batch`. A producer's retry to another leader has the same checksum. */
+function isOriginalOf(batch: Buffer, bytes: Buffer, epochOf: EpochLookup): boolean {
+  if (batch.length > bytes.length) return false
+  const { ATTRIBUTES } = BatchField
+  const hasSameContent =
+    storedCrc(batch, 0) === storedCrc(bytes, 0) ||
+    batch.subarray(ATTRIBUTES).equals(bytes.subarray(ATTRIBUTES, batch.length))
+  const hasSamePlace =
+    baseOffset(batch, 0) === baseOffset(bytes, 0) && leaderEpoch(batch, 0) === leaderEpoch(bytes, 0)
+  return hasSameContent && (hasSamePlace || leaderEpoch(batch, 0) === epochOf(baseOffset(batch, 0)))
+}
+
+/** The range's own first batch, if its records are intact and its offset is certain. */
+function restoreOwn(
+  bytes: Buffer,
+  rest: OffsetRange,
+  { epochOf, isCompacted }: RepairInput,
+): Buffer | undefined {
+  const isUnchanged = (batch: Buffer): boolean => batch.equals(bytes.subarray(0, batch.length))
+  const continuing = restoreHeader(bytes, rest.fromOffset, epochOf)
+  if (continuing !== null && isUnchanged(continuing) && epochOf(rest.fromOffset) < 0) return undefined
+  if (continuing !== null && (!isCompacted || offsetsOf(continuing).toOffset === rest.toOffset))
+    return continuing
+  if (bytes.length < BATCH_HEADER_BYTES || !isWithin(bytes, rest)) return undefined
+  // After a gap, the stored offset is right if another field was wrong.
+  const restored = restoreHeader(bytes, baseOffset(bytes, 0), epochOf)
+  return restored === null || isUnchanged(restored) ? undefined : restored
+}
+
+/** The leading batches of the range, for as long as the corrupt bytes identify them. */
+function findOriginals(input: RepairInput, candidates: readonly Buffer[]): Buffer[] {
+  const originals: Buffer[] = []
+  let rest: OffsetRange = input
+  let index = 0
+  for (let bytes = input.corruptBytes; bytes.length > 0; ) {
+    const matches = (batch: Buffer): boolean =>
+      isWithin(batch, rest) && isOriginalOf(batch, bytes, input.epochOf)
+    let found = index
+    while (found < candidates.length && !matches(candidates[found] as Buffer)) found++
+    const batch = candidates[found] ?? restoreOwn(bytes, rest, input)
+    if (batch === undefined || !isWithin(batch, rest)) break
+
+    if (found < candidates.length) index = found + 1
+    originals.push(batch)
+    rest = { fromOffset: offsetsOf(batch).toOffset, toOffset: input.toOffset }
+    bytes = bytes.subarray(batch.length)
+  }
+  return originals
+}
+
+export function planRepair(input: RepairInput): RepairPlan {
+  const { corruptBytes, isCompacted, epochOf, fromOffset, toOffset } = input
+  const copies = input.copies.flatMap(parse)
+  const candidates = inOrder(copies.flatMap(({ batches }) => batches))
+  const originals = findOriginals(input, candidates)
+  const fillsBytes = (batches: readonly Buffer[]): boolean =>
+    batches.length > 0 && totalBytes(batches) === corruptBytes.length
+  if (fillsBytes(originals) && (isCompacted || gapsBetween(input, originals).length === 0))
+    return { batches: originals, lost: [], kind: 'original' }
+
+  // Without compaction, an empty batch stands for records that an operator has given up on that replica.
+  const isUsable = (batch: Buffer): boolean =>
+    isWithin(batch, input) &&
+    leaderEpoch(batch, 0) === epochOf(baseOffset(batch, 0)) &&
+    (isCompacted || recordCount(batch, 0) > 0)
+  const batches = [...originals]
+  for (const batch of candidates.filter(isUsable)) {
+    const previous = batches.at(-1)
+    if (previous === undefined || baseOffset(batch, 0) > lastOffset(previous, 0)) batches.push(batch)
+  }
+
+  // Only a replica with the same history can vouch that an offset has no record.
+  const matching = copies.filter(
+    (copy) =>
+      copy.leaderEpoch >= 0 &&
+      copy.leaderEpoch === epochOf(copy.toOffset - 1) &&
+      copy.batches.every(isUsable),
+  )
+  const retained = { fromOffset: Math.max(fromOffset, input.logStartOffset), toOffset }
+  const lost = uncovered(retained, [...matching, ...batches.map(offsetsOf)])
+
+  const isUncompacted = batches.every((batch) => recordCount(batch, 0) === lastOffsetDelta(batch, 0) + 1)
+  if (fillsBytes(batches) && isUncompacted && gapsBetween(input, batches).length === 0)
+    return { batches, lost, kind: 'original' }
+  const hasPurged = [input, ...copies].some(({ purgedOffset }) => purgedOffset > fromOffset)
+  const mayBeAborted = (batch: Buffer): boolean =>
+    isTransactional(batch, 0) && !isControl(batch, 0) && recordCount(batch, 0) > 0
+  const isConflicting =
+    retained.fromOffset < toOffset && (hasPurged || (isCompacted && batches.some(mayBeAborted)))
+  return { batches, lost, kind: isConflicting ? 'conflicting' : 'equivalent' }
+}

@@ -1,0 +1,163 @@
+/** Several replicas are corrupt at once. */
+import { expect, it } from 'vitest'
+import { alterGroupOffsets, listGroupOffsets } from '../../../src/client/admin/group-offsets.ts'
+import { ClientError } from '../../../src/client/client-error.ts'
+import { Consumer } from '../../../src/client/consumer/consumer.ts'
+import { Producer } from '../../../src/client/producer/producer.ts'
+import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
+import { type ReplicaCluster, replicaCluster } from './replica-cluster.ts'
+
+const VALUES = Array.from({ length: 60 }, (_, index) => `<value ${index}>`)
+
+function flip({ simulation }: ReplicaCluster, node: number, text: string, directory = '/data/t-0'): void {
+  const { disk } = simulation.node(node)
+  const paths = disk.list(directory).map(({ name }) => `${directory}/${name}`)
+  const path = paths.find((one) => one.endsWith('.log') && contentOf(disk, one).includes(text))
+  disk.flipBit(path, contentOf(disk, path).indexOf(text) + 1, 0)
+}
+
+async function consumeUpTo(
+  { simulation, client, until }: ReplicaCluster,
+  last: string,
+  offset = 0,
+): Promise<string[]> {
+  const consumer = new Consumer(client)
+  consumer.assign([{ topic: 't', partition: 0, offset }])
+  const values = []
+  const poll = () =>
+    consumer
+      .poll({ timeoutMs: 100 })
+      .catch((error) => (error instanceof ClientError ? [] : Promise.reject(error)))
+  await until(
+    () => values.includes(last),
+    async () => {
+      for (const { records } of await simulation.settled(poll()))
+        values.push(...records.map(({ value }) => String(value)))
+    },
+  )
+  await simulation.settled(consumer.close())
+  return values
+}
+
+async function filledCluster(options = {}) {
+  const cluster = await replicaCluster({ replicas: [1, 2, 3], ...options })
+  for (const value of VALUES) await cluster.write(value, value)
+  return cluster
+}
+
+async function stopAll({ simulation }: ReplicaCluster, how = 'a shutdown'): Promise<void> {
+  if (how !== 'a crash before the checkpoint') await simulation.pass(11_000)
+  if (how === 'a shutdown') await simulation.settled(Promise.all(simulation.nodes.map((node) => node.stop())))
+  else for (const node of simulation.nodes) node.losePower()
+}
+
+it.each(['a shutdown', 'a crash', 'a crash before the checkpoint'])(
+  'repairs another batch on each replica after %s',
+  async (how) => {
+    const cluster = await filledCluster()
+    const { simulation } = cluster
+    const original = simulation.node(1).wholeLog('t', 0)
+    await stopAll(cluster, how)
+    for (const node of [1, 2, 3]) flip(cluster, node, VALUES[20 * node - 10])
+    await simulation.start()
+
+    for (const node of [1, 2, 3]) {
+      await cluster.makeLeader(node)
+      expect(await consumeUpTo(cluster, VALUES[59])).toEqual(VALUES)
+      expect(simulation.node(node).wholeLog('t', 0).equals(original)).toBe(true)
+    }
+    expect(cluster.log()).not.toMatch(/Truncat|stray/)
+  },
+)
+
+it('waits for the only good copy outside the ISR, and takes writes meanwhile', async () => {
+  const cluster = await filledCluster()
+  const { simulation } = cluster
+  await stopAll(cluster)
+  await simulation.start()
+  await cluster.untilInSync(2)
+  await cluster.makeLeader(1)
+  await simulation.settled(simulation.node(3).stop())
+  for (const node of [1, 2]) flip(cluster, node, VALUES[10])
+
+  expect(await consumeUpTo(cluster, VALUES[59], 11)).toEqual(VALUES.slice(11))
+  await cluster.write('later', 'later')
+  await simulation.pass(20_000)
+  expect(cluster.log()).toContain('The log of t-0 is corrupt at offset 10')
+  expect(cluster.log()).not.toContain('Repaired')
+  await simulation.start()
+  expect(await consumeUpTo(cluster, 'later')).toEqual([...VALUES, 'later'])
+})
+
+it('repairs the leader for a new replica', async () => {
+  const cluster = await filledCluster({ replicas: [1, 2] })
+  await stopAll(cluster)
+  await cluster.simulation.start()
+  await cluster.makeLeader(1)
+  flip(cluster, 1, VALUES[10])
+  await cluster.assign([1, 2, 3])
+  await cluster.untilInSync(3)
+  expect(cluster.simulation.node(3).wholeLog('t', 0)).toEqual(cluster.simulation.node(2).wholeLog('t', 0))
+})
+
+it.each(['a shutdown', 'a crash before the checkpoint'])(
+  'loads committed offsets from three corrupt replicas after %s',
+  async (how) => {
+    const cluster = await filledCluster({ settings: { 'offsets.topic.num.partitions': '1' } })
+    const { simulation, client } = cluster
+    for (const node of [1, 2, 3])
+      await simulation.settled(
+        alterGroupOffsets(client, `group-${node}`, [{ topic: 't', partition: 0, offset: node }]),
+      )
+    await stopAll(cluster, how)
+    for (const node of [1, 2, 3]) flip(cluster, node, `group-${node}`, '/data/__consumer_offsets-0')
+    await simulation.start()
+    for (const node of [1, 2, 3])
+      expect(await simulation.settled(listGroupOffsets(client, `group-${node}`))).toMatchObject([
+        { offset: node },
+      ])
+  },
+)
+
+it('a leader resigns over a corrupt batch that no follower has', async () => {
+  const cluster = await filledCluster({ nodes: 5, configs: { 'min.insync.replicas': '2' } })
+  const { simulation, client } = cluster
+  const producer = new Producer(client, { acks: 1, idempotent: false })
+  const send = (value: string) => simulation.settled(producer.send('t', { value }))
+  await send('committed')
+  for (const node of [2, 3]) simulation.node(node).freeze(simulation.queue.nowMs + 300)
+  // The first ends the waiting fetches, and the others push the second out of memory.
+  for (const value of ['fetched', '<unfetched>', ...Array(40).fill('.'.repeat(900_000))]) await send(value)
+  flip(cluster, 1, '<unfetched>')
+
+  await cluster.until(async () => (await cluster.partition()).leaderId !== 1)
+  await cluster.untilInSync(1)
+  await cluster.write('later', 'later')
+  expect((await consumeUpTo(cluster, 'later')).slice(0, 61)).toEqual([...VALUES, 'committed'])
+}, 30_000)
+
+it('copies a compacted log again if its batch is gone elsewhere, and keeps the old one', async () => {
+  const configs = {
+    'cleanup.policy': 'compact',
+    'delete.retention.ms': '1000',
+    'segment.ms': '500',
+    'min.cleanable.dirty.ratio': '0',
+  }
+  const cluster = await filledCluster({ configs, settings: { 'log.cleaner.backoff.ms': '500' } })
+  const { simulation } = cluster
+  // Node 1 cannot compact while the others do.
+  const { disk } = simulation.node(1)
+  disk.fault = (operation, path) => (operation === 'open' && path.endsWith('.cleaned') ? 'ENOSPC' : null)
+  await cluster.write(VALUES[10], null)
+  await cluster.until(
+    () => [2, 3].every((node) => !simulation.node(node).wholeLog('t', 0).includes(VALUES[10])),
+    () => cluster.write('other', 'other').then(() => simulation.pass(700)),
+  )
+  flip(cluster, 1, VALUES[10])
+  disk.fault = () => null
+
+  await cluster.until(() => cluster.log().includes('Cannot repair t-0'))
+  await cluster.makeLeader(1)
+  expect((await consumeUpTo(cluster, VALUES[59])).slice(0, 59)).toEqual(VALUES.toSpliced(10, 1))
+  expect(disk.list('/data').filter(({ name }) => name.endsWith('-stray'))).toHaveLength(1)
+})

@@ -1,0 +1,289 @@
+import { describe, expect, it } from 'vitest'
+import { baseOffset, setBaseOffset, setLeaderEpoch } from '../../../src/protocol/records/batch.ts'
+import { buildBatch } from '../../../src/protocol/records/builder.ts'
+import { markPurged } from '../../../src/storage/cleanup/purge-mark.ts'
+import { totalBytes } from '../../../src/storage/verification/repair-plan.ts'
+import { markerBatch } from '../support/batches.ts'
+import { corruptOffsets } from '../support/world.ts'
+import { batchAt, Replica } from './support.ts'
+
+const BATCHES = Array.from({ length: 40 }, (_, offset) => batchAt(offset, 1, {}, 58))
+const SIZE = BATCHES[0].length
+const SHOW = { execute: false, ignoresUnreachable: false }
+const EXECUTE = { execute: true, ignoresUnreachable: false }
+const COMPACTED = { compacts: true }
+const WHOLE = Buffer.concat(BATCHES)
+
+function corruptAt(indexes: number[], config = {}, batches = BATCHES): Replica {
+  const replica = new Replica(batches, config)
+  for (const index of indexes) replica.flip(totalBytes(batches.slice(0, index + 1)) - 2)
+  return replica
+}
+
+function placed(batch: Buffer, offset: number): Buffer {
+  setBaseOffset(batch, 0, offset)
+  setLeaderEpoch(batch, 0, 1)
+  return batch
+}
+
+const inTransaction = (baseSequence: number) => ({
+  attributes: 0x10,
+  producerId: 7n,
+  producerEpoch: 0,
+  baseSequence,
+})
+const marker = (offset: number, commits: boolean) =>
+  placed(markerBatch({ producerId: 7n, producerEpoch: 0, commits }), offset)
+
+describe('a check', () => {
+  it('leaves the log writable, and remembers its ranges through a restart', async () => {
+    const replica = corruptAt([3], { segmentBytes: 1_000 })
+    expect(replica.read(3)).toBeNull()
+    replica.append(batchAt(40))
+    replica.restart('clean')
+    replica.world.settle()
+    expect([corruptOffsets(replica.log), replica.read(4), replica.read(40)]).toEqual([
+      [[3, 4]],
+      BATCHES[4],
+      batchAt(40),
+    ])
+
+    await replica.repair([new Replica(BATCHES)])
+    expect(replica.world.files()).not.toContain('corrupt-segments')
+  })
+
+  it('does not follow a wrong length that leads to a later batch', async () => {
+    const replica = new Replica(BATCHES)
+    const length = Buffer.alloc(4)
+    length.writeInt32BE(3 * SIZE - 12)
+    replica.corrupt(5 * SIZE + 8, length)
+    await replica.check()
+    expect(corruptOffsets(replica.log)).toEqual([[5, 6]])
+  })
+
+  it.each([
+    [
+      'keeps them if the index knows one',
+      300,
+      [
+        [4, 8],
+        [20, 24],
+      ],
+    ],
+    ['distrusts them otherwise', 1e6, [[4, 24]]],
+  ])('finds batches between two zeroed sectors, and %s', async (_, indexIntervalBytes, expected) => {
+    const replica = new Replica(BATCHES, { indexIntervalBytes })
+    for (const index of [4, 20]) replica.corrupt(index * SIZE, Buffer.alloc(4 * SIZE))
+    await replica.check()
+    expect(corruptOffsets(replica.log)).toEqual(expected)
+    await replica.repair([new Replica(BATCHES)])
+    expect(replica.bytes).toEqual(WHOLE)
+  })
+
+  it.each([8, 30, 61])(
+    "never takes a record's value for batches, with %i bytes of its header zeroed",
+    async (zeroed) => {
+      const value = Buffer.concat([batchAt(1), batchAt(2)])
+      const records = [value, null, null].map((one) => ({ key: null, value: one, timestampMs: 1 }))
+      const replica = new Replica([batchAt(0), placed(buildBatch(records), 1), batchAt(4), batchAt(5)])
+      replica.corrupt(batchAt(0).length, Buffer.alloc(zeroed))
+      await replica.check()
+      expect(corruptOffsets(replica.log)).toEqual([[1, 4]])
+    },
+  )
+
+  it('does not trust a shifted batch next to a corrupt one', async () => {
+    const batches = [batchAt(0), batchAt(1), batchAt(2), batchAt(3, 5), batchAt(8), batchAt(9)]
+    const replica = corruptAt([3], {}, batches)
+    replica.flip(2 * batches[0].length + 7)
+    expect([replica.read(2), corruptOffsets(replica.log)]).toEqual([null, [[2, 8]]])
+  })
+
+  it('reads the right batch whichever bit of the offset index is wrong', () => {
+    for (let bit = 0; bit < 8 * 8 * 2; bit++) {
+      const replica = new Replica(BATCHES.slice(0, 12), { indexIntervalBytes: 300, segmentBytes: 10 * SIZE })
+      replica.world.disk.flipBit('/data/t-0/00000000000000000000.index', bit >> 3, bit % 8)
+      for (let offset = 11; offset >= 0; offset--)
+        expect(replica.read(offset)?.equals(BATCHES[offset]), `bit ${bit}`).toBe(true)
+    }
+  })
+})
+
+describe('a repair', () => {
+  it('takes each batch from a replica that has it', async () => {
+    const replicas = [corruptAt([10, 11, 39]), corruptAt([10, 12]), corruptAt([11, 12, 0])]
+    const first = await replicas[0].repair(replicas.slice(1))
+    expect([first.repairedRanges, first.repairedBytes, replicas[0].bytes]).toEqual([2, 3 * SIZE, WHOLE])
+  })
+
+  it('changes nothing without a copy', async () => {
+    const replica = corruptAt([10])
+    const before = replica.bytes
+    const diverged = new Replica([...BATCHES.slice(0, 10), batchAt(10, 1, { leaderEpoch: 2 }, 58)])
+    const round = await replica.repair([corruptAt([10]), diverged, new Replica(BATCHES.slice(0, 10))])
+    expect([[...round.obstacles], replica.bytes]).toEqual([[[10, 'no-copy']], before])
+  })
+
+  it.each([3, 7, 11, 15, 16])(
+    'needs no other replica for byte %i, which the checksum does not cover',
+    async (at) => {
+      const replica = new Replica(BATCHES)
+      replica.flip(10 * SIZE + at)
+      await replica.repair([])
+      expect(replica.bytes).toEqual(WHOLE)
+    },
+  )
+
+  it.each([
+    [1, 'clean'],
+    [3, 'checkpointed'],
+  ])('brings back the missing segment %i', async (index, how) => {
+    const replica = new Replica(BATCHES, { segmentBytes: 10 * SIZE })
+    replica.restart(how, () => replica.world.disk.remove(`/data/t-0/${replica.segmentNames[index]}`))
+    expect(replica.read(10 * index + 1)).toBeNull()
+    await replica.repair([new Replica(BATCHES)])
+    expect([replica.bytes, replica.log.corruption, replica.read(10 * index + 1)]).toEqual([
+      WHOLE,
+      null,
+      BATCHES[10 * index + 1],
+    ])
+  })
+
+  it('restores the timestamp that a rebuilt index lacked', async () => {
+    const batches = BATCHES.with(5, batchAt(5, 1, { baseTimestamp: 9_000 }, 58))
+    const replica = corruptAt([5], { segmentBytes: 10 * SIZE }, batches)
+    replica.restart('clean', () => replica.world.disk.remove('/data/t-0/00000000000000000000.timeindex'))
+    await replica.repair([new Replica(batches)])
+    expect(replica.log.state.segments.first.maxTimestampMs).toBe(9_000)
+  })
+
+  it('needs no copy of deleted records', async () => {
+    const replica = corruptAt([3])
+    replica.log.deleteRecordsBefore(4)
+    await replica.repair([])
+    await replica.check()
+    expect([corruptOffsets(replica.log), replica.read(4)]).toEqual([[], BATCHES[4]])
+  })
+
+  it.each([
+    ['in place', BATCHES],
+    ['by a copy of the segment', BATCHES.toSpliced(10, 1)],
+  ])(
+    'loses no other batch to a power failure at any moment, %s',
+    async (_, copied) => {
+      const peer = new Replica(copied, COMPACTED)
+      for (let steps = 0, isDone = false; !isDone; steps++)
+        for (const dice of [() => 0, (limit) => limit - 1, (limit) => limit >> 1]) {
+          const replica = corruptAt([10, 20], COMPACTED)
+          replica.restart('clean')
+          isDone = (await replica.settled(replica.round([peer]).run(), steps)) !== null
+          replica.log.isClosing = true
+          replica.world.die(dice)
+          replica.log = replica.world.open({ recoveryPoint: 40 }, COMPACTED)
+          await replica.check()
+          expect(
+            isDone
+              ? []
+              : [
+                  [10, 11],
+                  [20, 21],
+                ],
+          ).toEqual(expect.arrayContaining(corruptOffsets(replica.log)))
+          await replica.repair([peer])
+          expect(replica.bytes.equals(peer.bytes), `after ${steps} ms`).toBe(true)
+        }
+    },
+    60_000,
+  )
+})
+
+describe('a repair between logs that are compacted differently', () => {
+  const full = [batchAt(0), batchAt(1), batchAt(2, 3), batchAt(5), batchAt(6)]
+  const sparse = [batchAt(0), batchAt(2, 1, { lastOffsetDelta: 2 }), batchAt(6)]
+
+  it('takes only the same batch from a fuller log, also after a purge', async () => {
+    const own = [full[0], full[2], full[4]]
+    const replica = corruptAt([1], COMPACTED, own)
+    markPurged(replica.log.state, 6)
+    await replica.repair([new Replica(full, COMPACTED)])
+    expect(replica.bytes).toEqual(Buffer.concat(own))
+  })
+
+  it('takes older records, and has them compacted again', async () => {
+    const replica = corruptAt([1], COMPACTED, sparse)
+    const lowered = []
+    replica.world.environment.lowerCleanedOffset = (_topic, _partition, offset, done) =>
+      done(lowered.push(offset))
+    await replica.repair([new Replica(full, COMPACTED)])
+    replica.append(batchAt(7))
+    expect([replica.bytes, lowered]).toEqual([Buffer.concat([...full, batchAt(7)]), [1]])
+  })
+
+  it.each(['here', 'there'])('is refused if tombstones were purged %s', async (where) => {
+    const replica = corruptAt([1], COMPACTED, sparse)
+    const peer = new Replica(full, COMPACTED)
+    markPurged((where === 'here' ? replica : peer).log.state, 2)
+    expect([...(await replica.repair([peer])).obstacles]).toEqual([[1, 'needs-full-copy']])
+  })
+
+  it('is refused if aborted records could return', async () => {
+    const replica = corruptAt([1], COMPACTED, sparse)
+    const peer = new Replica(full.with(1, batchAt(1, 1, inTransaction(0))), COMPACTED)
+    expect([...(await replica.repair([peer])).obstacles]).toEqual([[1, 'needs-full-copy']])
+  })
+
+  it('does not believe the gap of a diverged log', async () => {
+    const diverged = new Replica(
+      [batchAt(0, 1, { leaderEpoch: 2 }), batchAt(6, 1, { leaderEpoch: 2 })],
+      COMPACTED,
+    )
+    expect([...(await corruptAt([2], COMPACTED, full).repair([diverged])).obstacles]).toEqual([
+      [2, 'no-copy'],
+    ])
+  })
+})
+
+describe('a discard', () => {
+  it('shows what no replica has, and then gives up just that and keeps the bytes', async () => {
+    const replica = corruptAt([10, 11, 12])
+    const peer = corruptAt([11])
+    const before = replica.bytes
+    expect((await replica.repair([peer], SHOW)).lost).toEqual([
+      { fromOffset: 11, toOffset: 12, keptAt: null },
+    ])
+    expect((await replica.repair([peer], EXECUTE, [3])).error).toMatch(/broker 3 may have a copy/)
+    expect(replica.bytes).toEqual(before)
+
+    const [{ keptAt }] = (await replica.repair([peer], { ...EXECUTE, ignoresUnreachable: true }, [3])).lost
+    replica.restart('checkpointed')
+    expect(replica.world.content(keptAt.split('/').at(-1))).toEqual(before.subarray(10 * SIZE, 13 * SIZE))
+    expect([10, 11, 12, 39].map((offset) => baseOffset(replica.read(offset), 0))).toEqual([10, 12, 12, 39])
+    // The empty batch is no copy.
+    expect([...(await peer.repair([replica])).obstacles]).toEqual([[11, 'no-copy']])
+  })
+
+  it('never lets the offsets of a lost tail be assigned again', async () => {
+    const replica = new Replica(BATCHES)
+    replica.restart('checkpointed', () => replica.corrupt(38 * SIZE, Buffer.alloc(2 * SIZE)))
+    expect(replica.log.corruption).toMatchObject({ offset: 38, isEndUnknown: true })
+    await replica.repair([], EXECUTE)
+    expect([replica.log.corruption, replica.log.logEndOffset]).toEqual([null, 40])
+  })
+
+  it.each([
+    { commits: false, zeroed: 78, aborted: [0], warnings: 0 },
+    { commits: true, zeroed: 0, aborted: [], warnings: 0 },
+    { commits: false, zeroed: 0, aborted: [0], warnings: 0 },
+    { commits: true, zeroed: 78, aborted: [], warnings: 1 },
+  ])('writes a marker again, or warns: %o', async ({ commits, zeroed, aborted, warnings }) => {
+    const batches = [batchAt(0, 1, inTransaction(0)), marker(1, commits), batchAt(2), batchAt(3)]
+    const replica = corruptAt([1], {}, batches)
+    replica.corrupt(batches[0].length, Buffer.alloc(zeroed))
+    expect((await replica.repair([], EXECUTE)).warnings.size).toBe(warnings)
+
+    const { log: copy } = new Replica([replica.bytes])
+    for (const log of [replica.log, copy])
+      expect(log.abortedTransactions(0, 4).map(({ firstOffset }) => firstOffset)).toEqual(aborted)
+    expect(copy.hasOpenTransaction(7n, 0)).toBe(warnings > 0)
+  })
+})
