@@ -22,7 +22,9 @@ describe.skipIf(!hasPrerequisite('Linux', process.platform === 'linux')).each([t
   (hasKoffi) => {
     it('serves the same bytes to a consumer and to a follower that catches up', async () => {
       if (!hasKoffi) vi.stubEnv('NODE_OPTIONS', WITHOUT_KOFFI)
-      const cluster = await BrokerCluster.start({ settings: { 'log.segment.bytes': String(8 * 1024 ** 2) } })
+      const cluster = await BrokerCluster.start({
+        settings: { 'log.segment.bytes': String(8 * 1024 ** 2), 'log.read.verify.enable': 'false' },
+      })
       onTestFinished(async () => {
         vi.unstubAllEnvs()
         await cluster.close()

@@ -106,7 +106,7 @@ export class RepairRound {
       return await this.#maybeDiscard(replacement, corruptBytes, plan)
 
     const isWritten =
-      plan.kind === 'original'
+      plan.kind !== 'equivalent'
         ? await replacement.overwrite(plan.batches)
         : await this.#rewrite(replacement, corruptBytes, plan)
     if (!isWritten) return 'failed'

@@ -58,7 +58,7 @@ export interface Selection {
   /** What the next chunk must hold for the selection to advance, or 0 if unknown. */
   readonly neededBytes: number
   readonly skippedEmpty: boolean
-  /** Why the chunk is corrupt, or null. */
+  /** Why the chunk is corrupt at `endPosition`, or null. */
   readonly fault: string | null
 }
 
@@ -119,10 +119,8 @@ export function selectBatches(chunk: Buffer, length: number, options: SelectionO
     next = last + 1
   }
 
-  // Return the valid batches before a fault. The next read starts at the fault and reports it.
-  const isDeferred = fault !== null && start >= 0
   return {
-    end: isDeferred ? 'stop' : end,
+    end: fault === null ? end : 'stop',
     startPosition: Math.max(start, 0),
     endPosition: at,
     sizeBytes: start < 0 ? 0 : at - start,
@@ -130,7 +128,7 @@ export function selectBatches(chunk: Buffer, length: number, options: SelectionO
     nextOffset: next,
     neededBytes,
     skippedEmpty,
-    fault: isDeferred ? null : fault,
+    fault,
   }
 }
 

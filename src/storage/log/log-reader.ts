@@ -318,7 +318,7 @@ class ReadJob {
       skipsEmpty: this.#options.skipsEmptyBatches && this.#sizeBytes === 0,
       checks: { allowsGaps: this.#allowsGaps, isLastChunk, epochOf },
     })
-    if (selection.fault !== null || isIndexWrong) {
+    if ((selection.fault !== null && selection.sizeBytes === 0) || isIndexWrong) {
       this.#reader.state.environment.buffers.release(buffer)
       return this.#onFault(selection.fault ?? 'an index entry points to another record batch')
     }
@@ -342,8 +342,9 @@ class ReadJob {
     return this.#advance(selection, bytesRead)
   }
 
-  #advance({ end, endPosition: consumedBytes, neededBytes }: Selection, bytesRead: number): boolean {
+  #advance({ end, fault, endPosition: consumedBytes, neededBytes }: Selection, bytesRead: number): boolean {
     this.#position += consumedBytes
+    if (fault !== null) return this.#onFault(fault)
     // Avoid another read if the next batch cannot fit.
     const leftBytes = this.#options.sizeBytesMax - this.#sizeBytes
     const isFull = this.#sizeBytes > 0 && leftBytes < Math.max(neededBytes, BATCH_HEADER_BYTES)
@@ -406,9 +407,13 @@ class ReadJob {
   }
 
   #onFault(reason: string): false {
-    // Return the valid batches. The next read begins at the fault.
-    if (this.#sizeBytes > 0) return this.#finish()
     const { owner } = this.#reader
+    if (this.#sizeBytes > 0) {
+      // Return the valid batches. The next read begins at the fault, which may be repaired by then.
+      owner.log.integrity.suspect(this.#segment)
+      return this.#finish()
+    }
+
     const retry = (): void => this.#reader.read(this.#fromOffset, this.#options, this.#done, this.#faults + 1)
     if (this.#faults >= FAULTS_MAX) this.#done(readFailure(errorCode.KAFKA_STORAGE_ERROR, reason))
     else if (this.#faults === 1 && this.#indexedOffset >= 0 && !this.#segment.isRetired) {

@@ -204,12 +204,14 @@ function recoverTail(
   let nextOffset = segments.at(index)?.baseOffset ?? 0
   for (let segment = segments.at(index); segment !== undefined; segment = segments.at(++index)) {
     const isLastSegment = index === segments.count - 1
+    // The last batch of the previous segment may have a corrupt base offset.
+    if (segment.baseOffset < nextOffset && search.search(segments.at(index - 1) as Segment)) return 'again'
     // A gap between segments is valid only below the recovery point or the cleaner checkpoint (Kafka's
     // cleaner leaves such gaps), or if the previous segment's index could not have held the missing offsets.
     const gapsUpTo = Math.max(checkedFrom, shutdown.cleanedOffset)
     const exceedsIndexRange = segments.at(index - 1)?.fitsOffset(segment.baseOffset - 1) === false
     const follows = segment.baseOffset === nextOffset || segment.baseOffset <= gapsUpTo || exceedsIndexRange
-    const scanned: ScanResult =
+    const scanned: RecoveredSegment =
       follows && segment.baseOffset >= nextOffset
         ? recoverSegment(state, segment, checkedFrom, shutdown.cleanedOffset, search.savedEpochOf)
         : {
@@ -224,12 +226,19 @@ function recoverTail(
     }
     const fault = { offset: scanned.nextOffset, reason: scanned.fault, isLastSegment }
     if (classifyFault(shutdown, fault).kind === 'corruption') return corruptionFoundBy(scanned, segment)
+    // A misdirected write can bring batches that pass the recovery point, so that what it destroyed looks torn.
+    if (scanned.hasDurableGap && search.search(segment)) return 'again'
     if (follows && search.searchTail(segment, { position: scanned.endPosition, offset: nextOffset }))
       return 'again'
     truncateTornTail(state, index, scanned)
     return null
   }
   return null
+}
+
+interface RecoveredSegment extends ScanResult {
+  /** Offsets are missing below the recovery point. */
+  readonly hasDurableGap?: boolean
 }
 
 /** Validates and reindexes a segment from its last trusted index entry on. */
@@ -239,13 +248,14 @@ function recoverSegment(
   checkedFrom: number,
   cleanedOffset: number,
   savedEpochOf: EpochLookup,
-): ScanResult {
+): RecoveredSegment {
   const startPosition = trustedPosition(state, segment, checkedFrom)
   if (startPosition === 0) segment.resetIndexes()
   // When the scan starts at an index entry, the expected offset of the first batch is unknown.
   let expected = startPosition === 0 ? segment.baseOffset : Number.POSITIVE_INFINITY
 
   let missingFrom = -1
+  let hasDurableGap = false
   let epochFault: string | null = null
   // Compaction leaves gaps, and the topic config may not be known yet. So a gap proves loss only in an active
   // segment that was never cleaned. Truncation can make a cleaned segment active again, hence the offset
@@ -256,6 +266,7 @@ function recoverSegment(
   const scanned = scanHeaders(segment, state.environment.buffers, startPosition, (info) => {
     expected =
       segment.findings.ranges.find(({ endPosition }) => endPosition === info.position)?.toOffset ?? expected
+    hasDurableGap ||= expected < Math.min(checkedFrom, info.baseOffset)
     // The recovery point was once the log end offset, so some batch must end there.
     if (expected < checkedFrom && checkedFrom <= info.baseOffset) missingFrom = expected
     if (gapMeansLoss && missingFrom >= 0) return false
@@ -271,7 +282,7 @@ function recoverSegment(
   const fault = scanned.fault ?? epochFault
   // If a corrupt batch follows a gap, the batch after the gap may be a misdirected write over durable data.
   // Report the fault at the gap, so that it is not mistaken for a torn tail.
-  if (missingFrom < 0 || (!gapMeansLoss && fault === null)) return { ...scanned, fault }
+  if (missingFrom < 0 || (!gapMeansLoss && fault === null)) return { ...scanned, fault, hasDurableGap }
   return { ...scanned, nextOffset: missingFrom, fault: fault ?? `offsets from ${missingFrom} on are missing` }
 }
 

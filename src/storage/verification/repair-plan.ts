@@ -40,8 +40,14 @@ export interface RepairPlan {
   readonly batches: readonly Buffer[]
   /** Retained offsets of which there is no copy. */
   readonly lost: readonly OffsetRange[]
-  /** How the batches relate to those that the range held. With `conflicting` ones, deleted or aborted records could return. */
-  readonly kind: 'original' | 'equivalent' | 'conflicting'
+  /**
+   * How the batches relate to those that the range held.
+   * - `original`: they are the same.
+   * - `restored`: the same, but no copy confirms a header that was derived from its neighbours.
+   * - `equivalent`: they are compacted differently.
+   * - `conflicting`: deleted or aborted records could return with them.
+   */
+  readonly kind: 'original' | 'restored' | 'equivalent' | 'conflicting'
 }
 
 interface ParsedCopy extends IntactCopy {
@@ -126,20 +132,25 @@ function restoreOwn(
   return restored === null || isUnchanged(restored) ? undefined : restored
 }
 
-/** The leading batches of the range, for as long as the corrupt bytes identify them. */
-function findOriginals(input: RepairInput, candidates: readonly Buffer[]): Buffer[] {
+/**
+ * The leading batches of the range, for as long as the corrupt bytes identify them. Several of its own batches with wrong offsets
+ * are no chance: they belong to another log.
+ */
+function findOriginals(input: RepairInput, candidates: readonly Buffer[], usesOwn: boolean): Buffer[] {
   const originals: Buffer[] = []
   let rest: OffsetRange = input
   let index = 0
+  let movedCount = 0
   for (let bytes = input.corruptBytes; bytes.length > 0; ) {
     const matches = (batch: Buffer): boolean =>
       isWithin(batch, rest) && isOriginalOf(batch, bytes, input.epochOf)
     let found = index
     while (found < candidates.length && !matches(candidates[found] as Buffer)) found++
-    const batch = candidates[found] ?? restoreOwn(bytes, rest, input)
+    const batch = candidates[found] ?? (usesOwn ? restoreOwn(bytes, rest, input) : undefined)
     if (batch === undefined || !isWithin(batch, rest)) break
 
     if (found < candidates.length) index = found + 1
+    else if (baseOffset(batch, 0) !== baseOffset(bytes, 0) && ++movedCount > 1) break
     originals.push(batch)
     rest = { fromOffset: offsetsOf(batch).toOffset, toOffset: input.toOffset }
     bytes = bytes.subarray(batch.length)
@@ -151,11 +162,12 @@ export function planRepair(input: RepairInput): RepairPlan {
   const { corruptBytes, isCompacted, epochOf, fromOffset, toOffset } = input
   const copies = input.copies.flatMap(parse)
   const candidates = inOrder(copies.flatMap(({ batches }) => batches))
-  const originals = findOriginals(input, candidates)
+  const originals = findOriginals(input, candidates, false)
   const fillsBytes = (batches: readonly Buffer[]): boolean =>
     batches.length > 0 && totalBytes(batches) === corruptBytes.length
-  if (fillsBytes(originals) && (isCompacted || gapsBetween(input, originals).length === 0))
-    return { batches: originals, lost: [], kind: 'original' }
+  const isComplete = (batches: readonly Buffer[]): boolean =>
+    fillsBytes(batches) && (isCompacted || gapsBetween(input, batches).length === 0)
+  if (isComplete(originals)) return { batches: originals, lost: [], kind: 'original' }
 
   // Without compaction, an empty batch stands for records that an operator has given up on that replica.
   const isUsable = (batch: Buffer): boolean =>
@@ -181,6 +193,9 @@ export function planRepair(input: RepairInput): RepairPlan {
   const isUncompacted = batches.every((batch) => recordCount(batch, 0) === lastOffsetDelta(batch, 0) + 1)
   if (fillsBytes(batches) && isUncompacted && gapsBetween(input, batches).length === 0)
     return { batches, lost, kind: 'original' }
+  const restored = findOriginals(input, candidates, true)
+  if (isComplete(restored)) return { batches: restored, lost: [], kind: 'restored' }
+
   const hasPurged = [input, ...copies].some(({ purgedOffset }) => purgedOffset > fromOffset)
   const mayBeAborted = (batch: Buffer): boolean =>
     isTransactional(batch, 0) && !isControl(batch, 0) && recordCount(batch, 0) > 0

@@ -197,8 +197,11 @@ class SegmentCheck {
     }
     if (byLengths !== null) return byLengths
 
-    if (this.#unconfirmedFrom === null) this.#runs.removeMisdirected()
-    else this.#runs.removeFrom(this.#unconfirmedFrom)
+    // Zeros at the end are what a power failure leaves, and no evidence against the batches before them.
+    const isBlankTail =
+      first === limit && (yield* this.#headerAt(position))?.some((byte) => byte !== 0) !== true
+    if (this.#unconfirmedFrom !== null) this.#runs.removeFrom(this.#unconfirmedFrom)
+    else if (!isBlankTail) this.#runs.removeMisdirected()
     this.#unconfirmedFrom = first
     return first
   }

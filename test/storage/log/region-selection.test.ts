@@ -1,9 +1,10 @@
 /** When a read returns a region of the file instead of buffers. */
+
 import { expect, it } from 'vitest'
 import type { Log } from '../../../src/storage/log/log.ts'
 import type { LogSlice, ReadOptions } from '../../../src/storage/log/read-outcome.ts'
 import { sizedBatch, type TestBatch } from '../support/batches.ts'
-import { DIRECTORY, TestWorld } from '../support/world.ts'
+import { corruptOffsets, DIRECTORY, TestWorld } from '../support/world.ts'
 
 const KiB = 1024
 const FIRST_SEGMENT = '00000000000000000000.log'
@@ -90,6 +91,16 @@ it('reads what is not committed', () => {
   world.settle()
   const slice = world.continued(log)
   expect([slice.region, slice.nextOffset]).toEqual([undefined, 11])
+})
+
+it('verifies the read of a follower that has rejected its region', () => {
+  const world = new CachedWorld()
+  const log = world.logOf(large(10))
+  world.disk.flipBit(log.state.segments.first.log.path, Math.floor(log.sizeBytes * 0.55), 0)
+  expect(world.continued(log).region).toBeDefined()
+
+  const again = world.read(log, 1, { acceptsRegion: true })
+  expect([again.region, again.nextOffset, corruptOffsets(log)]).toEqual([undefined, 5, [[5, 6]]])
 })
 
 it.each<[string, number[], (index: number) => TestBatch]>([

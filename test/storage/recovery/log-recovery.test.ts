@@ -103,6 +103,13 @@ describe('an invalid batch in a segment with gaps', () => {
     }
   })
 
+  it('is corruption, not a torn tail, if a misdirected batch ends at the recovery point', () => {
+    const world = killed(6)
+    misdirect(world, 3)
+    const log = world.open({ recoveryPoint: 4 })
+    expect([corruptOffsets(log), log.logEndOffset]).toEqual([[[0, 3]], 6])
+  })
+
   it('is a torn tail if valid batches reach the recovery point', () => {
     const world = withGaps()
     world.disk.corrupt(`${FOLDER}/${FIRST}.log`, 1_024, Buffer.alloc(512))

@@ -157,6 +157,14 @@ describe('a repair', () => {
     expect(replica.log.state.segments.first.maxTimestampMs).toBe(9_000)
   })
 
+  it.each([1, 4])('does not adopt %i batches that a write for another log has left', async (count) => {
+    const replica = new Replica(BATCHES)
+    replica.corrupt(8 * SIZE, Buffer.concat(BATCHES.slice(20, 20 + count)))
+    if (count > 1) expect([...(await replica.repair([])).obstacles]).toEqual([[8, 'no-copy']])
+    await replica.repair([corruptAt([8]), new Replica(BATCHES)])
+    expect(replica.bytes).toEqual(WHOLE)
+  })
+
   it('needs no copy of deleted records', async () => {
     const replica = corruptAt([3])
     replica.log.deleteRecordsBefore(4)
