@@ -39,6 +39,7 @@ import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { RaftMetrics } from '../quorum/raft-metrics.ts'
 import { AuditLog } from '../security/audit-log.ts'
 import { Authorizer } from '../security/authorizer.ts'
+import { startBackgroundCheck } from '../verification/background-check.ts'
 import { assembleParts, type BrokerParts } from './assembly.ts'
 import { resolveBootstrapServers } from './bootstrap-servers.ts'
 import { BrokerLifecycle } from './broker-lifecycle.ts'
@@ -417,6 +418,9 @@ export class Node {
     this.#throwIfStopped()
     services.usage.start()
     remote?.start()
+    this.#resources.add(
+      startBackgroundCheck(storage.manager.directories, this.#world, this.#settings, this.#metrics),
+    )
     listeners.admit()
   }
 

@@ -193,6 +193,8 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'clock.confirmed.time': { type: 'STRING' },
   'disk.reserve.bytes': { type: 'LONG', default: '-1', valid: '[-1,...]' },
   'disk.stall.timeout.ms': { type: 'INT', default: '5000', valid: '[1000,...]' },
+  'log.verification.bytes.per.second': { type: 'LONG', default: '8388608', valid: '[131072,...]' },
+  'log.verification.interval.ms': { type: 'LONG', default: '604800000', valid: '[-1,...]' },
   'object.store.access.key.id': { type: 'STRING', update: 'read-only' },
   'object.store.endpoint': { type: 'STRING', update: 'read-only' },
   'object.store.path.style.access': { type: 'BOOLEAN', update: 'read-only' },

@@ -90,6 +90,9 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'log.read.verify.enable':
     'Verifies the checksum of every batch that a consumer gets from a file. `false` allows `sendfile`, which can serve corrupt bytes.',
   'log.retention.check.interval.ms': 'Time between checks for expired segments.',
+  'log.verification.bytes.per.second': 'Rate at which a broker reads its segments for the background check.',
+  'log.verification.interval.ms':
+    'Time between the starts of two [background checks](../operate/corruption.md) of all segments; -1 or 0 means never.',
   'max.connections': 'Most client connections to one broker.',
   'max.connections.per.ip': 'Most connections from one address.',
   'max.incremental.fetch.session.cache.slots': 'Most fetch sessions that a broker caches.',

@@ -1,12 +1,12 @@
 /** What the parts of a broker's tiered storage share. */
 
+import type { Pacer } from '../../../runtime/pacer.ts'
 import type { TierReader } from '../../../storage/remote/tier/tier-reader.ts'
 import type { TierStore } from '../../../storage/remote/tier/tier-store.ts'
 import type { Semaphore } from '../../../storage/semaphore.ts'
 import type { BackupServices } from '../services.ts'
 import type { Committer } from './committer.ts'
 import type { Owner } from './owner.ts'
-import type { Pacer } from './pacer.ts'
 import type { TierMetrics } from './tier-metrics.ts'
 
 export interface TierEnvironment {

@@ -1,6 +1,6 @@
 /** Spaces transfers out to a rate of bytes that can change at run time. */
-import type { Clock } from '../../../runtime/clock.ts'
-import { pause } from '../../../runtime/waiting.ts'
+import type { Clock } from './clock.ts'
+import { pause } from './waiting.ts'
 
 export class Pacer {
   readonly #clock: Clock
@@ -12,11 +12,11 @@ export class Pacer {
     this.#bytesPerSecond = bytesPerSecond
   }
 
-  /** Resolves when the transfers before this one have had their time. */
-  async wait(sizeBytes: number): Promise<void> {
+  /** Resolves when the transfers before this one have had their time, or when the signal aborts. */
+  async wait(sizeBytes: number, signal?: AbortSignal): Promise<void> {
     const nowMs = this.#clock.monotonicMs()
     const dueMs = Math.max(nowMs, this.#freeMs)
     this.#freeMs = dueMs + (1_000 * sizeBytes) / this.#bytesPerSecond()
-    if (dueMs - nowMs >= 1) await pause(this.#clock, dueMs - nowMs)
+    if (dueMs - nowMs >= 1) await pause(this.#clock, dueMs - nowMs, signal)
   }
 }

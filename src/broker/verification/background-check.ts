@@ -1,0 +1,58 @@
+/** Starts the background check. The log directories share its rate, but a disk that hangs delays only its own pass. */
+import { stackOf } from '../../common/errors.ts'
+import type { MetricsRegistry } from '../../runtime/metrics.ts'
+import { Pacer } from '../../runtime/pacer.ts'
+import type { LogDirectory } from '../../storage/directories/log-directory.ts'
+import type { Settings } from '../config/settings.ts'
+import { DirectoryVerifier, type VerifierEnvironment } from './directory-verifier.ts'
+
+export function startBackgroundCheck(
+  directories: readonly LogDirectory[],
+  world: VerifierEnvironment['world'],
+  settings: Pick<Settings, 'number'>,
+  metrics: MetricsRegistry,
+): { close(): void } {
+  const stop = new AbortController()
+  const env: VerifierEnvironment = {
+    world,
+    intervalMs() {
+      const intervalMs = settings.number('log.verification.interval.ms')
+      return intervalMs > 0 ? intervalMs : Number.POSITIVE_INFINITY
+    },
+    pacer: new Pacer(world.clock, () => settings.number('log.verification.bytes.per.second')),
+    signal: stop.signal,
+    checkedBytes: metrics.counter(
+      'sluice_log_verification_bytes_total',
+      'Bytes of the segments that the background check has read.',
+    ),
+    skippedSegments: metrics.counter(
+      'sluice_log_verification_skipped_segments_total',
+      'Segments that the background check left for its next pass.',
+    ),
+  }
+
+  for (const [index, directory] of directories.entries()) {
+    const verifier = new DirectoryVerifier(directory, env)
+    const labels = { index: String(index) }
+    metrics.gauge(
+      'sluice_log_verification_progress_ratio',
+      'Share of the current pass of the background check that is done, by position in log.dirs. 1 between passes.',
+      () => verifier.progress,
+      labels,
+    )
+    metrics.gauge(
+      'sluice_log_verification_age_seconds',
+      'Time since the background check last completed a pass, by position in log.dirs.',
+      () => verifier.ageMs / 1_000,
+      labels,
+    )
+    verifier
+      .run()
+      .catch((error: unknown) =>
+        world.log.error(`The background check of ${directory.path} failed with an internal error`, {
+          error: stackOf(error),
+        }),
+      )
+  }
+  return { close: () => stop.abort() }
+}

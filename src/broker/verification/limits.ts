@@ -1,0 +1,14 @@
+/** The constants of the background check and of the checks that an operator requests. */
+export const verificationLimits = {
+  /** A node that has just started needs its disks to catch up. */
+  startDelayMs: 60_000,
+  /** The longest time until a changed interval takes effect. */
+  pollMs: 10_000,
+  slowDiskPauseMs: 200,
+  saveIntervalMs: 10_000,
+  idleSaveIntervalMs: 600_000,
+  /** What a segment costs of the rate at least, because opening a file is work too. */
+  segmentCostBytesMin: 64 * 1024,
+  /** A check is void if the log is truncated or compacted meanwhile. */
+  attemptsMax: 3,
+} as const
