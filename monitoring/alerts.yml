@@ -44,11 +44,24 @@ groups:
         annotations:
           summary: "A log directory of {{ $labels.instance }} has failed or is full."
       - alert: SluiceNodeImpaired
-        expr: sluice_node_impaired{cause!="clock-skewed"} == 1
+        expr: sluice_node_impaired{cause!~"clock-skewed|log-corrupt"} == 1
         for: 1m
         labels: { severity: critical }
         annotations:
           summary: "{{ $labels.instance }} is running but cannot do its work: {{ $labels.cause }}. See `sluice cluster health`."
+      - alert: SluiceLogCorrupt
+        # The second half is for nodes with observability.names.enable=false.
+        expr: |
+          sluice_log_corrupt_range_info
+          or on (job, instance) sum by (job, instance) (sluice_log_corrupt_ranges) > 0
+        for: 2m
+        labels: { severity: critical }
+        annotations:
+          summary: >-
+            {{ if $labels.topic }}Broker {{ $labels.broker }} cannot repair offsets {{ $labels.first_offset }} to
+            {{ $labels.last_offset }} of {{ $labels.topic }}-{{ $labels.partition }}{{ else }}{{ $labels.instance }} cannot
+            repair a corrupt log{{ end }}. Bring the other replicas back. If `sluice cluster health` says that none has a copy,
+            run `sluice partition discard-corrupt`.
       - alert: SluiceClockSkewed
         expr: sluice_clock_skew_seconds != 0
         for: 5m

@@ -42,6 +42,13 @@ export type {
 } from './admin/transactions.ts'
 export type { UsagePeriod, UsageReport, UsageRow } from './admin/usage.ts'
 export type { NewScramCredential, ScramCredential } from './admin/users.ts'
+export type { ReplicaDifference } from './admin/verification/batch-comparison.ts'
+export type {
+  PartitionVerification,
+  ReplicaVerification,
+  VerifyOptions,
+  VerifyProgress,
+} from './admin/verification/verify.ts'
 export { Client } from './client.ts'
 export {
   AbortableTransactionError,

@@ -78,6 +78,7 @@ export {
 export { abortTransaction, findHangingTransactions, listAllTransactions } from './admin/transactions.ts'
 export { describeUsage } from './admin/usage.ts'
 export { describeUsers, nameOfMechanism, setCredentials, type UserCredential } from './admin/users.ts'
+export { type DiscardReport, discardCorruptRecords } from './admin/verification/discard.ts'
 export { brokerError, isLoginRefused } from './client-error.ts'
 export { type ClientWorld, Cluster, type ClusterOptions, type Lane, type TopicMetadata } from './cluster.ts'
 export { Consumer } from './consumer/consumer.ts'

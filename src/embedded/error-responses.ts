@@ -7,6 +7,7 @@ import { drainProducersError } from '../broker/handlers/drain-producers.ts'
 import { explainError } from '../broker/handlers/explain.ts'
 import { readReplicaError } from '../broker/handlers/read-replica.ts'
 import { usageError } from '../broker/handlers/usage.ts'
+import { verificationError } from '../broker/handlers/verification.ts'
 import { describeAclsError } from '../coordination/acls/describe-acls.ts'
 import { describeScramError } from '../coordination/scram/describe-credentials.ts'
 import { backup, backupStep } from '../protocol/extensions/backup.ts'
@@ -16,6 +17,7 @@ import { drainProducers } from '../protocol/extensions/drain-producers.ts'
 import { explain } from '../protocol/extensions/explain.ts'
 import { readReplica } from '../protocol/extensions/read-replica.ts'
 import { usage } from '../protocol/extensions/usage.ts'
+import { digestReplica, discardCorrupt, verifyReplica } from '../protocol/extensions/verification.ts'
 import { addOffsetsToTxn } from '../protocol/messages/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../protocol/messages/add-partitions-to-txn.ts'
 import { addRaftVoter } from '../protocol/messages/add-raft-voter.ts'
@@ -155,6 +157,9 @@ export const errorResponders = {
   DrainProducers: responder(drainProducers, drainProducersError),
   ReadReplica: responder(readReplica, readReplicaError),
   Explain: responder(explain, explainError),
+  VerifyReplica: responder(verifyReplica, verificationError),
+  DigestReplica: responder(digestReplica, verificationError),
+  DiscardCorrupt: responder(discardCorrupt, verificationError),
   CreateAcls: commandResponder(createAcls),
   DeleteAcls: commandResponder(deleteAcls),
   SaslHandshake: responder(saslHandshake, (_request, errorCode) => ({ errorCode, mechanisms: [] })),

@@ -1,7 +1,9 @@
 /** A Sluice-specific tagged field in BrokerHeartbeat: the broker's report on its own health. */
+
 import type { BrokerReport } from '../../coordination/health/broker-report.ts'
 import { impairmentCauses } from '../../coordination/health/impairments.ts'
 import { compile, encodeToBuffer } from '../../protocol/codec/compile.ts'
+import { corruptionFields } from '../../protocol/extensions/verification.ts'
 import { array, int32, string, struct, type UnknownTaggedField, uuid } from '../../protocol/schema/field.ts'
 import { message } from '../../protocol/schema/message.ts'
 
@@ -13,7 +15,12 @@ const brokerReport = message({
   flexibleSince: 0,
   fields: {
     problems: array(
-      struct({ cause: string(), message: string(), directoryIds: array(uuid(), { nullable: true }) }),
+      struct({
+        cause: string(),
+        message: string(),
+        directoryIds: array(uuid(), { nullable: true }),
+        corruptions: array(struct(corruptionFields), { tag: 0, default: [] }),
+      }),
     ),
     diskStalledMs: int32(),
     diskDelayMs: int32(),
@@ -34,10 +41,16 @@ export function readBrokerReport(fields: readonly UnknownTaggedField[] | undefin
   const data = fields?.find(({ tag }) => tag === TAG)?.data
   const decoded = data === undefined ? null : compile(brokerReport, 0).decode(data)
   if (decoded?.ok !== true) return null
-  const problems = decoded.value.problems.flatMap(({ cause: name, message: text, directoryIds }) =>
-    impairmentCauses
-      .filter((cause) => cause === name)
-      .map((cause) => ({ cause, message: text, directoryIds })),
+  const problems = decoded.value.problems.flatMap(
+    ({ cause: name, message: text, directoryIds, corruptions }) =>
+      impairmentCauses
+        .filter((cause) => cause === name)
+        .map((cause) => ({
+          cause,
+          message: text,
+          directoryIds,
+          ...(corruptions.length > 0 && { corruptions }),
+        })),
   )
   return { ...decoded.value, problems }
 }

@@ -4,6 +4,11 @@
  * It asks no other node, so it answers at once, also without a quorum. The metadata may then be stale.
  */
 
+import {
+  type BrokerCorruption,
+  corruptionsOf,
+  lastRepairSources,
+} from '../../coordination/health/corrupt-replicas.ts'
 import { type Impairment, type Impairments, impairmentsOf } from '../../coordination/health/impairments.ts'
 import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
 import { hostWarnings } from '../../coordination/metadata/describe/host-warnings.ts'
@@ -47,6 +52,7 @@ export interface HealthReport {
   readonly quorumProblem: string | null
   readonly nodes: readonly NodeHealth[]
   readonly partitions: PartitionHealth['unhealthy']
+  readonly corruptions: readonly BrokerCorruption[]
   readonly warnings: readonly string[]
   /** -1 if backups are off, or there is no restore point. */
   readonly newestRestorePointAgeMs: number
@@ -98,7 +104,9 @@ export class ClusterHealth {
   get impairments(): Impairments {
     const recorded = impairmentsOf(this.#quorum.image)
     const own = this.#local.impairments()
-    return own.length === 0 ? recorded : new Map(recorded).set(this.#node.nodeId, own)
+    return own.length === 0 && !recorded.has(this.#node.nodeId)
+      ? recorded
+      : new Map(recorded).set(this.#node.nodeId, own)
   }
 
   /**
@@ -123,6 +131,8 @@ export class ClusterHealth {
     const downVoters = this.#downVoters()
     const ableVoters = voters.filter((id) => !downVoters.includes(id) && !rejoiningIds.includes(id))
     const quorumProblem = this.#quorumProblem()
+    const corruptions = corruptionsOf(image, impairments)
+    const repairSources = lastRepairSources(image, corruptions)
 
     // Only what passes by waiting is an obstacle. A single voter or replica would otherwise never be safe to restart.
     const restartObstacle = (id: number): string | null => {
@@ -133,6 +143,8 @@ export class ClusterHealth {
         if (rejoiningIds.length > 0)
           return `the quorum needs it until these nodes can vote again: ${rejoiningIds.join(', ')}`
       }
+      if (repairSources.has(id))
+        return 'it may have the last valid copy of records that are corrupt on another broker'
       const count = dependentCounts.get(id)
       return count === undefined ? null : `partitions that need it for their min ISR: ${count}`
     }
@@ -160,6 +172,7 @@ export class ClusterHealth {
       quorumProblem,
       nodes,
       partitions: unhealthy,
+      corruptions,
       warnings: [
         ...this.#warnings(image, impairments),
         ...hostWarnings(image, voters),

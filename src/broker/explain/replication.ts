@@ -1,5 +1,6 @@
 /** As the leader of a partition: why replicas are outside the ISR or impaired, and what that means for clients. */
 
+import { offsetsText } from '../../common/corruption.ts'
 import { type Impairments, replicaImpairment } from '../../coordination/health/impairments.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { durationText } from '../../protocol/durations.ts'
@@ -20,6 +21,24 @@ export interface ReplicationFacts {
   readonly monotonicMs: number
 }
 
+/** The corruption that keeps a follower from catching up, or null. */
+function corruptionObstacle(
+  { topic, index, log, leader }: Partition,
+  replica: number,
+  { impairments }: ReplicationFacts,
+): string | null {
+  const own = (impairments.get(replica) ?? [])
+    .flatMap(({ corruptions = [] }) => corruptions)
+    .find((one) => one.isUnusable && one.topic === topic && one.partition === index)
+  if (own !== undefined) return `its log is corrupt at ${offsetsText(own)}`
+
+  const endOffset = leader?.progressOf(replica)?.endOffset ?? null
+  const ahead = log.integrity.corruptRanges.find(({ toOffset }) => (endOffset ?? 0) < toOffset)
+  if (ahead === undefined) return null
+  // A fetch that fails leaves the follower's position unknown.
+  return `it ${endOffset === null ? 'may need' : 'needs'} ${offsetsText(ahead)}, where the leader's log is corrupt`
+}
+
 function explainReplica(partition: Partition, replica: number, facts: ReplicationFacts): Finding {
   const finding = (cause: ReplicationCause, text: string): Finding => ({
     cause,
@@ -31,6 +50,8 @@ function explainReplica(partition: Partition, replica: number, facts: Replicatio
   if (broker?.inControlledShutdown) return finding('broker-shutdown', 'its broker was shut down')
   if (broker?.fenced !== false) return finding('broker-fenced', 'its broker is fenced')
   const progress = partition.leader?.progressOf(replica)
+  const obstacle = corruptionObstacle(partition, replica, facts)
+  if (obstacle !== null) return finding('replication-corrupt', obstacle)
   if (progress === undefined || progress.endOffset === null)
     return finding('follower-silent', 'it has not fetched from this leader')
   const behind = `${partition.log.logEndOffset - progress.endOffset} record(s) behind`

@@ -55,6 +55,7 @@ function listing(response: Response, isVisible: (topic: string) => boolean): Res
       interruptedTopics:
         node.interruptedTopics?.filter(isVisible).slice(0, limits.healthTopicsPerNodeMax) ?? null,
     })),
+    corruptions: (response.corruptions ?? []).filter(({ topic }) => isVisible(topic)),
     unwritableTopics: response.unwritableTopics?.filter(({ topic }) => isVisible(topic)) ?? null,
   }
 }

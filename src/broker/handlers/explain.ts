@@ -15,6 +15,7 @@ import { explainRetention } from '../explain/retention.ts'
 import { explainTiering } from '../explain/tiering.ts'
 import { openProducerOf, openTransactions } from '../explain/transactions.ts'
 import type { Partition } from '../partitions/partition.ts'
+import { verificationLimits } from '../verification/limits.ts'
 import { denialCode, needs } from './common/access.ts'
 import { type AccessTo, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
@@ -83,9 +84,21 @@ function leaderOf(broker: BrokerServices, id: TopicPartition, nowMs: number): Ex
       highWatermark: BigInt(log.highWatermark),
       recentRecords: BigInt(log.recentRecordCount(nowMs)),
       findings,
+      brokerId: broker.config.nodeId,
       ...openProducerOf(log, nowMs),
     },
   ]
+}
+
+function corruptionsIn(
+  { repairs, config }: BrokerServices,
+  partitions: readonly TopicPartition[],
+): ExplainResponse['corruptions'] {
+  const names = new Set(partitions.map(({ topic, partition }) => `${partition} ${topic}`))
+  return repairs.corruptions
+    .filter(({ topic, partition }) => names.has(`${partition} ${topic}`))
+    .slice(0, verificationLimits.listedRangesMax)
+    .map((one) => ({ ...one, brokerId: config.nodeId }))
 }
 
 function commitsOf(
@@ -129,6 +142,7 @@ export const explainHandler = serve(explain, access, (request, call, permissions
       .map((id) => ({ ...id, events: broker.isrChanges.historyOf(id.topic, id.partition).map(withWireTime) }))
       .filter(({ events }) => events.length > 0),
     leaders: partitions.flatMap((id) => leaderOf(broker, id, nowMs)),
+    corruptions: corruptionsIn(broker, partitions),
     ...openTransactions(
       { transactions: broker.transactions, image: broker.quorum.image, nowMs },
       topics,

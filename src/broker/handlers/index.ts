@@ -59,6 +59,7 @@ import { txnOffsetCommitHandler } from './txn-offset-commit.ts'
 import { unregisterBrokerHandler } from './unregister-broker.ts'
 import { updateFeaturesHandler } from './update-features.ts'
 import { usageHandler } from './usage.ts'
+import { verificationHandlers } from './verification.ts'
 import { writeTxnMarkersHandler } from './write-txn-markers.ts'
 
 export const handlers: readonly Handler[] = [
@@ -118,6 +119,7 @@ export const handlers: readonly Handler[] = [
   drainProducersHandler,
   readReplicaHandler,
   ...saslHandlers,
+  ...verificationHandlers,
   ...scramHandlers,
   ...aclHandlers,
   ...quotaHandlers,

@@ -67,7 +67,11 @@ export class NodeHealth {
     const stale = STALE_METADATA[guard.state]
     const own = stale === undefined ? selfCheck.problems : [...selfCheck.problems, stale]
     const recorded = impairmentsOf(quorum.image).get(nodeId) ?? []
-    return [...own, ...recorded.filter(({ cause }) => !own.some((one) => one.cause === cause))]
+    // This node knows of a repair before the controller does.
+    return [
+      ...own,
+      ...recorded.filter(({ cause }) => cause !== 'log-corrupt' && !own.some((one) => one.cause === cause)),
+    ]
   }
 
   /** `serving` returns null on a dedicated controller, and while the broker is starting or stopping. */

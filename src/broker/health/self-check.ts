@@ -1,5 +1,7 @@
 /** Finds what is wrong with this node, for its log, its metrics and its report to the controller. */
+import type { Corruption } from '../../common/corruption.ts'
 import type { BrokerReport } from '../../coordination/health/broker-report.ts'
+import { corruptionImpairment } from '../../coordination/health/corrupt-replicas.ts'
 import type { Impairment, ImpairmentCause } from '../../coordination/health/impairments.ts'
 import { healthLimits } from '../../coordination/health/limits.ts'
 import type { Log } from '../../runtime/log.ts'
@@ -14,6 +16,7 @@ export interface SelfCheckSources {
   /** The leaders that this broker has been failing to fetch from for at least `forMs`. */
   readonly failingLeaders: (forMs: number) => readonly number[]
   readonly isClockSkewed: () => boolean
+  readonly corruptions: () => readonly Corruption[]
   readonly log: Log
 }
 
@@ -25,7 +28,7 @@ const DISK_STATES: Readonly<Record<DiskCause, string>> = {
   'disk-full': 'is full',
 }
 
-/** What the log adds when a problem begins. A failed directory and a skewed clock are logged where they are detected. */
+/** What the log adds when a problem begins. The other causes are logged where they are detected. */
 const CONSEQUENCES: Partial<Record<ImpairmentCause, string>> = {
   'disk-stalled':
     'An operation has been pending for longer than disk.stall.timeout.ms. Other brokers take over if their disks are faster.',
@@ -71,13 +74,14 @@ export class SelfCheck {
 
   /** Returns whether the problems have changed. */
   refresh(): boolean {
-    const { volumes, isClockSkewed, log } = this.#sources
+    const { volumes, isClockSkewed, corruptions, log } = this.#sources
     const before = this.#problems
     this.#problems = [
       ...this.#diskProblem('disk-failed', ({ isOffline }) => isOffline),
       ...this.#diskProblem('disk-stalled', ({ path }) => volumes.of(path)?.isStalled === true),
       ...this.#diskProblem('disk-full', ({ path }) => volumes.of(path)?.isFull === true),
       ...(isClockSkewed() ? [CLOCK_SKEWED] : []),
+      ...corruptionImpairment(corruptions()),
     ]
 
     const begun = this.#problems.filter((one) => !before.some(({ message }) => message === one.message))

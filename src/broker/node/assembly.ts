@@ -2,6 +2,7 @@
 
 import { limits } from '../../runtime/limits.ts'
 import { RateLimitedWarning } from '../../runtime/rate-limited-warning.ts'
+import { Semaphore } from '../../storage/semaphore.ts'
 import { AbsentBrokers } from '../controller/absent-brokers.ts'
 import { AlterPartitionManager } from '../controller/alter-partition-manager.ts'
 import { Balancer } from '../controller/balancer.ts'
@@ -38,6 +39,7 @@ import { SuspectedLeaders } from '../replication/suspected-leaders.ts'
 import { SchemaValidation } from '../schemas/schema-validation.ts'
 import { ShareLeaders } from '../share/share-leaders.ts'
 import { ShareSessions } from '../share/share-sessions.ts'
+import { verificationLimits } from '../verification/limits.ts'
 import { logConfigWarnings } from './config-warning-log.ts'
 import { assembleHealth, type HealthParts } from './health-assembly.ts'
 import { createMetering } from './metering.ts'
@@ -74,7 +76,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
   const lease = createControllerLease(quorum, majority)
   const legacyProducers = new LegacyProducers(() => services, world, metrics)
   const watched = { controller, lease, majority, partitions, fetchers, legacyProducers }
-  const health: HealthParts = assembleHealth(context, watched)
+  const health: HealthParts = assembleHealth(context, watched, () => services.repairs.corruptions)
 
   const services: BrokerServices = {
     world,
@@ -106,6 +108,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     fetchSessions: createFetchSessions(context),
     usage: createMetering(context, partitions, () => services),
     backups: null,
+    verificationSlots: new Semaphore(verificationLimits.requestsAtOnce),
     traffic: new TopicTraffic(metrics, () => quorum.image),
     rejectedBatches: new RateLimitedWarning(world.clock, world.log, 'Rejected a record batch'),
   }

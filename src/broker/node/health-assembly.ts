@@ -1,5 +1,6 @@
 /** Constructs the parts that watch the health of this node and of the cluster. */
 
+import type { Corruption } from '../../common/corruption.ts'
 import { ClusterHealth } from '../controller/cluster-health.ts'
 import type { Controller } from '../controller/controller.ts'
 import type { ControllerLease } from '../controller/controller-lease.ts'
@@ -34,6 +35,7 @@ export interface WatchedParts {
 export function assembleHealth(
   { config, world, metrics, settings, storage, volumes, quorum, clusterClock }: NodeContext,
   { controller, lease, majority, partitions, fetchers, legacyProducers }: WatchedParts,
+  corruptions: () => readonly Corruption[],
 ): HealthParts {
   const { nodeId } = config
   const selfCheck = new SelfCheck({
@@ -41,6 +43,7 @@ export function assembleHealth(
     volumes,
     failingLeaders: (forMs) => fetchers.failingLeaders(forMs),
     isClockSkewed: () => clusterClock.verdict.state !== 'trusted',
+    corruptions,
     log: world.log,
   })
   const producers = new FencedProducers(legacyProducers, anyErrorResponse)

@@ -1,10 +1,12 @@
 /** Connects a node's services to its metrics and to the log of changes. */
+
 import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
 import type { Scrape } from '../../runtime/metrics.ts'
 import { runInSlices } from '../../runtime/slices.ts'
 import type { World } from '../../runtime/world.ts'
 import type { BrokerServices } from '../handlers/common/services.ts'
 import { collectLag } from '../monitoring/consumer-lag.ts'
+import { collectCorruptRanges, registerCorruptionMetrics } from '../monitoring/corruption-metrics.ts'
 import { MetadataChangeLog } from '../monitoring/metadata-change-log.ts'
 import {
   collectBrokers,
@@ -26,6 +28,7 @@ async function collect(scrape: Scrape, services: BrokerServices, quorum: Cluster
   if (isActive) collectBrokers(scrape, image)
   // Until the node has applied its metadata, a dynamic config that hides the names would not be in effect.
   if (partitions.image === null || !settings.boolean('observability.names.enable')) return
+  collectCorruptRanges(scrape, nodeId, services.repairs.corruptions)
   if (isActive) await runInSlices(clock, collectTopics(scrape, image))
   await runInSlices(clock, traffic.collect(scrape))
   await runInSlices(clock, collectReplicas(scrape, nodeId, partitions.all()))
@@ -70,6 +73,7 @@ export function startMonitoring(services: BrokerServices, quorum: ClusterQuorum)
     cluster_id: quorum.clusterId,
   })
   registerRemoteMetrics(metrics, () => quorum.image, config, world.clock)
+  registerCorruptionMetrics(metrics, () => services.repairs.corruptions)
   metrics.addCollector((scrape) => collect(scrape, services, quorum))
   quorum.listen(async (_image, { topicsDeleted }) => {
     for (const { name } of topicsDeleted) traffic.onTopicDeleted(name)

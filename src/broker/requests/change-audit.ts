@@ -1,9 +1,11 @@
 /** Writes the administrative requests that changed something, or may have, to the audit log. */
 
+import { offsetsText } from '../../common/corruption.ts'
 import { formatAcl } from '../../coordination/acls/acl.ts'
 import { configResourceType } from '../../coordination/configs/definition.ts'
 import { errorCode, errorName } from '../../protocol/errors.ts'
 import { balance, balanceAction } from '../../protocol/extensions/balance.ts'
+import { discardCorrupt } from '../../protocol/extensions/verification.ts'
 import { addRaftVoter } from '../../protocol/messages/add-raft-voter.ts'
 import { alterClientQuotas } from '../../protocol/messages/alter-client-quotas.ts'
 import { alterConfigs } from '../../protocol/messages/alter-configs.ts'
@@ -73,6 +75,11 @@ const AUDITED: ReadonlyMap<number, Describe> = new Map([
   audited(createTopics, topicNames),
   audited(createPartitions, topicNames),
   audited(deleteRecords, topicNames),
+  audited(discardCorrupt, ({ topic, partition }, { lost = [] }) =>
+    lost
+      .filter(({ keptAt }) => keptAt !== null)
+      .map((range) => `partition ${topic}-${partition} (${offsetsText(range)})`),
+  ),
   audited(alterPartitionReassignments, topicNames),
   audited(deleteTopics, (_, { responses }) =>
     responses.map(({ name, topicId }) => `topic ${name ?? topicId}`),

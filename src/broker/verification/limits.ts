@@ -11,4 +11,10 @@ export const verificationLimits = {
   segmentCostBytesMin: 64 * 1024,
   /** A check is void if the log is truncated or compacted meanwhile. */
   attemptsMax: 3,
+  /** VerifyReplica and DigestReplica requests that read at the same time. */
+  requestsAtOnce: 2,
+  listedRangesMax: 1_000,
+  digestBatchesMax: 4_096,
+  digestBytesMax: 16 * 1024 * 1024,
+  digestReadBytes: 512 * 1024,
 } as const

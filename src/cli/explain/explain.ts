@@ -24,13 +24,13 @@ function sentence({ topic, partition, message }: Finding): string {
 function findingLines(findings: readonly Finding[], showsAll: boolean): string[] {
   return [...Map.groupBy(findings, ({ cause }) => cause)].flatMap(([cause, same]) => {
     const shown = showsAll ? same : same.slice(0, FINDINGS_PER_CAUSE)
-    const remedy = same[0]?.remedy
+    const remedies = new Set(shown.flatMap(({ remedy }) => remedy ?? []))
     return [
       '',
       cause,
       ...shown.map((finding) => `  ${sentence(finding)}`),
       ...(shown.length < same.length ? [`  … and ${same.length - shown.length} more (--all)`] : []),
-      ...(remedy ? [`  Remedy: ${remedy}`] : []),
+      ...[...remedies].map((remedy) => `  Remedy: ${remedy}`),
     ]
   })
 }

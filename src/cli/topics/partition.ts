@@ -1,4 +1,4 @@
-/** `sluice partition …`: reassign, list-reassignments, cancel, elect-leader. */
+/** `sluice partition …`: reassign, list-reassignments, cancel, elect-leader, and the commands of `corruption.ts`. */
 
 import { type Command, Option } from 'commander'
 import {
@@ -27,6 +27,7 @@ import {
   withClusterFlags,
 } from '../context.ts'
 import { countOf, escapeControls, printResult, printRows } from '../output.ts'
+import { addDiscardCorrupt, addVerify } from './corruption.ts'
 import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
 
 const FILE_MIB_MAX = 64
@@ -224,11 +225,11 @@ function addElect(parent: Command, context: CliContext): void {
 }
 
 export function addPartitionCommands(program: Command, context: CliContext): void {
-  const parent = program
-    .command('partition')
-    .description('manage partition reassignments and leader elections')
+  const parent = program.command('partition').description('reassign and verify replicas, and elect leaders')
   addReassign(parent, context)
   addList(parent, context)
   addCancel(parent, context)
   addElect(parent, context)
+  addVerify(parent, context)
+  addDiscardCorrupt(parent, context)
 }

@@ -35,6 +35,7 @@ import * as topics from './topics.ts'
 import * as transactions from './transactions.ts'
 import * as usage from './usage.ts'
 import * as users from './users.ts'
+import * as verification from './verification/verify.ts'
 
 export type { PartitionSelector }
 
@@ -391,6 +392,23 @@ export class Admin extends GroupAdmin {
   ): Promise<controller.Election[]> {
     return this.#runner.call('electLeaders', options, { ...BATCH, unclean: rule.boolean }, async (cluster) =>
       controller.electLeaders(cluster, await this.#runner.expand(partitions, options), options),
+    )
+  }
+
+  /**
+   * Has every replica check its segments, which repairs them where possible, and compares the replicas. A replica that cannot be
+   * checked is reported in the result. Apache Kafka does not have this API.
+   */
+  verifyPartitions(
+    partitions: readonly PartitionSelector[],
+    options: verification.VerifyOptions = {},
+  ): Promise<verification.PartitionVerification[]> {
+    return this.#runner.call(
+      'verifyPartitions',
+      options,
+      { ...CALL, onProgress: rule.function },
+      async (cluster) =>
+        verification.verifyPartitions(cluster, await this.#runner.expand(partitions, options), options),
     )
   }
 

@@ -1,8 +1,12 @@
 /** Asks a Sluice broker for the health of its cluster. */
+import { corruptionRemedy, corruptionText } from '../../common/corruption.ts'
 import { listTopics } from '../../common/restart-impact.ts'
 import { type DescribeHealthResponse, describeHealth } from '../../protocol/extensions/describe-health.ts'
 import { brokerError, ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
+
+/** Each broker's impairment has the full count. */
+const CORRUPTIONS_LISTED_MAX = 10
 
 /** Asks the first broker that responds. Rejects if there is no answer within `timeoutMs`. */
 export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promise<DescribeHealthResponse> {
@@ -34,6 +38,7 @@ export interface HealthFacts
     'quorumProblem' | 'offlineCount' | 'underMinIsrCount' | 'underReplicatedCount'
   > {
   readonly unwritableCount?: number
+  readonly corruptions?: DescribeHealthResponse['corruptions']
   readonly nodes: readonly {
     readonly nodeId: number
     readonly hostId?: string | null
@@ -66,6 +71,9 @@ export function healthProblems(health: HealthFacts): string[] {
     ...health.nodes.flatMap(({ nodeId, impairments = [] }) =>
       impairments.map(({ message }) => `Node ${nodeId} is impaired: ${message}.`),
     ),
+    ...(health.corruptions ?? [])
+      .slice(0, CORRUPTIONS_LISTED_MAX)
+      .map((one) => `${corruptionText(one.brokerId, one)}. ${corruptionRemedy(one)}`),
     ...partitions(health.offlineCount, 'offline'),
     ...partitions(health.underMinIsrCount, 'below min ISR, so writes with acks=all fail'),
     ...partitions(health.unwritableCount ?? 0, 'unwritable, because too few healthy replicas are in sync'),

@@ -7,6 +7,7 @@
  * An earlier version, as the controller, would never clear one. So all of them are void while such a broker is active,
  * and each ends with the incarnation that it describes.
  */
+import type { Corruption } from '../../common/corruption.ts'
 import {
   IMPAIRMENTS_LEVEL,
   rangeOf,
@@ -27,17 +28,20 @@ export const impairmentCauses = [
   'broker-unreachable',
   'disk-slow',
   'clock-skewed',
+  'log-corrupt',
 ] as const
 export type ImpairmentCause = (typeof impairmentCauses)[number]
 
 export interface Impairment {
   readonly cause: ImpairmentCause
-  /** A clause about the broker, such as "log directory /data is full". It does not change while the impairment lasts. */
+  /** A clause about the broker, such as "log directory /data is full". Each change of it is a metadata record. */
   readonly message: string
   /** The log directories whose replicas are affected, or null for all. */
   readonly directoryIds: readonly string[] | null
   /** For `broker-unreachable`: the brokers at the other end of the broken links. */
   readonly peers?: readonly number[]
+  /** For `log-corrupt`: the first of its ranges. */
+  readonly corruptions?: readonly Corruption[]
 }
 
 export const METADATA_STALLED: Impairment = {
@@ -79,8 +83,8 @@ function readImpairments(image: MetadataImage): Impairments {
     const current = impairmentCauses.flatMap((cause): Impairment[] => {
       const stored: StoredImpairment | null = JSON.parse(values.get(cause) ?? 'null')
       if (stored?.brokerEpoch !== brokerEpoch) return []
-      const { message, directoryIds, peers } = stored
-      return [{ cause, message, directoryIds, ...(peers && { peers }) }]
+      const { message, directoryIds, peers, corruptions } = stored
+      return [{ cause, message, directoryIds, ...(peers && { peers }), ...(corruptions && { corruptions }) }]
     })
     if (current.length > 0) found.set(brokerId, current)
   }
@@ -102,13 +106,20 @@ export function hasImpairment(impairments: Impairments, brokerId: number, cause:
   return impairments.get(brokerId)?.some((impairment) => impairment.cause === cause) === true
 }
 
-/** The other causes move nothing. `disk-slow` is a stall that the other brokers share, and a skewed clock delays only expiry. */
+/**
+ * The other causes move nothing. `disk-slow` is a stall that the other brokers share, a skewed clock delays only expiry, and
+ * a corrupt log serves its other records.
+ */
 export type ReplicaImpairment = Impairment & {
-  readonly cause: Exclude<ImpairmentCause, 'disk-slow' | 'clock-skewed'>
+  readonly cause: Exclude<ImpairmentCause, 'disk-slow' | 'clock-skewed' | 'log-corrupt'>
 }
 
 function stopsReplicas(impairment: Impairment): impairment is ReplicaImpairment {
-  return impairment.cause !== 'disk-slow' && impairment.cause !== 'clock-skewed'
+  return (
+    impairment.cause !== 'disk-slow' &&
+    impairment.cause !== 'clock-skewed' &&
+    impairment.cause !== 'log-corrupt'
+  )
 }
 
 /** Whether no replica on the broker can work, in any of its log directories. */

@@ -6,6 +6,8 @@ export const healthLimits = {
   reportValidMs: 3_000,
   /** How long a problem must last before it counts. Meanwhile followers copy what a full leader has accepted. */
   settleMs: 500,
+  /** With the longest topic names, this many corrupt ranges still fit a config value. */
+  reportedCorruptionsMax: 50,
   /** A stall counts only if it is this many times as long as the recent disk delays of the other brokers. */
   outlierFactor: 4,
   /** How long the metadata log of a broker whose disk is known to be stalled may stand still. */

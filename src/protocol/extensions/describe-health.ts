@@ -1,6 +1,8 @@
 /** DescribeHealth (1002): the health of the cluster as the broker sees it, also without a quorum. */
+
 import { array, bool, float64, int16, int32, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
+import { corruptionFields } from './verification.ts'
 
 export const describeHealth = api({
   key: 1_002,
@@ -62,6 +64,8 @@ export const describeHealth = api({
       default: null,
       ignorable: true,
     }),
+    /** The first ranges of each broker with the impairment `log-corrupt`. */
+    corruptions: array(struct({ brokerId: int32(), ...corruptionFields }), { tag: 0, default: [] }),
   },
 })
 

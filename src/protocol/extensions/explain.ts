@@ -2,8 +2,10 @@
  * Explain (1003): what one broker knows about a group and some partitions. Coordinators and leaders move, so a client
  * asks every broker and merges the responses.
  */
+
 import { array, bool, int16, int32, int64, string, struct, type Value } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
+import { corruptionFields } from './verification.ts'
 
 export const EXPLAIN_PARTITIONS_MAX = 1_000
 
@@ -49,6 +51,7 @@ export const explain = api({
         openProducerIdleMs: int64(),
         /** The records below it are only in tiered storage. -1 if there are none. */
         localStartOffset: int64({ tag: 0, default: -1n }),
+        brokerId: int32({ tag: 1, default: -1 }),
       }),
       { default: [] },
     ),
@@ -67,6 +70,8 @@ export const explain = api({
       }),
       { default: [] },
     ),
+    /** Of this broker's replicas of the requested partitions. */
+    corruptions: array(struct({ brokerId: int32(), ...corruptionFields }), { tag: 0, default: [] }),
   },
 })
 
@@ -101,6 +106,7 @@ export type ReplicationCause =
   | 'follower-lost-records'
   | 'follower-caught-up'
   | 'follower-throttled'
+  | 'replication-corrupt'
   | 'reassignment'
   | 'leader-elected'
   | 'under-min-isr'

@@ -14,6 +14,7 @@ import { readReplica } from './read-replica.ts'
 import { reportLoad } from './report-load.ts'
 import { updateTiers } from './tier.ts'
 import { usage } from './usage.ts'
+import { digestReplica, discardCorrupt, verifyReplica } from './verification.ts'
 
 export const extensionApis = [
   reportLoad,
@@ -27,6 +28,9 @@ export const extensionApis = [
   updateTiers,
   drainProducers,
   readReplica,
+  verifyReplica,
+  digestReplica,
+  discardCorrupt,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'

@@ -13,6 +13,11 @@ import { drainProducers } from '../../../src/protocol/extensions/drain-producers
 import { explain } from '../../../src/protocol/extensions/explain.ts'
 import { readReplica } from '../../../src/protocol/extensions/read-replica.ts'
 import { usage, usageAction } from '../../../src/protocol/extensions/usage.ts'
+import {
+  digestReplica,
+  discardCorrupt,
+  verifyReplica,
+} from '../../../src/protocol/extensions/verification.ts'
 import { addOffsetsToTxn } from '../../../src/protocol/messages/add-offsets-to-txn.ts'
 import { addPartitionsToTxn } from '../../../src/protocol/messages/add-partitions-to-txn.ts'
 import { addRaftVoter } from '../../../src/protocol/messages/add-raft-voter.ts'
@@ -234,6 +239,20 @@ const adminRequests: readonly TypicalRequest[] = [
   })),
   typical(backupStep, () => ({ action: stepAction.finish })),
   typical(explain, (_version, { topic }) => ({ groupId: 'g', topics: [{ name: topic, partitions: [0] }] })),
+  typical(verifyReplica, (_, { topic }) => ({ topic, partition: 0, offset: 0 })),
+  typical(digestReplica, (_, { topic }) => ({
+    topic,
+    partition: 0,
+    fromOffset: 0,
+    toOffset: 1,
+    listsBatches: true,
+  })),
+  typical(discardCorrupt, (_, { topic }) => ({
+    topic,
+    partition: 0,
+    validateOnly: true,
+    ignoresUnreachable: false,
+  })),
   typical(balance, () => ({ action: balanceAction.describe, topics: [] })),
   typical(apiVersions, () => ({ clientSoftwareName: 'raw', clientSoftwareVersion: '1.0' })),
   typical(metadata, (version, { topic }) => ({

@@ -4,6 +4,7 @@ import type { MetricsRegistry } from '../../../runtime/metrics.ts'
 import type { RateLimitedWarning } from '../../../runtime/rate-limited-warning.ts'
 import type { World } from '../../../runtime/world.ts'
 import type { LogManager } from '../../../storage/directories/log-manager.ts'
+import type { Semaphore } from '../../../storage/semaphore.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { ClusterHealth } from '../../controller/cluster-health.ts'
@@ -67,6 +68,7 @@ export interface BrokerServices {
   backups: Backups | null
   readonly traffic: TopicTraffic
   readonly rejectedBatches: RateLimitedWarning
+  readonly verificationSlots: Semaphore
   readonly fetchSessions: FetchSessions
   readonly suspectedLeaders: SuspectedLeaders
 }

@@ -94,6 +94,7 @@ const REMEDIES: Readonly<Record<Cause, string | null>> = {
   'follower-caught-up': null,
   'follower-throttled':
     'Wait, or raise leader.replication.throttled.rate and follower.replication.throttled.rate.',
+  'replication-corrupt': 'The replica catches up once the corrupt range is repaired or discarded.',
   reassignment: null,
   'leader-elected': null,
   'under-min-isr':
@@ -103,7 +104,7 @@ const REMEDIES: Readonly<Record<Cause, string | null>> = {
   'retention-unlimited': 'Set retention.ms or retention.bytes on the topic.',
   'retention-due': 'Wait for the next run, or lower log.retention.check.interval.ms.',
   'retention-uncommitted': 'Bring the missing replicas back, so that the high watermark advances.',
-  'retention-corrupt': "The broker's log names the corrupt offset. A valid replica replaces it.",
+  'retention-corrupt': 'Retention continues once the corrupt range is repaired or discarded.',
   'retention-future-timestamp':
     "Fix the producer's clock, or set message.timestamp.type=LogAppendTime. `sluice topic delete-records` deletes the records now.",
   'retention-active-segment': 'Lower segment.ms or segment.bytes if old records must be deleted sooner.',

@@ -5,7 +5,7 @@ import type { TopicPartition } from '../../types.ts'
 import type { GroupDetails, GroupMember } from '../groups.ts'
 import type { BrokerFacts, LeaderFacts } from './broker-facts.ts'
 import { type Finding, findingOf } from './explanation.ts'
-import { offlineFinding, transactionFindings } from './partitions.ts'
+import { corruptionFinding, corruptionsOf, offlineFindings, transactionFindings } from './partitions.ts'
 
 /** Commits trail consumption by an interval, typically 5 s, so a healthy consumer seems a little slower than producers. */
 const SLOW_RATIO = 0.8
@@ -49,7 +49,7 @@ function explainProgress(facts: LagFacts, leader: LeaderFacts, owner: GroupMembe
 export function explainLag(facts: LagFacts, id: TopicPartition): Finding[] {
   const name = partitionName(id)
   const leader = facts.brokers.leaders.get(name)
-  if (leader === undefined) return [offlineFinding(id)]
+  if (leader === undefined) return offlineFindings(facts.brokers, id)
   const logStartOffset = Number(leader.logStartOffset)
   const offset = facts.committed.get(name) ?? logStartOffset
   if (offset < logStartOffset) {
@@ -59,6 +59,10 @@ export function explainLag(facts: LagFacts, id: TopicPartition): Finding[] {
   const lag = Number(leader.highWatermark) - offset
   const blocked = leader.findings.find(({ cause }) => cause === 'under-min-isr')
   if (lag <= 0) return blocked ? [findingOf(id, blocked.cause, blocked.message)] : []
+  const corrupt = corruptionsOf(facts.brokers, id).filter(
+    ({ brokerId, toOffset }) => brokerId === leader.brokerId && offset < toOffset,
+  )
+  if (corrupt.length > 0) return corrupt.map(corruptionFinding)
   const outage = leader.findings.find(({ cause }) => cause === 'tiering-failing')
   if (outage && offset < leader.localStartOffset) return [findingOf(id, outage.cause, outage.message)]
   // A committed offset can trail the last stable offset by the marker of the previous transaction.

@@ -1,6 +1,8 @@
 /** Explains partitions: their ISR, what holds back `read_committed`, and what retention waits for. */
+import { corruptionRemedy, corruptionText } from '../../../common/corruption.ts'
 import { durationText } from '../../../protocol/durations.ts'
 import { errorCode } from '../../../protocol/errors.ts'
+import type { ExplainResponse } from '../../../protocol/extensions/explain.ts'
 import { brokerError } from '../../client-error.ts'
 import type { Cluster } from '../../cluster.ts'
 import { partitionName } from '../../group/partitions.ts'
@@ -8,8 +10,24 @@ import type { TopicPartition } from '../../types.ts'
 import { type BrokerFacts, collectFacts, type LeaderFacts } from './broker-facts.ts'
 import { type Cause, type Explanation, type Finding, findingOf } from './explanation.ts'
 
-export function offlineFinding(id: TopicPartition): Finding {
-  return findingOf(id, 'partition-offline', 'No broker that responded leads the partition')
+type BrokerCorruption = ExplainResponse['corruptions'][number]
+
+export function corruptionsOf({ responses }: BrokerFacts, id: TopicPartition): BrokerCorruption[] {
+  return responses.flatMap(({ corruptions }) =>
+    corruptions.filter(({ topic, partition }) => topic === id.topic && partition === id.partition),
+  )
+}
+
+export function corruptionFinding(corruption: BrokerCorruption): Finding {
+  const finding = findingOf(corruption, 'log-corrupt', corruptionText(corruption.brokerId, corruption))
+  return { ...finding, remedy: corruptionRemedy(corruption) }
+}
+
+export function offlineFindings(facts: BrokerFacts, id: TopicPartition): Finding[] {
+  return [
+    ...corruptionsOf(facts, id).map(corruptionFinding),
+    findingOf(id, 'partition-offline', 'No broker that responded leads the partition'),
+  ]
 }
 
 function describeTransaction(facts: BrokerFacts, leader: LeaderFacts): readonly [Cause, string] {
@@ -84,9 +102,15 @@ export async function explainTopic(
   const facts = await confirmedFacts(cluster, null, ids)
   const findings = ids.flatMap((id) => {
     const leader = facts.leaders.get(partitionName(id))
-    if (leader === undefined) return [offlineFinding(id)]
-    const reported = leader.findings.map(({ cause, message }) => findingOf(id, cause, message))
-    return [...transactionFindings(facts, leader), ...reported]
+    if (leader === undefined) return offlineFindings(facts, id)
+    const corrupt = corruptionsOf(facts, id).map(corruptionFinding)
+    // Every partition has a finding about retention, whose remedy would mislead here.
+    const isRelevant = (cause: string): boolean =>
+      corrupt.length === 0 || !cause.startsWith('retention-') || cause === 'retention-corrupt'
+    const reported = leader.findings
+      .filter(({ cause }) => isRelevant(cause))
+      .map(({ cause, message }) => findingOf(id, cause, message))
+    return [...corrupt, ...transactionFindings(facts, leader), ...reported]
   })
   const history = facts.responses
     .flatMap(({ partitionEvents }) => partitionEvents)

@@ -1,6 +1,7 @@
 /** What needs attention beside the health of the brokers: topics, disks, connectors, queries, and services that do not respond. */
 
 import { clusterHealth } from '../../../client/internal.ts'
+import { corruptionRemedy, corruptionText } from '../../../common/corruption.ts'
 import { messageOf } from '../../../common/errors.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import type { SqlClient } from '../../sql/console-entry.ts'
@@ -53,7 +54,15 @@ async function brokerTrouble({ cluster, monitor }: Session): Promise<Trouble[]> 
   const warnings = (health?.warnings ?? []).map(
     (message): Trouble => ({ kind: 'cluster', name: '', severity: 'warning', message }),
   )
-  return [...(snapshot?.topics ?? []).flatMap(topicTrouble), ...disks, ...warnings]
+  const corrupt = (health?.corruptions ?? []).map(
+    (one): Trouble => ({
+      kind: 'topic',
+      name: one.topic,
+      severity: one.state === 'repairing' ? 'warning' : 'bad',
+      message: `${corruptionText(one.brokerId, one)}. ${corruptionRemedy(one)}`,
+    }),
+  )
+  return [...(snapshot?.topics ?? []).flatMap(topicTrouble), ...corrupt, ...disks, ...warnings]
 }
 
 async function connectorTrouble(connectors: Connectors): Promise<Trouble[]> {

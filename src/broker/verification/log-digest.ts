@@ -1,0 +1,92 @@
+/** Summarizes a bounded run of committed batches, in a way that does not depend on segment boundaries. */
+import type { OffsetRange } from '../../common/corruption.ts'
+import type { BatchDigest } from '../../protocol/extensions/verification.ts'
+import {
+  BATCH_HEADER_BYTES,
+  BatchField,
+  baseOffset,
+  batchSizeBytes,
+  hasDeleteHorizon,
+  lastOffset,
+  leaderEpoch,
+  recordCount,
+  storedCrc,
+} from '../../protocol/records/batch.ts'
+import { crc32c } from '../../protocol/records/crc32c.ts'
+import type { PartitionLog } from '../../storage/log/partition-log.ts'
+import type { ReadFailure, ReadOutcome } from '../../storage/log/read-outcome.ts'
+import { verificationLimits } from './limits.ts'
+
+/** An odd multiplier, so that a change in any one batch changes the digest. */
+const FNV_PRIME = 0x01000193
+
+export class LogDigest {
+  readonly ok = true
+  readonly batches: BatchDigest[] = []
+  readonly isReadable: boolean
+  nextOffset: number
+  sizeBytes = 0
+  digest = 0
+
+  constructor(nextOffset: number, isReadable: boolean) {
+    this.nextOffset = nextOffset
+    this.isReadable = isReadable
+  }
+
+  get isFull(): boolean {
+    return (
+      this.batches.length >= verificationLimits.digestBatchesMax ||
+      this.sizeBytes >= verificationLimits.digestBytesMax
+    )
+  }
+
+  /** A header stands for its batch, because it has the checksum of the rest. */
+  add(buffer: Buffer): void {
+    for (let at = 0; at < buffer.length && !this.isFull; at += batchSizeBytes(buffer, at)) {
+      this.digest = Math.imul(this.digest ^ crc32c(buffer, at, at + BATCH_HEADER_BYTES), FNV_PRIME)
+      this.sizeBytes += batchSizeBytes(buffer, at)
+      this.nextOffset = lastOffset(buffer, at) + 1
+      this.batches.push({
+        fromOffset: baseOffset(buffer, at),
+        toOffset: this.nextOffset,
+        crc: storedCrc(buffer, at) | 0,
+        origin:
+          crc32c(buffer, at + BatchField.PRODUCER_ID, at + BatchField.RECORD_COUNT) ^ leaderEpoch(buffer, at),
+        recordCount: recordCount(buffer, at),
+        hasDeleteHorizon: hasDeleteHorizon(buffer, at),
+      })
+    }
+  }
+}
+
+/** Null if the log can be compared at `fromOffset`. */
+function unreadableRun(log: PartitionLog, { fromOffset, toOffset }: OffsetRange): LogDigest | null {
+  if (fromOffset >= log.highWatermark) return new LogDigest(toOffset, false)
+  if (fromOffset < log.logStartOffset) return new LogDigest(log.logStartOffset, false)
+  const corrupt = log.integrity.corruptRanges.find(
+    (range) => range.fromOffset <= fromOffset && fromOffset < range.toOffset,
+  )
+  return corrupt === undefined ? null : new LogDigest(corrupt.toOffset, false)
+}
+
+export async function digestLog(log: PartitionLog, range: OffsetRange): Promise<LogDigest | ReadFailure> {
+  const unreadable = unreadableRun(log, range)
+  if (unreadable !== null) return unreadable
+
+  const result = new LogDigest(range.fromOffset, true)
+  const options = {
+    sizeBytesMax: verificationLimits.digestReadBytes,
+    upperBoundOffset: Math.min(range.toOffset, log.highWatermark),
+    atLeastOneBatch: true,
+    skipsEmptyBatches: false,
+  }
+  while (!result.isFull && result.nextOffset < options.upperBoundOffset) {
+    const slice = await new Promise<ReadOutcome>((resolve) => log.read(result.nextOffset, options, resolve))
+    // The read may have been the first to find a corrupt range.
+    if (!slice.ok) return result.batches.length > 0 ? result : (unreadableRun(log, range) ?? slice)
+    for (const buffer of slice.buffers) result.add(buffer)
+    if (slice.sizeBytes === 0) result.nextOffset = options.upperBoundOffset
+    slice.release()
+  }
+  return result
+}

@@ -1,0 +1,177 @@
+/** `sluice partition verify` and `sluice partition discard-corrupt`. */
+import type { Command } from 'commander'
+import type { PartitionVerification, ReplicaDifference, VerifyProgress } from '../../client/index.ts'
+import { Admin, type DiscardReport, discardCorruptRecords } from '../../client/internal.ts'
+import { corruptionRemedy, offsetsText } from '../../common/corruption.ts'
+import {
+  type CliContext,
+  type ClusterFlags,
+  parseNumberList,
+  parseWholeNumber,
+  withCluster,
+  withClusterFlags,
+  withPlanFlags,
+} from '../context.ts'
+import { countOf, printResult, printRows, sizeText } from '../output.ts'
+import { perSecond, withProgress } from '../progress.ts'
+
+interface VerifyFlags extends ClusterFlags {
+  readonly partitions?: number[]
+}
+
+interface DiscardFlags extends ClusterFlags {
+  readonly execute?: boolean
+  readonly ignoreUnreachable?: boolean
+}
+
+const EXIT_CODES: Readonly<Record<PartitionVerification['status'], number>> = {
+  valid: 0,
+  repaired: 0,
+  incomplete: 1,
+  different: 2,
+  corrupt: 2,
+}
+
+const DIFFERENCES: Readonly<Record<ReplicaDifference['kind'], string>> = {
+  content: 'their batches are not the same',
+  bounds: 'their batches overlap, with different bounds',
+  moved: 'they have the same batch at different offsets',
+  missing: 'only one of them has records there',
+}
+
+function findingLines({ topic, partition, replicas, differences }: PartitionVerification): string[] {
+  const corrupt = replicas.flatMap(({ brokerId, corruptRanges }) =>
+    corruptRanges.map((range) =>
+      range.state === 'repaired'
+        ? `broker ${brokerId} was corrupt at ${offsetsText(range)}, and is repaired.`
+        : `broker ${brokerId} is corrupt at ${offsetsText(range)}. ${corruptionRemedy({ topic, partition, ...range })}`,
+    ),
+  )
+  const different = differences.map(
+    (one) =>
+      `brokers ${one.brokerIds.join(' and ')} differ at ${offsetsText(one)}: ${DIFFERENCES[one.kind]}.`,
+  )
+  return [...corrupt, ...different].map((text) => `${topic}-${partition}: ${text}`)
+}
+
+function verifyLines(results: readonly PartitionVerification[]): string[] {
+  const replicas = results.flatMap((result) => result.replicas)
+  const failed = replicas.filter(({ error }) => error !== null)
+  const failures = [...Map.groupBy(failed, ({ brokerId }) => brokerId)].map(
+    ([brokerId, all]) =>
+      `Broker ${brokerId} did not verify ${countOf(all.length, 'replica')}: ${all[0]?.error}`,
+  )
+  const checkedBytes = replicas.reduce((sum, replica) => sum + replica.checkedBytes, 0)
+  const counts = [...Map.groupBy(results, ({ status }) => status)].map(
+    ([status, { length }]) => `${length} ${status}`,
+  )
+  return [
+    ...results.flatMap(findingLines),
+    ...(results.some(({ differences }) => differences.length > 0)
+      ? [
+          'Inspect the replicas that differ with `sluice log dump`, and replace the wrong one with `sluice partition reassign`.',
+        ]
+      : []),
+    ...failures,
+    `Checked ${sizeText(checkedBytes)} in ${countOf(results.length, 'partition')}${counts.length > 0 ? `: ${counts.join(', ')}` : ''}`,
+  ]
+}
+
+function progressText(
+  { topic, partition, doneCount, partitionCount, readBytes }: VerifyProgress,
+  elapsedMs: number,
+): string {
+  const read = `${sizeText(readBytes)} read, ${sizeText(perSecond(readBytes, elapsedMs))}/s`
+  return `Partition ${doneCount + 1} of ${partitionCount}, ${read}: ${topic}-${partition}`
+}
+
+export function addVerify(parent: Command, context: CliContext): void {
+  const { terminal } = context
+  const command = parent
+    .command('verify [topic...]')
+    .description(
+      'check and compare the replicas of all partitions, or of the given topics; exits with 2 if one is corrupt or differs',
+    )
+    .option('--partitions <numbers>', 'only these partitions', parseNumberList)
+  withClusterFlags(command, context).action((topics: string[], flags: VerifyFlags) =>
+    withCluster(context, flags, async (cluster) => {
+      const { partitions, output } = flags
+      if (topics.length === 0 && partitions !== undefined) throw new Error('--partitions requires a topic')
+      const admin = new Admin(cluster)
+      const names = topics.length > 0 ? topics : await admin.listTopics({ includeInternal: true })
+      const selected =
+        partitions === undefined
+          ? names
+          : names.flatMap((topic) => partitions.map((partition) => ({ topic, partition })))
+
+      let latest: VerifyProgress | null = null
+      const onProgress = (progress: VerifyProgress): void => {
+        latest = progress
+      }
+      const results = await withProgress(
+        context,
+        (elapsedMs) => latest && progressText(latest, elapsedMs),
+        () => admin.verifyPartitions(selected, { onProgress }),
+      )
+
+      if (output === 'table') await printResult(terminal, output, verifyLines(results), {})
+      else
+        await printRows(
+          terminal,
+          output,
+          results.map((result) => ({ ...result })),
+          [],
+        )
+      terminal.setExitCode(results.reduce((code, { status }) => Math.max(code, EXIT_CODES[status]), 0))
+    }),
+  )
+}
+
+function discardLines(
+  name: string,
+  { executed, lost, unreachable, warnings, errors }: DiscardReport,
+  flags: DiscardFlags,
+): string[] {
+  const lines = [
+    ...lost.map((range) =>
+      range.keptAt === null
+        ? `Broker ${range.brokerId} would lose ${offsetsText(range)} of ${name}`
+        : `Broker ${range.brokerId} discarded ${offsetsText(range)} of ${name}, and kept the bytes in ${range.keptAt}`,
+    ),
+    ...unreachable.map(({ brokerId, reason }) => `Broker ${brokerId} may have a valid copy, but ${reason}`),
+    ...warnings.map((warning) => `Warning: ${warning}`),
+  ]
+  if (lost.length === 0 && errors.length === 0)
+    lines.push(
+      `No reachable replica of ${name} knows of records that are beyond repair. \`sluice partition verify\` checks every segment.`,
+    )
+  else if (!executed && flags.execute !== true)
+    lines.push('Nothing was discarded. Run again with --execute to give these records up.')
+  return lines
+}
+
+export function addDiscardCorrupt(parent: Command, context: CliContext): void {
+  const command = parent
+    .command('discard-corrupt <topic>')
+    .argument('<partition>', 'partition number', parseWholeNumber)
+    .description('give up corrupt records that no replica can repair; only prints the plan without --execute')
+    .option('--ignore-unreachable', 'continue although a replica that may have a valid copy is unreachable')
+  withClusterFlags(withPlanFlags(command, 'discard the records'), context).action(
+    (topic: string, partition: number, flags: DiscardFlags) =>
+      withCluster(context, flags, async (cluster) => {
+        const options = {
+          execute: flags.execute === true,
+          ignoresUnreachable: flags.ignoreUnreachable === true,
+        }
+        const report = await discardCorruptRecords(cluster, { topic, partition }, options)
+        const lines = discardLines(`${topic}-${partition}`, report, flags)
+        await printResult(context.terminal, flags.output, lines, { topic, partition, ...report })
+
+        if (options.execute && !report.executed)
+          throw new Error(
+            'nothing was discarded: bring the unreachable brokers back, or add --ignore-unreachable if their data is gone',
+          )
+        if (report.errors.length > 0) throw new Error(report.errors.join('\n'))
+      }),
+  )
+}
