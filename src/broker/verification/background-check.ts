@@ -1,7 +1,7 @@
 /** Starts the background check. The log directories share its rate, but a disk that hangs delays only its own pass. */
 import { stackOf } from '../../common/errors.ts'
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
-import { Pacer } from '../../runtime/pacer.ts'
+import { Pacer } from '../../runtime/waiting.ts'
 import type { LogDirectory } from '../../storage/directories/log-directory.ts'
 import type { Settings } from '../config/settings.ts'
 import { DirectoryVerifier, type VerifierEnvironment } from './directory-verifier.ts'
@@ -46,13 +46,11 @@ export function startBackgroundCheck(
       () => verifier.ageMs / 1_000,
       labels,
     )
-    verifier
-      .run()
-      .catch((error: unknown) =>
-        world.log.error(`The background check of ${directory.path} failed with an internal error`, {
-          error: stackOf(error),
-        }),
-      )
+    verifier.run().catch((error: unknown) =>
+      world.log.error(`The background check of ${directory.path} failed with an internal error`, {
+        error: stackOf(error),
+      }),
+    )
   }
   return { close: () => stop.abort() }
 }

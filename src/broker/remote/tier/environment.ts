@@ -1,6 +1,6 @@
 /** What the parts of a broker's tiered storage share. */
 
-import type { Pacer } from '../../../runtime/pacer.ts'
+import type { Pacer } from '../../../runtime/waiting.ts'
 import type { TierReader } from '../../../storage/remote/tier/tier-reader.ts'
 import type { TierStore } from '../../../storage/remote/tier/tier-store.ts'
 import type { Semaphore } from '../../../storage/semaphore.ts'
