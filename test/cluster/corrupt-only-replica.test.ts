@@ -1,8 +1,12 @@
 /** A real node whose only copy of a batch is corrupt: it shows, the rest stays usable, and one command ends it. */
+
 import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { startConsole } from '../../src/services/console/console.ts'
+import { consoleClient } from '../services/console/support.ts'
+import { serviceContext } from '../services/support.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
 import { PROGRAM } from './support/broker-process.ts'
 import { freePort } from './support/free-port.ts'
@@ -51,6 +55,18 @@ async function startCorruptNode() {
   return { cluster, port, sluice, sent, write }
 }
 
+async function fetchConsoleTrouble(cluster) {
+  const service = await startConsole(
+    serviceContext({ clientOptions: () => ({ brokers: [cluster.bootstrap] }) }),
+  )
+  try {
+    const api = await consoleClient(service.url)
+    return (await api.get('cluster/trouble')).body
+  } finally {
+    await service.close()
+  }
+}
+
 it('names the corrupt offset, also after a restart, and gives up only that', {
   timeout: 120_000,
 }, async () => {
@@ -66,6 +82,12 @@ it('names the corrupt offset, also after a restart, and gives up only that', {
   const explanation = await sluice('explain topic orders')
   expect(explanation).toContain(FINDING)
   expect(explanation).not.toContain('retention')
+  expect(await fetchConsoleTrouble(cluster)).toContainEqual({
+    kind: 'topic',
+    name: 'orders',
+    severity: 'bad',
+    message: expect.stringContaining(FINDING),
+  })
   const metrics = await scrapePort(port)
   expect([SERIES, 'sluice_log_corrupt_ranges{state="no-copy"}'].map((name) => metrics.get(name))).toEqual([
     1, 1,

@@ -32,6 +32,7 @@ it.each([
   [{ 1: 'disk-stalled', 2: 'disk-stalled', 3: 'disk-full' }, 1, [1, 2, 3]],
   [{ 1: 'disk-slow' }, 1, [1, 2, 3]],
   [{ 1: 'clock-skewed' }, 1, [1, 2, 3]],
+  [{ 1: 'log-corrupt' }, 1, [1, 2, 3]],
   [{ 1: impairment('disk-full', [uuid(1001)]) }, 2, [2, 3]],
   [{ 1: impairment('disk-full', [uuid(7)]) }, 1, [1, 2, 3]],
 ])('%j leaves leader %i and ISR %j, and a second pass changes nothing', (wanted, leader, isr) => {
