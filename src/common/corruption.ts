@@ -21,7 +21,6 @@ export function overlaps(a: OffsetRange, b: OffsetRange): boolean {
 }
 
 export function offsetsText({ fromOffset, toOffset }: OffsetRange): string {
-  if (toOffset >= Number.MAX_SAFE_INTEGER) return `offsets from ${fromOffset}`
   return toOffset > fromOffset + 1 ? `offsets ${fromOffset} to ${toOffset - 1}` : `offset ${fromOffset}`
 }
 

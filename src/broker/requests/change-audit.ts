@@ -75,11 +75,10 @@ const AUDITED: ReadonlyMap<number, Describe> = new Map([
   audited(createTopics, topicNames),
   audited(createPartitions, topicNames),
   audited(deleteRecords, topicNames),
-  audited(discardCorrupt, ({ topic, partition }, { lost = [] }) =>
-    lost
-      .filter(({ keptAt }) => keptAt !== null)
-      .map((range) => `partition ${topic}-${partition} (${offsetsText(range)})`),
-  ),
+  audited(discardCorrupt, ({ topic, partition }, { lost = [] }) => {
+    const discarded = lost.filter(({ keptAt }) => keptAt !== null).map(offsetsText)
+    return [`partition ${topic}-${partition} (${discarded.join(', ') || 'no offsets'})`]
+  }),
   audited(alterPartitionReassignments, topicNames),
   audited(deleteTopics, (_, { responses }) =>
     responses.map(({ name, topicId }) => `topic ${name ?? topicId}`),

@@ -141,12 +141,12 @@ function discardLines(
     ...unreachable.map(({ brokerId, reason }) => `Broker ${brokerId} may have a valid copy, but ${reason}`),
     ...warnings.map((warning) => `Warning: ${warning}`),
   ]
-  if (lost.length === 0 && errors.length === 0)
+  if (lost.length + warnings.length + errors.length === 0)
     lines.push(
       `No reachable replica of ${name} knows of records that are beyond repair. \`sluice partition verify\` checks every segment.`,
     )
   else if (!executed && flags.execute !== true)
-    lines.push('Nothing was discarded. Run again with --execute to give these records up.')
+    lines.push('Nothing was discarded. Run again with --execute to accept this.')
   return lines
 }
 
