@@ -23,6 +23,8 @@ async function stage({ nodes = 3, replicas = nodes, configs = {} } = {}) {
   await run(world, `topic create orders -p 1 -r ${replicas}`)
   await run(world, `partition reassign orders --to ${world.nodes.slice(0, replicas)} --exactly --execute`)
   for (let index = 0; index < 30; index++) await write(world, 'orders', 1, { value: `record ${index}` })
+  // A broker that still had the batches in memory would repair from there.
+  for (const id of world.nodes) await world.restart(id)
   await world.advance('15s')
 
   function alter(nodeId, offset, fixesChecksum = false) {
@@ -79,10 +81,8 @@ it('verifies every replica, and reports what that repaired', async () => {
 
 it('narrows a difference with valid checksums to its offsets', async () => {
   await using staged = await stage()
-  const { world, alter, json } = staged
+  const { alter, json } = staged
   alter(3, 17, true)
-  await world.restart(3)
-  await world.advance('5s')
   const difference = { kind: 'content', fromOffset: 17, toOffset: 18 }
   const differences = [1, 2].map((id) => ({ ...difference, brokerIds: [id, 3] }))
   expect(await json('partition verify orders --partitions 0')).toMatchObject({
@@ -209,7 +209,6 @@ it("blames the leader's corruption for a new replica and a group that cannot pas
   const { admin } = new Client(world.client())
   await world.settled(admin.alterGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 10 }]))
   alter(1, 10)
-  await world.restart(1)
   await world.settled(admin.alterReassignments([{ topic: 'orders', partition: 0, replicas: [1, 2] }]))
   await world.advance('15s')
   expect(causesOf((await explained(world, 'topic orders')).findings)).toEqual([
@@ -221,6 +220,25 @@ it("blames the leader's corruption for a new replica and a group that cannot pas
   await run(world, 'partition discard-corrupt orders 0 --execute')
   await world.advance('15s')
   expect(await world.settled(admin.listReassignments())).toEqual([])
+})
+
+it('makes an only replica writable again that a crash left unusable', async () => {
+  await using staged = await stage({ nodes: 1 })
+  const { world, alter } = staged
+  for (let index = 30; index < 35; index++) await write(world, 'orders', 1, { value: `record ${index}` })
+  await world.kill(1)
+  alter(1, 32)
+  await world.restart(1)
+  await world.advance('5s')
+  for (const words of ['cluster health', 'explain topic orders'])
+    expect((await sluiceIn(world, words)).output).toContain('is corrupt at offset 32, and takes no writes')
+  expect((await sluiceIn(world, 'partition verify orders')).exitCode).toBe(2)
+
+  await run(world, 'partition discard-corrupt orders 0 --execute')
+  await write(world, 'orders', 1, { value: 'record 35' })
+  expect((await sluiceIn(world, 'consume orders')).output.match(/record \d+/g)).toHaveLength(35)
+  await world.advance('1s')
+  await run(world, 'cluster health')
 })
 
 it('needs rights on the cluster and the topic, and names no hidden topic', async () => {

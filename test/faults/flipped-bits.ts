@@ -149,6 +149,17 @@ async function startWriter(kafka: Kafka, violations: string[]) {
 async function startReader(kafka: Kafka, groupId: string, violations: string[]) {
   const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: 200 })
   const positions = PARTITIONS.map(() => 0)
+  let isJoined = false
+  consumer.on(consumer.events.GROUP_JOIN, () => {
+    isJoined = true
+  })
+  consumer.on(consumer.events.STOP, () => {
+    isJoined = false
+  })
+  consumer.on(consumer.events.CRASH, ({ payload: { error, restart } }) => {
+    if (restart) console.log(`${groupId} restarts itself after ${error}`)
+    else violations.push(`${groupId} stopped after ${error}`)
+  })
   await consumer.subscribe({ topic: TOPIC, fromBeginning: true })
   await consumer.run({
     async eachBatch({ batch: { partition, messages } }) {
@@ -164,7 +175,7 @@ async function startReader(kafka: Kafka, groupId: string, violations: string[]) 
     },
   })
   return {
-    rewind: (partition: number) => consumer.seek({ topic: TOPIC, partition, offset: '0' }),
+    rewind: (partition: number) => isJoined && consumer.seek({ topic: TOPIC, partition, offset: '0' }),
     reach: (offset: number) =>
       until(`${groupId} reads every record`, SETTLE_MS, async () => Math.min(...positions) >= offset || null),
     stop: () => disconnected(consumer),

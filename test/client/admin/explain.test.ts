@@ -26,6 +26,7 @@ const response = (changes = {}) => ({
   windowMs: 60_000,
   leaders: [],
   transactions: [],
+  corruptions: [],
   hasAllTransactions: true,
   partitionEvents: [],
   groupEvents: [],

@@ -1,0 +1,62 @@
+/** The background check and `sluice partition verify` beside a node of an earlier release. */
+import { spawnSync } from 'node:child_process'
+import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { expect, it, onTestFinished } from 'vitest'
+import { PROGRESS_FILE } from '../../src/broker/verification/progress-file.ts'
+import { buildRelease, FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE } from '../support/releases.ts'
+import { BrokerCluster } from './support/broker-cluster.ts'
+import { PROGRAM } from './support/broker-process.ts'
+
+const WAIT = { timeout: 30_000 }
+
+it.each([FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE])(
+  'works beside %s, and rolls back',
+  { timeout: 180_000 },
+  async (commit) => {
+    const parent = mkdtempSync(join(tmpdir(), 'sluice-release-'))
+    onTestFinished(() => rmSync(parent, { recursive: true }))
+    const old = join(buildRelease(commit, parent), 'bin/sluice.js')
+    let upgraded = []
+    const cluster = await BrokerCluster.start({
+      programOf: (node) => (upgraded.includes(node) ? PROGRAM : old),
+      settingsOf: (node) => (upgraded.includes(node) ? { 'log.verification.interval.ms': '500' } : {}),
+    })
+    onTestFinished(() => cluster.close())
+    const sluice = (words, input = '') =>
+      spawnSync(process.execPath, [PROGRAM, ...words.split(' '), '--bootstrap', cluster.node(1).bootstrap], {
+        input,
+        encoding: 'utf8',
+      }).stdout
+    async function restart(node) {
+      await cluster.kill(node, 'SIGTERM')
+      await cluster.startNode(node)
+    }
+
+    sluice('topic create orders -p 1 -r 3')
+    sluice('produce orders', 'first\n')
+    upgraded = [1]
+    await restart(1)
+    expect(sluice('partition verify orders')).toMatch(
+      /Broker 2 did not verify 1 replica: .*too old.*1 incomplete/s,
+    )
+
+    const path = join(cluster.dataDirectory(1), 'orders-0', '00000000000000000000.log')
+    const bytes = readFileSync(path)
+    bytes[bytes.indexOf('first')] ^= 1
+    writeFileSync(path, bytes, { flag: 'r+' })
+    await expect
+      .poll(() => sluice('cluster health'), WAIT)
+      .toContain('is corrupt at offset 0. The repair is waiting')
+    expect(sluice('partition discard-corrupt orders 0 --execute')).toContain('Broker 2 may have a valid copy')
+    upgraded = [1, 2]
+    await restart(2)
+    await expect.poll(() => readFileSync(path).includes('first'), WAIT).toBe(true)
+
+    expect(existsSync(join(cluster.dataDirectory(1), PROGRESS_FILE))).toBe(true)
+    upgraded = [2]
+    await restart(1)
+    expect(sluice('consume orders')).toContain('first')
+  },
+)
