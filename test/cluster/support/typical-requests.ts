@@ -230,7 +230,7 @@ const adminRequests: readonly TypicalRequest[] = [
   typical(usage, () => ({ action: usageAction.describe, toMs: 1 })),
   typical(backup, () => ({ action: backupAction.status })),
   typical(drainProducers, () => ({ brokerId: 1, producers: [], clientIds: [] })),
-  typical(readReplica, ({ topicId }) => ({
+  typical(readReplica, (_, { topicId }) => ({
     topicId,
     partitionIndex: 0,
     fromOffset: 0n,
