@@ -7,7 +7,7 @@
 import { randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parseArgs } from 'node:util'
-import { connect } from '../src/client/index.ts'
+import { Client } from '../src/client/index.ts'
 import { startBroker } from '../test/cluster/support/broker-process.ts'
 import { freePort } from '../test/cluster/support/free-port.ts'
 import { scrapePort } from '../test/cluster/support/scrape.ts'
@@ -29,7 +29,7 @@ const broker = await startBroker({
     'observability.listener': `127.0.0.1:${metricsPort}`,
   },
 })
-const client = await connect({ bootstrap: broker.bootstrap })
+const client = new Client({ bootstrap: broker.bootstrap })
 const producer = client.producer({ lingerMs: 0 })
 
 async function fetchCheckedBytes(): Promise<number> {
