@@ -157,8 +157,7 @@ async function startReader(kafka: Kafka, groupId: string, violations: string[]) 
     isJoined = false
   })
   consumer.on(consumer.events.CRASH, ({ payload: { error, restart } }) => {
-    if (restart) console.log(`${groupId} restarts itself after ${error}`)
-    else violations.push(`${groupId} stopped after ${error}`)
+    violations.push(`${groupId} ${restart ? 'restarted' : 'stopped'} after ${error}`)
   })
   await consumer.subscribe({ topic: TOPIC, fromBeginning: true })
   await consumer.run({

@@ -5,12 +5,14 @@
  * even if it exceeds the size limits (KIP-74). The callback runs synchronously if no read had to wait. The
  * result holds pooled buffers until `release`.
  */
+
 import { errorCode } from '../../protocol/errors.ts'
 import type { FileRegion } from '../../runtime/disk.ts'
 import type {
   AbortedTransaction,
   OversizedBatchGate,
   PendingRead,
+  ReadFailure,
   TieredSlice,
 } from '../../storage/log/read-outcome.ts'
 import type { Partition } from '../partitions/partition.ts'
@@ -36,7 +38,7 @@ export interface FetchedPartition {
   readonly preferredReadReplica: number
   /** The partition has more records than the response could take. */
   readonly hasMore: boolean
-  /** Set if the records were to come from tiered storage. */
+  /** Set if the records were to come from tiered storage, or from a repair. */
   readonly remote?: 'read' | PendingRead | undefined
   /** With OFFSET_MOVED_TO_TIERED_STORAGE: where the follower starts its log. */
   readonly restartOffset?: number
@@ -326,11 +328,21 @@ class FetchRead {
         this.#push(
           outcome.ok
             ? this.#part(wanted, partition, { slice: outcome, hasMore: outcome.sizeBytes === 0 })
-            : emptyPart(wanted, outcome.errorCode),
+            : this.#failedPart(wanted, partition, outcome),
         )
         next()
       },
     )
+  }
+
+  /** A consumer waits for a repair as for tiered records. An error would cost kafkajs the other partitions, and soon its retries. */
+  #failedPart(
+    wanted: FetchTarget,
+    partition: Partition,
+    { errorCode: code, pending }: ReadFailure,
+  ): FetchedPartition {
+    if (pending === undefined || this.#params.reader.kind === 'replica') return emptyPart(wanted, code)
+    return { ...this.#part(wanted, partition, { hasMore: true }), remote: pending }
   }
 
   #part(

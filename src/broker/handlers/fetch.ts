@@ -81,13 +81,13 @@ function topicAuthorizer(
   }
 }
 
-/** Whether the response is empty only because tiered records have not arrived yet. */
+/** Whether the response is empty only because tiered or repaired records have not arrived yet. */
 function isLoading({ sizeBytes, parts }: FetchOutcome): boolean {
   return sizeBytes === 0 && parts.some(({ remote }) => typeof remote === 'object')
 }
 
 /**
- * Reports a failure of the object store only if the fetch has no partition that is read from a log. Some clients discard a whole
+ * Reports a failure of the object store, or a corrupt range, only if the fetch has no partition that is read from a log. Some clients discard a whole
  * response for one error, and would then not follow those at their tails.
  */
 function withRemoteFailures({ parts }: FetchOutcome): readonly FetchedPartition[] {

@@ -7,13 +7,13 @@
  * 3. The follower keeps the log as a stray directory, and copies the leader's.
  */
 import { backoffMs } from '../../common/backoff.ts'
+import type { OffsetRange } from '../../common/corruption.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
 import type { LogManager } from '../../storage/directories/log-manager.ts'
 import type { Log } from '../../storage/log/log.ts'
 import { Semaphore } from '../../storage/semaphore.ts'
-import type { OffsetRange } from '../../storage/verification/corrupt-range.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'

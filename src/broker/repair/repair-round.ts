@@ -1,14 +1,12 @@
 /** One attempt at every corrupt range of a replica. */
+
+import { type OffsetRange, offsetsText } from '../../common/corruption.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Log as EventLog } from '../../runtime/log.ts'
 import { isTransient, toDiskError } from '../../storage/disk-errors.ts'
 import { NO_EPOCHS } from '../../storage/log/leader-epoch-cache.ts'
 import type { Log } from '../../storage/log/log.ts'
-import {
-  type CorruptRange,
-  describeOffsets,
-  type OffsetRange,
-} from '../../storage/verification/corrupt-range.ts'
+import type { CorruptRange } from '../../storage/verification/corrupt-range.ts'
 import type { IntactCopy } from '../../storage/verification/intact-copy.ts'
 import { emptyBatches, fillRange } from '../../storage/verification/placeholders.ts'
 import { RangeReplacement } from '../../storage/verification/range-replacement.ts'
@@ -98,7 +96,7 @@ export class RepairRound {
     const corruptBytes = fitsMemory ? await replacement.readCorruptBytes() : Buffer.alloc(0)
     const plan = await this.#plan(range, corruptBytes)
     if (plan === null) {
-      this.error = `Another replica has ${describeOffsets(range)}. They are too many to repair, so this log is copied again once the leader's is intact.`
+      this.error = `Another replica has ${offsetsText(range)}. They are too many to repair, so this log is copied again once the leader's is intact.`
       return 'needs-full-copy'
     }
     if (!replacement.isCurrent) return 'failed'
@@ -112,7 +110,7 @@ export class RepairRound {
     if (!isWritten) return 'failed'
     const { topic, partition } = this.#log
     const { fromOffset, toOffset } = range
-    this.#events.warn(`Repaired ${describeOffsets(range)} of ${topic}-${partition}`, {
+    this.#events.warn(`Repaired ${offsetsText(range)} of ${topic}-${partition}`, {
       topic,
       partition,
       fromOffset,
@@ -195,9 +193,14 @@ export class RepairRound {
     this.lost.push(...plan.lost.map((offsets) => ({ ...offsets, keptAt })))
     if (keptAt === null) return path === null ? obstacle : 'failed'
 
+    if (plan.lost.length === 0)
+      this.#events.warn(
+        `Replaced ${offsetsText(replacement.range)} of ${topic}-${partition} with a copy that is compacted differently`,
+        { topic, partition, keptAt },
+      )
     for (const offsets of plan.lost)
       this.#events.error(
-        `Gave up ${describeOffsets(offsets)} of ${topic}-${partition} at an operator's request`,
+        `Gave up ${offsetsText(offsets)} of ${topic}-${partition} at an operator's request`,
         { topic, partition, ...offsets, keptAt },
       )
     this.hasWritten = true
@@ -206,7 +209,7 @@ export class RepairRound {
 
   #warnOf(range: CorruptRange, undecided: readonly bigint[]): void {
     const { compacts, tiering } = this.#log.config
-    const offsets = describeOffsets(range)
+    const offsets = offsetsText(range)
     if (compacts)
       this.warnings.add(
         `The topic is compacted. A key at ${offsets} can go back to an older, deleted or aborted value.`,

@@ -1,8 +1,9 @@
 /** The other replicas of a partition, as sources for one round of repairs. */
+
+import type { OffsetRange } from '../../common/corruption.ts'
 import { errorName } from '../../protocol/errors.ts'
 import { type ReadReplicaResponse, readReplica } from '../../protocol/extensions/read-replica.ts'
 import { limits } from '../../runtime/limits.ts'
-import type { OffsetRange } from '../../storage/verification/corrupt-range.ts'
 import type { IntactCopy } from '../../storage/verification/intact-copy.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { BrokerConnection, ChannelServices } from '../peers/broker-channel.ts'

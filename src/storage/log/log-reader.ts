@@ -10,14 +10,16 @@
  * A reader that continues through large, committed batches gets a region of the file instead, if it accepts one.
  */
 
+import { offsetsText } from '../../common/corruption.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { BATCH_HEADER_BYTES, batchSizeBytes, lastOffset } from '../../protocol/records/batch.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
+import { pause } from '../../runtime/waiting.ts'
 import { isTransient } from '../disk-errors.ts'
 import { type ReadCursor, ReadCursors } from '../segment/read-cursors.ts'
 import type { Segment } from '../segment/segment.ts'
-import { type CorruptRange, describeOffsets } from '../verification/corrupt-range.ts'
+import type { CorruptRange } from '../verification/corrupt-range.ts'
 import { type Selection, selectBatches } from './batch-selection.ts'
 import { NO_EPOCHS } from './leader-epoch-cache.ts'
 import type { LogState } from './log-state.ts'
@@ -424,8 +426,12 @@ class ReadJob {
   }
 
   #failIn(range: CorruptRange): false {
-    const message = `the log is corrupt at ${describeOffsets(range)}: ${range.reason}`
-    this.#done(readFailure(errorCode.KAFKA_STORAGE_ERROR, message))
+    const message = `the log is corrupt at ${offsetsText(range)}: ${range.reason}`
+    const pending = {
+      failure: message,
+      retry: pause(this.#reader.state.environment.clock, limits.repairRetryMsMin),
+    }
+    this.#done({ ...readFailure(errorCode.KAFKA_STORAGE_ERROR, message), pending })
     return false
   }
 

@@ -70,9 +70,11 @@ export interface ReadFailure {
   /** OFFSET_OUT_OF_RANGE (1) or KAFKA_STORAGE_ERROR (56). */
   readonly errorCode: number
   readonly message: string
+  /** Set for a corrupt range, whose repair a consumer can wait for. */
+  readonly pending?: PendingRead
 }
 
-/** A read that found nothing because its records are being loaded from tiered storage. */
+/** A read that found nothing because its records are being loaded from tiered storage, or repaired. */
 export interface PendingRead {
   /** Null unless the last load has failed. */
   readonly failure: unknown

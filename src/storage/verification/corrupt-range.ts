@@ -30,9 +30,3 @@ export const NO_FINDINGS: SegmentFindings = {
   contradictsEpochs: false,
   batchBytesMax: 0,
 }
-
-export type OffsetRange = Pick<CorruptRange, 'fromOffset' | 'toOffset'>
-
-export function describeOffsets({ fromOffset, toOffset }: OffsetRange): string {
-  return toOffset - fromOffset > 1 ? `offsets ${fromOffset} to ${toOffset - 1}` : `offset ${fromOffset}`
-}

@@ -1,7 +1,8 @@
 /** Reads what a log can contribute to another replica's repair. */
+
+import type { OffsetRange } from '../../common/corruption.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { ReadOutcome } from '../log/read-outcome.ts'
-import type { OffsetRange } from './corrupt-range.ts'
 
 /** All batches that a replica has at these offsets, just verified. Compaction may have removed others. */
 export interface IntactCopy extends OffsetRange {

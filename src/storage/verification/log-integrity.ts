@@ -4,13 +4,14 @@
  * A corrupt range costs only itself: the log takes appends, and serves what lies before and after it.
  */
 
+import { offsetsText } from '../../common/corruption.ts'
 import type { DiskError } from '../../runtime/disk.ts'
 import { readSmallFile } from '../atomic-file.ts'
 import { catchDiskError, isTransient } from '../disk-errors.ts'
 import { type LogState, pathIn } from '../log/log-state.ts'
 import { writeInPlace } from '../log/metadata-files.ts'
 import type { Segment } from '../segment/segment.ts'
-import { type CorruptRange, describeOffsets, type SegmentFindings } from './corrupt-range.ts'
+import type { CorruptRange, SegmentFindings } from './corrupt-range.ts'
 import { FileWindow, type ReadGate, type Reading } from './file-window.ts'
 import { checkSegment } from './segment-check.ts'
 
@@ -181,10 +182,7 @@ export class LogIntegrity {
     if (first === undefined) return
     const { fromOffset, toOffset, reason } = first
     const fields = { topic, partition, fromOffset, toOffset, reason, ranges: added.length }
-    environment.logger.error(
-      `The log of ${topic}-${partition} is corrupt at ${describeOffsets(first)}`,
-      fields,
-    )
+    environment.logger.error(`The log of ${topic}-${partition} is corrupt at ${offsetsText(first)}`, fields)
     environment.corruptionFound(topic, partition)
   }
 

@@ -5,6 +5,7 @@
  * transaction the outcome of the producer's next one.
  */
 
+import type { OffsetRange } from '../../common/corruption.ts'
 import {
   baseOffset,
   isControl,
@@ -22,7 +23,7 @@ import { producersAsOf } from '../producers/producer-replay.ts'
 import { readTransactionMarker } from '../producers/transaction-marker.ts'
 import { scanHeaders } from '../segment/segment-scan.ts'
 import { guessOriginal } from './changed-byte.ts'
-import type { CorruptRange, OffsetRange } from './corrupt-range.ts'
+import type { CorruptRange } from './corrupt-range.ts'
 import { gapsBetween } from './repair-plan.ts'
 
 export interface FilledRange {

@@ -117,7 +117,8 @@ export class RangeReplacement {
       ...segment.findings,
       ranges: segment.findings.ranges.filter((one) => one !== this.range),
     }
-    if (!originals.every((batch) => this.#isInTimeIndex(batch))) rebuildIndexes(this.#log.state, segment)
+    if (segment.unindexedMaxTimestampMs >= 0 || !originals.every((batch) => this.#isInTimeIndex(batch)))
+      rebuildIndexes(this.#log.state, segment)
     this.#log.integrity.saveHint()
     return true
   }

@@ -6,6 +6,8 @@
  * - The copy may have a value whose tombstone this log has purged, or lack a tombstone that this log still needs.
  * - The copy may have records of an aborted transaction that this log no longer lists.
  */
+
+import type { OffsetRange } from '../../common/corruption.ts'
 import {
   BATCH_HEADER_BYTES,
   BatchField,
@@ -23,7 +25,6 @@ import {
 import { isBatchAt } from '../log/batch-selection.ts'
 import type { EpochLookup } from '../log/leader-epoch-cache.ts'
 import { restoreHeader } from './changed-byte.ts'
-import type { OffsetRange } from './corrupt-range.ts'
 import type { IntactCopy } from './intact-copy.ts'
 
 export interface RepairInput extends OffsetRange {

@@ -1,10 +1,15 @@
 /** Several replicas are corrupt at once. */
+
 import { expect, it } from 'vitest'
+import { atMostVersion } from '../../../src/broker/peers/broker-channel.ts'
 import { alterGroupOffsets, listGroupOffsets } from '../../../src/client/admin/group-offsets.ts'
 import { ClientError } from '../../../src/client/client-error.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
+import { errorCode } from '../../../src/protocol/errors.ts'
+import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { contentOf } from '../../../src/simulation/observers/replica-tracker.ts'
+import { createTopic } from '../../client/admin-calls.ts'
 import { type ReplicaCluster, replicaCluster } from './replica-cluster.ts'
 
 const VALUES = Array.from({ length: 60 }, (_, index) => `<value ${index}>`)
@@ -160,4 +165,29 @@ it('copies a compacted log again if its batch is gone elsewhere, and keeps the o
   await cluster.makeLeader(1)
   expect((await consumeUpTo(cluster, VALUES[59])).slice(0, 59)).toEqual(VALUES.toSpliced(10, 1))
   expect(disk.list('/data').filter(({ name }) => name.endsWith('-stray'))).toHaveLength(1)
+})
+
+it('returns no error for a corrupt range beside a readable partition', async () => {
+  const cluster = await filledCluster({ nodes: 1, replicas: [1] })
+  const { simulation, client } = cluster
+  await simulation.settled(createTopic(client, { name: 'other', replicas: [[1]] }))
+  await stopAll(cluster)
+  flip(cluster, 1, VALUES[0])
+  await simulation.start()
+
+  const errorCodes = async (names: string[]) => {
+    const topics = names.map((topic) => ({
+      topic,
+      partitions: [{ partition: 0, fetchOffset: 0n, partitionMaxBytes: 1e6 }],
+    }))
+    const connection = await client.retrying(() => client.connection(1))
+    const { responses } = await connection.request(atMostVersion(fetch, 11), {
+      maxWaitMs: 100,
+      minBytes: 1,
+      topics,
+    })
+    return responses.map(({ partitions }) => partitions[0].errorCode)
+  }
+  expect(await simulation.settled(errorCodes(['t', 'other']))).toEqual([0, 0])
+  expect(await simulation.settled(errorCodes(['t']))).toEqual([errorCode.KAFKA_STORAGE_ERROR])
 })
