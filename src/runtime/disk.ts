@@ -25,6 +25,8 @@ export type DiskErrorCode =
   | 'EMFILE'
   | 'ENFILE'
   | 'EBADF'
+  /** Storage raises this for a file that waits to be rebuilt. */
+  | 'EAGAIN'
   | 'EOTHER'
 
 export class DiskError extends Error {

@@ -238,6 +238,8 @@ export const limits = {
   disabledFeatureWarningIntervalMs: 60_000,
   /** Back-off for a checkpoint that a truncation is waiting for, after a full disk. */
   checkpointRetryMs: 500,
+  /** Back-off of a failed rebuild of a transaction index, which reads a whole segment. */
+  transactionIndexRebuildRetryMs: 10_000,
   /** Back-off of a sync that failed for lack of file descriptors. */
   syncRetryMs: 100,
   /** Concurrent syncs per log directory. It is below the size of the thread pool. */

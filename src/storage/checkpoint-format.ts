@@ -1,12 +1,23 @@
 /**
  * Kafka's text format for offset checkpoints and leader epoch checkpoints.
  *
- * A file has a version line, a count line and one line per entry. It has no checksum, so parsing is strict: a
+ * A file has a version line, a count line and one line per entry. Kafka writes no checksum, so parsing is strict: a
  * partial line, a wrong count or an unexpected byte invalidates the whole file. A torn checkpoint counts as
  * missing, never as offset 0.
  */
+import {
+  hasValidParity,
+  offsetWithParity,
+  type Trailer,
+  verifiedContent,
+  withChecksum,
+} from './checksums/text-checksum.ts'
 
 const VERSION = 0
+
+/** The checksum is the offset of a last entry, whose topic name no topic can have. */
+const CHECKSUM_TOPIC = '#crc32c'
+export const OFFSETS_TRAILER: Trailer = { before: `${CHECKSUM_TOPIC} 0 `, after: '\n' }
 
 export interface PartitionOffset {
   readonly topic: string
@@ -29,8 +40,8 @@ function entryLines(content: Buffer): string[] | null {
   return entries
 }
 
-function encode(entries: readonly string[]): Buffer {
-  return Buffer.from(`${[String(VERSION), String(entries.length), ...entries].join('\n')}\n`)
+function encode(entries: readonly string[], count = entries.length): Buffer {
+  return Buffer.from(`${[String(VERSION), String(count), ...entries].join('\n')}\n`)
 }
 
 function parseNonNegative(text: string | undefined): number | null {
@@ -40,12 +51,14 @@ function parseNonNegative(text: string | undefined): number | null {
 }
 
 export function encodePartitionOffsets(entries: readonly PartitionOffset[]): Buffer {
-  return encode(entries.map((entry) => `${entry.topic} ${entry.partition} ${entry.offset}`))
+  const lines = entries.map((entry) => `${entry.topic} ${entry.partition} ${entry.offset}`)
+  return withChecksum(encode(lines, lines.length + 1), OFFSETS_TRAILER)
 }
 
-/** Returns null if the file is malformed. */
+/** Returns null if the file is malformed, or has more than one flipped bit. */
 export function decodePartitionOffsets(content: Buffer): PartitionOffset[] | null {
-  const lines = entryLines(content)
+  const verified = verifiedContent(content, OFFSETS_TRAILER)
+  const lines = verified === null ? null : entryLines(verified)
   if (lines === null) return null
   const entries: PartitionOffset[] = []
   for (const line of lines) {
@@ -53,25 +66,28 @@ export function decodePartitionOffsets(content: Buffer): PartitionOffset[] | nul
     const partition = parseNonNegative(partitionText)
     const offset = parseNonNegative(offsetText)
     if (topic === undefined || partition === null || offset === null || rest.length > 0) return null
-    entries.push({ topic, partition, offset })
+    if (topic !== CHECKSUM_TOPIC) entries.push({ topic, partition, offset })
   }
   return entries
 }
 
 export function encodeEpochStarts(entries: readonly EpochStart[]): Buffer {
-  return encode(entries.map((entry) => `${entry.epoch} ${entry.startOffset}`))
+  return encode(
+    entries.map(({ epoch, startOffset }) => `${epoch} ${offsetWithParity(startOffset, String(epoch))}`),
+  )
 }
 
-/** Returns null if the file is malformed or its entries do not increase. */
+/** Returns null if the file is malformed or corrupt, or its entries do not increase. */
 export function decodeEpochStarts(content: Buffer): EpochStart[] | null {
   const lines = entryLines(content)
   if (lines === null) return null
   const entries: EpochStart[] = []
   for (const line of lines) {
-    const [epochText, startText, ...rest] = line.split(' ')
+    const [epochText, startText = '', ...rest] = line.split(' ')
     const epoch = parseNonNegative(epochText)
     const startOffset = parseNonNegative(startText)
     if (epoch === null || startOffset === null || rest.length > 0) return null
+    if (!hasValidParity(startText, epochText)) return null
     const previous = entries.at(-1)
     if (previous !== undefined && (epoch <= previous.epoch || startOffset < previous.startOffset)) return null
     entries.push({ epoch, startOffset })

@@ -1,7 +1,7 @@
 /** Classifies disk errors as transient, or as fatal to the log directory. */
 import { DiskError } from '../runtime/disk.ts'
 
-/** Out of disk space or file descriptors. Data that was already written is intact. */
+/** Out of disk space or file descriptors, or an index waits to be rebuilt. Data that was already written is intact. */
 export function isTransient(error: DiskError): boolean {
   switch (error.code) {
     case 'ENOSPC':
@@ -9,6 +9,7 @@ export function isTransient(error: DiskError): boolean {
     case 'EFBIG':
     case 'EMFILE':
     case 'ENFILE':
+    case 'EAGAIN':
       return true
     default:
       return false

@@ -20,9 +20,9 @@ describe('checkpoint files', () => {
       { topic: 'plain', partition: 3, offset: 123 },
     ]
     expect(decodePartitionOffsets(Buffer.from(text))).toEqual(entries)
-    expect(encodePartitionOffsets(entries).toString()).toBe(text)
-    expect(encodePartitionOffsets([]).toString()).toBe('0\n0\n')
-    expect(encodeEpochStarts([{ epoch: 2, startOffset: 120 }]).toString()).toBe('0\n1\n2 120\n')
+    expect(encodePartitionOffsets(entries).toString()).toBe(`${text.replace('2', '3')}#crc32c 0 0662967087\n`)
+    expect(encodePartitionOffsets([]).toString()).toMatch(/^0\n1\n#crc32c 0 \d{10}\n$/)
+    expect(encodeEpochStarts([{ epoch: 2, startOffset: 120 }]).toString()).toBe('0\n1\n2 0000000000000120\n')
   })
 
   it('are invalid if torn at any byte, empty, of another version or with a wrong count', () => {

@@ -3,10 +3,12 @@
  *
  * It makes a later start run every broker that may hold replicas, whatever that start asks for.
  */
+
 import { messageOf } from '../../common/errors.ts'
 import { type Disk, joinPath } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { replaceFileSync } from '../../storage/atomic-file.ts'
+import { JSON_TRAILER, jsonWithChecksum, verifiedContent } from '../../storage/checksums/text-checksum.ts'
 import type { ReadFile } from './config-entry.ts'
 
 /** In each directory of the first broker, this one holds those of the others. No partition can have this name. */
@@ -65,7 +67,9 @@ function hasBrokers(disk: Pick<Disk, 'status'>, directory: string): boolean {
 }
 
 function decodeLayout(content: Buffer): HostLayout {
-  const { version, hostId, count, brokers } = JSON.parse(content.toString()) ?? {}
+  // A change of more than one bit counts as an operator's edit.
+  const verified = verifiedContent(content, JSON_TRAILER) ?? content
+  const { version, hostId, count, brokers } = JSON.parse(verified.toString()) ?? {}
   if (version !== VERSION) throw new Error(`its version is not ${VERSION}`)
   const isValid =
     typeof hostId === 'string' &&
@@ -81,7 +85,7 @@ function decodeLayout(content: Buffer): HostLayout {
 
 /** Writes a copy to each directory, so that the layout survives the loss of a disk. Throws if none takes it. */
 export function writeLayout(disk: Disk, logDirectories: readonly string[], layout: HostLayout): void {
-  const content = Buffer.from(`${JSON.stringify({ version: VERSION, ...layout }, null, 2)}\n`)
+  const content = jsonWithChecksum(JSON.stringify({ version: VERSION, ...layout }, null, 2))
   const failures: string[] = []
   for (const directory of logDirectories) {
     try {

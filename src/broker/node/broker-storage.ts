@@ -114,8 +114,8 @@ export async function openStorage(
     // The log start checkpoint may still be that of a removed log.
     if (log.logEndOffset > 0 && isEmptied(stored))
       await new Promise<void>((resolve) => log.truncateFullyAndStartAt(0, resolve))
-    // A power loss right after the log was created may have dropped its topic id.
-    if (log.topicId === null) logs.assignTopicId(log, METADATA_TOPIC_ID)
+    // A power loss right after the log was created may have dropped its topic id, or the id is corrupt.
+    if (log.topicId !== METADATA_TOPIC_ID) logs.assignTopicId(log, METADATA_TOPIC_ID)
     // An empty log beside partitions must be filled from their history, and must never start a new one.
     const ownHistory = stored.history ?? (stored.isBlank || log.logEndOffset > 0 ? null : LEGACY_HISTORY)
     const history = stored.isBlank ? null : (rejoin?.history ?? ownHistory)

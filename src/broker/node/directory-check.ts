@@ -4,8 +4,10 @@
  * A missing mount looks like a new disk, and a missing metadata log like a new cluster. Where the other directories show
  * that the node had data, the node refuses to start instead of guessing.
  */
+
 import { type ClusterHistory, continues, decodeHistory } from '../../coordination/cluster-history.ts'
 import { type Disk, DiskError, joinPath } from '../../runtime/disk.ts'
+import { logStartCheckpointProblem } from '../../storage/directories/directory-checkpoints.ts'
 import {
   type DirectoryContents,
   inspectDirectory,
@@ -59,6 +61,8 @@ export function checkDirectories(disk: Disk, config: CheckedConfig): StoredNode 
           `The restore into ${path} is not complete. Repeat \`sluice restore\`, or empty the directory.`,
         )
       directories.push(inspectDirectory(disk, path))
+      const corruption = logStartCheckpointProblem(disk, path)
+      if (corruption !== null) throw new Error(corruption)
     } catch (error) {
       if (!(error instanceof DiskError)) throw error
       failures.push(`${path} cannot be used: ${error.message}`)

@@ -1,4 +1,5 @@
 /** Opens, creates and removes partition logs as the metadata assigns them to this broker. */
+
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import type { Log as EventLog } from '../../runtime/log.ts'
@@ -8,6 +9,7 @@ import type { CreateOutcome, LogManager } from '../../storage/directories/log-ma
 import { isTransient } from '../../storage/disk-errors.ts'
 import type { Log } from '../../storage/log/log.ts'
 import type { LogConfig } from '../../storage/log/log-config.ts'
+import { matchesTopicId } from '../../storage/log/metadata-files.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { LogStore, PartitionRegistry } from '../partitions/partition-registry.ts'
 
@@ -46,7 +48,7 @@ export class PartitionLogStore implements LogStore {
     if (existed) manager.restoreStray(topic, index, topicId)
     const log = manager.log(topic, index)
     if (log === null) return this.#create(topic, topicId, index, existed)
-    if (log.topicId === null && !this.assignTopicId(log, topicId)) return null
+    if (log.topicId !== topicId && !this.assignTopicId(log, topicId)) return null
     log.updateConfig(config)
     manager.setDuplicatesAside(log)
     return log
@@ -111,7 +113,7 @@ export class PartitionLogStore implements LogStore {
    * also persists the id, so those records were never acknowledged, and they may belong to an earlier topic of that name.
    */
   #belongsTo(log: Log, topicId: string): boolean {
-    if (log.topicId !== null || log.logEndOffset === 0) return (log.topicId ?? topicId) === topicId
+    if (log.topicId !== null || log.logEndOffset === 0) return matchesTopicId(log.topicId ?? topicId, topicId)
     return log.durableOffset > log.logStartOffset || this.#manager.directoryOf(log)?.wasClean === true
   }
 

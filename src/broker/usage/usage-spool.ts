@@ -3,10 +3,12 @@
  *
  * When a whole cluster shuts down, the topic becomes unavailable before the brokers have served their last requests.
  */
+
 import { decodePage, encodePage, type UsagePage } from '../../coordination/usage/page.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import type { World } from '../../runtime/world.ts'
 import { AtomicFile, readSmallFile } from '../../storage/atomic-file.ts'
+import { JSON_TRAILER, jsonWithChecksum, verifiedContent } from '../../storage/checksums/text-checksum.ts'
 
 const FILE_NAME = 'usage-spool'
 
@@ -27,7 +29,8 @@ export class UsageSpool {
     const { disk, log } = this.#world
     const { path } = this.#file
     try {
-      const [clusterId, ...lines] = readSmallFile(disk, path)?.toString().split('\n') ?? []
+      const content = readSmallFile(disk, path) ?? Buffer.alloc(0)
+      const [clusterId, ...lines] = (verifiedContent(content, JSON_TRAILER) ?? content).toString().split('\n')
       this.#isEmpty = lines.length === 0
       if (clusterId !== this.#clusterId) return []
       const pages = lines.flatMap((line) => decodePage(Buffer.from(line)) ?? [])
@@ -43,7 +46,10 @@ export class UsageSpool {
   replace(pages: readonly UsagePage[]): Promise<void> {
     if (this.#isEmpty && pages.length === 0) return Promise.resolve()
     this.#isEmpty = false
-    const content = (): Buffer => Buffer.from([this.#clusterId, ...pages.map(encodePage)].join('\n'))
+    const content = (): Buffer =>
+      pages.length === 0
+        ? Buffer.from(this.#clusterId)
+        : jsonWithChecksum([this.#clusterId, ...pages.map(encodePage)].join('\n'))
     return new Promise((resolve) => {
       this.#file.replace(content, (error) => {
         if (error !== null) this.#world.log.warn(`Cannot write ${this.#file.path}`, { reason: error.message })

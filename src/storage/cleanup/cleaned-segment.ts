@@ -55,8 +55,8 @@ export class CleanedOutput {
     if (this.#pendingBytes > 0) await this.#write()
     this.#segment.seal()
     // The cleaned segment needs complete indexes, so a full disk aborts the compaction.
-    const { offsetIndex, timeIndex, transactionIndex, log } = this.#segment
-    if ([offsetIndex, timeIndex, transactionIndex].some(({ entries }) => entries.hasBufferedEntries))
+    const { log } = this.#segment
+    if (this.#segment.indexFiles().some((entries) => entries.hasBufferedEntries))
       throw new DiskError('ENOSPC', log.path, 'no disk space for the indexes of a cleaned segment')
   }
 

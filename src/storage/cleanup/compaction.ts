@@ -9,6 +9,7 @@
 import { BatchField, baseTimestamp, hasDeleteHorizon, maxTimestamp } from '../../protocol/records/batch.ts'
 import type { LogState } from '../log/log-state.ts'
 import type { LogSyncer } from '../log/log-syncer.ts'
+import { findAbortedTransactions } from '../producers/aborted-transactions.ts'
 import { readTransactionMarker } from '../producers/transaction-marker.ts'
 import type { BatchInfo } from '../segment/batch-info.ts'
 import { wholeBatch } from '../segment/batch-records.ts'
@@ -127,7 +128,7 @@ export class Compaction {
       return this.#result(null)
     // Include aborts above the cleanable range: the last segment is copied in full, and so is its index.
     const transactions = new CompactionTransactions(
-      this.#state.segments.abortedTransactions(0, this.#state.logEndOffset),
+      findAbortedTransactions(this.#state, 0, this.#state.logEndOffset),
     )
     for (const group of groups) {
       const segments = group.map(({ segment }) => segment)

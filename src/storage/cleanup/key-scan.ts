@@ -1,6 +1,8 @@
 /** The first pass of a compaction: visits the keys of a log in order, without those of markers and aborted transactions. */
+
 import type { ScannedRecord } from '../../protocol/records/record-scanner.ts'
 import type { LogState } from '../log/log-state.ts'
+import { findAbortedTransactions } from '../producers/aborted-transactions.ts'
 import { readTransactionMarker } from '../producers/transaction-marker.ts'
 import { type BatchInfo, nextOffsetOf } from '../segment/batch-info.ts'
 import { wholeBatch } from '../segment/batch-records.ts'
@@ -57,7 +59,7 @@ export async function scanKeys(
   visitor: KeyVisitor,
 ): Promise<number | null> {
   const transactions = new CompactionTransactions(
-    state.segments.abortedTransactions(plan.firstDirtyOffset, plan.endOffset),
+    findAbortedTransactions(state, plan.firstDirtyOffset, plan.endOffset),
   )
   let endOffset = plan.firstDirtyOffset
   let refusedOffset: number | null = null

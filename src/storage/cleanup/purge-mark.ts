@@ -11,7 +11,9 @@
  * Such a copy must start again from the log start offset, and the mark tells it so. A copy inherits the mark along with
  * the gaps. The mark is durable before the gaps exist.
  */
+
 import { readSmallFile, replaceFileSync } from '../atomic-file.ts'
+import { hasValidParity, offsetWithParity } from '../checksums/text-checksum.ts'
 import { type LogState, type PurgeMark, pathIn } from '../log/log-state.ts'
 
 export const PURGED_OFFSET_FILE = 'purged-offset-checkpoint'
@@ -24,7 +26,7 @@ const FILE_FORMAT = /^0\n(\d{1,16})\n$/
 /** Returns null if the file is missing or corrupt. */
 export function decodePurgedOffset(content: Buffer | null): number | null {
   const offset = FILE_FORMAT.exec(content?.toString() ?? '')?.[1]
-  return offset === undefined ? null : Number(offset)
+  return offset === undefined || !hasValidParity(offset) ? null : Number(offset)
 }
 
 /** Call after recovery. If the file is corrupt, any offset may have been purged. Throws `DiskError`. */
@@ -54,5 +56,9 @@ export function inheritPurgeMark(state: LogState, sourceOffset: number): void {
 }
 
 function writeOffset(state: LogState, offset: number): void {
-  replaceFileSync(state.environment.disk, pathIn(state, PURGED_OFFSET_FILE), Buffer.from(`0\n${offset}\n`))
+  replaceFileSync(
+    state.environment.disk,
+    pathIn(state, PURGED_OFFSET_FILE),
+    Buffer.from(`0\n${offsetWithParity(offset)}\n`),
+  )
 }

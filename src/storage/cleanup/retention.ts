@@ -58,7 +58,7 @@ function verifiedPlan(
   const config = { ...state.config, ...(uploaded !== null && state.config.tiering) }
   const verified = new Set<Segment>()
   for (;;) {
-    const input = { ...retentionInputOf(state, isCorrupt, nowMs), config, isFollower, uploaded }
+    const input = { ...retentionInputOf(state, isCorrupt, nowMs, true), config, isFollower, uploaded }
     const plan = planRetention(input)
     if (plan.deleteCount === 0) return plan
     const ignoringAge = planRetention({ ...input, config: { ...config, retentionMs: -1 } })

@@ -19,8 +19,7 @@ const SWAP = '.swap'
 
 /** The segment's files that exist, the log file last. */
 function existingFiles(segment: Segment): PooledFile[] {
-  const indexes = [segment.offsetIndex, segment.timeIndex, segment.transactionIndex]
-  return [...indexes.filter((index) => index.entries.exists).map((index) => index.entries.file), segment.log]
+  return [...segment.indexFiles().flatMap(({ exists, file }) => (exists ? [file] : [])), segment.log]
 }
 
 function syncFile(file: PooledFile): Promise<void> {

@@ -5,10 +5,17 @@
  * Each file is replaced atomically, by one writer at a time. The offsets in an unreadable file are unknown,
  * not zero.
  */
+
 import type { Disk, DiskError } from '../../runtime/disk.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import { AtomicFile, readSmallFile, replaceFileSync } from '../atomic-file.ts'
-import { decodePartitionOffsets, encodePartitionOffsets, type PartitionOffset } from '../checkpoint-format.ts'
+import {
+  decodePartitionOffsets,
+  encodePartitionOffsets,
+  OFFSETS_TRAILER,
+  type PartitionOffset,
+} from '../checkpoint-format.ts'
+import { verifiedContent } from '../checksums/text-checksum.ts'
 import { partitionDirName } from './partition-dir-names.ts'
 
 const FILES = {
@@ -22,6 +29,14 @@ export type CheckpointKind = keyof typeof FILES
 
 /** A kind is null if its file is missing or invalid. */
 export type CheckpointedOffsets = Readonly<Record<CheckpointKind, ReadonlyMap<string, number> | null>>
+
+/** Unlike the other checkpoints, the log start offsets cannot be derived from the logs. Throws `DiskError`. */
+export function logStartCheckpointProblem(disk: Disk, directoryPath: string): string | null {
+  const path = joinPath(directoryPath, FILES.logStart)
+  const content = readSmallFile(disk, path)
+  if (content === null || verifiedContent(content, OFFSETS_TRAILER) !== null) return null
+  return `${path} does not match its checksum. Delete the file and start the node again. That loses no records, but some that DeleteRecords removed may be readable until you repeat it.`
+}
 
 export class DirectoryCheckpoints {
   readonly #files: Readonly<Record<CheckpointKind, AtomicFile>>

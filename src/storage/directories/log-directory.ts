@@ -48,6 +48,8 @@ export class LogDirectory {
   readonly #onFailure: (directory: LogDirectory, error: DiskError) => void
   #lock: DirectoryLock | null = null
   #properties: MetaProperties | null = null
+  /** The content of `meta.properties`. */
+  #storedProperties: Buffer | null = null
   #wasClean = false
   #brokerEpochAtStop = -1
   #syncHadFailed = false
@@ -143,6 +145,7 @@ export class LogDirectory {
     this.#lock = disk.lock(this.path)
     if (this.#lock === null) return false
     const content = readSmallFile(disk, joinPath(this.path, META_PROPERTIES_FILE))
+    this.#storedProperties = content
     this.#properties = content === null ? null : decodeMetaProperties(content)
     return true
   }
@@ -175,16 +178,14 @@ export class LogDirectory {
 
   /** Writes `meta.properties` unless it is up to date. Throws `DiskError`. */
   updateProperties(properties: MetaProperties): void {
-    if (
-      this.#properties !== null &&
-      encodeMetaProperties(this.#properties).equals(encodeMetaProperties(properties))
-    )
-      return
-    replaceFileSync(
-      this.#world.disk,
-      joinPath(this.path, META_PROPERTIES_FILE),
-      encodeMetaProperties(properties),
-    )
+    const content = encodeMetaProperties(properties)
+    if (this.#storedProperties?.equals(content)) return
+    const path = joinPath(this.path, META_PROPERTIES_FILE)
+    const failure = catchDiskError(() => replaceFileSync(this.#world.disk, path, content))
+    // A write that only adds the checksum or corrects a bit can wait while the disk is full.
+    const isUnchanged = this.#properties !== null && encodeMetaProperties(this.#properties).equals(content)
+    if (failure === null) this.#storedProperties = content
+    else if (!isUnchanged || !isTransient(failure)) throw failure
     this.#properties = properties
   }
 

@@ -3,9 +3,13 @@
  *
  * Unknown keys are ignored. Kafka and Sluice 0.1.0 therefore still open a directory that has the `sluice.` keys.
  */
+
 import { isUuid } from '../../protocol/uuid.ts'
+import { type Trailer, verifiedContent, withChecksum } from '../checksums/text-checksum.ts'
 
 export const META_PROPERTIES_FILE = 'meta.properties'
+
+const PROPERTIES_TRAILER: Trailer = { before: '#crc32c=', after: '\n' }
 
 export interface MetaProperties {
   readonly nodeId: number
@@ -32,7 +36,7 @@ export function encodeMetaProperties(properties: MetaProperties): Buffer {
   if (properties.nodeDirectoryIds !== undefined)
     lines.push(`sluice.directory.ids=${properties.nodeDirectoryIds.join(',')}`)
   if (properties.security?.length) lines.push(`sluice.security=${properties.security.join(',')}`)
-  return Buffer.from(`${lines.join('\n')}\n`)
+  return withChecksum(Buffer.from(`${lines.join('\n')}\n`), PROPERTIES_TRAILER)
 }
 
 function parseProperties(text: string): Map<string, string> {
@@ -55,7 +59,9 @@ function parseProperties(text: string): Map<string, string> {
 
 /** Returns null if the file is incomplete or has another version. */
 export function decodeMetaProperties(content: Buffer): MetaProperties | null {
-  const properties = parseProperties(content.toString('utf8'))
+  // A change of more than one bit counts as an operator's edit.
+  const verified = verifiedContent(content, PROPERTIES_TRAILER) ?? content
+  const properties = parseProperties(verified.toString('utf8'))
   const nodeId = properties.get('node.id')
   const clusterId = properties.get('cluster.id')
   const directoryId = properties.get('directory.id')

@@ -13,6 +13,7 @@ import { type CleanupOwner, LogCleanup } from '../cleanup/log-cleanup.ts'
 import { retentionInputOf } from '../cleanup/retention.ts'
 import type { RetentionInput } from '../cleanup/retention-plan.ts'
 import { isTransient } from '../disk-errors.ts'
+import { findAbortedTransactions } from '../producers/aborted-transactions.ts'
 import { lastSequenceOf, type ProducerEntry } from '../producers/producer-entry.ts'
 import { producersAsOf } from '../producers/producer-replay.ts'
 import { TransactionVerifications, type VerificationGuard } from '../producers/transaction-verification.ts'
@@ -414,7 +415,11 @@ export class Log implements PartitionLog {
   }
 
   abortedRanges(fromOffset: number, upperOffset: number): AbortedRange[] | null {
-    return this.#tryRead(() => this.state.segments.abortedTransactions(fromOffset, upperOffset))
+    return this.#tryRead(() =>
+      findAbortedTransactions(this.state, fromOffset, upperOffset, (segment) =>
+        this.integrity.suspect(segment),
+      ),
+    )
   }
 
   segmentAt(offset: number): { readonly baseOffset: number; readonly nextOffset: number } {

@@ -6,18 +6,25 @@
  * topic of the same name would adopt the data. A stale epoch checkpoint is harmful once its batches are
  * deleted, because the log would report a false history and be truncated for it.
  */
+
 import { isUuid } from '../../protocol/uuid.ts'
 import { type Disk, type DiskError, type DiskFile, joinPath } from '../../runtime/disk.ts'
 import { readSmallFile, replaceFileSync } from '../atomic-file.ts'
 import { decodeEpochStarts, type EpochStart, encodeEpochStarts } from '../checkpoint-format.ts'
+import { areNearlyEqual } from '../checksums/bit-correction.ts'
 import { asSyncFailure, isTransient, toDiskError } from '../disk-errors.ts'
 import type { ProducerEntry } from '../producers/producer-entry.ts'
-import { decodeProducerSnapshot, encodeProducerSnapshot } from '../producers/producer-snapshot.ts'
+import {
+  correctProducerSnapshot,
+  decodeProducerSnapshot,
+  encodeProducerSnapshot,
+} from '../producers/producer-snapshot.ts'
 import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
 import { type LogState, pathIn } from './log-state.ts'
 
 export const LEADER_EPOCH_FILE = 'leader-epoch-checkpoint'
 export const PARTITION_METADATA_FILE = 'partition.metadata'
+const TOPIC_ID_LENGTH = 22
 
 /** Not atomic. Use only for a file that nothing relies on yet, or that has a checksum. */
 export function writeInPlace(disk: Disk, path: string, content: Buffer): void {
@@ -47,7 +54,8 @@ export function snapshotProducers(state: LogState): void {
 /** Returns null if the file is missing or corrupt. */
 export function readSnapshot(state: LogState, offset: number): ProducerEntry[] | null {
   const content = readSmallFile(state.environment.disk, pathIn(state, segmentFileName(offset, 'snapshot')))
-  return content === null ? null : decodeProducerSnapshot(content)
+  if (content === null) return null
+  return decodeProducerSnapshot(content) ?? decodeProducerSnapshot(correctProducerSnapshot(content))
 }
 
 /** Returns null if the file is missing or corrupt. Recovery then reads the epochs from the batches. */
@@ -96,10 +104,25 @@ export function syncOrDropEpochs(state: LogState): boolean {
   }
 }
 
-/** Returns null if the directory has no valid topic id. */
+/**
+ * Topic ids are random, so a stored id that differs from `topicId` in one character is a corrupt copy of it. That makes the
+ * metadata the checksum of `partition.metadata`, which has no room for one.
+ */
+export function matchesTopicId(stored: string | null, topicId: string): boolean {
+  return stored !== null && areNearlyEqual(stored, topicId)
+}
+
+/** A file with one corrupt byte still names its topic. Without an id, a later topic of the same name would adopt the log. */
+function salvageTopicId(content: Buffer): string | null {
+  const text = content.toString('latin1')
+  const topicId = text.slice(-TOPIC_ID_LENGTH).replace(/[^\w-]/g, 'A')
+  return areNearlyEqual(text, encodePartitionMetadata(topicId).toString()) ? topicId : null
+}
+
+/** Returns null if the directory has no topic id. Compare the result with `matchesTopicId`. */
 export function readTopicId(disk: Disk, dir: string): string | null {
   const content = readSmallFile(disk, joinPath(dir, PARTITION_METADATA_FILE))
-  return content === null ? null : decodePartitionMetadata(content)
+  return content === null ? null : (decodePartitionMetadata(content) ?? salvageTopicId(content))
 }
 
 /** A new directory (`isNew`) needs no atomic write, because the log's first sync covers this file. */

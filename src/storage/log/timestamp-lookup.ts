@@ -105,8 +105,12 @@ export function findTimestampIn(
  */
 function startEntry(state: LogState, segment: Segment, timestampMs: number): TimestampOffset | null {
   const entry = segment.timeIndex.lastBefore(timestampMs)
-  if (entry === null || entry.offset >= state.writtenOffset || matchesBatch(state, segment, entry))
-    return entry
+  if (entry === null) return null
+  if (matchesBatch(state, segment, entry)) {
+    // A corrupt offset may point to a later batch with the same timestamp. The lower of two entries is safe.
+    const previous = segment.timeIndex.lastBefore(entry.timestampMs)
+    return previous === null || previous.offset < entry.offset ? previous : entry
+  }
   if (segment === state.segments.active) return null
   rebuildIndexes(state, segment)
   return segment.timeIndex.lastBefore(timestampMs)
@@ -155,7 +159,7 @@ export function findMaxTimestamp(log: SearchedLog, done: LookupCallback): void {
   if ('failure' in lookup) done(null, lookup.failure)
   else if (lookup.start === null || lookup.start.offset < log.logStartOffset) done(null, null)
   else {
-    const { timestampMs, offset } = lookup.start
-    search(log, offset, timestampMs, (record) => record.timestampMs === timestampMs, done)
+    // The indexed offset is not verified to be the first with this timestamp.
+    findTimestamp(log, lookup.start.timestampMs, done)
   }
 }

@@ -4,6 +4,7 @@ import { type LogState, pathIn } from '../log/log-state.ts'
 import { readSnapshot } from '../log/metadata-files.ts'
 import type { BatchInfo } from '../segment/batch-info.ts'
 import { verifiedFloor } from '../segment/index-repair.ts'
+import type { Segment } from '../segment/segment.ts'
 import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
 import { corruptionFoundBy, corruptionIn, type ScanFault, scanHeaders } from '../segment/segment-scan.ts'
 import type { ProducerEntry } from './producer-entry.ts'
@@ -30,15 +31,7 @@ export function snapshotOffsets(
  */
 export function producersAsOf(state: LogState, offset: number): ProducerEntry[] {
   const { segments, environment } = state
-  const producers = new ProducerState()
-  let fromOffset = segments.first.baseOffset
-  for (const snapshot of snapshotOffsets(state)) {
-    const entries = snapshot < fromOffset || snapshot > offset ? null : readSnapshot(state, snapshot)
-    if (entries === null) continue
-    producers.restore(entries, snapshot)
-    fromOffset = snapshot
-    break
-  }
+  const { producers, fromOffset } = snapshotAtOrBelow(state, offset)
   const nowMs = environment.clock.wallMs()
   for (const segment of segments.from(fromOffset)) {
     if (segment.baseOffset >= offset) break
@@ -50,6 +43,41 @@ export function producersAsOf(state: LogState, offset: number): ProducerEntry[] 
     })
   }
   return [...producers.entries()]
+}
+
+/** The transactions that the segment's markers abort, or the corruption that hides them. Throws `DiskError`. */
+export function abortsInSegment(state: LogState, target: Segment): CompletedTransaction[] | ScanFault {
+  const { producers, fromOffset } = snapshotAtOrBelow(state, target.baseOffset)
+  const aborts: CompletedTransaction[] = []
+  for (const segment of state.segments.from(fromOffset)) {
+    const scanned = scanHeaders(segment, state.environment.buffers, 0, (info, chunk, at) => {
+      const completed = info.baseOffset < fromOffset ? null : applyBatch(producers, 0, info, chunk, at)
+      if (completed?.isAbort === true && segment === target) aborts.push(completed)
+      producers.onHighWatermark(info.baseOffset)
+      return true
+    })
+    const range = segment.findings.ranges.find(({ mayHaveProducers }) => mayHaveProducers)
+    const fault = range === undefined ? corruptionFoundBy(scanned, segment) : corruptionIn(range, segment)
+    if (fault !== null) return fault
+    if (segment === target) break
+  }
+  return aborts
+}
+
+/** The state in the newest valid snapshot up to `offset`, and the offset to replay from. */
+function snapshotAtOrBelow(
+  state: LogState,
+  offset: number,
+): { producers: ProducerState; fromOffset: number } {
+  const producers = new ProducerState()
+  const { baseOffset } = state.segments.first
+  for (const snapshot of snapshotOffsets(state)) {
+    const entries = snapshot < baseOffset || snapshot > offset ? null : readSnapshot(state, snapshot)
+    if (entries === null) continue
+    producers.restore(entries, snapshot)
+    return { producers, fromOffset: snapshot }
+  }
+  return { producers, fromOffset: baseOffset }
 }
 
 export function removeSnapshots(state: LogState, offsets: readonly number[]): void {

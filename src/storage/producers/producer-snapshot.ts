@@ -6,7 +6,9 @@
  * duplicate detection covers all five after a restart. Kafka reads such a file and keeps the last entry of
  * each producer.
  */
+
 import { crc32c } from '../../protocol/records/crc32c.ts'
+import { correctBitAfterCrc, differInOneBit } from '../checksums/bit-correction.ts'
 import { readTimestamp, writeTimestamp } from '../segment/time-index.ts'
 import { type ProducerEntry, RECENT_BATCHES_MAX, type RecentBatch } from './producer-entry.ts'
 
@@ -68,6 +70,14 @@ function readEntry(bytes: Buffer, start: number): ProducerEntry {
     transactionStartOffset: Number(bytes.readBigInt64BE(start + 38)),
     batches: lastOffset >= 0 ? [batch] : [],
   }
+}
+
+/** Corrects one flipped bit in place. The snapshot at the log start cannot be rebuilt, because its batches are deleted. */
+export function correctProducerSnapshot(bytes: Buffer): Buffer {
+  if (bytes.length < HEADER_BYTES) return bytes
+  if (differInOneBit(bytes.readUInt16BE(0), VERSION)) bytes.writeInt16BE(VERSION, 0)
+  else correctBitAfterCrc(bytes.subarray(CRC_START))
+  return bytes
 }
 
 /** Returns one entry per producer, or null if the file is corrupt or has another version. */

@@ -16,7 +16,7 @@ export function decodeCleanShutdown(content: Buffer): number {
   try {
     const marker: unknown = JSON.parse(content.toString('utf8'))
     if (typeof marker !== 'object' || marker === null || !('brokerEpoch' in marker)) return -1
-    return typeof marker.brokerEpoch === 'number' ? marker.brokerEpoch : -1
+    return Number.isSafeInteger(marker.brokerEpoch) ? Number(marker.brokerEpoch) : -1
   } catch {
     return -1
   }

@@ -16,12 +16,14 @@ import type { LogEnvironment } from '../log/log-environment.ts'
 import type { LogState } from '../log/log-state.ts'
 import {
   LEADER_EPOCH_FILE,
+  matchesTopicId,
   PARTITION_METADATA_FILE,
   readEpochs,
   readTopicId,
   rewriteSmallFiles,
   writeTopicId,
 } from '../log/metadata-files.ts'
+import { verifyTransactionIndexes } from '../producers/aborted-transactions.ts'
 import { snapshotOffsets } from '../producers/producer-replay.ts'
 import { ProducerState } from '../producers/producer-state.ts'
 import { nextOffsetOf } from '../segment/batch-info.ts'
@@ -107,7 +109,7 @@ export function openLog(
   const files = resolveLeftoverFiles(environment, identity)
   const has = (name: string): boolean => files.some((file) => file.name === name)
   const topicId = has(PARTITION_METADATA_FILE) ? readTopicId(environment.disk, identity.folder) : null
-  if (topicId === DELETED_TOPIC_ID) {
+  if (matchesTopicId(topicId, DELETED_TOPIC_ID)) {
     removeMarkedDir(environment.disk, identity.folder)
     return null
   }
@@ -141,6 +143,7 @@ export function openLog(
   const { corruption } = recovered
   state.epochs.truncateFromStart(state.logStartOffset)
   if (has(PURGED_OFFSET_FILE)) loadPurgeMark(state)
+  verifyTransactionIndexes(state)
 
   const durableOffset = checkpoints.wasClean
     ? recovered.endOffset
@@ -283,6 +286,7 @@ function segmentsIn(files: readonly FileInfo[]): SegmentFiles[] {
       hasIndex: names.has(segmentFileName(parsed.offset, 'index')),
       hasTimeIndex: names.has(segmentFileName(parsed.offset, 'timeindex')),
       hasTransactionIndex: names.has(segmentFileName(parsed.offset, 'txnindex')),
+      hasTransactionChecksums: names.has(segmentFileName(parsed.offset, 'txncrc')),
       modifiedMs: file.modifiedMs,
     })
   }

@@ -169,7 +169,7 @@ export class RecoveryPointTracker implements RollListener {
     const unsealed = this.#sealRolled()
     const unsynced = this.#state.segments.all.filter((segment) => {
       // Truncation and recovery also change the transaction index.
-      segment.indexesUnsynced ||= segment.transactionIndex.entries.isDirty
+      segment.indexesUnsynced ||= segment.transactionIndex.isDirty
       return segment.indexesUnsynced
     })
     const isDone = target <= this.#recoveryPoint && !epochs.isDirty(logEndOffset)
@@ -209,9 +209,7 @@ export class RecoveryPointTracker implements RollListener {
   }
 
   #syncIndexes(segment: Segment, done: Done): void {
-    const files = [segment.offsetIndex, segment.timeIndex, segment.transactionIndex].map(
-      (index) => index.entries,
-    )
+    const files = segment.indexFiles()
     const finish = awaitAll(
       files.length,
       (error) => {

@@ -156,6 +156,14 @@ export class IndexFile {
     this.#storedCount = 0
   }
 
+  /** All complete entries, including the buffered ones. */
+  readEntries(): Buffer {
+    const stored = this.readAll().subarray(0, this.#stored() * this.entryBytes)
+    return this.#buffer === null
+      ? stored
+      : Buffer.concat([stored, this.#buffer.subarray(0, this.#bufferedBytes)])
+  }
+
   /** Reads the whole file, for validation. */
   readAll(): Buffer {
     const sizeBytes = this.#exists ? this.file.use().sizeBytes() : 0

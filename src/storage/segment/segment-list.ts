@@ -1,7 +1,6 @@
 /** The segments of one log in offset order. The list is never empty, and the last segment is active. */
 
 import type { Segment } from './segment.ts'
-import type { AbortedTransactionEntry } from './transaction-index.ts'
 
 export class SegmentList {
   #list: Segment[]
@@ -63,15 +62,6 @@ export class SegmentList {
   /** The segment that contains `offset` and all later ones. */
   from(offset: number): Segment[] {
     return this.#list.slice(Math.max(0, this.indexOf(offset)))
-  }
-
-  /** The aborted transactions that overlap [fromOffset, upperOffset). */
-  abortedTransactions(fromOffset: number, upperOffset: number): AbortedTransactionEntry[] {
-    const found: AbortedTransactionEntry[] = []
-    for (let i = Math.max(0, this.indexOf(fromOffset)); i < this.count; i++) {
-      if (this.at(i)?.transactionIndex.collect(fromOffset, upperOffset, found) === true) break
-    }
-    return found
   }
 
   /** The base offset of the following segment, or null. */

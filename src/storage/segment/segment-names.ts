@@ -3,7 +3,7 @@
  * while the file is being deleted or replaced.
  */
 
-export type SegmentFileRole = 'log' | 'index' | 'timeindex' | 'txnindex' | 'snapshot'
+export type SegmentFileRole = 'log' | 'index' | 'timeindex' | 'txnindex' | 'txncrc' | 'snapshot'
 
 /**
  * `deleted`: awaits removal. `cleaned`: compaction is writing it. `swap`: complete, and replacing the old
@@ -17,9 +17,9 @@ export interface SegmentFileName {
   readonly stage: SegmentFileStage
 }
 
-const PATTERN = /^(\d{20})\.(log|index|timeindex|txnindex|snapshot)(?:\.(deleted|cleaned|swap))?$/
+const PATTERN = /^(\d{20})\.(log|index|timeindex|txnindex|txncrc|snapshot)(?:\.(deleted|cleaned|swap))?$/
 
-const ROLES: readonly SegmentFileRole[] = ['log', 'index', 'timeindex', 'txnindex', 'snapshot']
+const ROLES: readonly SegmentFileRole[] = ['log', 'index', 'timeindex', 'txnindex', 'txncrc', 'snapshot']
 const STAGES: readonly SegmentFileStage[] = ['deleted', 'cleaned', 'swap']
 
 export function segmentFileName(offset: number, role: SegmentFileRole): string {

@@ -9,6 +9,7 @@ import { BATCH_HEADER_BYTES, maxTimestamp } from '../../protocol/records/batch.t
 import { joinPath } from '../../runtime/disk.ts'
 import { NO_FINDINGS, type SegmentFindings } from '../verification/corrupt-range.ts'
 import type { BatchInfo } from './batch-info.ts'
+import type { IndexFile } from './index-file.ts'
 import { OffsetIndex, RELATIVE_OFFSET_MAX } from './offset-index.ts'
 import { type OpenFiles, PooledFile } from './open-files.ts'
 import { type SegmentFileRole, segmentFileName } from './segment-names.ts'
@@ -23,6 +24,7 @@ export interface SegmentFiles {
   readonly hasIndex: boolean
   readonly hasTimeIndex: boolean
   readonly hasTransactionIndex: boolean
+  readonly hasTransactionChecksums?: boolean
   /** The file's modification time, which retention uses for batches without timestamps. */
   readonly modifiedMs: number
 }
@@ -72,7 +74,12 @@ export class Segment {
     this.log = file('log')
     this.offsetIndex = new OffsetIndex(file('index'), found.baseOffset, found.hasIndex)
     this.timeIndex = new TimeIndex(file('timeindex'), found.baseOffset, found.hasTimeIndex)
-    this.transactionIndex = new TransactionIndex(file('txnindex'), found.hasTransactionIndex)
+    this.transactionIndex = new TransactionIndex(
+      file('txnindex'),
+      found.hasTransactionIndex,
+      file('txncrc'),
+      found.hasTransactionChecksums === true,
+    )
     this.sizeBytes = found.sizeBytes
     this.writtenBytes = found.sizeBytes
     this.syncedBytes = found.sizeBytes
@@ -226,14 +233,14 @@ export class Segment {
     this.#offsetOfMaxTimestamp = offset
   }
 
+  indexFiles(): readonly IndexFile[] {
+    const { offsetIndex, timeIndex, transactionIndex } = this
+    return [offsetIndex.entries, timeIndex.entries, transactionIndex.entries, transactionIndex.checksums]
+  }
+
   /** The log file comes last. Its presence determines whether the segment exists. */
   pooledFiles(): readonly PooledFile[] {
-    return [
-      this.offsetIndex.entries.file,
-      this.timeIndex.entries.file,
-      this.transactionIndex.entries.file,
-      this.log,
-    ]
+    return [...this.indexFiles().map(({ file }) => file), this.log]
   }
 
   closeFiles(): void {

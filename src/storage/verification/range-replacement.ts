@@ -167,8 +167,7 @@ export class RangeReplacement {
       const output = new CleanedOutput(copy, state.config.indexIntervalBytes)
       const ranges = await this.#copyTo(output, batches, isValid)
       if (!isValid()) return false
-      for (let index = 0; index < transactionIndex.entries.count; index++)
-        copy.transactionIndex.append(transactionIndex.at(index))
+      transactionIndex.copyTo(copy.transactionIndex)
       await output.finish()
       copy.findings = { ...findings, ranges }
       if (ranges.length > 0)

@@ -41,7 +41,7 @@ function open() {
 describe('quorum-state', () => {
   it("writes Kafka's JSON and reads both of its versions", () => {
     expect(encodeQuorumState(voted).toString()).toBe(
-      '{"leaderId":-1,"leaderEpoch":7,"votedId":2,"votedDirectoryId":"Xv3_1d6tT8Ox8oVqv5cDpA","data_version":1}',
+      '{"leaderId":-1,"leaderEpoch":7,"votedId":2,"votedDirectoryId":"Xv3_1d6tT8Ox8oVqv5cDpA","data_version":1,"crc32c":"0988774523"}',
     )
     for (const state of [voted, led, initialQuorumState])
       expect(decodeQuorumState(encodeQuorumState(state))).toEqual(state)

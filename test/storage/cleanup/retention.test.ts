@@ -296,7 +296,7 @@ function logWithUnsavedEpoch(role = 'follower'): { readonly world: TestWorld; re
   log.recoveryTracker.advance(() => {})
   world.settle()
   append(7)
-  expect(world.content(EPOCH_FILE).toString()).toBe('0\n1\n3 0\n')
+  expect(world.content(EPOCH_FILE).toString()).toBe('0\n1\n3 000000000000000\n')
   return { world, log }
 }
 

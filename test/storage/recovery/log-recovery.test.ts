@@ -334,7 +334,7 @@ describe('recovery after an unclean shutdown', () => {
     log.close(() => {})
     world.settle()
     const file = world.content(EPOCH_FILE)
-    expect(file.toString()).toBe('0\n2\n1 0\n2 4\n')
+    expect(file.toString()).toBe('0\n2\n1 0000000000000000\n2 000000000000004\n')
     for (const bad of [
       Buffer.alloc(0),
       file.subarray(0, file.length - 2),

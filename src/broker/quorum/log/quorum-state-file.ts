@@ -6,11 +6,13 @@
  * entries, the votes are lost and the node could vote twice in one epoch. The node then refuses to start,
  * unless it is the only voter.
  */
+
 import type { DurableState } from '../../../coordination/raft/event.ts'
 import { UNKNOWN_DIRECTORY } from '../../../coordination/raft/message.ts'
 import { type Disk, type DiskError, joinPath } from '../../../runtime/disk.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { AtomicFile, readSmallFile } from '../../../storage/atomic-file.ts'
+import { JSON_TRAILER, jsonWithChecksum, verifiedContent } from '../../../storage/checksums/text-checksum.ts'
 import { isTransient } from '../../../storage/disk-errors.ts'
 import type { QuorumWorld } from '../raft-quorum-options.ts'
 
@@ -22,7 +24,7 @@ const NO_NODE = -1
 export const initialQuorumState: DurableState = { epoch: 0, votedFor: null, leaderId: null }
 
 export function encodeQuorumState(state: DurableState): Buffer {
-  return Buffer.from(
+  return jsonWithChecksum(
     JSON.stringify({
       leaderId: state.leaderId ?? NO_NODE,
       leaderEpoch: state.epoch,
@@ -33,11 +35,13 @@ export function encodeQuorumState(state: DurableState): Buffer {
   )
 }
 
-/** Reads versions 0 and 1. Returns null if the content is malformed. */
+/** Reads versions 0 and 1. Returns null if the content is malformed, or has more than one flipped bit. */
 export function decodeQuorumState(content: Buffer): DurableState | null {
+  const verified = verifiedContent(content, JSON_TRAILER)
+  if (verified === null) return null
   let fields: unknown
   try {
-    fields = JSON.parse(content.toString('utf8'))
+    fields = JSON.parse(verified.toString('utf8'))
   } catch {
     return null
   }
