@@ -238,6 +238,10 @@ export const limits = {
   disabledFeatureWarningIntervalMs: 60_000,
   /** Back-off for a checkpoint that a truncation is waiting for, after a full disk. */
   checkpointRetryMs: 500,
+  /** Restarts for a corrupt metadata log, without a successful start in between. */
+  metadataRepairsPerStartMax: 5,
+  /** How long transfers of a metadata snapshot may keep starting over before the leader checks its file. */
+  snapshotCheckDelayMs: 5_000,
   /** Back-off of a failed rebuild of a transaction index, which reads a whole segment. */
   transactionIndexRebuildRetryMs: 10_000,
   /** Back-off of a sync that failed for lack of file descriptors. */

@@ -39,7 +39,7 @@ export interface BrokerStorage {
   readonly history: ClusterHistory | null
   /** Ids of the working directories of `log.dirs`. */
   readonly directoryIds: readonly string[]
-  /** Id of the directory that holds the metadata log. */
+  /** The id by which the quorum knows the directory of the metadata log. */
   readonly metadataDirectoryId: string
   /** The broker's last epoch if it shut down cleanly, otherwise -1. */
   readonly previousBrokerEpoch: bigint
@@ -120,13 +120,14 @@ export async function openStorage(
     const ownHistory = stored.history ?? (stored.isBlank || log.logEndOffset > 0 ? null : LEGACY_HISTORY)
     const history = stored.isBlank ? null : (rejoin?.history ?? ownHistory)
     updateProperties(manager, { clusterId, ...(rejoin && history && { history: encodeHistory(history) }) })
+    const { directoryId, voterDirectoryId } = identityOf(manager.directoryOf(log))
     const folder = log.state.dir
     const maintenance = createMaintenance(manager, settings, world)
     return {
       clusterId,
       history,
       directoryIds: workingDirectoryIds(manager.directories),
-      metadataDirectoryId: identityOf(manager.directoryOf(log)).directoryId,
+      metadataDirectoryId: voterDirectoryId ?? directoryId,
       previousBrokerEpoch: BigInt(loaded.brokerEpochAtStop),
       manager,
       metadata: {
@@ -212,7 +213,7 @@ function openMetadataLog(
   const votes = readSmallFile(disk, statePath)
   // A voter that lost its votes could vote twice in an epoch. Under a new directory id it is no longer that voter.
   if (isEmptied(stored) && votes === null)
-    directory?.updateProperties({ ...identity, directoryId: randomUuid(world.random) })
+    directory?.updateProperties({ ...identity, voterDirectoryId: randomUuid(world.random) })
   if (existing !== null && !(isRejoining && holder?.metadataLog === 'present')) return existing
   if (existing !== null) manager.remove(existing, 'stray')
   const created = manager.create(METADATA_TOPIC, 0, METADATA_TOPIC_ID, identityOf(directory).directoryId)

@@ -2,13 +2,16 @@
  * The entry point of a node.
  *
  * A node without data, or one whose cluster was replaced by `sluice recover`, may find that it belongs to a peer's cluster.
- * It then shuts down and starts again with that identity, inside the same process.
+ * It then shuts down and starts again with that identity, inside the same process. It also restarts to repair its metadata log.
  */
+
+import { limits } from '../../runtime/limits.ts'
 import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import type { Endpoint } from '../config/endpoints.ts'
+import { MetadataCorruption } from '../quorum/errors.ts'
 import { RejoinRequired } from '../quorum/history-guard.ts'
-import { type BrokerOptions, Node } from './node.ts'
+import { type BrokerOptions, Node, type RestartCause } from './node.ts'
 
 export type { BrokerOptions }
 
@@ -26,27 +29,35 @@ export interface Broker {
   readonly endpoints: readonly Endpoint[]
 }
 
+function requiresRestart(error: unknown): error is RestartCause {
+  return error instanceof RejoinRequired || error instanceof MetadataCorruption
+}
+
 /** Does nothing until `start` is called. */
 export function createBroker(config: BrokerConfig, world: World, options: BrokerOptions = {}): Broker {
   let node = new Node(config, world, options, null)
   let isStopped = false
+  let repairCount = 0
   let onFailed: (error: Error) => void = () => {}
 
   async function run(): Promise<void> {
     try {
       await node.start()
     } catch (error) {
-      return await rejoinOrThrow(error)
+      return await restartOrThrow(error)
     }
+    repairCount = 0
     node.onFailed((error) => {
-      if (error instanceof RejoinRequired) rejoinOrThrow(error).catch(onFailed)
+      if (requiresRestart(error)) restartOrThrow(error).catch(onFailed)
       else onFailed(error)
     })
   }
 
-  async function rejoinOrThrow(error: unknown): Promise<void> {
-    if (!(error instanceof RejoinRequired)) throw error
-    world.log.info(error.message)
+  async function restartOrThrow(error: unknown): Promise<void> {
+    if (!requiresRestart(error)) throw error
+    if (error instanceof RejoinRequired) world.log.info(error.message)
+    else if (++repairCount <= limits.metadataRepairsPerStartMax) world.log.warn(error.message)
+    else throw new Error(`${error.message}. Repairs do not last, so replace the disk.`)
     await node.stop()
     if (isStopped) return
     node = new Node(config, world, options, error)

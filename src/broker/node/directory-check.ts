@@ -44,6 +44,10 @@ export function separateMetadataDirectory({
   return isLogDirectory ? null : metadataLogDirectory
 }
 
+export function hasConfiguredPeers({ quorum, nodeId }: CheckedConfig): boolean {
+  return quorum.bootstrapServers.length > 0 || quorum.voters.some(({ id }) => id !== nodeId)
+}
+
 export function isSamePath(one: string, other: string | null): boolean {
   const normalize = (path: string): string => path.replace(/^\.\/|\/+$/g, '')
   return other !== null && normalize(one) === normalize(other)
@@ -142,8 +146,7 @@ function metadataLogProblem(directories: readonly DirectoryContents[], config: C
   const holders = directories.filter(({ metadataLog }) => metadataLog !== 'missing')
   if (holders.length > 1)
     return `${holders.map(({ path }) => `${path}/${METADATA_LOG_NAME}`).join(' and ')} are both metadata logs. Move away the one that this node does not use.`
-  const { voters, bootstrapServers } = config.quorum
-  const hasPeers = bootstrapServers.length > 0 || voters.some(({ id }) => id !== config.nodeId)
+  const hasPeers = hasConfiguredPeers(config)
   const [holder] = holders
   // An empty directory is the operator's consent to copy the log from the quorum.
   if (holder?.metadataLog === 'present' || (holder !== undefined && hasPeers)) return null

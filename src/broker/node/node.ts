@@ -33,6 +33,7 @@ import { countQuorumTraffic } from '../monitoring/quorum-traffic.ts'
 import type { Listeners } from '../network/listeners.ts'
 import { replicaRoles } from '../partitions/replica-roles.ts'
 import { ClusterClock } from '../quorum/cluster-clock.ts'
+import { MetadataCorruption } from '../quorum/errors.ts'
 import type { RejoinRequired } from '../quorum/history-guard.ts'
 import { findDeletedTopics } from '../quorum/log/deleted-topics.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
@@ -47,6 +48,7 @@ import { type BrokerStorage, createVolumes, openStorage } from './broker-storage
 import { createListeners } from './client-listeners.ts'
 import { deltaSlices } from './delta-slices.ts'
 import { checkDirectories } from './directory-check.ts'
+import { repairMetadataLog, resumeMetadataRepair } from './metadata-repair.ts'
 import { openNodeQuorum } from './node-quorum.ts'
 import { type NodeSecurity, openSecurity } from './node-security.ts'
 import { serveObservability } from './observability.ts'
@@ -82,10 +84,14 @@ export interface BrokerOptions {
   readonly trustsClock?: boolean
 }
 
+/** Why a node starts again inside the same process. */
+export type RestartCause = RejoinRequired | MetadataCorruption
+
 export class Node {
   /** Gains its voters during startup if only bootstrap servers are configured. */
   #config: BrokerConfig
   readonly #rejoin: RejoinRequired | null
+  readonly #corruption: MetadataCorruption | null
   readonly #world: World
   readonly #options: BrokerOptions
   readonly #metrics = new MetricsRegistry()
@@ -105,9 +111,10 @@ export class Node {
   #ready = false
   #stopped: Promise<void> | null = null
 
-  constructor(config: BrokerConfig, world: World, options: BrokerOptions, rejoin: RejoinRequired | null) {
+  constructor(config: BrokerConfig, world: World, options: BrokerOptions, cause: RestartCause | null) {
     this.#config = config
-    this.#rejoin = rejoin
+    this.#rejoin = cause instanceof MetadataCorruption ? null : cause
+    this.#corruption = cause instanceof MetadataCorruption ? cause : null
     this.#clusterClock = new ClusterClock(world, this.#metrics, options.trustsClock)
     this.#options = options
     this.#audit = new AuditLog(world.clock, world.log, this.#metrics)
@@ -161,8 +168,10 @@ export class Node {
     }
 
     const { disk } = this.#world
-    const stored = checkDirectories(disk, config)
-    checkStoredSecurity(stored, config)
+    resumeMetadataRepair(disk, config)
+    const found = checkDirectories(disk, config)
+    checkStoredSecurity(found, config)
+    const stored = repairMetadataLog(this.#world, config, found, this.#corruption)
     if (this.#rejoin !== null) checkRejoin(disk, stored, config.nodeId, this.#rejoin)
     const needsVoters =
       this.#rejoin !== null || stored.directories.every(({ metadataLog }) => metadataLog !== 'present')

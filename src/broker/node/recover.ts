@@ -1,9 +1,10 @@
 /**
  * `sluice recover`: makes a stopped voter the only voter of a new history that continues its own.
  *
- * The only write is one metadata snapshot beyond the end of the log, so the recovery is atomic. At its next start the node
- * replaces its log with that snapshot. The other configured voters join as they catch up.
+ * It atomically replaces the metadata log with one snapshot beyond its end, and keeps the old files as a stray. Of a corrupt
+ * log it uses the entries before the corruption. The other configured voters join as they catch up.
  */
+
 import { sharesHost } from '../../common/hosts.ts'
 import { type ClusterHistory, decodeHistory, LEGACY_HISTORY } from '../../coordination/cluster-history.ts'
 import { unsupportedLevelProblem } from '../../coordination/metadata/feature-support.ts'
@@ -18,10 +19,11 @@ import {
   recoveryRecords,
 } from '../../coordination/metadata/recovery-plan.ts'
 import type { Voter } from '../../coordination/raft/message.ts'
-import { batchSizeBytes, lastOffset, leaderEpoch } from '../../protocol/records/batch.ts'
+import { baseOffset, lastOffset, leaderEpoch, maxTimestamp } from '../../protocol/records/batch.ts'
 import { type DirectoryLock, type Disk, joinPath } from '../../runtime/disk.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
+import { DirectoryCheckpoints } from '../../storage/directories/directory-checkpoints.ts'
 import {
   type DirectoryContents,
   inspectDirectory,
@@ -31,9 +33,11 @@ import type { MetaProperties } from '../../storage/directories/meta-properties.t
 import { OfflineLogReader } from '../../storage/directories/offline-log-reader.ts'
 import { MetadataSnapshots } from '../../storage/log/metadata-snapshots.ts'
 import { BROKERS_DIRECTORY } from '../config/host-layout.ts'
+import { commitReplacement, prepareReplacement, settleReplacement } from '../quorum/log/log-replacement.ts'
 import { metadataRecordsOf, votersIn } from '../quorum/log/metadata-batches.ts'
 import { readQuorumState } from '../quorum/log/quorum-state-file.ts'
 import { loadedSnapshot } from '../quorum/log/snapshot-manager.ts'
+import { batchesOfLog } from '../quorum/log/stored-batches.ts'
 import { votersRecords } from '../quorum/voters/voter-records.ts'
 
 export interface RecoverOptions {
@@ -60,6 +64,8 @@ export interface RecoveryReport {
   readonly lostNodes: readonly number[]
   /** When the last metadata record on this node was written. Null if only a snapshot is left. */
   readonly lastMetadataMs: number | null
+  /** The records from the first corrupt batch on, which the recovery gives up. */
+  readonly lostMetadataRecords: number
   readonly partitions: readonly RecoveredPartition[]
   /** A recovery was executed, now or earlier, and the node has not started since. */
   readonly isRecovered: boolean
@@ -70,6 +76,8 @@ interface StoredMetadata {
   voters: readonly Voter[] | null
   history: ClusterHistory | null
   endOffset: number
+  /** Above `endOffset` if entries are corrupt or follow a corrupt one. */
+  knownEndOffset: number
   epoch: number
   lastRecordMs: number | null
 }
@@ -81,15 +89,16 @@ export async function recover(world: RecoverWorld, options: RecoverOptions): Pro
   const locks: DirectoryLock[] = []
   try {
     const directories = options.directories.map((path) => {
-      const contents = inspectDirectory(disk, path)
-      if (typeof contents.properties === 'string')
+      const { properties } = inspectDirectory(disk, path)
+      if (typeof properties === 'string')
         throw new Error(
           `${path} is not a node's data directory: it has no valid meta.properties. With --nodes, pass the directory of one node.`,
         )
       const lock = disk.lock(path)
       if (lock === null) throw new Error(`${path} is in use. Stop the node first.`)
       locks.push(lock)
-      return { ...contents, properties: contents.properties }
+      settleReplacement(disk, path)
+      return { ...inspectDirectory(disk, path), properties }
     })
     const [holder, ...others] = directories.filter(({ metadataLog }) => metadataLog === 'present')
     if (holder === undefined || others.length > 0)
@@ -113,7 +122,7 @@ async function recoverNode(
   { disk, random, clock }: RecoverWorld,
   { keep, execute }: RecoverOptions,
   metadataDirectory: string,
-  { nodeId, clusterId, directoryId, history: boundHistory }: MetaProperties,
+  { nodeId, clusterId, directoryId, voterDirectoryId = directoryId, history: boundHistory }: MetaProperties,
   directories: readonly DirectoryContents[],
 ): Promise<RecoveryReport> {
   const path = joinPath(metadataDirectory, METADATA_LOG_NAME)
@@ -121,6 +130,15 @@ async function recoverNode(
   const stored = readMetadata(disk, path, snapshots)
   const unsupported = unsupportedLevelProblem(stored.image)
   if (unsupported !== null) throw new Error(unsupported)
+
+  const syncedOffset = new DirectoryCheckpoints(disk, metadataDirectory)
+    .read()
+    .recoveryPoint?.get(METADATA_LOG_NAME)
+  const knownEndOffset = Math.max(stored.knownEndOffset, syncedOffset ?? 0)
+  if (stored.endOffset === 0 && knownEndOffset > 0)
+    throw new Error(
+      `The metadata log in ${path} is corrupt from its start. Use another voter, or restore a backup.`,
+    )
 
   const self = stored.voters?.find(({ id }) => id === nodeId)
   if (stored.voters === null || self === undefined)
@@ -144,15 +162,17 @@ async function recoverNode(
   const partitions = describePartitions(disk, directories, stored.image, nodeId, lostNodes)
   if (execute && pending === null) {
     const history = { id: randomUuid(random), recovery: { previousId: previous.id, lostNodes } }
-    await snapshots.write(
-      stored.endOffset + 1,
+    const replacement = prepareReplacement(disk, metadataDirectory)
+    await new MetadataSnapshots(disk, replacement, () => clock.wallMs()).write(
+      knownEndOffset + 1,
       readQuorumState(disk, path, stored.epoch, true).epoch + 1,
       recoveryRecords(stored.image, nodeId, lostNodes).map((record) =>
         encodeAtLevel(record, stored.image.features),
       ),
       clock.wallMs(),
-      votersRecords([{ ...self, directoryId }], false, history),
+      votersRecords([{ ...self, directoryId: voterDirectoryId }], false, history),
     )
+    commitReplacement({ disk, random }, metadataDirectory)
   }
 
   return {
@@ -160,6 +180,7 @@ async function recoverNode(
     clusterId,
     lostNodes,
     lastMetadataMs: stored.lastRecordMs,
+    lostMetadataRecords: knownEndOffset - stored.endOffset,
     partitions,
     isRecovered: execute || pending !== null,
   }
@@ -175,14 +196,16 @@ function readMetadata(disk: Disk, path: string, snapshots: MetadataSnapshots): S
     history: snapshot?.history ?? null,
     endOffset: snapshot?.id.endOffset ?? 0,
     epoch: snapshot?.id.epoch ?? 0,
+    knownEndOffset: snapshots.list()[0]?.endOffset ?? 0,
     lastRecordMs: null,
   }
-  new OfflineLogReader(disk, path).forEachBatch((info, chunk, at) => {
-    const batch = chunk.subarray(at, at + batchSizeBytes(chunk, at))
-    stored.lastRecordMs = info.maxTimestampMs
-    if (lastOffset(batch, 0) < stored.endOffset) return true
+  for (const { bytes: batch } of batchesOfLog(disk, path)) {
+    stored.knownEndOffset = Math.max(stored.knownEndOffset, lastOffset(batch, 0) + 1)
+    if (baseOffset(batch, 0) > stored.endOffset) continue
+    stored.lastRecordMs = maxTimestamp(batch, 0)
+    if (lastOffset(batch, 0) < stored.endOffset) continue
     const applied = apply(stored.image, metadataRecordsOf(batch, stored.endOffset))
-    if (info.baseOffset > stored.endOffset || !applied.ok)
+    if (!applied.ok)
       throw new Error(`The metadata log in ${path} cannot be applied from offset ${stored.endOffset} on`)
     stored.image = applied.image
     stored.endOffset = lastOffset(batch, 0) + 1
@@ -191,8 +214,7 @@ function readMetadata(disk: Disk, path: string, snapshots: MetadataSnapshots): S
       stored.voters = voters
       stored.history = history ?? stored.history
     }
-    return true
-  })
+  }
   return stored
 }
 

@@ -43,3 +43,14 @@ export class VoterChangeRejected extends Error {
 
 /** This node does not support a finalized feature level. The message names the remedy. */
 export class UnsupportedFeatureLevel extends Error {}
+
+/** The node must restart to repair its metadata log or snapshot. */
+export class MetadataCorruption extends Error {
+  /** Flipped bits were corrected just before, so only a copy from the quorum can help. */
+  readonly isFoundAtStartup: boolean
+
+  constructor(dir: string, reason: string, isFoundAtStartup: boolean) {
+    super(`The metadata log in ${dir} is corrupt: ${reason}`)
+    this.isFoundAtStartup = isFoundAtStartup
+  }
+}

@@ -5,15 +5,17 @@
  * after it. All loaded state is durable before the node contacts a peer. Loading fails with an
  * operator-facing error if continuing could undo committed state.
  */
+
 import { continues } from '../../coordination/cluster-history.ts'
 import { emptyImage } from '../../coordination/metadata/image/image.ts'
 import { UNKNOWN_DIRECTORY, type Voter } from '../../coordination/raft/message.ts'
 import type { RaftInitialState } from '../../coordination/raft/raft-node.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
+import { MetadataCorruption } from './errors.ts'
 import { type VotersAt, votersIn } from './log/metadata-batches.ts'
 import { metadataLogChunks } from './log/metadata-log-reader.ts'
 import { readQuorumState } from './log/quorum-state-file.ts'
-import { epochSpans } from './log/raft-log.ts'
+import { corruptionOf, epochSpans } from './log/raft-log.ts'
 import { type LoadedSnapshot, loadedSnapshot } from './log/snapshot-manager.ts'
 import { RaftQuorum } from './raft-quorum.ts'
 import type { QuorumStorage, QuorumWorld, RaftQuorumOptions } from './raft-quorum-options.ts'
@@ -27,24 +29,19 @@ export async function openRaftQuorum(
   world: QuorumWorld,
 ): Promise<RaftQuorum> {
   const { log, snapshots, folder } = storage
-  if (log.isOffline || log.corruption !== null)
-    throw new Error(
-      `Cannot read the metadata log in ${folder}: ${log.corruption?.reason ?? 'its directory failed'}`,
-    )
+  if (log.isOffline) throw new Error(`Cannot read the metadata log in ${folder}: its directory failed`)
+  throwIfCorrupt(storage)
   // The previous process may have died between a rename and its sync. Sync before truncating the log for that
   // snapshot, or repeating that vote.
   world.disk.syncDirectorySync(folder)
 
   const newest = snapshots.latest()
   const snapshot = newest === null ? null : loadedSnapshot(newest)
+  checkSnapshotCoverage(storage, snapshot)
   await finishSnapshotInstall(log, snapshot)
-  if (log.logStartOffset > (snapshot?.id.endOffset ?? 0))
-    throw new Error(
-      `The metadata log in ${folder} starts at offset ${log.logStartOffset}, and no snapshot covers the earlier records`,
-    )
 
   await syncLog(log)
-  const scanned = await scan(log, snapshot?.id.endOffset ?? 0)
+  const scanned = await scan(log, snapshot?.id.endOffset ?? 0).finally(() => throwIfCorrupt(storage))
   const voters = new VoterLog(configuredVoters(options), [...votersOfSnapshot(snapshot), ...scanned.voters])
   const stored = options.storedHistory ?? null
   if (stored !== null && voters.history !== null && !continues(voters.history, stored))
@@ -74,6 +71,28 @@ export async function openRaftQuorum(
     bytesSinceSnapshot: scanned.sizeBytes,
     codec: await codecFor(isOnlyVoter && options.listener === null && options.voters.length <= 1),
   })
+}
+
+function throwIfCorrupt({ log, folder }: QuorumStorage): void {
+  const reason = corruptionOf(log)
+  if (reason !== null) throw new MetadataCorruption(folder, reason, true)
+}
+
+/** A corrupt snapshot is harmless if the log leads from an older, `valid` one to its end. */
+function checkSnapshotCoverage(
+  { log, snapshots, folder }: QuorumStorage,
+  valid: LoadedSnapshot | null,
+): void {
+  const validOffset = valid?.id.endOffset ?? 0
+  const newestOffset = snapshots.list()[0]?.endOffset ?? 0
+  if (log.logStartOffset > validOffset)
+    throw new MetadataCorruption(
+      folder,
+      `it starts at offset ${log.logStartOffset}, and no snapshot covers the earlier records`,
+      true,
+    )
+  if (newestOffset > Math.max(validOffset, log.logEndOffset))
+    throw new MetadataCorruption(folder, `the snapshot at offset ${newestOffset} is invalid`, true)
 }
 
 /** A standalone node does not load protobuf. */

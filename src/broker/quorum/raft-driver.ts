@@ -294,7 +294,11 @@ export class RaftDriver {
     if (slice !== null && isStillLeader && slice.sizeBytes > 0 && slice.baseOffset === previous.endOffset) {
       const batches = slice.buffers
       const spans = checkedSpans(batches)
-      if (spans === null) throw new Error(`The metadata log is corrupt at offset ${previous.endOffset}`)
+      if (spans === null) {
+        slice.release()
+        this.#parts.log.reportCorruption(`a batch from offset ${previous.endOffset} on is invalid`)
+        return
+      }
       const leaderId = self.id
       links.send(to, {
         type: 'append-request',

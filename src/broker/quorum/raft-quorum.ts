@@ -11,7 +11,7 @@ import type { RaftMessage, ReplicaKey, Voter } from '../../coordination/raft/mes
 import { createRaftNode, type RaftInitialState, type RaftStatus } from '../../coordination/raft/raft-node.ts'
 import type { PeerAddress, PeerServer } from '../../runtime/peers.ts'
 import { CatchUp, type CatchUpView } from './catch-up.ts'
-import { NotController, UnsupportedFeatureLevel } from './errors.ts'
+import { MetadataCorruption, NotController, UnsupportedFeatureLevel } from './errors.ts'
 import { FeatureGuard } from './feature-guard.ts'
 import { HistoryConflict, HistoryGuard, RejoinRequired } from './history-guard.ts'
 import { Leadership, type LeadershipHost } from './leadership.ts'
@@ -106,6 +106,7 @@ export class RaftQuorum implements ClusterQuorum {
       persisted: (endOffset) => this.#driver.receive({ type: 'log-persisted', endOffset }),
       rolledBack: (fromOffset) => this.#leadership.onRolledBack(fromOffset),
       failed: (reason) => this.#fail(new Error(`Cannot write the metadata log: ${reason}`)),
+      corrupted: (reason) => this.#fail(new MetadataCorruption(storage.folder, reason, false)),
     })
     this.#stateFile = new QuorumStateFile(world, storage.folder, (error) => this.#fail(error))
     this.#timers = new RaftTimers(world, options.timeouts, (timer) =>
@@ -464,7 +465,7 @@ export class RaftQuorum implements ClusterQuorum {
     if (this.#failure !== null || this.#stopped !== null) return
     this.#failure = error
     if (
-      ![RejoinRequired, HistoryConflict, UnsupportedFeatureLevel].some(
+      ![RejoinRequired, HistoryConflict, MetadataCorruption, UnsupportedFeatureLevel].some(
         (expected) => error instanceof expected,
       )
     )

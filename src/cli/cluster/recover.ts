@@ -14,6 +14,7 @@ interface Report {
   readonly clusterId: string
   readonly lostNodes: readonly number[]
   readonly lastMetadataMs: number | null
+  readonly lostMetadataRecords: number
   readonly isRecovered: boolean
   readonly partitions: readonly {
     readonly topic: string
@@ -37,6 +38,7 @@ function summaryOf({
   clusterId,
   lostNodes,
   lastMetadataMs,
+  lostMetadataRecords,
   partitions,
   isRecovered,
 }: Report): string {
@@ -46,8 +48,10 @@ function summaryOf({
     lastMetadataMs === null
       ? ''
       : ` Its last metadata change is from ${new Date(lastMetadataMs).toISOString()}.`
+  const corruption = `The metadata log is corrupt, and its last ${lostMetadataRecords} records are lost, including any changes of configs and ACLs. Partitions that are not listed here become -stray directories.`
   return [
     `Node ${nodeId} of cluster ${clusterId}. Lost nodes: ${lostNodes.join(', ') || 'none'}.${lastChange}`,
+    ...(lostMetadataRecords > 0 ? [corruption] : []),
     `${count('in-sync')} partitions were in sync, ${count('out-of-sync')} may lack acknowledged records, and ${count('lost')} have no surviving replica.`,
     'If the other nodes ran on after this one stopped, everything they accepted since then is missing too.',
     'New records will reuse the offsets of the missing ones, and a consumer that keeps running can skip them without an error.',

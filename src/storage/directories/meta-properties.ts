@@ -16,6 +16,8 @@ export interface MetaProperties {
   readonly clusterId: string
   /** base64url, like a topic id. */
   readonly directoryId: string
+  /** Replaces `directoryId` in the quorum, once the directory has lost its metadata log but kept its partitions. */
+  readonly voterDirectoryId?: string
   /** The encoded cluster history that the data belongs to. Absent until the node has joined a quorum. */
   readonly history?: string
   /** The ids of all directories that the node used at its last start. */
@@ -32,6 +34,8 @@ export function encodeMetaProperties(properties: MetaProperties): Buffer {
     `directory.id=${properties.directoryId}`,
     `node.id=${properties.nodeId}`,
   ]
+  if (properties.voterDirectoryId !== undefined)
+    lines.push(`sluice.voter.directory.id=${properties.voterDirectoryId}`)
   if (properties.history !== undefined) lines.push(`sluice.history=${properties.history}`)
   if (properties.nodeDirectoryIds !== undefined)
     lines.push(`sluice.directory.ids=${properties.nodeDirectoryIds.join(',')}`)
@@ -68,6 +72,7 @@ export function decodeMetaProperties(content: Buffer): MetaProperties | null {
   if (properties.get('version') !== '1' || nodeId === undefined || !/^\d{1,10}$/.test(nodeId)) return null
   if (clusterId === undefined || clusterId === '' || directoryId === undefined || !isUuid(directoryId))
     return null
+  const voterDirectoryId = properties.get('sluice.voter.directory.id')
   const history = properties.get('sluice.history')
   const directoryIds = properties.get('sluice.directory.ids')
   const security = properties.get('sluice.security')
@@ -75,6 +80,7 @@ export function decodeMetaProperties(content: Buffer): MetaProperties | null {
     nodeId: Number(nodeId),
     clusterId,
     directoryId,
+    ...(voterDirectoryId && { voterDirectoryId }),
     ...(history && { history }),
     ...(directoryIds && { nodeDirectoryIds: directoryIds.split(',') }),
     ...(security && { security: security.split(',') }),

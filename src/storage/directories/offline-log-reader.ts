@@ -3,7 +3,7 @@ import { type Disk, joinPath } from '../../runtime/disk.ts'
 import { BufferPool } from '../segment/buffer-pool.ts'
 import { OpenFiles, PooledFile } from '../segment/open-files.ts'
 import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
-import { type ScanOptions, type ScanResult, scanSegment } from '../segment/segment-scan.ts'
+import { type ScanResult, scanSegment } from '../segment/segment-scan.ts'
 
 export class OfflineLogReader {
   readonly #disk: Disk
@@ -30,19 +30,10 @@ export class OfflineLogReader {
   /** The offset after the last valid batch of the last segment. */
   endOffset(): number {
     const last = this.#baseOffsets.at(-1)
-    return last === undefined ? 0 : this.#scan(last, () => true).nextOffset
+    return last === undefined ? 0 : this.#scan(last).nextOffset
   }
 
-  /** Visits every valid batch. Only the last segment may end in a torn write. */
-  forEachBatch(visit: ScanOptions['visit']): void {
-    for (const baseOffset of this.#baseOffsets) {
-      const { fault, nextOffset } = this.#scan(baseOffset, visit)
-      if (fault !== null && baseOffset !== this.#baseOffsets.at(-1))
-        throw new Error(`The log in ${this.#path} is corrupt at offset ${nextOffset}: ${fault}`)
-    }
-  }
-
-  #scan(baseOffset: number, visit: ScanOptions['visit']): ScanResult {
+  #scan(baseOffset: number): ScanResult {
     const path = joinPath(this.#path, segmentFileName(baseOffset, 'log'))
     const file = new PooledFile(new OpenFiles(this.#disk, 1), path)
     const endPosition = this.#disk.status(path)?.sizeBytes ?? 0
@@ -52,7 +43,7 @@ export class OfflineLogReader {
         endPosition,
         verifyFromPosition: 0,
         offsetMin: baseOffset,
-        visit,
+        visit: () => true,
       })
     } finally {
       file.close()

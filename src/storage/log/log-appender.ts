@@ -15,6 +15,7 @@ import type { ProducerChange } from '../producers/producer-state.ts'
 import { readTransactionMarker } from '../producers/transaction-marker.ts'
 import type { TransactionVerifications } from '../producers/transaction-verification.ts'
 import { type BatchInfo, nextOffsetOf } from '../segment/batch-info.ts'
+import { verifiedMaxTimestampMs } from '../segment/index-repair.ts'
 import { RELATIVE_OFFSET_MAX } from '../segment/offset-index.ts'
 import { Segment } from '../segment/segment.ts'
 import type { InspectedBatches } from './append-outcome.ts'
@@ -298,6 +299,8 @@ export class LogAppender {
   ): Segment {
     const { segments, config, logEndOffset, environment } = this.#state
     const { active } = segments
+    // New entries would bury a corrupt last entry of the time index, and with it the max timestamp.
+    if (!active.isTimeIndexVerified) verifiedMaxTimestampMs(this.#state, active)
     const isFull =
       active.sizeBytes > Math.min(config.segmentBytes, environment.volume.segmentBytesMax) - sizeBytes ||
       active.isIndexFull(config.segmentIndexBytes) ||

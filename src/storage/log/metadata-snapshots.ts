@@ -100,6 +100,13 @@ export function* snapshotBatches(
   yield batch([control({ type: 'snapshotFooter', value: { version: 0 } })], true)
 }
 
+function isValidBatch(bytes: Buffer, position: number): boolean {
+  const left = bytes.length - position
+  const sizeBytes = left < BATCH_HEADER_BYTES ? 0 : batchSizeBytes(bytes, position)
+  if (sizeBytes < BATCH_HEADER_BYTES || sizeBytes > left) return false
+  return magicOf(bytes, position) === MAGIC && isCrcValid(bytes, position)
+}
+
 /** Returns null if the snapshot is torn or corrupt, or lacks its header or footer. */
 export function decodeSnapshot(bytes: Buffer): SnapshotContent | null {
   const values: Buffer[] = []
@@ -107,10 +114,7 @@ export function decodeSnapshot(bytes: Buffer): SnapshotContent | null {
   const has = (type: ControlRecord['type']): boolean => controls.some((record) => record.type === type)
   let position = 0
   while (position < bytes.length) {
-    const left = bytes.length - position
-    if (left < BATCH_HEADER_BYTES || batchSizeBytes(bytes, position) > left || has('snapshotFooter'))
-      return null
-    if (magicOf(bytes, position) !== MAGIC || !isCrcValid(bytes, position)) return null
+    if (!isValidBatch(bytes, position) || has('snapshotFooter')) return null
     const payload = payloadOf(bytes, position)
     const decoded = payload.ok ? decodeRecords(payload.bytes, recordCount(bytes, position)) : null
     if (decoded === null || !decoded.ok) return null
@@ -160,6 +164,18 @@ export class MetadataSnapshots {
       if (content !== null) return { ...id, ...content }
     }
     return null
+  }
+
+  /** Whether a batch fails its checksum. False if the file is gone or cannot be read now. */
+  isCorrupt(id: SnapshotId): boolean {
+    try {
+      const bytes = this.read(id) ?? Buffer.alloc(0)
+      for (let position = 0; position < bytes.length; position += batchSizeBytes(bytes, position))
+        if (!isValidBatch(bytes, position)) return true
+    } catch (error) {
+      toDiskError(error)
+    }
+    return false
   }
 
   /** Returns null if the snapshot does not exist. */

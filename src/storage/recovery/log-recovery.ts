@@ -13,7 +13,7 @@ import type { LogCorruption } from '../log/partition-log.ts'
 import { restoreLogStartSnapshot } from '../producers/log-start-snapshot.ts'
 import { loadSnapshot, removeSnapshots, replayProducers } from '../producers/producer-replay.ts'
 import { type BatchInfo, nextOffsetOf } from '../segment/batch-info.ts'
-import { rebuildIndexes, verifiedFloor } from '../segment/index-repair.ts'
+import { matchesBatch, rebuildIndexes, verifiedFloor } from '../segment/index-repair.ts'
 import type { Segment } from '../segment/segment.ts'
 import { deleteSegmentFiles } from '../segment/segment-deletion.ts'
 import {
@@ -312,8 +312,9 @@ function trustedPosition(state: LogState, segment: Segment, checkedFrom: number)
   const { offsetIndex, timeIndex } = segment
   if (checkedFrom <= segment.baseOffset || !offsetIndex.entries.exists || !timeIndex.entries.exists) return 0
   if (!offsetIndex.isValid(segment.writtenBytes) || !timeIndex.isValid(Number.POSITIVE_INFINITY)) return 0
+  timeIndex.truncateTo(checkedFrom)
   const lastTimeEntry = timeIndex.last
-  if (lastTimeEntry === null) return 0
+  if (lastTimeEntry === null || !matchesBatch(state, segment, lastTimeEntry)) return 0
   const floor = verifiedFloor(state, segment, Math.min(checkedFrom - 1, lastTimeEntry.offset))
   if (floor.position === 0) return 0
   // Keep the entry itself, so that reindexing continues from it as the original appends did.

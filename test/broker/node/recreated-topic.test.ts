@@ -7,9 +7,11 @@ import { DiskError } from '../../../src/runtime/disk.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import type { World } from '../../../src/runtime/world.ts'
 import type { PartitionLog } from '../../../src/storage/log/partition-log.ts'
-import { uuid } from '../../coordination/metadata/support.ts'
 import { testBatch } from '../../storage/support/batches.ts'
 import { ManagedWorld } from '../../storage/support/managed-world.ts'
+
+/** Like real topic ids, these differ in more than one character. */
+const uuid = (seed: number): string => Buffer.alloc(16, seed).toString('base64url')
 
 const FILE = '/data/t-0/partition.metadata'
 

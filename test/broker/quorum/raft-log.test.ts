@@ -45,6 +45,7 @@ function open() {
     persisted: (endOffset) => told.push(`persisted ${endOffset}`),
     rolledBack: (fromOffset) => told.push(`taken back ${fromOffset}`),
     failed: (reason) => told.push(`failed ${reason}`),
+    corrupted: (reason) => told.push(`corrupted ${reason}`),
   })
   const announce = (span: { baseOffset: number; endOffset: number; epoch: number }): void => {
     told.push(`appended ${span.baseOffset}-${span.endOffset} of ${span.epoch}`)
@@ -195,7 +196,7 @@ describe('the metadata log of a Raft node', () => {
     raftLog.appendReplica(replica(3, 3, ['e']), 4, 3)
     world.settle()
     expect(told.length).toBe(1)
-    expect(told[0]).toMatch(/^failed /)
+    expect(told[0]).toMatch(/^corrupted /)
   })
 
   it('reports a failed disk instead of a rollback', () => {

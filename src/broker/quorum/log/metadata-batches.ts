@@ -158,6 +158,14 @@ export function metadataRecordOf(value: Buffer): MetadataRecord {
   return record.value
 }
 
+/** Whether the batch is the first of a leader's epoch. */
+export function isLeaderChange(batch: Buffer): boolean {
+  return (
+    isControl(batch, 0) &&
+    recordsIn(batch, 0).some(({ key }) => key !== null && controlTypeOf(key) === 'leaderChange')
+  )
+}
+
 /** The voter sets in the batches, oldest first. */
 export function votersIn(batches: Buffer): VotersAt[] {
   const found: VotersAt[] = []

@@ -23,6 +23,8 @@ export interface RaftLogListener {
   rolledBack(fromOffset: number): void
   /** The log has failed permanently. */
   failed(reason: string): void
+  /** The log or a snapshot is corrupt. */
+  corrupted(reason: string): void
 }
 
 /** A local entry that is not written yet. `announce` runs once it is. */
@@ -91,7 +93,7 @@ export class RaftLog implements LogListener {
   }
 
   get isBroken(): boolean {
-    return this.#log.isOffline || this.#log.corruption !== null
+    return this.#log.isOffline || corruptionOf(this.#log) !== null
   }
 
   /** The epoch of the entry before `offset`, or -1 if the log lacks it. */
@@ -172,7 +174,10 @@ export class RaftLog implements LogListener {
   read(fromOffset: number, upperBoundOffset: number, sizeBytesMax: number): Promise<LogSlice | null> {
     return new Promise((resolve) => {
       const options = { sizeBytesMax, upperBoundOffset, atLeastOneBatch: true, skipsEmptyBatches: false }
-      this.#log.read(fromOffset, options, (outcome) => resolve(outcome.ok ? outcome : null))
+      this.#log.read(fromOffset, options, (outcome) => {
+        this.#checkForCorruption()
+        resolve(outcome.ok ? outcome : null)
+      })
     })
   }
 
@@ -238,7 +243,18 @@ export class RaftLog implements LogListener {
   onLogStartOffsetMoved(): void {}
 
   onOffline(reason: string): void {
-    if (!this.#isClosed) this.#listener.failed(reason)
+    if (!this.#checkForCorruption() && !this.#isClosed) this.#listener.failed(reason)
+  }
+
+  reportCorruption(reason: string): void {
+    if (!this.#isClosed) this.#listener.corrupted(reason)
+  }
+
+  /** Returns whether it reported a corruption. */
+  #checkForCorruption(): boolean {
+    const reason = corruptionOf(this.#log)
+    if (reason !== null) this.reportCorruption(reason)
+    return reason !== null
   }
 
   /** Reports the durable offset, which was suppressed during the truncation. */
@@ -358,6 +374,11 @@ export class RaftLog implements LogListener {
       work()
     }
   }
+}
+
+/** Why the log is corrupt, or null. */
+export function corruptionOf(log: PartitionLog): string | null {
+  return log.corruption?.reason ?? null
 }
 
 /** The log's epoch spans, oldest first. Throws if an offset has no epoch. */

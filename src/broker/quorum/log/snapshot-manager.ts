@@ -56,6 +56,7 @@ export class SnapshotManager {
   /** Serializes the writes of received chunks. */
   #chunkWrites: Promise<void> = Promise.resolve()
   #isChunkMissing = false
+  #nextCheckMs: number | null = null
 
   constructor(
     world: QuorumWorld,
@@ -150,8 +151,21 @@ export class SnapshotManager {
 
   /** Resolves with null if the snapshot is no longer available. */
   readChunk(id: SnapshotId, position: number): Promise<SnapshotChunk | null> {
+    if (position === 0 && this.#isCheckDue() && this.#storage.snapshots.isCorrupt(id)) {
+      this.#log.reportCorruption(`the snapshot at offset ${id.endOffset} is invalid`)
+      return Promise.resolve(null)
+    }
     this.#sentMs.set(id.endOffset, this.#world.clock.monotonicMs())
     return this.#storage.snapshots.readChunk(id, position, limits.quorumSnapshotChunkBytesMax)
+  }
+
+  /** A peer silently rejects a corrupt snapshot, and the transfer starts over. A check reads the whole file, so it is rare. */
+  #isCheckDue(): boolean {
+    const nowMs = this.#world.clock.monotonicMs()
+    this.#nextCheckMs ??= nowMs + limits.snapshotCheckDelayMs
+    if (nowMs < this.#nextCheckMs) return false
+    this.#nextCheckMs = null
+    return true
   }
 
   /** Stores a chunk of the leader's snapshot. */
