@@ -218,6 +218,8 @@ export class Segment {
   truncateIndexes(offset: number): void {
     this.offsetIndex.truncateTo(offset)
     this.timeIndex.truncateTo(offset)
+    // The max timestamp now comes from an older entry, which may be corrupt.
+    if (this.timeIndex.entries.count > 0) this.isTimeIndexVerified = false
     this.transactionIndex.truncateTo(offset)
     this.#bytesSinceEntry = 0
     this.#maxTimestampMs = -1

@@ -22,6 +22,7 @@ import type { TransactionMarker } from '../producers/producer-entry.ts'
 import { producersAsOf } from '../producers/producer-replay.ts'
 import { readTransactionMarker } from '../producers/transaction-marker.ts'
 import { scanHeaders } from '../segment/segment-scan.ts'
+import type { AbortedTransactionEntry } from '../segment/transaction-index.ts'
 import { guessOriginal } from './changed-byte.ts'
 import type { CorruptRange } from './corrupt-range.ts'
 import { gapsBetween } from './repair-plan.ts'
@@ -97,8 +98,12 @@ export function fillRange(
   const producers = range.mayHaveProducers && gaps.length > 0 ? producersAsOf(state, range.fromOffset) : []
   const open = producers.filter(({ transactionStartOffset }) => transactionStartOffset >= 0)
 
+  // A corrupt index yields nothing. It cannot be rebuilt before this range is filled.
+  const aborts: AbortedTransactionEntry[] = []
+  state.segments.from(range.fromOffset)[0]?.transactionIndex.collect(range.fromOffset, range.toOffset, aborts)
+
   const markers = new Map<number, TransactionMarker>()
-  for (const aborted of state.segments.abortedTransactions(range.fromOffset, range.toOffset)) {
+  for (const aborted of aborts) {
     const entry = producers.find((one) => one.producerId === aborted.producerId)
     const batch = found.findLast(
       (one) => producerId(one, 0) === aborted.producerId && baseOffset(one, 0) < aborted.lastOffset,

@@ -1,7 +1,7 @@
 /** Flips a bit in the bytes of a log directory, one byte at a time. */
 import { it } from 'vitest'
 import { dice } from '../../storage/support/managed-world.ts'
-import { storedCluster } from './stored-cluster.ts'
+import { isSegment, storedCluster } from './stored-cluster.ts'
 
 /** Covers every `stride`th byte of each file, half of them after a graceful shutdown and half after a kill. */
 export function testFlippedBytes(stride: number): void {
@@ -21,6 +21,11 @@ export function testFlippedBytes(stride: number): void {
   it('a single node repairs a flipped bit in any file but a segment', async () => {
     const isCovered = (path: string) => !path.endsWith('.log') && !path.includes('__transaction_state')
     for await (const { cluster, path, position, bit } of flips(1, isCovered))
+      await cluster.expectRepair(path, position, bit)
+  }, 300_000)
+
+  it('a node repairs a flipped bit in a segment from the other replica', async () => {
+    for await (const { cluster, path, position, bit } of flips(2, isSegment))
       await cluster.expectRepair(path, position, bit)
   }, 300_000)
 

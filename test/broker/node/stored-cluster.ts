@@ -1,6 +1,9 @@
 /** The files of a small stopped cluster, from which a test starts many clusters with one flipped bit each. */
+
 import { expect } from 'vitest'
+import { requestElections } from '../../../src/client/admin/cluster.ts'
 import { deleteRecords } from '../../../src/client/admin/offsets.ts'
+import { describePartitions } from '../../../src/client/admin/topics.ts'
 import { EARLIEST, LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
@@ -129,6 +132,17 @@ async function observe(simulation: Simulation, timestamps: readonly number[]) {
   return { startOffset, endOffset, batches, aborted: [...aborted], epochEnds, byTime }
 }
 
+/** Returns false if node 1 leads already. */
+async function moveLeaderToFirstNode(simulation: Simulation): Promise<boolean> {
+  const client = simulation.client('admin')
+  for (let isMoved = false; ; isMoved = true) {
+    const [{ leaderId, isrNodes }] = await describePartitions(client, 't')
+    if (leaderId === 1) return isMoved
+    if (isrNodes.includes(1)) await requestElections(client, [{ topic: 't', partitions: [0] }], false)
+    await client.pause(100)
+  }
+}
+
 /** Topic t has three segments, two leader epochs, an aborted and a committed transaction, and a deleted record. */
 export async function storedCluster(nodes: number, end: 'stop' | 'kill') {
   const original = simulate(nodes)
@@ -148,15 +162,17 @@ export async function storedCluster(nodes: number, end: 'stop' | 'kill') {
   return {
     /** Those of node 1. */
     files,
-    /** Starts the cluster with the bit flipped on each of `nodeIds`, and expects it to serve what it did before. */
-    async expectRepair(path: string, position: number, bit: number, nodeIds = [1]): Promise<Simulation> {
+    /** Starts the cluster with the bit flipped on node 1, and expects it to serve what it did before. */
+    async expectRepair(path: string, position: number, bit: number): Promise<void> {
       const simulation = simulate(nodes, {}, 2)
       await simulation.pass(original.queue.nowMs + 1_000)
       for (const { id, disk } of simulation.nodes) restoreFiles(disk, filesOf(original.node(id).disk))
-      for (const id of nodeIds) simulation.node(id).disk.flipBit(path, position, bit)
+      simulation.node(1).disk.flipBit(path, position, bit)
       try {
         await simulation.start()
         expect(await simulation.settled(observe(simulation, timestamps))).toEqual(expected)
+        if (await simulation.settled(moveLeaderToFirstNode(simulation)))
+          expect(await simulation.settled(observe(simulation, timestamps))).toEqual(expected)
         expect(simulation.nodes.every(({ isRunning }) => isRunning)).toBe(true)
       } catch (cause) {
         const lines = simulation.transcript.lines.filter((line) => / (warn|error) /.test(line)).slice(0, 10)
@@ -164,7 +180,6 @@ export async function storedCluster(nodes: number, end: 'stop' | 'kill') {
           cause,
         })
       }
-      return simulation
     },
   }
 }

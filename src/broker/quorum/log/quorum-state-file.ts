@@ -79,7 +79,7 @@ export function readQuorumState(
   if (isOnlyVoter) return { ...initialQuorumState, epoch: logEpoch }
   throw new Error(
     `${joinPath(folder, QUORUM_STATE_FILE)} ${content === null ? 'is missing' : 'cannot be read'}, so this node's votes are unknown. ` +
-      'Restore the file, or remove the whole log directory and let the node rejoin.',
+      `Move ${folder} out of the log directory and create it empty. The node then copies the metadata log from the quorum.`,
   )
 }
 

@@ -93,7 +93,7 @@ export class RaftLog implements LogListener {
   }
 
   get isBroken(): boolean {
-    return this.#log.isOffline || corruptionOf(this.#log) !== null
+    return this.#log.isOffline || this.#log.corruption !== null
   }
 
   /** The epoch of the entry before `offset`, or -1 if the log lacks it. */
@@ -376,9 +376,10 @@ export class RaftLog implements LogListener {
   }
 }
 
-/** Why the log is corrupt, or null. */
+/** Why the log is corrupt, or null. A snapshot has replaced the entries below the log start offset. */
 export function corruptionOf(log: PartitionLog): string | null {
-  return log.corruption?.reason ?? null
+  const range = log.integrity.corruptRanges.find(({ toOffset }) => toOffset > log.logStartOffset)
+  return (log.corruption ?? range)?.reason ?? null
 }
 
 /** The log's epoch spans, oldest first. Throws if an offset has no epoch. */
