@@ -48,12 +48,12 @@ import { type BrokerStorage, createVolumes, openStorage } from './broker-storage
 import { createListeners } from './client-listeners.ts'
 import { deltaSlices } from './delta-slices.ts'
 import { checkDirectories } from './directory-check.ts'
-import { repairMetadataLog, resumeMetadataRepair } from './metadata-repair.ts'
 import { openNodeQuorum } from './node-quorum.ts'
 import { type NodeSecurity, openSecurity } from './node-security.ts'
 import { serveObservability } from './observability.ts'
 import { openRemote, type RemoteParts } from './open-remote.ts'
-import { checkRejoin } from './rejoin-check.ts'
+import { repairMetadataLog, resumeMetadataRepair } from './rejoin/metadata-repair.ts'
+import { checkRejoin } from './rejoin/rejoin-check.ts'
 import { checkRole } from './role-check.ts'
 import {
   checkRegisteredSecurity,

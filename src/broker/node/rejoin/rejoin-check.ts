@@ -1,9 +1,9 @@
 /** Decides whether a node may give up its own metadata log to join a peer's cluster. */
-import { type ClusterHistory, keepsRecords, LEGACY_HISTORY } from '../../coordination/cluster-history.ts'
-import { type Disk, joinPath } from '../../runtime/disk.ts'
-import { hasRecords } from '../../storage/directories/directory-inspection.ts'
-import type { RejoinRequired } from '../quorum/history-guard.ts'
-import type { StoredNode } from './directory-check.ts'
+import { type ClusterHistory, keepsRecords, LEGACY_HISTORY } from '../../../coordination/cluster-history.ts'
+import { type Disk, joinPath } from '../../../runtime/disk.ts'
+import { hasRecords } from '../../../storage/directories/directory-inspection.ts'
+import type { RejoinRequired } from '../../quorum/history-guard.ts'
+import type { StoredNode } from '../directory-check.ts'
 
 const LISTED_PARTITIONS_MAX = 5
 

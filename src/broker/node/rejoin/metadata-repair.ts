@@ -5,32 +5,32 @@
  * it first takes a new directory id, as after the loss of its disk. No ballot counts it until it has caught up and the
  * leader has added it to the voters again (KIP-853). As a broker it keeps the old id, because its partitions are intact.
  */
-import { type Disk, joinPath } from '../../runtime/disk.ts'
-import { randomUuid } from '../../runtime/random.ts'
-import type { World } from '../../runtime/world.ts'
-import { replaceFileSync } from '../../storage/atomic-file.ts'
-import { METADATA_LOG_NAME } from '../../storage/directories/directory-inspection.ts'
-import { encodeMetaProperties, META_PROPERTIES_FILE } from '../../storage/directories/meta-properties.ts'
-import { catchDiskError } from '../../storage/disk-errors.ts'
-import { MetadataSnapshots } from '../../storage/log/metadata-snapshots.ts'
-import type { BrokerConfig } from '../config/broker-config.ts'
-import type { MetadataCorruption } from '../quorum/errors.ts'
-import { correctFlippedBits } from '../quorum/log/flipped-bits.ts'
+import { type Disk, joinPath } from '../../../runtime/disk.ts'
+import { randomUuid } from '../../../runtime/random.ts'
+import type { World } from '../../../runtime/world.ts'
+import { replaceFileSync } from '../../../storage/atomic-file.ts'
+import { METADATA_LOG_NAME } from '../../../storage/directories/directory-inspection.ts'
+import { encodeMetaProperties, META_PROPERTIES_FILE } from '../../../storage/directories/meta-properties.ts'
+import { catchDiskError } from '../../../storage/disk-errors.ts'
+import { MetadataSnapshots } from '../../../storage/log/metadata-snapshots.ts'
+import type { BrokerConfig } from '../../config/broker-config.ts'
+import type { MetadataCorruption } from '../../quorum/errors.ts'
+import { correctFlippedBits } from '../../quorum/log/flipped-bits.ts'
 import {
   commitReplacement,
   prepareReplacement,
   REPLACEMENT_NAME,
   settleReplacement,
-} from '../quorum/log/log-replacement.ts'
-import { votersIn } from '../quorum/log/metadata-batches.ts'
-import { loadedSnapshot } from '../quorum/log/snapshot-manager.ts'
-import { batchesOfLog } from '../quorum/log/stored-batches.ts'
+} from '../../quorum/log/log-replacement.ts'
+import { votersIn } from '../../quorum/log/metadata-batches.ts'
+import { loadedSnapshot } from '../../quorum/log/snapshot-manager.ts'
+import { batchesOfLog } from '../../quorum/log/stored-batches.ts'
 import {
   checkDirectories,
   hasConfiguredPeers,
   type StoredNode,
   separateMetadataDirectory,
-} from './directory-check.ts'
+} from '../directory-check.ts'
 
 type RepairWorld = Pick<World, 'disk' | 'random' | 'log'>
 
