@@ -1,4 +1,4 @@
-/** A node never applies a corrupt metadata log. It halts with the reason, or truncates and fetches again. */
+/** A node never applies a corrupt metadata log. It corrects a flipped bit, and starts. */
 import { expect, it } from 'vitest'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
@@ -10,7 +10,7 @@ const LOG = '/data/__cluster_metadata-0/00000000000000000000.log'
 const TOPICS = 12
 const ROUNDS = 24
 
-it('detects a flipped bit anywhere in the metadata log', async () => {
+it('corrects a flipped bit anywhere in the metadata log', async () => {
   const random = new SeededRandom(3).stream('rot')
   const simulation = new Simulation({ seed: 7, nodes: 3, keepsLines: true, hostTurn: promiseTurn })
   await simulation.start()
@@ -27,7 +27,6 @@ it('detects a flipped bit anywhere in the metadata log', async () => {
   }
   const topics = await simulation.settled(toldBy(1))
   expect(topics.length).toBeGreaterThanOrEqual(TOPICS)
-  let halts = 0
   for (let round = 0; round < ROUNDS; round++) {
     const node = simulation.node(1 + (round % 3))
     node.losePower()
@@ -37,18 +36,10 @@ it('detects a flipped bit anywhere in the metadata log', async () => {
     const before = simulation.transcript.lines.length
     void node.start()
     await simulation.pass(3_000)
-    if (!node.isRunning) {
-      halts++
-      const logged = simulation.transcript.lines
-        .slice(before)
-        .filter((line) => line.includes(`node-${node.id}`))
-      expect(logged.join('\n'), `byte ${position}`).toMatch(/metadata/)
-      node.disk.flipBit(LOG, position, bit)
-      void node.start()
-      await simulation.pass(3_000)
-    }
+    expect(simulation.transcript.lines.slice(before).join('\n'), `byte ${position}`).toContain(
+      'Corrected a flipped bit',
+    )
     for (const { id } of simulation.nodes)
       expect(await simulation.settled(toldBy(id)), `byte ${position}, node ${id}`).toEqual(topics)
   }
-  expect(halts).toBeGreaterThan(ROUNDS / 2)
 }, 60_000)
