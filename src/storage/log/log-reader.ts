@@ -239,7 +239,7 @@ class ReadJob {
     }
     if (this.#nextRange !== undefined)
       return this.#skippedEmpty ? this.#finish() : this.#failIn(this.#nextRange)
-    if (this.#expectedOffset < Math.min(this.#endOffset, this.#bound) && !this.#allowsGaps)
+    if (this.#expectedOffset < Math.min(this.#endOffset, this.#bound) && !this.#segment.findings.hasGaps)
       return this.#onFault(`offsets from ${this.#expectedOffset} on are missing`)
 
     const next = this.#reader.state.segments.all.find(
@@ -416,7 +416,12 @@ class ReadJob {
       return this.#finish()
     }
 
-    const retry = (): void => this.#reader.read(this.#fromOffset, this.#options, this.#done, this.#faults + 1)
+    const hadGaps = this.#segment.findings.hasGaps
+    const retry = (): void => {
+      // A read may have to cross many segments that compaction has emptied.
+      const faults = this.#segment.findings.hasGaps === hadGaps ? this.#faults + 1 : this.#faults
+      this.#reader.read(this.#fromOffset, this.#options, this.#done, faults)
+    }
     if (this.#faults >= FAULTS_MAX) this.#done(readFailure(errorCode.KAFKA_STORAGE_ERROR, reason))
     else if (this.#faults === 1 && this.#indexedOffset >= 0 && !this.#segment.isRetired) {
       owner.rebuildIndexes(this.#segment)

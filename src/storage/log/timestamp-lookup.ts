@@ -131,7 +131,10 @@ export function findTimestamp(log: SearchedLog, timestampMs: number, done: Looku
   const { state, logStartOffset } = log
   const lookup = tryLookup(() => {
     const segment = state.segments.all.find(
-      (candidate) => candidate.writtenBytes > 0 && verifiedMaxTimestampMs(state, candidate) >= timestampMs,
+      (candidate) =>
+        candidate.writtenBytes > 0 &&
+        (verifiedMaxTimestampMs(state, candidate) >= timestampMs ||
+          candidate.unindexedMaxTimestampMs >= timestampMs),
     )
     if (segment === undefined) return null
     const entry = startEntry(state, segment, timestampMs)

@@ -11,6 +11,7 @@ import { catchDiskError, isTransient } from '../disk-errors.ts'
 import { type LogState, pathIn } from '../log/log-state.ts'
 import { writeInPlace } from '../log/metadata-files.ts'
 import type { Segment } from '../segment/segment.ts'
+import { segmentFileName } from '../segment/segment-names.ts'
 import type { CorruptRange, SegmentFindings } from './corrupt-range.ts'
 import { FileWindow, type ReadGate, type Reading } from './file-window.ts'
 import { checkSegment } from './segment-check.ts'
@@ -32,6 +33,19 @@ export interface CheckedSegment {
   readonly ranges: readonly CorruptRange[]
 }
 
+/**
+ * Kafka's cleaner can leave a gap at the end of a segment, so in a compacted log only the producer snapshot of a roll shows that
+ * a file is missing.
+ */
+function hadSegmentAt(state: LogState, offset: number): boolean {
+  if (state.segments.all.some(({ baseOffset }) => baseOffset === offset)) return false
+  let hasSnapshot = false
+  catchDiskError(() => {
+    hasSnapshot = state.environment.disk.status(pathIn(state, segmentFileName(offset, 'snapshot'))) !== null
+  })
+  return hasSnapshot
+}
+
 function beginCheck(
   state: LogState,
   segment: Segment,
@@ -39,13 +53,14 @@ function beginCheck(
   const { segments, writtenOffset, environment, config, epochs } = state
   const nextBaseOffset = segments.nextBaseOffset(segment)
   const endOffset = Math.max(segment.baseOffset, Math.min(nextBaseOffset ?? writtenOffset, writtenOffset))
-  const sealedRule = segment.fitsOffset(endOffset) ? 'unless-compacted' : 'never'
   const window = new FileWindow(segment.log, segment.writtenBytes, environment.buffers)
   const check = checkSegment(segment, window, {
     start: { position: 0, offset: segment.baseOffset },
     endPosition: segment.writtenBytes,
     endOffset,
-    isEndRequired: nextBaseOffset === null ? 'always' : sealedRule,
+    isCutShort: (offset, hasGaps) =>
+      nextBaseOffset === null ||
+      (segment.fitsOffset(endOffset) && (!(config.compacts || hasGaps) || hadSegmentAt(state, offset))),
     recoveryPoint: -1,
     isCompacted: config.compacts,
     epochOf: epochs.lookup(),

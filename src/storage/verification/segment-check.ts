@@ -36,8 +36,8 @@ export interface CheckBounds {
   readonly endPosition: number
   /** No batch reaches this offset. Infinity while recovery looks for the log end. */
   readonly endOffset: number
-  /** Whether batches are missing if the last one ends below `endOffset`. Kafka's cleaner can leave a gap there. */
-  readonly isEndRequired: 'always' | 'unless-compacted' | 'never'
+  /** Whether batches are missing if the last one ends at `offset`, below `endOffset`. */
+  readonly isCutShort: (offset: number, hasGaps: boolean) => boolean
   /** An offset at which some batch ends, or -1. */
   readonly recoveryPoint: number
   readonly isCompacted: boolean
@@ -96,17 +96,12 @@ class SegmentCheck {
     for (const [index, after] of runs.slice(1).entries()) {
       const before = runs[index] as BatchRun
       const isGap = before.nextOffset < after.baseOffset && Number.isFinite(after.baseOffset)
-      const isMissing = isGap && after.batchCount === 0 && this.#requiresEnd(hasGaps)
+      const isMissing = isGap && after.batchCount === 0 && this.#bounds.isCutShort(before.nextOffset, hasGaps)
       if (isMissing || before.endPosition < after.startPosition)
         ranges.push(yield* this.#rangeBetween(before, after))
       else hasGaps ||= isGap
     }
     return { ranges, hasGaps, contradictsEpochs: this.#contradictsEpochs, batchBytesMax: this.#batchBytesMax }
-  }
-
-  #requiresEnd(hasGaps: boolean): boolean {
-    const { isEndRequired, isCompacted } = this.#bounds
-    return isEndRequired === 'unless-compacted' ? !isCompacted && !hasGaps : isEndRequired === 'always'
   }
 
   /** A copy of the header at `position`, or null at the end of the file. */

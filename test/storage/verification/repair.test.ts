@@ -135,10 +135,11 @@ describe('a repair', () => {
   )
 
   it.each([
-    [1, 'clean'],
-    [3, 'checkpointed'],
-  ])('brings back the missing segment %i', async (index, how) => {
-    const replica = new Replica(BATCHES, { segmentBytes: 10 * SIZE })
+    [1, 'clean', false],
+    [2, 'clean', true],
+    [3, 'checkpointed', false],
+  ])('brings back the missing segment %i', async (index, how, compacts) => {
+    const replica = new Replica(BATCHES, { segmentBytes: 10 * SIZE, compacts })
     replica.restart(how, () => replica.world.disk.remove(`/data/t-0/${replica.segmentNames[index]}`))
     expect(replica.read(10 * index + 1)).toBeNull()
     await replica.repair([new Replica(BATCHES)])
@@ -153,6 +154,10 @@ describe('a repair', () => {
     const batches = BATCHES.with(5, batchAt(5, 1, { baseTimestamp: 9_000 }, 58))
     const replica = corruptAt([5], { segmentBytes: 10 * SIZE }, batches)
     replica.restart('clean', () => replica.world.disk.remove('/data/t-0/00000000000000000000.timeindex'))
+    const lookup = new Promise((resolve) =>
+      replica.log.offsetForTimestamp(9_000, (_, error) => resolve(error)),
+    )
+    expect(await replica.settled(lookup)).toMatch(/corrupt at offset 5/)
     await replica.repair([new Replica(batches)])
     expect(replica.log.state.segments.first.maxTimestampMs).toBe(9_000)
   })
