@@ -44,6 +44,20 @@ export function jumpOf(ownMs: number, accepted: ObservedClock): number {
   return accepted.isConfirmed && !clocksAgree(ownMs, accepted.offsetMs) ? ownMs - accepted.offsetMs : 0
 }
 
+/** A node's record that its clock showed `wallMs` while it was `aheadMs` ahead of the accepted time. */
+export interface ClockJump {
+  readonly wallMs: number
+  readonly aheadMs: number
+}
+
+/**
+ * How far a clock that shows `wallMs` after a restart is still ahead. The downtime is unknown, so the jump counts as
+ * undone only if the clock is nearer to the accepted time of the record than to its jumped time.
+ */
+export function remainingJumpMs(jump: ClockJump, wallMs: number): number {
+  return wallMs < jump.wallMs - jump.aheadMs / 2 ? 0 : jump.aheadMs
+}
+
 /** `accepted` comes from the previous judgement. At startup it is the node's own clock, unconfirmed. */
 export function judgeClock(
   ownMs: number,

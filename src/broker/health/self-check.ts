@@ -15,7 +15,7 @@ export interface SelfCheckSources {
   readonly volumes: Volumes
   /** The leaders that this broker has been failing to fetch from for at least `forMs`. */
   readonly failingLeaders: (forMs: number) => readonly number[]
-  readonly isClockSkewed: () => boolean
+  readonly clockProblem: () => string | null
   readonly corruptions: () => readonly Corruption[]
   readonly log: Log
 }
@@ -34,12 +34,6 @@ const CONSEQUENCES: Partial<Record<ImpairmentCause, string>> = {
     'An operation has been pending for longer than disk.stall.timeout.ms. Other brokers take over if their disks are faster.',
   'disk-full':
     'Producers are refused, and other brokers take over if they have space. Delete topics or records, lower their retention, or grow the disk.',
-}
-
-const CLOCK_SKEWED: Impairment = {
-  cause: 'clock-skewed',
-  message: 'its clock has jumped, or differs from that of other nodes',
-  directoryIds: null,
 }
 
 export class SelfCheck {
@@ -74,13 +68,13 @@ export class SelfCheck {
 
   /** Returns whether the problems have changed. */
   refresh(): boolean {
-    const { volumes, isClockSkewed, corruptions, log } = this.#sources
+    const { volumes, corruptions, log } = this.#sources
     const before = this.#problems
     this.#problems = [
       ...this.#diskProblem('disk-failed', ({ isOffline }) => isOffline),
       ...this.#diskProblem('disk-stalled', ({ path }) => volumes.of(path)?.isStalled === true),
       ...this.#diskProblem('disk-full', ({ path }) => volumes.of(path)?.isFull === true),
-      ...(isClockSkewed() ? [CLOCK_SKEWED] : []),
+      ...this.#clockProblem(),
       ...corruptionImpairment(corruptions()),
     ]
 
@@ -92,6 +86,11 @@ export class SelfCheck {
     for (const { cause } of ended)
       if (cause in CONSEQUENCES) log.info(`This node has recovered from ${cause}`, { cause })
     return begun.length + ended.length > 0
+  }
+
+  #clockProblem(): Impairment[] {
+    const message = this.#sources.clockProblem()
+    return message === null ? [] : [{ cause: 'clock-skewed', message, directoryIds: null }]
   }
 
   #diskProblem(cause: DiskCause, isAffected: (directory: LogDirectory) => boolean): Impairment[] {

@@ -42,7 +42,7 @@ export function assembleHealth(
     logs: storage.manager,
     volumes,
     failingLeaders: (forMs) => fetchers.failingLeaders(forMs),
-    isClockSkewed: () => clusterClock.verdict.state !== 'trusted',
+    clockProblem: () => clusterClock.problem,
     corruptions,
     log: world.log,
   })

@@ -22,5 +22,5 @@ export interface NodeContext {
   readonly storage: BrokerStorage
   readonly volumes: Volumes
   readonly quorum: ClusterQuorum
-  readonly clusterClock: Pick<ClusterClock, 'verdict' | 'nearestWallMs'>
+  readonly clusterClock: Pick<ClusterClock, 'problem' | 'nearestWallMs'>
 }

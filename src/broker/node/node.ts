@@ -18,6 +18,7 @@ import { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { PeerTls } from '../../runtime/peers.ts'
 import { pause, repeat } from '../../runtime/waiting.ts'
 import type { World } from '../../runtime/world.ts'
+import { ClockJumpFile } from '../../storage/directories/clock-jump-file.ts'
 import type { Volumes } from '../../storage/volumes/volumes.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { cordonedAmong } from '../config/cordoned-directories.ts'
@@ -179,6 +180,9 @@ export class Node {
       this.#throwIfStopped(),
     )
 
+    const holder = stored.directories.find(({ metadataLog }) => metadataLog !== 'missing')
+    if (holder !== undefined)
+      this.#clusterClock.restoreJump(new ClockJumpFile(this.#world, holder.path).read())
     const storage = await openStorage(
       this.#config,
       this.#settings,
@@ -187,6 +191,8 @@ export class Node {
       this.#rejoin,
     )
     this.#resources.defer(() => storage.close(this.#lifecycle?.epoch ?? -1n))
+    const jumpFile = new ClockJumpFile(this.#world, storage.metadata.log.directoryPath)
+    this.#clusterClock.recordJumpsIn(this.#resources.add(jumpFile))
     this.#volumes.start()
     this.#resources.defer(() => this.#volumes.stop())
     return storage

@@ -8,16 +8,21 @@
  * Timestamps matter as much as expiry. An offset that a slow clock dates a month back would expire as soon as a node
  * with a correct clock becomes its coordinator.
  */
+
 import {
+  CLOCK_TOLERANCE_MS,
   type ClockJudgement,
+  type ClockJump,
   clocksAgree,
   judgeClock,
   jumpOf,
   type ObservedClock,
+  remainingJumpMs,
 } from '../../coordination/clock-agreement.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { World } from '../../runtime/world.ts'
+import type { ClockJumpFile } from '../../storage/directories/clock-jump-file.ts'
 import type { ClockExchange, ClockReading } from './transport/peer-frames.ts'
 
 export type ClockVerdict = Pick<ClockJudgement, 'state' | 'skewMs'>
@@ -29,10 +34,12 @@ const WARNING_INTERVAL_MS = 600_000
 /** A peer that has been silent for this much longer than another peer no longer counts. */
 const PEER_SILENCE_MS_MAX = 60_000
 /**
- * How long a node distrusts a jump. The jump may be a correction, or the machine may have been
- * suspended, so the node must accept it eventually.
+ * How long a node distrusts a jump back, which may be a correction. Accepting a jump forward would delete data, so only
+ * the operator can do that.
  */
 const DISPUTE_MS_MAX = 24 * 3_600_000
+/** The record of a jump is renewed, so that a restarted node can tell whether its clock was set back meanwhile. */
+const RECORD_INTERVAL_MS = 60_000
 const CONFIRM_COMMAND = 'sluice config alter "" -t broker --set clock.confirmed.time=$(date -u +%FT%TZ)'
 
 export class ClusterClock implements ClockExchange {
@@ -48,6 +55,9 @@ export class ClusterClock implements ClockExchange {
   #confirmedTime: string | null = null
   #reported: { readonly state: ClockVerdict['state']; readonly atMs: number } = { state: 'trusted', atMs: 0 }
   #timer: Timer | null = null
+  #jumpFile: Pick<ClockJumpFile, 'write'> | null = null
+  #recorded: ClockJump = { wallMs: 0, aheadMs: 0 }
+  #hasRecordFailed = false
 
   constructor(machine: ClockWorld, metrics: MetricsRegistry, isAlwaysTrusted = false) {
     this.#machine = machine
@@ -80,6 +90,30 @@ export class ClusterClock implements ClockExchange {
     if (this.#judgement.state === 'trusted') return judgedMs
     const machineMs = this.#machine.clock.wallMs()
     return Math.abs(machineMs - timestampMs) < Math.abs(judgedMs - timestampMs) ? machineMs : judgedMs
+  }
+
+  /** What the health report says, or null while the clock is trusted. */
+  get problem(): string | null {
+    const { state } = this.verdict
+    if (state === 'trusted') return null
+    if (state === 'wrong' || this.#aheadMs() === 0)
+      return 'its clock has jumped, or differs from that of other nodes'
+    return `its clock has jumped forward, so retention is held back and disks may fill. Correct the clock, or confirm the new time with \`${CONFIRM_COMMAND}\``
+  }
+
+  /** Takes the record of an earlier incarnation. Call before anything can expire, and before peers read the clock. */
+  restoreJump(jump: ClockJump | null): void {
+    if (jump === null) return
+    this.#recorded = jump
+    const aheadMs = remainingJumpMs(jump, this.#readMachineClock())
+    if (aheadMs > 0) this.#judge({ offsetMs: this.#ownOffsetMs - aheadMs, isConfirmed: true })
+  }
+
+  /** Call once the node has locked the file's directory. */
+  recordJumpsIn(file: Pick<ClockJumpFile, 'write'>): void {
+    if (this.#isAlwaysTrusted) return
+    this.#jumpFile = file
+    this.#judge()
   }
 
   /** Starts the periodic check, which logs the verdict. */
@@ -154,6 +188,24 @@ export class ClusterClock implements ClockExchange {
     this.#ownOffsetMs = clock.wallMs() - this.#steadyMs()
     if (!this.#isAlwaysTrusted)
       this.#judgement = judgeClock(this.#ownOffsetMs, [...this.#peers.values()], accepted)
+    if (!clocksAgree(this.#aheadMs(), this.#recorded.aheadMs)) this.#recordJump()
+  }
+
+  /** How far the machine's clock is ahead of the accepted time. 0 if it agrees or is behind. */
+  #aheadMs(): number {
+    const aheadMs = Math.round(this.#ownOffsetMs - this.#judgement.accepted.offsetMs)
+    return aheadMs > CLOCK_TOLERANCE_MS ? aheadMs : 0
+  }
+
+  #recordJump(): void {
+    if (this.#jumpFile === null) return
+    const { clock, log } = this.#machine
+    this.#recorded = { wallMs: clock.wallMs(), aheadMs: this.#aheadMs() }
+    this.#jumpFile.write(this.#recorded, (error) => {
+      if (error !== null && !this.#hasRecordFailed)
+        log.warn("Failed to record the jump of this node's clock; retrying", { error: error.message })
+      this.#hasRecordFailed = error !== null
+    })
   }
 
   #forgetPeersBefore(receivedMs: number): void {
@@ -164,8 +216,12 @@ export class ClusterClock implements ClockExchange {
     const nowMs = this.#machine.clock.monotonicMs()
     this.#forgetPeersBefore(nowMs - DISPUTE_MS_MAX)
     this.#judge()
-    if (this.#judgement.state === 'disputed' && nowMs - this.#disputedSinceMs >= DISPUTE_MS_MAX)
+    const isAhead = this.#aheadMs() > 0
+    if (this.#judgement.state === 'disputed' && !isAhead && nowMs - this.#disputedSinceMs >= DISPUTE_MS_MAX)
       this.#judge({ offsetMs: this.#ownOffsetMs, isConfirmed: this.#judgement.isSharedJump })
+
+    const isRecordOld = this.#machine.clock.wallMs() - this.#recorded.wallMs >= RECORD_INTERVAL_MS
+    if (this.#hasRecordFailed || (isAhead && isRecordOld)) this.#recordJump()
 
     const { state, skewMs } = this.#judgement
     const isReminderDue = state !== 'trusted' && nowMs - this.#reported.atMs >= WARNING_INTERVAL_MS
@@ -183,10 +239,10 @@ export class ClusterClock implements ClockExchange {
     if (state === 'wrong')
       return `${difference} the other nodes. It uses their time for timestamps and expiry. Fix its time synchronization.`
     if (isSharedJump && jumpOf(this.#ownOffsetMs, accepted) === 0)
-      return `${difference} the other nodes, whose clocks have jumped. For 24 hours, data expires by the earlier of the two times. Fix the time synchronization of the nodes.`
+      return `${difference} the other nodes, whose clocks have jumped. Data expires by the earlier of the two times. Fix the time synchronization of the nodes.`
     if (this.#peers.size > 0 && !isSharedJump)
       return `${difference} another clock, and no majority shows which is right. Data expires by the earliest clock. Fix the time synchronization of the nodes.`
-    return `This node's clock jumped ${skewMs > 0 ? 'forward' : 'back'} by ${seconds} s. For 24 hours, data expires by the earlier of the two times. Correct the clock, or confirm the new time: ${CONFIRM_COMMAND}`
+    return `This node's clock jumped ${skewMs > 0 ? 'forward' : 'back'} by ${seconds} s. Data expires by the earlier of the two times. Correct the clock, or confirm the new time: ${CONFIRM_COMMAND}`
   }
 }
 

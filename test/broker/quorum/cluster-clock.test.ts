@@ -125,13 +125,16 @@ describe('after a jump in a cluster of three', () => {
     }
   })
 
-  it('the new time is accepted after a day', () => {
-    const { nodes, expectAll } = jumped(DAY_MS, DAY_MS, DAY_MS)
+  it.each([
+    ['forward is still disputed', DAY_MS, ['disputed', DAY_MS, 0]],
+    ['back is accepted', -DAY_MS, ['trusted', -DAY_MS, -DAY_MS]],
+  ])('a jump %s after a day', (_, jumpMs, outcome) => {
+    const { nodes, expectAll } = jumped(jumpMs, jumpMs, jumpMs)
     for (let hour = 0; hour < 24; hour++) {
-      expectAll(['disputed', DAY_MS, 0])
+      expectAll(['disputed', Math.max(jumpMs, 0), Math.min(jumpMs, 0)])
       for (const { machine } of nodes) machine.advance(HOUR_MS)
     }
-    expectAll(['trusted', DAY_MS, DAY_MS])
+    expectAll(outcome)
   })
 
   it('a confirmation counts only for the time that it names', () => {
@@ -160,17 +163,18 @@ describe('after a jump in a cluster of three', () => {
 })
 
 describe('without peers', () => {
-  it('distrusts a jump at once, repeats its warning, and accepts the jump after a day', () => {
-    const { machine, outcome, warnings, skewMetric } = node()
+  it('distrusts a jump at once, repeats its warning, and never accepts it by itself', () => {
+    const { machine, outcome, warnings, skewMetric, clock } = node()
     machine.skewMs = 30 * DAY_MS
     expect(outcome()).toEqual(['disputed', 30 * DAY_MS, 0])
     machine.advance(23 * HOUR_MS)
     expect(outcome()).toEqual(['disputed', 30 * DAY_MS, 0])
     expect(warnings).toHaveLength(23 * 6)
 
-    machine.advance(HOUR_MS)
-    expect(outcome()).toEqual(['trusted', 30 * DAY_MS, 30 * DAY_MS])
-    expect(skewMetric()).toBe(0)
+    machine.advance(2 * DAY_MS)
+    expect(outcome()).toEqual(['disputed', 30 * DAY_MS, 0])
+    expect(skewMetric()).toBe(30 * 86_400)
+    expect(clock.problem).toMatch(/retention is held back.*clock.confirmed.time/)
   })
 
   it('trusts the clock again when it jumps back', () => {

@@ -225,3 +225,49 @@ it.each([[[1]], [[1, 2, 3]]])('data expires after a month of downtime of the nod
   expect(await cluster.remaining()).toEqual(NOTHING)
   expect(cluster.log()).not.toContain("This node's clock")
 })
+
+describe.each([[[1]], [[1, 2, 3]]])('after a jump and a power loss of the nodes %j', (replicas) => {
+  async function jumped(configs = {}) {
+    const cluster = await clockCluster({ nodes: replicas.length, replicas, configs })
+    const { simulation } = cluster
+    await cluster.fill()
+    for (const id of replicas) cluster.setSkew(id, MONTH_MS)
+    await simulation.pass(1_000)
+    for (const node of simulation.nodes) node.losePower()
+    return cluster
+  }
+
+  it('nothing expires until the time is confirmed, and the confirmation lasts', async () => {
+    const { simulation, remaining, confirm, log } = await jumped()
+    await simulation.start()
+    expect(await remaining()).toEqual(EVERYTHING)
+    expect(log()).toContain('retention is held back')
+
+    await confirm()
+    // Recovery has dated the producer's state anew.
+    expect(await remaining()).toEqual({ ...NOTHING, producers: 1 })
+    await simulation.pass(60_000)
+    for (const node of simulation.nodes) node.losePower()
+    const { length } = log()
+    await simulation.start()
+    await simulation.pass(CHECKS_MS)
+    expect(log().slice(length)).not.toContain("This node's clock")
+  })
+
+  it('retention continues on the old time', async () => {
+    const { simulation, remaining } = await jumped({ 'retention.ms': '60000' })
+    await simulation.start()
+    expect(await remaining()).toEqual(EVERYTHING)
+    await simulation.pass(60_000)
+    expect(await remaining()).toEqual({ ...EVERYTHING, startOffset: RECORDS })
+  })
+
+  it('a clock that was corrected meanwhile is trusted', async () => {
+    const { simulation, remaining, setSkew, log } = await jumped()
+    for (const id of replicas) setSkew(id, 0)
+    const { length } = log()
+    await simulation.start()
+    expect(await remaining()).toEqual(EVERYTHING)
+    expect(log().slice(length)).not.toContain("This node's clock")
+  })
+})
