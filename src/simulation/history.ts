@@ -107,6 +107,14 @@ export interface KeyedSend {
   leaderOffset?: number
 }
 
+/** A tombstone that was observed on any disk. */
+export interface ObservedTombstone {
+  /** `topic-partition` */
+  readonly topicPartition: string
+  readonly key: string
+  readonly offset: number
+}
+
 /** What a read_committed consumer would build from one final replica of a compacted topic. */
 export interface CommittedState {
   readonly topic: string
@@ -233,6 +241,8 @@ export interface ReplicaObservation {
   readonly cleanedOffset: number
   /** The offset of the purge mark. Only compacted partitions have it. */
   readonly purgedOffset?: number
+  /** Changes when the first segment's file is replaced. Only compacted partitions have it. */
+  readonly firstFileId?: number | null | undefined
   /**
    * False if a torn write or corruption follows the valid batches. The replica may then have held more than
    * `count`.
@@ -449,6 +459,7 @@ export class History {
   readonly startReads: StartRead[] = []
   readonly deletions: RecordDeletion[] = []
   readonly keyedSends: KeyedSend[] = []
+  readonly tombstones: ObservedTombstone[] = []
   readonly keyedLogs: KeyedLog[] = []
   committedStates: readonly CommittedState[] = []
   readonly lostPositions: LostPosition[] = []

@@ -325,6 +325,11 @@ export class MemoryDisk implements Disk {
     return node instanceof MemoryDirectory ? node.lastChange : null
   }
 
+  /** Like an inode number, but never reused. Returns null if the path does not exist. */
+  idOf(path: string): number | null {
+    return this.#find(path)?.id ?? null
+  }
+
   /** Whether a durable entry has this name. It may refer to an earlier file. */
   isNameSynced(path: string): boolean {
     const parts = split(path)

@@ -4,11 +4,12 @@
  * It reads the files directly and does not affect the brokers. It can miss states that exist only between two
  * samples.
  */
+import { decodeRecordSet } from '../../client/internal.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import { decodePartitionOffsets, type PartitionOffset } from '../../storage/checkpoint-format.ts'
 import { decodePurgedOffset, PURGED_OFFSET_FILE } from '../../storage/cleanup/purge-mark.ts'
 import { decodeMetaProperties } from '../../storage/directories/meta-properties.ts'
-import type { History, ReplicaObservation } from '../history.ts'
+import type { History, ObservedBatch, ReplicaObservation } from '../history.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import { withoutFaults } from '../without-faults.ts'
 import { contentOf, ReplicaTracker } from './replica-tracker.ts'
@@ -37,6 +38,7 @@ export class DiskObserver {
   readonly #partitions: readonly ObservedPartition[]
   readonly #trackers = new Map<string, ReplicaTracker>()
   readonly #files = new Map<number, DirectoryFiles>()
+  readonly #decodedBatches = new Set<string>()
   readonly #metadataSeenMs = new Map<string, number>()
 
   constructor(nodes: readonly SimulatedNode[], history: History, partitions: readonly ObservedPartition[]) {
@@ -73,6 +75,22 @@ export class DiskObserver {
     return files
   }
 
+  #newTracker(name: string, isCompacted: boolean): ReplicaTracker {
+    return new ReplicaTracker(joinPath(DATA, name), {
+      isSyncedOnly: !name.startsWith(METADATA_TOPIC),
+      isCompacted,
+      ...(isCompacted && { onBatch: (batch, bytes) => this.#recordTombstones(name, batch, bytes) }),
+    })
+  }
+
+  #recordTombstones(topicPartition: string, batch: ObservedBatch, bytes: Buffer): void {
+    const identity = `${topicPartition} ${batch.baseOffset} ${batch.checksum}`
+    if (this.#decodedBatches.has(identity)) return
+    this.#decodedBatches.add(identity)
+    for (const { key, value, offset } of decodeRecordSet(bytes, 0).records)
+      if (value === null) this.#history.tombstones.push({ topicPartition, key: String(key), offset })
+  }
+
   #replica(
     node: SimulatedNode,
     { topic, partition, isCompacted }: ObservedPartition,
@@ -81,10 +99,9 @@ export class DiskObserver {
   ): Omit<ReplicaObservation, 'directoryId'> {
     const key = `${node.id} ${topic}-${partition}`
     const directory = joinPath(DATA, `${topic}-${partition}`)
-    const isSyncedOnly = topic !== METADATA_TOPIC
-    const tracker = this.#trackers.get(key) ?? new ReplicaTracker(directory, { isSyncedOnly, isCompacted })
+    const tracker = this.#trackers.get(key) ?? this.#newTracker(`${topic}-${partition}`, isCompacted)
     this.#trackers.set(key, tracker)
-    const { batches, fresh, startOffset, isIntact } = tracker.scan(node.disk, node.isRunning)
+    const { batches, fresh, startOffset, firstFileId, isIntact } = tracker.scan(node.disk, node.isRunning)
     const count = batches.length
     // Compaction rewrites batches at the same offsets, so log matching does not apply to them.
     for (const batch of isCompacted ? [] : batches.slice(count - fresh)) {
@@ -96,7 +113,7 @@ export class DiskObserver {
       line.topic === topic && line.partition === partition
     const cleanedOffset = cleaned.find(isThisPartition)?.offset ?? 0
     const held = { batches, count, startOffset, cleanedOffset, isIntact, isDown: !node.isRunning }
-    const purged = isCompacted ? { purgedOffset: purgedOffsetOf(node, directory) } : {}
+    const purged = isCompacted ? { purgedOffset: purgedOffsetOf(node, directory), firstFileId } : {}
     return { topic, partition, node: node.id, ...held, ...purged }
   }
 }

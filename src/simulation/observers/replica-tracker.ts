@@ -90,6 +90,8 @@ export interface ReplicaScan {
   readonly fresh: number
   /** The base offset of the first segment. */
   readonly startOffset: number
+  /** Identifies the file of the first segment. */
+  readonly firstFileId?: number | null
   /** False if invalid data follows the batches. */
   readonly isIntact: boolean
 }
@@ -107,26 +109,26 @@ function isOneBitOff(offset: number, expected: number): boolean {
   return offset - expected >= 2 ** 31 || Number.isInteger(Math.log2(offset ^ expected))
 }
 
+export interface TrackerOptions {
+  /** Hides bytes and directory entries that a power loss could take. */
+  readonly isSyncedOnly: boolean
+  /** Allows gaps between offsets. */
+  readonly isCompacted: boolean
+  /** Receives each batch that a scan reads, possibly more than once. */
+  readonly onBatch?: (batch: ObservedBatch, bytes: Buffer) => void
+}
+
 export class ReplicaTracker {
   readonly #directory: string
-  readonly #isSyncedOnly: boolean
-  readonly #isCompacted: boolean
+  readonly #options: TrackerOptions
   #batches: ObservedBatch[] = []
   #mark: Mark | null = null
   #lastChange: number | null = null
   #last: ReplicaScan | null = null
 
-  /**
-   * `isSyncedOnly` hides bytes and directory entries that a power loss could take. `isCompacted` allows gaps
-   * between offsets.
-   */
-  constructor(
-    directory: string,
-    { isSyncedOnly, isCompacted }: { readonly isSyncedOnly: boolean; readonly isCompacted: boolean },
-  ) {
+  constructor(directory: string, options: TrackerOptions) {
     this.#directory = directory
-    this.#isSyncedOnly = isSyncedOnly
-    this.#isCompacted = isCompacted
+    this.#options = options
   }
 
   /**
@@ -135,7 +137,7 @@ export class ReplicaTracker {
    * it.
    */
   scan(disk: MemoryDisk, isRunning: boolean): ReplicaScan {
-    return this.#isSyncedOnly
+    return this.#options.isSyncedOnly
       ? readingSynced(disk, () => this.#scanIfChanged(disk, isRunning))
       : this.#scanIfChanged(disk, isRunning)
   }
@@ -179,7 +181,14 @@ export class ReplicaTracker {
       segmentBefore = segment
     }
     const isIntact = end !== 'invalid'
-    return { batches: this.#batches, fresh: this.#batches.length - before, startOffset, isIntact }
+    const firstFileId = disk.idOf(joinPath(this.#directory, segments[0] ?? ''))
+    return {
+      batches: this.#batches,
+      fresh: this.#batches.length - before,
+      startOffset,
+      firstFileId,
+      isIntact,
+    }
   }
 
   /**
@@ -188,7 +197,7 @@ export class ReplicaTracker {
    */
   #exists(disk: MemoryDisk): boolean {
     if (disk.status(this.#directory)?.kind !== 'directory') return false
-    if (!this.#isSyncedOnly) return true
+    if (!this.#options.isSyncedOnly) return true
     const topicId = joinPath(this.#directory, PARTITION_METADATA_FILE)
     const areNamesSynced = disk.isNameSynced(this.#directory) && disk.isNameSynced(topicId)
     const content = areNamesSynced ? contentOf(disk, topicId) : null
@@ -197,7 +206,7 @@ export class ReplicaTracker {
 
   /** This also covers a cleaned segment, which takes the name of the first segment it replaces. */
   #isVisible(disk: MemoryDisk, path: string): boolean {
-    return !this.#isSyncedOnly || disk.isNameSynced(path)
+    return !this.#options.isSyncedOnly || disk.isNameSynced(path)
   }
 
   get #nextOffset(): number {
@@ -234,9 +243,10 @@ export class ReplicaTracker {
     const offsetMin = Math.max(this.#nextOffset, baseOffsetOf(segment))
     for (const { position, ...batch } of validBatches(bytes, offsetMin)) {
       const expected = from + position === 0 ? baseOffsetOf(segment) : this.#nextOffset
-      if (!this.#isCompacted && isOneBitOff(batch.baseOffset, expected)) return 'invalid'
+      if (!this.#options.isCompacted && isOneBitOff(batch.baseOffset, expected)) return 'invalid'
       this.#batches.push(batch)
       read = position + batchSizeBytes(bytes, position)
+      this.#options.onBatch?.(batch, bytes.subarray(position, read))
       this.#mark = { segment, position: from + position, endPosition: from + read }
     }
     if (from + bytes.length < status.sizeBytes) return 'unsynced'

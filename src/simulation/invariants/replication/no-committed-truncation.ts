@@ -1,14 +1,22 @@
 /**
  * A replica never loses a committed record that it has synced, even if it could fetch the record again.
  *
- * Replicas that were reassigned or corrupted are exempt. So is one that ends below what another has purged: it may
- * have missed a tombstone, and must then copy the log again. The leader epochs of the final log identify the
+ * Replicas that were reassigned or corrupted are exempt. One outside the ISR that ends below what another has purged
+ * may have missed a tombstone, and may restart from an empty log. The leader epochs of the final log identify the
  * committed records, since a deposed leader must truncate its divergent ones.
  */
-import { endOf, type History, type ReplicaObservation, type StoppedReplica } from '../../history.ts'
+import { topicByName } from '../../../coordination/metadata/image/image.ts'
+import {
+  endOf,
+  type History,
+  type MetadataState,
+  type ReplicaObservation,
+  type StoppedReplica,
+} from '../../history.ts'
 import { batchAt } from '../batch-at.ts'
 import { committedAt, committedByPartition } from '../committed.ts'
 import { isCorrupted } from '../is-corrupted.ts'
+import { metadataAt } from '../metadata-at.ts'
 
 export function noCommittedTruncation(history: History): string[] {
   const violations: string[] = []
@@ -24,8 +32,14 @@ export function noCommittedTruncation(history: History): string[] {
   /** The committed end offset that each disk has held. */
   const kept = new Map<string, number>()
   const purged = new Map<string, number>()
+  const previous = new Map<
+    string,
+    { readonly replica: ReplicaObservation; readonly state: MetadataState | undefined }
+  >()
+  const stateAt = metadataAt(history.metadataStates)
 
   for (const { atMs, replicas } of history.observations) {
+    const state = stateAt(atMs)
     for (const replica of replicas)
       if (replica.purgedOffset !== undefined)
         purged.set(keyOf(replica), Math.max(purged.get(keyOf(replica)) ?? 0, replica.purgedOffset))
@@ -37,13 +51,26 @@ export function noCommittedTruncation(history: History): string[] {
       const disk = `${key} on node ${node} (${directoryId})`
       const before = kept.get(disk) ?? 0
       const endOffset = endOf(replica)
-      if (endOffset < before && before >= (purged.get(key) ?? 0))
+      const last = previous.get(disk)
+      previous.set(disk, { replica, state })
+      const isNewCopy =
+        before < (purged.get(key) ?? 0) &&
+        (replica.count === 0 || replica.firstFileId !== last?.replica.firstFileId) &&
+        !(isInIsr(state, replica) && isInIsr(last?.state, replica))
+      if (endOffset < before && !isNewCopy)
         violations.push(`${disk} held offset ${before - 1} but ended at ${endOffset} at ${atMs} ms`)
       const known = Math.min(endOffset, committedAt(committed.get(key) ?? [], atMs))
       if (endOffset < before || hasFinal(replica, epochs.get(key) ?? [], known - 1)) kept.set(disk, known)
     }
   }
   return violations
+}
+
+function isInIsr(state: MetadataState | undefined, { topic, partition, node }: ReplicaObservation): boolean {
+  return (
+    state !== undefined &&
+    topicByName(state.image, topic)?.partitions.get(partition)?.isr.includes(node) === true
+  )
 }
 
 /**
