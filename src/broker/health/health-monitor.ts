@@ -3,6 +3,7 @@
  *
  * A controller whose own disk is stalled transfers its leadership, because it could commit nothing.
  */
+import { assert } from '../../common/assert.ts'
 import type { BrokerReport } from '../../coordination/health/broker-report.ts'
 import { Diagnosis } from '../../coordination/health/diagnosis.ts'
 import { handOverRecords } from '../../coordination/health/hand-over.ts'
@@ -69,6 +70,7 @@ export class HealthMonitor {
   }
 
   #check(diagnosis: Diagnosis): void {
+    assert(diagnosis === this.#diagnosis, 'a diagnosis ends with the leadership that began it')
     const { quorum, node, metadataStallMs } = this.#options
     const { image, status } = quorum
     const replicas = [...status.voters, ...status.observers]

@@ -4,6 +4,7 @@
  * Acks complete in offset order. A rollback fails those above its offset, and a new leader epoch fails all of
  * them. The request owns the timeout.
  */
+import { assert } from '../../common/assert.ts'
 export interface PendingAck {
   /** One past the last offset of the request's records. */
   readonly endOffset: number
@@ -58,6 +59,7 @@ export class PendingAcks {
   }
 
   #compact(): void {
+    assert(this.#head <= this.#waiting.length, 'no more acks are settled than were added')
     if (this.#head === this.#waiting.length) {
       this.#waiting.length = 0
       this.#head = 0

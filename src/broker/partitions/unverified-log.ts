@@ -1,4 +1,5 @@
 /** Runs the verification of one partition's log (`log-verification.ts`) and reports its outcome to the operator. */
+import { assert } from '../../common/assert.ts'
 import {
   type LogSummary,
   LogVerification,
@@ -41,6 +42,10 @@ export class UnverifiedLog {
     // Once this leader has committed records of its own, no other log can replace it.
     if (log.highWatermark > this.#verification.end.endOffset) return { kind: 'lead', isVerified: true }
     const verdict = this.#verification.decide(facts)
+    assert(
+      verdict.kind !== 'transfer' || (verdict.isr.length > 0 && !verdict.isr.includes(this.#nodeId)),
+      'an unverified leader transfers to other replicas',
+    )
     if (verdict.kind !== this.#lastVerdict) this.#report(log, verdict, facts.partition.replicas.length)
     this.#lastVerdict = verdict.kind
     return verdict

@@ -2,6 +2,7 @@
  * The follower's side of an incremental fetch session (KIP-227). It tracks what the leader knows, so that a
  * request lists only the partitions whose position changed.
  */
+import { assert } from '../../common/assert.ts'
 import type { FetchRequestInput } from '../../protocol/messages/fetch.ts'
 import { writePersistedOffset } from '../fetch/persisted-offset-tag.ts'
 import { encodeLogSummary } from '../partitions/log-summary.ts'
@@ -78,6 +79,7 @@ export class LeaderSession {
     partitionBytesMax: number,
   ): SessionRequest {
     const isFull = this.#id === NO_SESSION
+    assert(isFull === (this.#epoch === FULL_EPOCH), 'only a request without a session has the full epoch')
     if (isFull) this.reset()
     const mentioned: FollowedPartition[] = []
     for (const followed of isFull ? fetchable : changed) if (fetchable.has(followed)) mentioned.push(followed)

@@ -7,6 +7,7 @@
  * connection error is retried with exponential back-off.
  */
 
+import { assert } from '../../common/assert.ts'
 import { backoffMs } from '../../common/backoff.ts'
 import { messageOf } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
@@ -230,6 +231,7 @@ export class ReplicaFetcher {
       this.#connect(generation, this.#endpoint).then(() => this.#scheduleSend(), fail)
       return
     }
+    assert(!this.#isLongPolling, 'a fetcher has one Fetch request in flight')
     this.#state = 'fetching'
     this.#sendRequests(connection, generation).then(
       (fetchedBytes) => this.#onRequestsDone(generation, fetchedBytes),
@@ -262,6 +264,7 @@ export class ReplicaFetcher {
         `broker ${this.leader} does not support Fetch version ${FIRST_VERSION_WITH_REPLICA_STATE} or later`,
       )
     }
+    assert(this.#connection === null, 'a fetcher has one connection')
     this.#connection = connection
     this.#environment.suspectedLeaders.clear(this.leader)
     this.#state = 'idle'
@@ -382,6 +385,7 @@ export class ReplicaFetcher {
 
   #onRequestsDone(generation: number, fetchedBytes: number): void {
     if (generation !== this.#generation) return
+    assert(this.#state === 'fetching', 'only a request in flight completes')
     this.#state = 'idle'
     if (this.#unpersisted.size === 0 || fetchedBytes >= limits.followerPipelineBytesMin) {
       this.#scheduleSend()
@@ -428,6 +432,7 @@ export class ReplicaFetcher {
   }
 
   #retryAfter(waitMs: number): void {
+    assert(this.#state === 'idle', 'a fetcher backs off only between requests')
     this.#state = 'backing-off'
     this.#waitTimer = this.#environment.world.clock.schedule(waitMs, () => {
       if (this.#state !== 'backing-off') return

@@ -8,6 +8,7 @@
  * A broker whose metadata does not advance is fenced. It would never learn of a new leader or a revoked ACL.
  */
 
+import { assert } from '../../common/assert.ts'
 import type { NodeFacts } from '../metadata/config-layers.ts'
 import { decideFenceBroker } from '../metadata/decide/fence-broker.ts'
 import { apply } from '../metadata/image/apply.ts'
@@ -49,6 +50,10 @@ export function handOverRecords(
     for (const [index, partition] of topic.partitions) {
       const isr = relievedIsr(partition, impairments, rules)
       if (isr === null) continue
+      assert(
+        isr.every((id) => partition.isr.includes(id)),
+        'a hand-over adds no replica to an ISR',
+      )
       const chooseLeader = (candidates: readonly number[]) => successors.choose(topic, index, candidates)
       const record = changePartition(
         topic.id,
