@@ -2,7 +2,7 @@
  * The leader's replication progress for one peer. Each new leader starts from scratch.
  *
  * The peer has acknowledged `matchedOffset` as synced, so it decreases only when the peer returns with
- * another directory id.
+ * another directory id or a shorter log.
  */
 import type { LogEnd, ReplicaKey, SnapshotId } from '../message.ts'
 

@@ -135,6 +135,8 @@ export class Replication {
   onDiverged(peer: Peer, round: number, log: LogEnd): void {
     if (round < peer.firstRoundOfMode || peer.mode.kind === 'snapshot') return
     const offset = this.#node.log.highestPossibleMatch(log)
+    // The peer has lost entries that it acknowledged, as with an older copy of its disk. They must be sent again.
+    if (offset < peer.matchedOffset) peer.matchedOffset = -1
     // Ignore a response that would not move the probe backwards.
     if (offset < peer.nextOffset) this.probe(peer, offset)
   }
