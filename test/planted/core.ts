@@ -1,5 +1,12 @@
-/** One-line bugs in the client and the coordinators. The named tests must fail with each. */
+/** One-line bugs in the client, compaction and the coordinators. The named tests must fail with each. */
 export const bugs = [
+  {
+    name: 'purged transaction markers do not move the purge mark',
+    file: 'src/storage/cleanup/compaction.ts',
+    from: '    if (isRemovable && info.isControl && mayPurge) this.#purgedOffset = lastOffset + 1\n',
+    to: '',
+    tests: ['test/simulation/scenarios/long-absence.test.ts'],
+  },
   {
     name: 'the demo takes a topic for its own by its name',
     file: 'src/cli/demo/manifest.ts',
