@@ -7,6 +7,7 @@
  */
 
 import type { MetadataImage } from '../coordination/metadata/image/image.ts'
+import { CorruptionHistory } from './corruption-history.ts'
 import { KafkajsHistory } from './kafkajs-history.ts'
 import { ShareHistory } from './share-history.ts'
 import { TransactionHistory } from './transaction-history.ts'
@@ -248,6 +249,8 @@ export interface ReplicaObservation {
    * `count`.
    */
   readonly isIntact: boolean
+  /** The batches that a fault has altered and no repair has restored. `batches` has them in their original form. */
+  readonly altered?: readonly ObservedBatch[]
   /** True if the node was not running. */
   readonly isDown?: boolean
 }
@@ -421,7 +424,7 @@ export interface IndexedBatch {
   readonly maxTimestampMs: number
 }
 
-/** A fault destroyed part of a replica. Invariants about its contents skip the replica from then on. */
+/** A fault removed part of a replica. Invariants about its completeness skip the replica from then on. */
 export interface Corruption {
   readonly atMs: number
   readonly node: number
@@ -481,6 +484,7 @@ export class History {
   readonly milestones: Milestone[] = []
   readonly writeProbes: WriteProbe[] = []
   readonly observations: DiskObservation[] = []
+  corruption = new CorruptionHistory()
   corruptions: readonly Corruption[] = []
   readonly writtenBatches: WrittenBatch[] = []
   readonly votes: ObservedVote[] = []

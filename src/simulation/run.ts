@@ -77,6 +77,7 @@ export interface RunReport {
 /** Liveness limits after the last fault. */
 const LEADERS_MS_MAX = 20_000
 const FULL_ISR_MS_MAX = 60_000
+const REPAIRED_MS_MAX = 60_000
 const RESOLVED_MS_MAX = 120_000
 const TRANSACTIONS_MS_MAX = 60_000
 const READ_MS_MAX = 20_000
@@ -131,6 +132,9 @@ const BROKER_LOST_MS = [60_000, 1_000] as const
 /** With the short timeout a slow disk counts as stalled. */
 const STALL_MS = [5_000, 1_000] as const
 
+/** With the long interval, altered batches pile up and reads find them first. */
+const VERIFICATION_MS = [8_000, 1_500] as const
+
 function configsOf(seed: number, nodes: number): Readonly<Record<string, string>> {
   const random = new SeededRandom(seed).stream('settings')
   const { replicationFactor, insyncMin } = sizeOf(nodes)
@@ -142,6 +146,7 @@ function configsOf(seed: number, nodes: number): Readonly<Record<string, string>
     'replica.high.watermark.checkpoint.interval.ms': String(random.pick(CHECKPOINT_MS)),
     'balancer.broker.lost.ms': String(random.pick(BROKER_LOST_MS)),
     'disk.stall.timeout.ms': String(random.pick(STALL_MS)),
+    'log.verification.interval.ms': String(random.pick(VERIFICATION_MS)),
     'default.replication.factor': String(replicationFactor),
     'offsets.topic.replication.factor': String(replicationFactor),
     'transaction.state.log.replication.factor': String(replicationFactor),
@@ -180,7 +185,7 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
   })
 
   const tiering = tiers ? new SimulatedTiering(simulation) : null
-  const atlas = new FaultAtlas(sizeOf(nodes))
+  const atlas = new FaultAtlas(sizeOf(nodes), () => simulation.nodes)
   const nemesis = new Nemesis(simulation, atlas, faults)
   const topics = topicsOf(simulation.random.stream('topics'))
   const loads = workloadsOf(simulation, history, topics, atlas, tiering)
@@ -310,6 +315,7 @@ class SeedRun {
     await simulation.settled(nemesis.run(faultPhaseMs), 2 * faultPhaseMs + FAULT_END_MS_MAX)
     await simulation.settled(nemesis.heal())
     this.#history.corruptions = nemesis.corruptions
+    this.#history.corruption = nemesis.corruption
     this.#history.healedMs = simulation.queue.nowMs
 
     const admin = this.#admin
@@ -330,6 +336,14 @@ class SeedRun {
       return false
     if (
       !(await this.#awaitMilestone('every ISR is full after the workloads end', fullIsr(), FULL_ISR_MS_MAX))
+    )
+      return false
+    if (
+      !(await this.#awaitMilestone(
+        'every altered batch is repaired',
+        nemesis.awaitRepaired(),
+        REPAIRED_MS_MAX,
+      ))
     )
       return false
     if (hasTransactions(this.#topics) && !(await this.#endTransactions())) return false

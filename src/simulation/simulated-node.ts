@@ -7,7 +7,9 @@
 
 import { loadConfig } from '../broker/config/load-config.ts'
 import { type Broker, type BrokerOptions, createBroker } from '../broker/node/broker.ts'
+import { emptyImage, type MetadataImage } from '../coordination/metadata/image/image.ts'
 import type { ObjectStores } from '../runtime/objects/object-store.ts'
+import type { AlteredBatch } from './altered-batches.ts'
 import { withoutFaults } from './without-faults.ts'
 // The broker imports these modules lazily. That takes real time, which virtual time cannot wait for, so load them
 // up front.
@@ -17,7 +19,7 @@ import '../broker/remote/tier/tiering.ts'
 import type { Clock } from '../runtime/clock.ts'
 import { joinPath } from '../runtime/disk.ts'
 import type { Log } from '../runtime/log.ts'
-import { type DiskOperation, MemoryDisk } from '../runtime/memory/memory-disk.ts'
+import { type DiskOperation, MemoryDisk, type MemoryDiskOptions } from '../runtime/memory/memory-disk.ts'
 import type { PeerNetwork } from '../runtime/peers.ts'
 import type { SeededRandom } from '../runtime/seeded-random.ts'
 import type { World } from '../runtime/world.ts'
@@ -89,6 +91,10 @@ export class SimulatedNode {
   readonly #random: SeededRandom
   readonly clockErrors: ClockErrors
   disk: MemoryDisk
+  /** Every batch that a fault has altered on this node, repaired or not. */
+  readonly alterations: AlteredBatch[] = []
+  /** The latest metadata that any incarnation has applied. */
+  image: MetadataImage = emptyImage
   /** The maximum extra latency of a disk operation. */
   slowDiskMs = 0
   /** The operations that hang, and their withheld completions. */
@@ -146,7 +152,7 @@ export class SimulatedNode {
       ...(hooks.objects && { objects: hooks.objects(clocks.clock) }),
     }
 
-    const broker = createBroker(this.#config(), world, hooks.brokerOptions?.(this.id))
+    const broker = createBroker(this.#config(), world, this.#brokerOptions())
     const incarnation: Incarnation = { endpoint, source, clocks, broker, isStopping: false }
     this.#incarnation = incarnation
     this.#attach(source)
@@ -162,6 +168,17 @@ export class SimulatedNode {
       if (incarnation.isStopping) return
       world.log.error('Node failed to start', { reason: String(error) })
       if (this.#incarnation === incarnation) this.kill()
+    }
+  }
+
+  #brokerOptions(): BrokerOptions {
+    const options = this.#machines.hooks.brokerOptions?.(this.id)
+    return {
+      ...options,
+      followed: (image, delta) => {
+        this.image = image
+        options?.followed?.(image, delta)
+      },
     }
   }
 
@@ -198,6 +215,14 @@ export class SimulatedNode {
   wipe(): void {
     this.#endIncarnation()
     this.disk = this.#newDisk()
+  }
+
+  /** Takes a snapshot of the volume, which holds what a power loss would leave. */
+  copyDisk(): MemoryDisk {
+    const copy = this.disk.copy(this.#diskOptions())
+    copy.crash((limit) => this.#random.below(limit))
+    copy.remove(FOREIGN_FILE)
+    return copy
   }
 
   /** Stops the wall clock until `clockErrors.frozenMs` is reset to null. */
@@ -321,13 +346,17 @@ export class SimulatedNode {
     return this.slowDiskMs === 0 ? baseMs : baseMs + this.#random.between(0, this.slowDiskMs)
   }
 
-  #newDisk(): MemoryDisk {
+  #diskOptions(): MemoryDiskOptions {
     const { queue } = this.#machines
-    const disk = new MemoryDisk({
+    return {
       later: (callback, operation) => this.#scheduleCompletion(callback, operation),
       tracksDurability: true,
       wallMs: () => wallMs(queue.nowMs, this.clockErrors),
-    })
+    }
+  }
+
+  #newDisk(): MemoryDisk {
+    const disk = new MemoryDisk(this.#diskOptions())
     disk.makeDirectory(DATA)
     disk.syncDirectorySync('/')
     return disk

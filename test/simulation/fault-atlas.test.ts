@@ -1,6 +1,9 @@
 import { expect, it } from 'vitest'
 import { sizeOf } from '../../src/simulation/cluster-size.ts'
 import { FaultAtlas } from '../../src/simulation/nemesis/fault-atlas.ts'
+import { PartitionCopies } from '../../src/simulation/nemesis/partition-copies.ts'
+import { validBatches } from '../../src/simulation/observers/replica-tracker.ts'
+import { replicaCluster } from './scenarios/replica-cluster.ts'
 
 it('limits the corrupted replicas of a partition, but allows the same one again', () => {
   const atlas = new FaultAtlas({ corruptionsMax: 1, wipesMax: 1 })
@@ -44,3 +47,26 @@ it.each([
     expect([1, 2, 1].map((node) => wiped.tryWipe(node))).toEqual([first, other, again])
   },
 )
+
+it('protects the last intact copy of a batch, until another is repaired', async () => {
+  const { simulation, write } = await replicaCluster({ replicas: [1, 2, 3] })
+  await write('key', 'first')
+  const original = simulation.node(1).segmentBytes('t', 0)
+  await write('key', 'second')
+  const [first, second] = validBatches(simulation.node(1).segmentBytes('t', 0))
+  const atlas = new FaultAtlas({ corruptionsMax: 1, wipesMax: 1 }, () => simulation.nodes)
+  const tryAlter = (id, batch) => atlas.tryAlter(id, new PartitionCopies(simulation.nodes, 't-0'), [batch])
+
+  const path = '/data/t-0/00000000000000000000.log'
+  const altered = Buffer.from(original).fill(1, 30, 31)
+  for (const { id, disk, alterations } of simulation.nodes.slice(0, 2)) {
+    expect(tryAlter(id, first)).toBe(true)
+    disk.corrupt(path, 0, altered)
+    alterations.push({ ...first, topicPartition: 't-0', path, original, altered })
+  }
+  expect([tryAlter(3, first), atlas.tryWipe(3), atlas.tryCorrupt(3, 't-0')]).toEqual([false, false, false])
+  expect(tryAlter(3, second)).toBe(true)
+
+  simulation.node(1).disk.corrupt(path, 0, original)
+  expect([tryAlter(3, first), atlas.tryWipe(3)]).toEqual([true, true])
+})

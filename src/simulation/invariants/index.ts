@@ -1,6 +1,7 @@
 /** All invariants by name. Each returns a description of every violation in the history. */
 
 import type { History } from '../history.ts'
+import { corruptionInvariants } from './corruption/index.ts'
 import { atLeastOnceDelivery } from './groups/at-least-once-delivery.ts'
 import { committedOffsetsDurable } from './groups/committed-offsets-durable.ts'
 import { consumersSurvive } from './groups/consumers-survive.ts'
@@ -64,6 +65,7 @@ type Invariants = Readonly<Record<string, (history: History) => string[]>>
 export const invariantsWithoutFinalState: Invariants = {
   'a wrong clock deletes no records': noEarlyRetention,
   'writable during a lasting fault': writableDuringFault,
+  ...corruptionInvariants,
   liveness,
 }
 

@@ -1,4 +1,4 @@
-/** Whether a fault had destroyed part of the replica by `atMs`. */
+/** Whether a fault had removed part of the replica by `atMs`. Altered bytes do not count, since their repair removes nothing. */
 import type { History, ReplicaObservation } from '../history.ts'
 
 export function isCorrupted(

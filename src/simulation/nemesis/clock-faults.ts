@@ -6,6 +6,8 @@ export const CLOCK_FAULTS = ['clock jump', 'clock freeze', 'clock drift', 'wrong
 
 export type ClockFaultKind = (typeof CLOCK_FAULTS)[number]
 
+export const SHARED_JUMP = 'shared clock jump'
+
 const JUMP_MS = 3_600_000
 /** Far more than a hardware clock drifts, but possible on a virtual machine. */
 const DRIFT = 0.05
@@ -21,6 +23,7 @@ export class ClockFaults {
   readonly #context: FaultContext
   /** The one node whose date is wrong. */
   #wrongDate: { readonly node: SimulatedNode; readonly skewMs: number } | null = null
+  #sharedJump: { readonly nodes: readonly SimulatedNode[]; readonly skewMs: number } | null = null
 
   constructor(context: FaultContext) {
     this.#context = context
@@ -49,6 +52,24 @@ export class ClockFaults {
     }
   }
 
+  /**
+   * All clocks jump ahead together until the healing. The cluster must be healthy, because a node that is down cannot tell
+   * a jump from its downtime.
+   */
+  async jumpTogether(): Promise<void> {
+    const { random, simulation, atlas } = this.#context
+    const { nodes } = simulation
+    const skewMs = random.between(WRONG_DAYS.min, WRONG_DAYS.max) * DAY_MS
+    this.#sharedJump = { nodes, skewMs }
+    atlas.protectsDisks = true
+    for (const { clockErrors } of nodes) clockErrors.skewMs += skewMs
+    await this.#context.pause(WRONG_DATE_MS_MIN)
+    if (random.chance(0.5)) return
+
+    for (const node of nodes) node.losePower()
+    await this.#context.restart(nodes)
+  }
+
   /** The date stays wrong until the next such fault or the healing, also across restarts. */
   async #setWrongDate(node: SimulatedNode): Promise<void> {
     const { random, simulation } = this.#context
@@ -69,8 +90,12 @@ export class ClockFaults {
     this.#wrongDate = null
   }
 
-  /** Restarts stopped wall clocks, and corrects the wrong date. The skew from jumps remains. */
+  /** Restarts stopped wall clocks, and corrects the dates. The skew from small jumps remains. */
   heal(): void {
+    const { nodes = [], skewMs = 0 } = this.#sharedJump ?? {}
+    for (const { clockErrors } of nodes) clockErrors.skewMs -= skewMs
+    this.#sharedJump = null
+    this.#context.atlas.protectsDisks = false
     this.#correctDate()
     for (const { clockErrors } of this.#context.simulation.nodes) clockErrors.frozenMs = null
   }

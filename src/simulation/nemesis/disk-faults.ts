@@ -1,18 +1,12 @@
 /**
- * Disk faults: a full disk, I/O errors, latency and corruption.
+ * Disk faults: a full disk, I/O errors and latency.
  *
- * A node that halts on a fault is restarted with a working disk. Corruption is injected only while the
- * machine is off, because the page cache would hide it, and only into segments below the recovery point,
- * where CRCs detect it. `heal` reverts undetected corruption, as a disk scrub would, so that replicas can be
- * compared.
+ * A node that halts on a fault is restarted with a working disk.
  */
 import type { DiskErrorCode } from '../../runtime/disk.ts'
 import type { DiskFault, DiskOperation, MemoryDisk } from '../../runtime/memory/memory-disk.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
-import { withoutFaults } from '../without-faults.ts'
 import type { FaultContext } from './fault-context.ts'
-import { flushedSegments } from './flushed-segments.ts'
-import { patrolRead } from './patrol-read.ts'
 
 export const DISK_FAULTS = [
   'full disk',
@@ -22,15 +16,11 @@ export const DISK_FAULTS = [
   'stale read',
   'dead disk',
   'slow disk',
-  'bit rot',
-  'zeroed page',
-  'misdirected write',
   'no room for names',
   'no descriptors',
 ] as const
 
 export type DiskFaultKind = (typeof DISK_FAULTS)[number]
-type CorruptionKind = Extract<DiskFaultKind, 'bit rot' | 'zeroed page' | 'misdirected write'>
 
 const OPERATIONS: readonly DiskOperation[] = [
   'open',
@@ -54,30 +44,11 @@ const EXHAUSTION_FAULTS: Readonly<Record<'no room for names' | 'no descriptors',
   'no descriptors': (operation) =>
     operation === 'open' || operation === 'list' || operation === 'syncDirectory' ? 'EMFILE' : null,
 }
-const PATROL = { retryMs: 0, requestTimeoutMs: 2_000, connectTimeoutMs: 1_000 }
-const PATROL_PAUSE_MS = 300
 const FREE_BYTES_MAX = 20_000
 const SLOW_MS_MAX = 2_000
-const PAGE_BYTES = 4_096
-const SECTOR_BYTES = 512
-/** Longer than the part of a batch header that other batches may share. */
-const TRACE_BYTES = 64
-
-interface CorruptRange {
-  readonly node: SimulatedNode
-  readonly disk: MemoryDisk
-  readonly path: string
-  readonly position: number
-  readonly before: Buffer
-  /** The corrupt bytes and their surroundings. `heal` uses them to check that the file was not rewritten. */
-  readonly trace: { readonly position: number; readonly bytes: Buffer }
-}
 
 export class DiskFaults {
   readonly #context: FaultContext
-  readonly #corruptRanges: CorruptRange[] = []
-  /** The partitions with a corrupted replica. */
-  readonly #patrolled = new Set<string>()
 
   constructor(context: FaultContext) {
     this.#context = context
@@ -122,24 +93,12 @@ export class DiskFaults {
         await this.#context.downtime()
         node.slowDiskMs = 0
         return true
-      case 'bit rot':
-      case 'zeroed page':
-      case 'misdirected write':
-        node.losePower()
-        return await this.#repairAndRestart(node, this.#corrupt(kind, node))
     }
   }
 
   /** Ends every disk fault. */
   heal(): void {
-    this.#patrolled.clear()
     for (const node of this.#context.simulation.nodes) node.repairDisk()
-    // Revert in reverse order, because corruptions may overlap.
-    for (const { node, disk, path, position, before, trace } of this.#corruptRanges.splice(0).reverse()) {
-      if (node.disk !== disk || disk.status(path) === null) continue
-      const found = bytesOf(disk, path, trace.position, trace.bytes.length)
-      if (found.equals(trace.bytes)) disk.corrupt(path, position, before)
-    }
   }
 
   /** Fails the next `operation`. A later fault on the same disk replaces this one. */
@@ -166,96 +125,9 @@ export class DiskFaults {
     return true
   }
 
-  async #repairAndRestart(node: SimulatedNode, isInjected = true): Promise<boolean> {
+  async #repairAndRestart(node: SimulatedNode): Promise<boolean> {
     node.repairDisk()
     await this.#context.restart([node])
-    return isInjected
-  }
-
-  #corrupt(kind: CorruptionKind, node: SimulatedNode): boolean {
-    // Another fault may be active on this disk.
-    return withoutFaults(node.disk, () => this.#corruptSegment(kind, node))
-  }
-
-  #corruptSegment(kind: CorruptionKind, node: SimulatedNode): boolean {
-    const { random, atlas, corruptions, simulation } = this.#context
-    const { disk } = node
-    const segments = flushedSegments(disk)
-    if (segments.length === 0) return false
-    const { directory, path, sizeBytes } = random.pick(segments)
-    if (!atlas.tryCorrupt(node.id, directory)) return false
-    corruptions.push({ atMs: simulation.queue.nowMs, node: node.id, topicPartition: directory })
-    const position = random.below(sizeBytes)
-    const corrupt = this.#corruptBytes(kind, disk, path, position, sizeBytes)
-    const before = bytesOf(disk, path, corrupt.position, corrupt.bytes.length)
-    disk.corrupt(path, corrupt.position, corrupt.bytes)
-    const tracePosition = Math.max(0, corrupt.position - TRACE_BYTES)
-    const traceEnd = Math.max(TRACE_BYTES, corrupt.position + corrupt.bytes.length)
-    const trace = {
-      position: tracePosition,
-      bytes: bytesOf(disk, path, tracePosition, traceEnd - tracePosition),
-    }
-    this.#corruptRanges.push({ node, disk, path, before, position: corrupt.position, trace })
-    if (before.equals(corrupt.bytes)) return false
-    if (this.#patrolled.size === 0) void this.#patrol()
-    this.#patrolled.add(directory)
     return true
   }
-
-  /** Reads the corrupted partitions from their leaders repeatedly until `heal`. */
-  async #patrol(): Promise<void> {
-    const client = this.#context.simulation.client('patrol', PATROL)
-    do {
-      await this.#context.pause(PATROL_PAUSE_MS)
-      for (const directory of this.#patrolled) await patrolRead(client, directory)
-    } while (this.#patrolled.size > 0)
-    await client.close()
-  }
-
-  #corruptBytes(
-    kind: CorruptionKind,
-    disk: MemoryDisk,
-    path: string,
-    at: number,
-    sizeBytes: number,
-  ): { readonly position: number; readonly bytes: Buffer } {
-    const { random } = this.#context
-    const within = (unitBytes: number) => {
-      const position = Math.floor(at / unitBytes) * unitBytes
-      return { position, length: Math.min(unitBytes, sizeBytes - position) }
-    }
-    switch (kind) {
-      case 'bit rot': {
-        const bytes = bytesOf(disk, path, at, 1)
-        bytes.writeUInt8(bytes.readUInt8(0) ^ (1 << random.below(8)), 0)
-        return { position: at, bytes }
-      }
-      case 'zeroed page': {
-        const { position, length } = within(PAGE_BYTES)
-        return { position, bytes: Buffer.alloc(length) }
-      }
-      case 'misdirected write': {
-        const { position, length } = within(SECTOR_BYTES)
-        const other = random.pick(flushedSegments(disk))
-        const bytes = Buffer.alloc(length)
-        // A batch does not name its partition, so a foreign batch at a matching offset would be undetectable.
-        // Write zeros instead.
-        if (position === 0 && nameOf(other.path) === nameOf(path)) return { position, bytes }
-        bytesOf(disk, other.path, 0, length).copy(bytes)
-        return { position, bytes }
-      }
-    }
-  }
-}
-
-function nameOf(path: string): string {
-  return path.slice(path.lastIndexOf('/') + 1)
-}
-
-function bytesOf(disk: MemoryDisk, path: string, position: number, length: number): Buffer {
-  const file = disk.open(path, 'read')
-  const bytes = Buffer.alloc(length)
-  const got = file.readSync(bytes, 0, length, position)
-  file.close()
-  return bytes.subarray(0, got)
 }

@@ -1,6 +1,7 @@
 /** The state and helpers that all fault injectors share. */
 
 import type { SeededRandom } from '../../runtime/seeded-random.ts'
+import { CorruptionHistory } from '../corruption-history.ts'
 import type { Corruption } from '../history.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import type { Simulation } from '../simulation.ts'
@@ -12,8 +13,9 @@ export class FaultContext {
   readonly simulation: Simulation
   readonly random: SeededRandom
   readonly atlas: FaultAtlas
-  /** The replicas that faults have corrupted so far. */
+  /** The replicas that faults have removed or shortened so far. */
   readonly corruptions: Corruption[] = []
+  readonly corruption = new CorruptionHistory()
 
   constructor(simulation: Simulation, random: SeededRandom, atlas: FaultAtlas) {
     this.simulation = simulation

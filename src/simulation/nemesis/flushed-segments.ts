@@ -1,7 +1,7 @@
 /**
  * Finds the segment ranges below the recovery points, which the broker knows to be synced.
  *
- * Above the recovery point, Kafka's formats cannot distinguish corruption from a torn write, and recovery
+ * Above the recovery point, Kafka's formats cannot distinguish a lost page from a torn write, and recovery
  * truncates either. The node must be stopped.
  */
 import { baseOffset, batchSizeBytes } from '../../protocol/records/batch.ts'
@@ -19,7 +19,7 @@ export interface FlushedSegment {
   readonly sizeBytes: number
 }
 
-/** Skips the metadata log: corruption there halts the node until an operator replaces it. */
+/** Skips the metadata log. */
 export function flushedSegments(disk: MemoryDisk): FlushedSegment[] {
   const content = readSmallFile(disk, `${DATA}/recovery-point-offset-checkpoint`)
   const points = content === null ? null : decodePartitionOffsets(content)

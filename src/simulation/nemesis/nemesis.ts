@@ -6,10 +6,11 @@
  * faults concurrently, so that one hits a replica that the other has left lagging.
  */
 
+import type { CorruptionHistory } from '../corruption-history.ts'
 import type { Corruption } from '../history.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import type { Simulation } from '../simulation.ts'
-import { CLOCK_FAULTS, type ClockFaultKind, ClockFaults } from './clock-faults.ts'
+import { CLOCK_FAULTS, type ClockFaultKind, ClockFaults, SHARED_JUMP } from './clock-faults.ts'
 import { DISK_FAULTS, type DiskFaultKind, DiskFaults } from './disk-faults.ts'
 import type { FaultAtlas } from './fault-atlas.ts'
 import { FaultContext } from './fault-context.ts'
@@ -18,12 +19,15 @@ import { LOST_MAJORITY } from './lost-majority.ts'
 import { MACHINE_FAULTS, type MachineFaultKind, MachineFaults } from './machine-faults.ts'
 import { NETWORK_FAULTS, type NetworkFaultKind, NetworkFaults } from './network-faults.ts'
 import { injectOperatorFault, OPERATOR_FAULTS, type OperatorFaultKind } from './operator-faults.ts'
+import { SEGMENT_FAULTS, type SegmentFaultKind, SegmentFaults } from './segment-faults.ts'
 
 export const FAULTS = [
   ...MACHINE_FAULTS,
   ...NETWORK_FAULTS,
   ...CLOCK_FAULTS,
+  SHARED_JUMP,
   ...DISK_FAULTS,
+  ...SEGMENT_FAULTS,
   ...OPERATOR_FAULTS,
   ...LASTING_FAULTS,
   LOST_MAJORITY,
@@ -31,10 +35,12 @@ export const FAULTS = [
 
 export type FaultKind = (typeof FAULTS)[number]
 
-type LiveFaultKind = Exclude<FaultKind, typeof LOST_MAJORITY>
+type LiveFaultKind = Exclude<FaultKind, typeof LOST_MAJORITY | typeof SHARED_JUMP>
 
 const ON_SHARE = 0.5
 const BETWEEN_MS_MAX = 2_500
+/** The jump postpones every purge of its run, so few runs have it. */
+const SHARED_JUMP_SHARE = 0.2
 const CONCURRENT_SHARE = 0.4
 /** Among other faults, a lasting one is long enough to be detected. That is expensive, so a run has at most one. */
 const LASTING_MS_MAX = 8_000
@@ -47,6 +53,8 @@ export class Nemesis {
   readonly #network: NetworkFaults
   readonly #clocks: ClockFaults
   readonly #disks: DiskFaults
+  readonly #segments: SegmentFaults
+  readonly #sharesJump: boolean
   readonly #kinds: readonly LiveFaultKind[]
   #hasInjectedLasting = false
   /** Whether the run ends with `loseMajority`. */
@@ -58,16 +66,28 @@ export class Nemesis {
     this.#simulation = simulation
     this.#random = simulation.random.stream('nemesis')
     const enabled = allowed.filter(() => this.#random.chance(ON_SHARE))
-    this.#kinds = enabled.filter((kind) => kind !== LOST_MAJORITY)
+    this.#kinds = enabled.filter((kind) => kind !== LOST_MAJORITY && kind !== SHARED_JUMP)
+    this.#sharesJump =
+      enabled.includes(SHARED_JUMP) && (enabled.length === 1 || this.#random.chance(SHARED_JUMP_SHARE))
     this.losesMajority = enabled.includes(LOST_MAJORITY)
     this.#context = new FaultContext(simulation, this.#random, atlas)
     this.#machines = new MachineFaults(this.#context)
     this.#network = new NetworkFaults(this.#context)
     this.#clocks = new ClockFaults(this.#context)
+    this.#segments = new SegmentFaults(this.#context)
     this.#disks = new DiskFaults(this.#context)
   }
 
-  /** The replicas that faults have corrupted. */
+  get corruption(): CorruptionHistory {
+    return this.#context.corruption
+  }
+
+  /** Resolves when the brokers have repaired every batch that a fault altered. */
+  awaitRepaired(): Promise<void> {
+    return this.#segments.awaitRepaired()
+  }
+
+  /** The replicas that faults have removed or shortened. */
   get corruptions(): readonly Corruption[] {
     return this.#context.corruptions
   }
@@ -75,6 +95,11 @@ export class Nemesis {
   /** Injects faults repeatedly for `forMs`. */
   async run(forMs: number): Promise<void> {
     const endMs = this.#simulation.queue.nowMs + forMs
+    if (this.#sharesJump) {
+      this.#simulation.transcript.note('nemesis', SHARED_JUMP)
+      this.#count(SHARED_JUMP)
+      await this.#clocks.jumpTogether()
+    }
     const concurrency = this.#random.chance(CONCURRENT_SHARE) ? 2 : 1
     await Promise.all(Array.from({ length: concurrency }, () => this.#runUntil(endMs)))
   }
@@ -140,6 +165,7 @@ export class Nemesis {
   #inject(kind: LiveFaultKind, node: SimulatedNode): Promise<boolean | undefined> {
     if (isOneOf<MachineFaultKind>(kind, MACHINE_FAULTS)) return this.#machines.inject(kind, node)
     if (isOneOf<DiskFaultKind>(kind, DISK_FAULTS)) return this.#disks.inject(kind, node)
+    if (isOneOf<SegmentFaultKind>(kind, SEGMENT_FAULTS)) return this.#segments.inject(kind, node)
     if (isOneOf<OperatorFaultKind>(kind, OPERATOR_FAULTS))
       return injectOperatorFault(this.#context, kind, node)
     if (isOneOf<LastingFaultKind>(kind, LASTING_FAULTS)) return this.#injectLasting(kind, node)

@@ -1,11 +1,20 @@
 /** Mistakes that an operator makes on the disk of a stopped node, for example to free space. */
+
 import { joinPath } from '../../runtime/disk.ts'
+import type { MemoryDisk } from '../../runtime/memory/memory-disk.ts'
 import { inspectDirectory, METADATA_LOG_NAME } from '../../storage/directories/directory-inspection.ts'
+import type { ObservedVote } from '../history.ts'
+import { QuorumDisks } from '../observers/quorum-disks.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'
 import { withoutFaults } from '../without-faults.ts'
 import type { FaultContext } from './fault-context.ts'
 
-export const OPERATOR_FAULTS = ['removed partition', 'shortened log', 'removed metadata log'] as const
+export const OPERATOR_FAULTS = [
+  'removed partition',
+  'shortened log',
+  'removed metadata log',
+  'older disk',
+] as const
 
 export type OperatorFaultKind = (typeof OPERATOR_FAULTS)[number]
 
@@ -18,16 +27,46 @@ export async function injectOperatorFault(
   node: SimulatedNode,
 ): Promise<boolean> {
   const { simulation, random } = context
+  const older = kind === 'older disk' ? node.copyDisk() : null
+  const { disk } = node
+  const vote = new QuorumDisks(() => [node]).voteOf(node.id)
+  if (older !== null) await context.downtime()
+
   // After a restart of the whole cluster, no running leader notices what a replica has lost.
   const stopped = random.chance(0.7) ? simulation.nodes : [node]
   if (random.chance(0.5))
     await Promise.race([Promise.all(stopped.map((one) => one.stop())), context.pause(STOP_MS_MAX)])
   for (const one of stopped) one.kill()
-  const isInjected = withoutFaults(node.disk, () =>
-    kind === 'removed metadata log' ? removeMetadataLog(context, node) : damagePartition(context, kind, node),
-  )
+  const isInjected = withoutFaults(node.disk, () => {
+    if (older !== null) return node.disk === disk && restoreDisk(context, node, older, vote)
+    return kind === 'removed metadata log'
+      ? removeMetadataLog(context, node)
+      : damagePartition(context, kind, node)
+  })
   await context.restart(stopped)
   return isInjected
+}
+
+/**
+ * Nothing on an older disk shows that it is old, and Raft is unsafe if a voter forgets a promise that still matters. So
+ * the node must not have voted since the copy, and the other nodes must have all its metadata.
+ */
+function restoreDisk(
+  { simulation, atlas, corruptions }: FaultContext,
+  node: SimulatedNode,
+  older: MemoryDisk,
+  oldVote: ObservedVote['onDisk'],
+): boolean {
+  const quorum = new QuorumDisks(() => simulation.nodes)
+  const keepsPromises = ({ id }: SimulatedNode): boolean =>
+    quorum.voteOf(id)?.epoch === oldVote?.epoch && quorum.logEndOf(id) >= quorum.logEndOf(node.id)
+  const hasVoted = quorum.voteOf(node.id)?.candidate !== oldVote?.candidate
+  if (hasVoted || !simulation.nodes.every(keepsPromises) || !atlas.tryWipe(node.id)) return false
+
+  for (const topicPartition of inspectDirectory(node.disk, DATA).partitions)
+    corruptions.push({ atMs: simulation.queue.nowMs, node: node.id, topicPartition })
+  node.disk = older
+  return true
 }
 
 /** The node refuses to start without the directory, so the operator follows its advice and creates an empty one. */

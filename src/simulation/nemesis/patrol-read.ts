@@ -1,33 +1,63 @@
 /**
- * Reads a whole partition from its leader and discards the records. No workload rereads old records, so
- * without this the broker would never detect their corruption.
+ * Fetches old batches from a partition's leader, which no workload does. Like kafkajs, it accepts whatever it receives,
+ * and leaves the judgement to an invariant.
  */
 import { ClientError } from '../../client/index.ts'
-import { type Cluster, Consumer } from '../../client/internal.ts'
+import { type Cluster, describePartitions } from '../../client/internal.ts'
+import { fetch } from '../../protocol/messages/fetch.ts'
+import { batchSizeBytes } from '../../protocol/records/batch.ts'
+import { digestOf } from '../altered-batches.ts'
+import type { ServedBatch } from '../corruption-history.ts'
+import { validBatches } from '../observers/replica-tracker.ts'
+import { parseTopicPartition } from './partition-copies.ts'
 
-const MAX_WAIT_MS = 100
-const POLL_MS = 300
-const BYTES_MAX = 64 * 1024
-/** The read ends after this many polls that fail or return nothing. */
-const EMPTY_POLLS_MAX = 3
+const BYTES_MAX = 4 * 1024
 
-export async function patrolRead(cluster: Cluster, directory: string): Promise<void> {
-  const at = directory.lastIndexOf('-')
-  const topic = directory.slice(0, at)
-  const partition = Number(directory.slice(at + 1))
-  const consumer = new Consumer(cluster, {
-    fetchMaxWaitMs: MAX_WAIT_MS,
-    partitionFetchMaxBytes: BYTES_MAX,
-    isolation: 'read_uncommitted',
-  })
-  consumer.assign([{ topic, partition, offset: 0 }])
-  for (let emptyPolls = 0; emptyPolls < EMPTY_POLLS_MAX; ) {
-    try {
-      if ((await consumer.poll({ timeoutMs: POLL_MS })).length === 0) emptyPolls++
-    } catch (error) {
-      if (!(error instanceof ClientError)) throw error
-      emptyPolls++
-    }
+/** Returns no batches if the request fails. */
+export async function patrolRead(
+  cluster: Cluster,
+  topicPartition: string,
+  topicId: string,
+  offset: number,
+): Promise<ServedBatch[]> {
+  const { topic, partition } = parseTopicPartition(topicPartition)
+  try {
+    const leaderId = (await describePartitions(cluster, topic))[partition]?.leaderId ?? -1
+    if (leaderId < 0) return []
+    const { responses } = await cluster.request(leaderId, fetch, {
+      maxWaitMs: 0,
+      minBytes: 0,
+      topics: [
+        {
+          topic,
+          topicId,
+          partitions: [{ partition, fetchOffset: BigInt(offset), partitionMaxBytes: BYTES_MAX }],
+        },
+      ],
+      forgottenTopicsData: [],
+    })
+    const atMs = cluster.world.clock.monotonicMs()
+    const records = responses[0]?.partitions[0]?.records ?? Buffer.alloc(0)
+    return splitBatches(records, offset).map((batch) => ({ ...batch, atMs, topicPartition }))
+  } catch (error) {
+    if (!(error instanceof ClientError)) throw error
+    return []
   }
-  await consumer.close()
+}
+
+/** The broker sends only whole batches, so whatever follows the valid ones counts as one invalid batch. */
+function splitBatches(records: Buffer, offset: number): Omit<ServedBatch, 'atMs' | 'topicPartition'>[] {
+  let end = 0
+  const valid = [...validBatches(records)].map(({ position, ...batch }) => {
+    end = position + batchSizeBytes(records, position)
+    return { ...batch, isValid: true, digest: digestOf(records.subarray(position, end)) }
+  })
+  if (end === records.length) return valid
+
+  const baseOffset = (valid.at(-1)?.lastOffset ?? offset - 1) + 1
+  const digest = digestOf(records.subarray(end))
+  return [
+    ...valid,
+    { baseOffset, lastOffset: baseOffset, leaderEpoch: -1, checksum: 0, isValid: false, digest },
+  ]
 }

@@ -4,11 +4,13 @@
  * It reads the files directly and does not affect the brokers. It can miss states that exist only between two
  * samples.
  */
+
 import { decodeRecordSet } from '../../client/internal.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import { decodePartitionOffsets, type PartitionOffset } from '../../storage/checkpoint-format.ts'
 import { decodePurgedOffset, PURGED_OFFSET_FILE } from '../../storage/cleanup/purge-mark.ts'
 import { decodeMetaProperties } from '../../storage/directories/meta-properties.ts'
+import { alterationsInPlace } from '../altered-batches.ts'
 import type { History, ObservedBatch, ReplicaObservation } from '../history.ts'
 import type { SimulatedNode } from '../simulated-node.ts'
 import { withoutFaults } from '../without-faults.ts'
@@ -75,10 +77,11 @@ export class DiskObserver {
     return files
   }
 
-  #newTracker(name: string, isCompacted: boolean): ReplicaTracker {
+  #newTracker(node: SimulatedNode, name: string, isCompacted: boolean): ReplicaTracker {
     return new ReplicaTracker(joinPath(DATA, name), {
       isSyncedOnly: !name.startsWith(METADATA_TOPIC),
       isCompacted,
+      findAltered: () => alterationsInPlace(node, name),
       ...(isCompacted && { onBatch: (batch, bytes) => this.#recordTombstones(name, batch, bytes) }),
     })
   }
@@ -99,7 +102,7 @@ export class DiskObserver {
   ): Omit<ReplicaObservation, 'directoryId'> {
     const key = `${node.id} ${topic}-${partition}`
     const directory = joinPath(DATA, `${topic}-${partition}`)
-    const tracker = this.#trackers.get(key) ?? this.#newTracker(`${topic}-${partition}`, isCompacted)
+    const tracker = this.#trackers.get(key) ?? this.#newTracker(node, `${topic}-${partition}`, isCompacted)
     this.#trackers.set(key, tracker)
     const { batches, fresh, startOffset, firstFileId, isIntact } = tracker.scan(node.disk, node.isRunning)
     const count = batches.length
@@ -114,7 +117,7 @@ export class DiskObserver {
     const cleanedOffset = cleaned.find(isThisPartition)?.offset ?? 0
     const held = { batches, count, startOffset, cleanedOffset, isIntact, isDown: !node.isRunning }
     const purged = isCompacted ? { purgedOffset: purgedOffsetOf(node, directory), firstFileId } : {}
-    return { topic, partition, node: node.id, ...held, ...purged }
+    return { topic, partition, node: node.id, altered: tracker.altered, ...held, ...purged }
   }
 }
 

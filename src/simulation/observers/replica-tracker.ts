@@ -2,8 +2,10 @@
  * Tracks the batches of one replica by reading its files on the virtual disk.
  *
  * Each scan reads only newly appended bytes, unless the log was truncated or replaced. A torn or corrupt tail
- * is left out. Scans do not modify the disk and bypass its injected faults.
+ * is left out. Batches that a fault altered appear in their original form, so the invariants also judge a replica
+ * that awaits its repair. Scans do not modify the disk and bypass its injected faults.
  */
+
 import {
   BATCH_HEADER_BYTES,
   baseOffset,
@@ -19,6 +21,7 @@ import { joinPath } from '../../runtime/disk.ts'
 import type { MemoryDisk } from '../../runtime/memory/memory-disk.ts'
 import { DELETED_TOPIC_ID } from '../../storage/directories/deletion-marker.ts'
 import { PARTITION_METADATA_FILE } from '../../storage/log/metadata-files.ts'
+import type { AlteredBatch } from '../altered-batches.ts'
 import type { ObservedBatch } from '../history.ts'
 import { readingSynced } from '../without-faults.ts'
 
@@ -64,6 +67,22 @@ export function* validBatches(
     }
     position += sizeBytes
   }
+}
+
+/** Like `contentOf`, with the alterations undone. `position` must be the start of a batch. */
+export function originalContentOf(
+  disk: MemoryDisk,
+  path: string,
+  altered: readonly AlteredBatch[],
+  position = 0,
+  endPosition?: number,
+): Buffer | null {
+  const bytes = contentOf(disk, path, position, endPosition)
+  if (bytes === null) return null
+  for (const batch of altered)
+    if (batch.path === path && batch.position >= position)
+      batch.original.copy(bytes, batch.position - position)
+  return bytes
 }
 
 export function isSameBatch(one: ObservedBatch, other: ObservedBatch): boolean {
@@ -114,6 +133,7 @@ export interface TrackerOptions {
   readonly isSyncedOnly: boolean
   /** Allows gaps between offsets. */
   readonly isCompacted: boolean
+  readonly findAltered?: () => readonly AlteredBatch[]
   /** Receives each batch that a scan reads, possibly more than once. */
   readonly onBatch?: (batch: ObservedBatch, bytes: Buffer) => void
 }
@@ -122,6 +142,7 @@ export class ReplicaTracker {
   readonly #directory: string
   readonly #options: TrackerOptions
   #batches: ObservedBatch[] = []
+  #altered: readonly AlteredBatch[] = []
   #mark: Mark | null = null
   #lastChange: number | null = null
   #last: ReplicaScan | null = null
@@ -129,6 +150,11 @@ export class ReplicaTracker {
   constructor(directory: string, options: TrackerOptions) {
     this.#directory = directory
     this.#options = options
+  }
+
+  /** As of the last scan. */
+  get altered(): readonly AlteredBatch[] {
+    return this.#altered
   }
 
   /**
@@ -154,6 +180,11 @@ export class ReplicaTracker {
   }
 
   #rescan(disk: MemoryDisk, isRunning: boolean): ReplicaScan {
+    const altered = this.#options.findAltered?.() ?? this.#altered
+    // A repair writes in the middle of the log.
+    if (this.#altered.some(({ original }, index) => altered[index]?.original !== original)) this.#reset()
+    this.#altered = altered
+
     if (!this.#exists(disk)) {
       this.#reset()
       return { batches: this.#batches, fresh: 0, startOffset: 0, isIntact: true }
@@ -227,7 +258,13 @@ export class ReplicaTracker {
     const last = this.#batches.at(-1)
     if (this.#mark === null || last === undefined) return false
     const { segment, position, endPosition } = this.#mark
-    const bytes = contentOf(disk, joinPath(this.#directory, segment), position, endPosition)
+    const bytes = originalContentOf(
+      disk,
+      joinPath(this.#directory, segment),
+      this.#altered,
+      position,
+      endPosition,
+    )
     if (bytes === null) return false
     const [found] = validBatches(bytes)
     return found !== undefined && isSameBatch(found, last)
@@ -236,7 +273,7 @@ export class ReplicaTracker {
   #read(disk: MemoryDisk, segment: string): SegmentEnd {
     const from = this.#mark?.segment === segment ? this.#mark.endPosition : 0
     const path = joinPath(this.#directory, segment)
-    const bytes = contentOf(disk, path, from)
+    const bytes = originalContentOf(disk, path, this.#altered, from)
     const status = disk.status(path)
     if (bytes === null || status === null) return 'invalid'
     let read = 0

@@ -100,6 +100,11 @@ export function topicsOf(random: SeededRandom): readonly SimulatedTopic[] {
   )
 }
 
+/** Undefined for the topics that workloads and brokers create. */
+export function policyOf(topic: string): TopicPolicy | undefined {
+  return [PLAIN, ...OTHERS, ...TRANSACTIONAL_TOPICS, KAFKAJS].find(({ name }) => name === topic)?.policy
+}
+
 export function canBeTiered({ policy }: SimulatedTopic): boolean {
   return policy !== 'internal' && policy !== 'kafkajs' && !policy.endsWith('compacted')
 }

@@ -1,6 +1,8 @@
 /** Shows that every invariant can fail, where possible with a history that violates no other. */
+
 import { describe, expect, it } from 'vitest'
 import type { History } from '../../../src/simulation/history.ts'
+import { corruptionInvariants } from '../../../src/simulation/invariants/corruption/index.ts'
 import { invariants } from '../../../src/simulation/invariants/index.ts'
 import { shareInvariants } from '../../../src/simulation/invariants/share/index.ts'
 import { transactionInvariants } from '../../../src/simulation/invariants/transactions/index.ts'
@@ -333,11 +335,11 @@ describe('invariants', () => {
   })
 
   it('are all shown to fail', () => {
-    // `transactions.test.ts` and `share.test.ts` cover the others.
+    // `transactions.test.ts`, `corruption.test.ts` and `share.test.ts` cover the others.
     expect(
       [
         ...breaks.map(([name]) => name),
-        ...Object.keys({ ...transactionInvariants, ...shareInvariants }),
+        ...Object.keys({ ...transactionInvariants, ...shareInvariants, ...corruptionInvariants }),
       ].sort(),
     ).toEqual(Object.keys(invariants).sort())
   })
@@ -396,16 +398,6 @@ describe('invariants', () => {
     const differing = validHistory()
     differing.metadataLogs.set(3, [batch(0, 1, 1), { ...batch(1, 1, 1), checksum: 1 }])
     expect(violated(differing)).toEqual(['committed metadata is durable'])
-  })
-
-  it('exempt a corrupted replica from log matching', () => {
-    const corrupted = validHistory()
-    const stray = { ...batch(2), checksum: 1, atMs: 40, topic: 't', partition: 0, node: 3 }
-    corrupted.writtenBatches.push(stray)
-    corrupted.corruptions = [{ atMs: 39, node: 3, topicPartition: 't-0' }]
-    expect(violated(corrupted)).toEqual([])
-    corrupted.writtenBatches.push({ ...stray, atMs: 38 })
-    expect(violated(corrupted)).toEqual(['log matching'])
   })
 
   it('exempt a replaced disk only if the old one held the replica', () => {

@@ -1,17 +1,14 @@
 /**
  * Log matching: a leader epoch and an offset identify one batch on every disk, because an epoch has only one
- * leader. This covers partitions and the metadata log. Corrupted replicas are exempt, since a misdirected
- * write can leave any batch there.
+ * leader. This covers partitions and the metadata log.
  */
 import type { History } from '../../history.ts'
-import { isCorrupted } from '../is-corrupted.ts'
 
 export function logMatching(history: History): string[] {
   const violations: string[] = []
   const known = new Map<string, { readonly checksum: number; readonly node: number }>()
   for (const batch of history.writtenBatches) {
-    const { topic, partition, node, baseOffset, leaderEpoch, checksum, atMs } = batch
-    if (isCorrupted(history, batch, atMs)) continue
+    const { topic, partition, node, baseOffset, leaderEpoch, checksum } = batch
     const place = `${topic}-${partition}@${baseOffset} of epoch ${leaderEpoch}`
     const before = known.get(place)
     if (before === undefined) known.set(place, { checksum, node })

@@ -1,8 +1,8 @@
 /**
  * A record acknowledged with acks=all stays on at least `min.insync.replicas` disks.
  *
- * A replica counts as holding the record if its disk was replaced or its log is corrupt. A corrupt replica
- * truncates at the corruption and fetches the rest again, even if the other replicas are down. A record that was dropped after
+ * A replica counts as holding the record if its disk was replaced or a fault removed a part of its log.
+ * A record that was dropped after
  * its upload counts too.
  */
 import type { History } from '../../history.ts'

@@ -1,7 +1,7 @@
 /**
  * A replica never loses a committed record that it has synced, even if it could fetch the record again.
  *
- * Replicas that were reassigned or corrupted are exempt. One outside the ISR that ends below what another has purged
+ * Replicas that were reassigned or that a fault shortened are exempt. One outside the ISR that ends below what another has purged
  * may have missed a tombstone, and may restart from an empty log. The leader epochs of the final log identify the
  * committed records, since a deposed leader must truncate its divergent ones.
  */

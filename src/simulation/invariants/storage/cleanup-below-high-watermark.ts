@@ -2,7 +2,7 @@
  * Retention and compaction remove only committed records: every ISR member's log reaches the highest offset
  * that any replica has deleted or cleaned.
  *
- * Unregistered log directories and corrupt replicas are exempt.
+ * Unregistered log directories and replicas that a fault shortened are exempt.
  */
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { endOf, type History, type MetadataState, type ReplicaObservation } from '../../history.ts'

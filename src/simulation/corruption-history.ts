@@ -1,0 +1,35 @@
+/** What faults did to stored bytes, and what consumers and brokers made of it. */
+import type { ObservedBatch } from './history.ts'
+
+/** A batch that a fault altered on one replica, with its original fields. */
+export interface Alteration extends ObservedBatch {
+  readonly atMs: number
+  readonly node: number
+  /** `topic-partition` */
+  readonly topicPartition: string
+  /** Of the altered bytes. */
+  readonly digest: number
+}
+
+/** A batch as a consumer that checks nothing received it. */
+export interface ServedBatch extends ObservedBatch {
+  readonly atMs: number
+  readonly topicPartition: string
+  /** Its length, magic and CRC are right. */
+  readonly isValid: boolean
+  readonly digest: number
+}
+
+/** A broker reported a corrupt range in its replica. */
+export interface CorruptionReport {
+  readonly atMs: number
+  readonly node: number
+  readonly topicPartition: string
+  readonly reason: string
+}
+
+export class CorruptionHistory {
+  readonly alterations: Alteration[] = []
+  readonly reports: CorruptionReport[] = []
+  readonly served: ServedBatch[] = []
+}
