@@ -50,6 +50,11 @@ export interface PageCache {
   send(socketDescriptor: number, position: number, length: number): number
 }
 
+export interface RegionLimits {
+  readonly regionBytesMin: number
+  readonly regionBatchBytesMin: number
+}
+
 /** Bytes that a connection sends from a file, which must stay open until they are sent. */
 export interface FileRegion {
   readonly file: DiskFile
@@ -105,6 +110,8 @@ export interface DirectoryLock {
 }
 
 export interface Disk {
+  /** Replaces these two `limits`. The simulator's logs are far too small for them. */
+  readonly regionLimits?: RegionLimits | undefined
   open(path: string, mode: OpenMode): DiskFile
   /** Entries in no particular order. */
   list(path: string): DirectoryEntry[]

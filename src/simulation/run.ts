@@ -135,6 +135,9 @@ const STALL_MS = [5_000, 1_000] as const
 /** With the long interval, altered batches pile up and reads find them first. */
 const VERIFICATION_MS = [8_000, 1_500] as const
 
+/** With the small size a follower catches up in several reads, and gets the later ones as file regions. */
+const FOLLOWER_FETCH_BYTES = [1_048_576, 4_096] as const
+
 function configsOf(seed: number, nodes: number): Readonly<Record<string, string>> {
   const random = new SeededRandom(seed).stream('settings')
   const { replicationFactor, insyncMin } = sizeOf(nodes)
@@ -147,6 +150,7 @@ function configsOf(seed: number, nodes: number): Readonly<Record<string, string>
     'balancer.broker.lost.ms': String(random.pick(BROKER_LOST_MS)),
     'disk.stall.timeout.ms': String(random.pick(STALL_MS)),
     'log.verification.interval.ms': String(random.pick(VERIFICATION_MS)),
+    'replica.fetch.max.bytes': String(random.pick(FOLLOWER_FETCH_BYTES)),
     'default.replication.factor': String(replicationFactor),
     'offsets.topic.replication.factor': String(replicationFactor),
     'transaction.state.log.replication.factor': String(replicationFactor),
@@ -173,6 +177,7 @@ export async function runSeed(options: RunOptions): Promise<RunReport> {
     settings: { ...configsOf(seed, nodes), ...(tiers && tieringConfigs(seed)) },
     keepsLines,
     hooks: {
+      sendsRegions: true,
       tapPeers: (peers) => proposals.tap(quorum.tap(peers)),
       brokerOptions: (nodeId) => observeBrokerView(history, nowMs, nodeId),
       ...(tiers &&

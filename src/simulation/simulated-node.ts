@@ -10,6 +10,7 @@ import { type Broker, type BrokerOptions, createBroker } from '../broker/node/br
 import { emptyImage, type MetadataImage } from '../coordination/metadata/image/image.ts'
 import type { ObjectStores } from '../runtime/objects/object-store.ts'
 import type { AlteredBatch } from './altered-batches.ts'
+import { REGION_LIMITS, withRegions } from './region-network.ts'
 import { withoutFaults } from './without-faults.ts'
 // The broker imports these modules lazily. That takes real time, which virtual time cannot wait for, so load them
 // up front.
@@ -54,6 +55,8 @@ export interface SimulationHooks {
   readonly objects?: (clock: Clock) => ObjectStores
   /** A partition's batches in tiered storage below the offset. */
   readonly tieredBatches?: (topic: string, partition: number, offset: number) => Buffer
+  /** Brokers send even the smallest batches as file regions, wherever they may. */
+  readonly sendsRegions?: boolean
   /** Reads the files that configs name. */
   readonly readFile?: (path: string) => Buffer | null
 }
@@ -144,7 +147,9 @@ export class SimulatedNode {
       clock: clocks.clock,
       calendar: clocks.calendar,
       disk: this.disk,
-      network: network.of(endpoint),
+      network: hooks.sendsRegions
+        ? withRegions(network.of(endpoint), machine, this.#random)
+        : network.of(endpoint),
       peers: hooks.tapPeers?.(peers.of(endpoint)) ?? peers.of(endpoint),
       random: this.#random.stream(`life-${this.#incarnations}`),
       log: logOf(this.host),
@@ -351,6 +356,7 @@ export class SimulatedNode {
     return {
       later: (callback, operation) => this.#scheduleCompletion(callback, operation),
       tracksDurability: true,
+      regionLimits: this.#machines.hooks.sendsRegions ? REGION_LIMITS : undefined,
       wallMs: () => wallMs(queue.nowMs, this.clockErrors),
     }
   }

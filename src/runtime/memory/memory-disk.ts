@@ -14,6 +14,8 @@ import {
   type DiskFile,
   type FileStatus,
   type OpenMode,
+  type PageCache,
+  type RegionLimits,
 } from '../disk.ts'
 import { type RandomBelow, randomSurvival, type Survival } from './crash-survival.ts'
 import { MemoryDirectory, type MemoryNode } from './memory-directory.ts'
@@ -37,6 +39,8 @@ export interface MemoryDiskOptions {
   /** False saves the journal of unsynced writes, for embedded clusters that never crash. */
   readonly tracksDurability: boolean
   readonly wallMs: () => number
+  /** With these, files have a page cache, and so can be sent as regions. */
+  readonly regionLimits?: RegionLimits | undefined
 }
 
 /** An injected fault: an error, a short write, a read of stale data, or a sync that does nothing. */
@@ -51,6 +55,9 @@ export interface Unsynced {
   readonly kind: 'names' | 'content'
   readonly node: MemoryNode
 }
+
+/** Holds every page. There are no sockets to send to, so a connection reads its regions. */
+const PAGE_CACHE: PageCache = { holds: () => true, send: () => 0 }
 
 function isFault(fault: DiskFault | null, kind: 'stale-read' | 'lying-sync'): boolean {
   return typeof fault === 'object' && fault?.kind === kind
@@ -77,6 +84,10 @@ export class MemoryDisk implements Disk {
 
   constructor(options: MemoryDiskOptions) {
     this.#options = options
+  }
+
+  get regionLimits(): RegionLimits | undefined {
+    return this.#options.regionLimits
   }
 
   /**
@@ -177,6 +188,7 @@ export class MemoryDisk implements Disk {
     }
     return {
       path,
+      pageCache: this.regionLimits && PAGE_CACHE,
       sizeBytes: () => (openFile ?? file).sizeBytes,
       readSync,
       read: (target, targetStart, length, position, done) =>

@@ -13,7 +13,7 @@
 import { offsetsText } from '../../common/corruption.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { BATCH_HEADER_BYTES, batchSizeBytes, lastOffset } from '../../protocol/records/batch.ts'
-import { DiskError } from '../../runtime/disk.ts'
+import { DiskError, type RegionLimits } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { pause } from '../../runtime/waiting.ts'
 import { isTransient } from '../disk-errors.ts'
@@ -181,6 +181,10 @@ class ReadJob {
     }
   }
 
+  get #regionLimits(): RegionLimits {
+    return this.#reader.state.environment.disk.regionLimits ?? limits
+  }
+
   /** Returns false if the batches must be read. */
   #finishWithRegion(): boolean {
     const cursor = this.#cursor
@@ -188,14 +192,15 @@ class ReadJob {
     const { state, cursors } = this.#reader
     const segment = this.#segment
     const position = this.#position
-    const selected = selectRegion(segment, {
+    const bounds = {
       position,
       fromOffset: this.#fromOffset,
       boundOffset: this.#bound,
       segmentEndOffset: this.#endOffset,
       epochOf: state.epochs.lookup(),
       sizeBytesMax: this.#options.sizeBytesMax,
-    })
+    }
+    const selected = selectRegion(segment, bounds, this.#regionLimits)
     // A socket holds on to the file's pages, and a truncation changes them in place. So they must be committed.
     if (selected === null || selected.nextOffset > state.highWatermark) return false
 
@@ -385,7 +390,9 @@ class ReadJob {
       offset: this.#nextOffset,
       segment: this.#segment,
       position: this.#position,
-      regionReads: Number(batchSizeBytes(this.#buffers[0] as Buffer, 0) >= limits.regionBatchBytesMin),
+      regionReads: Number(
+        batchSizeBytes(this.#buffers[0] as Buffer, 0) >= this.#regionLimits.regionBatchBytesMin,
+      ),
     })
     const acquired = this.#acquired
     const { buffers } = this.#reader.state.environment

@@ -14,7 +14,7 @@ import {
   leaderEpoch,
   recordCount,
 } from '../../protocol/records/batch.ts'
-import { limits } from '../../runtime/limits.ts'
+import type { RegionLimits } from '../../runtime/disk.ts'
 import type { Segment } from '../segment/segment.ts'
 import { isBatchAt } from './batch-selection.ts'
 import type { EpochLookup } from './leader-epoch-cache.ts'
@@ -39,19 +39,23 @@ export interface SelectedRegion {
 const header = Buffer.alloc(BATCH_HEADER_BYTES)
 
 /** Returns null if the batches must be read. Never waits for the disk. Throws `DiskError`. */
-export function selectRegion(segment: Segment, bounds: RegionBounds): SelectedRegion | null {
+export function selectRegion(
+  segment: Segment,
+  bounds: RegionBounds,
+  { regionBytesMin, regionBatchBytesMin }: RegionLimits,
+): SelectedRegion | null {
   const { position } = bounds
   const writtenBytes = segment.writtenBytes - position
   const spaceBytes = Math.min(bounds.sizeBytesMax, writtenBytes)
   const isVerified = segment.verifiedBytes >= Math.min(segment.coldBytes, position + spaceBytes)
-  if (spaceBytes < limits.regionBytesMin || (position < segment.coldBytes && !isVerified)) return null
+  if (spaceBytes < regionBytesMin || (position < segment.coldBytes && !isVerified)) return null
   const file = segment.log.use()
   if (!file.pageCache?.holds(position, spaceBytes)) return null
 
   let sizeBytes = 0
   let nextOffset = bounds.fromOffset
   for (let count = 0; sizeBytes + header.length <= spaceBytes && nextOffset < bounds.boundOffset; count++) {
-    if (sizeBytes < (count - 1) * limits.regionBatchBytesMin) return null
+    if (sizeBytes < (count - 1) * regionBatchBytesMin) return null
     if (file.readSync(header, 0, header.length, position + sizeBytes) < header.length) return null
     if (!isPlainBatch(nextOffset, bounds)) return null
     const endBytes = sizeBytes + batchSizeBytes(header, 0)
@@ -60,7 +64,7 @@ export function selectRegion(segment: Segment, bounds: RegionBounds): SelectedRe
     sizeBytes = endBytes
     nextOffset = lastOffset(header, 0) + 1
   }
-  return sizeBytes < limits.regionBytesMin ? null : { sizeBytes, nextOffset }
+  return sizeBytes < regionBytesMin ? null : { sizeBytes, nextOffset }
 }
 
 /** A response orders its aborted transactions by their batches, so it needs to see those. */

@@ -131,5 +131,6 @@ export function monitoredDisk(disk: Disk, volumeOf: (path: string) => Volume | u
     removeDirectory: (path) => disk.removeDirectory(path),
     syncDirectorySync: (path) => disk.syncDirectorySync(path),
     space: (path) => disk.space(path),
+    regionLimits: disk.regionLimits,
   }
 }
