@@ -31,5 +31,8 @@ export interface CorruptionReport {
 export class CorruptionHistory {
   readonly alterations: Alteration[] = []
   readonly reports: CorruptionReport[] = []
+  readonly metadataAlterations: Alteration[] = []
+  /** The files other than segments that have had a bit flipped. */
+  readonly alteredFiles: { readonly node: number; readonly path: string }[] = []
   readonly served: ServedBatch[] = []
 }

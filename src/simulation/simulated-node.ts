@@ -10,6 +10,7 @@ import { type Broker, type BrokerOptions, createBroker } from '../broker/node/br
 import { emptyImage, type MetadataImage } from '../coordination/metadata/image/image.ts'
 import type { ObjectStores } from '../runtime/objects/object-store.ts'
 import type { AlteredBatch } from './altered-batches.ts'
+import { originalContentOf } from './observers/replica-tracker.ts'
 import { REGION_LIMITS, withRegions } from './region-network.ts'
 import { withoutFaults } from './without-faults.ts'
 // The broker imports these modules lazily. That takes real time, which virtual time cannot wait for, so load them
@@ -268,10 +269,14 @@ export class SimulatedNode {
     for (const complete of held) complete()
   }
 
-  /** The concatenated segments of this node's replica. */
-  segmentBytes(topic: string, partition: number): Buffer {
+  /** The concatenated segments of this node's replica, with the alterations in `undone` reverted. */
+  segmentBytes(topic: string, partition: number, undone: readonly AlteredBatch[] = []): Buffer {
     const directory = joinPath(DATA, `${topic}-${partition}`)
-    return Buffer.concat(this.#segmentNames(directory).map((name) => this.#read(joinPath(directory, name))))
+    return Buffer.concat(
+      this.#segmentNames(directory).map(
+        (name) => originalContentOf(this.disk, joinPath(directory, name), undone) as Buffer,
+      ),
+    )
   }
 
   /** The same, after what tiered storage has below them. */
@@ -285,14 +290,6 @@ export class SimulatedNode {
   #segmentNames(directory: string): string[] {
     const names = this.disk.list(directory).map(({ name }) => name)
     return names.filter((name) => name.endsWith('.log')).sort()
-  }
-
-  #read(path: string): Buffer {
-    const file = this.disk.open(path, 'read')
-    const bytes = Buffer.alloc(file.sizeBytes())
-    file.readSync(bytes, 0, bytes.length, 0)
-    file.close()
-    return bytes
   }
 
   /** Simulates SIGSTOP until `untilMs`. */

@@ -15,8 +15,8 @@ export class Transcript {
   readonly #nowMs: () => number
   readonly #keepsLines: boolean
   readonly #lines: string[] = []
-  /** Receives what brokers log as errors. */
-  onError: (source: string, event: string, fields: LogFields) => void = () => {}
+  /** They receive what brokers log as errors. */
+  readonly errorListeners: ((source: string, event: string, fields: LogFields) => void)[] = []
   #hash = 0
   #count = 0
 
@@ -54,7 +54,7 @@ export class Transcript {
     const write =
       (level: Level) =>
       (event: string, fields: LogFields = {}): void => {
-        if (level === 'error') this.onError(source, event, fields)
+        if (level === 'error') for (const listener of this.errorListeners) listener(source, event, fields)
         const pairs = Object.entries({ ...bound, ...fields }).map(([name, value]) => `${name}=${value}`)
         this.note(source, [level === 'info' ? '' : level, event, ...pairs].filter(Boolean).join(' '))
       }

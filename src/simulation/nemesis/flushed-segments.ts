@@ -7,7 +7,7 @@
 import { baseOffset, batchSizeBytes } from '../../protocol/records/batch.ts'
 import type { MemoryDisk } from '../../runtime/memory/memory-disk.ts'
 import { readSmallFile } from '../../storage/atomic-file.ts'
-import { decodePartitionOffsets } from '../../storage/checkpoint-format.ts'
+import { decodePartitionOffsets, type PartitionOffset } from '../../storage/checkpoint-format.ts'
 import { NEW_LOG_FILE } from '../../storage/directories/stale-checkpoints.ts'
 import { DATA } from '../simulated-node.ts'
 
@@ -21,10 +21,8 @@ export interface FlushedSegment {
 
 /** Skips the metadata log. */
 export function flushedSegments(disk: MemoryDisk): FlushedSegment[] {
-  const content = readSmallFile(disk, `${DATA}/recovery-point-offset-checkpoint`)
-  const points = content === null ? null : decodePartitionOffsets(content)
   const segments: FlushedSegment[] = []
-  for (const { topic, partition, offset } of points ?? []) {
+  for (const { topic, partition, offset } of recoveryPoints(disk)) {
     const directory = `${topic}-${partition}`
     if (topic === '__cluster_metadata' || disk.status(`${DATA}/${directory}`) === null) continue
     // The checkpoint entry may belong to an earlier log with the same name.
@@ -37,6 +35,18 @@ export function flushedSegments(disk: MemoryDisk): FlushedSegment[] {
     }
   }
   return segments
+}
+
+export function recoveryPointOf(disk: MemoryDisk, directory: string): number {
+  if (disk.status(`${DATA}/${directory}/${NEW_LOG_FILE}`) !== null) return 0
+  return (
+    recoveryPoints(disk).find(({ topic, partition }) => `${topic}-${partition}` === directory)?.offset ?? 0
+  )
+}
+
+function recoveryPoints(disk: MemoryDisk): readonly PartitionOffset[] {
+  const content = readSmallFile(disk, `${DATA}/recovery-point-offset-checkpoint`)
+  return (content && decodePartitionOffsets(content)) ?? []
 }
 
 /** The size of the complete batches below `offset`. */

@@ -14,6 +14,7 @@ import { CLOCK_FAULTS, type ClockFaultKind, ClockFaults, SHARED_JUMP } from './c
 import { DISK_FAULTS, type DiskFaultKind, DiskFaults } from './disk-faults.ts'
 import type { FaultAtlas } from './fault-atlas.ts'
 import { FaultContext } from './fault-context.ts'
+import { FILE_FAULTS, type FileFaultKind, FileFaults } from './file-faults.ts'
 import { beginLastingFault, LASTING_FAULTS, type LastingFaultKind } from './lasting-faults.ts'
 import { LOST_MAJORITY } from './lost-majority.ts'
 import { MACHINE_FAULTS, type MachineFaultKind, MachineFaults } from './machine-faults.ts'
@@ -28,6 +29,7 @@ export const FAULTS = [
   SHARED_JUMP,
   ...DISK_FAULTS,
   ...SEGMENT_FAULTS,
+  ...FILE_FAULTS,
   ...OPERATOR_FAULTS,
   ...LASTING_FAULTS,
   LOST_MAJORITY,
@@ -54,6 +56,7 @@ export class Nemesis {
   readonly #clocks: ClockFaults
   readonly #disks: DiskFaults
   readonly #segments: SegmentFaults
+  readonly #files: FileFaults
   readonly #sharesJump: boolean
   readonly #kinds: readonly LiveFaultKind[]
   #hasInjectedLasting = false
@@ -75,6 +78,7 @@ export class Nemesis {
     this.#network = new NetworkFaults(this.#context)
     this.#clocks = new ClockFaults(this.#context)
     this.#segments = new SegmentFaults(this.#context)
+    this.#files = new FileFaults(this.#context)
     this.#disks = new DiskFaults(this.#context)
   }
 
@@ -166,6 +170,7 @@ export class Nemesis {
     if (isOneOf<MachineFaultKind>(kind, MACHINE_FAULTS)) return this.#machines.inject(kind, node)
     if (isOneOf<DiskFaultKind>(kind, DISK_FAULTS)) return this.#disks.inject(kind, node)
     if (isOneOf<SegmentFaultKind>(kind, SEGMENT_FAULTS)) return this.#segments.inject(kind, node)
+    if (isOneOf<FileFaultKind>(kind, FILE_FAULTS)) return this.#files.inject(kind, node)
     if (isOneOf<OperatorFaultKind>(kind, OPERATOR_FAULTS))
       return injectOperatorFault(this.#context, kind, node)
     if (isOneOf<LastingFaultKind>(kind, LASTING_FAULTS)) return this.#injectLasting(kind, node)

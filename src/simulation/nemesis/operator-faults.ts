@@ -71,12 +71,16 @@ function restoreDisk(
 
 /** The node refuses to start without the directory, so the operator follows its advice and creates an empty one. */
 function removeMetadataLog({ atlas }: FaultContext, { id, disk }: SimulatedNode): boolean {
+  if (disk.status(joinPath(DATA, METADATA_LOG_NAME)) === null || !atlas.tryWipe(id)) return false
+  emptyMetadataLog(disk)
+  return true
+}
+
+export function emptyMetadataLog(disk: MemoryDisk): void {
   const path = joinPath(DATA, METADATA_LOG_NAME)
-  if (disk.status(path) === null || !atlas.tryWipe(id)) return false
   disk.removeDirectory(path)
   disk.makeDirectory(path)
   disk.syncDirectorySync(DATA)
-  return true
 }
 
 function damagePartition(

@@ -58,7 +58,9 @@ export class SegmentFaults {
 
   constructor(context: FaultContext) {
     this.#context = context
-    context.simulation.transcript.onError = (host, event, fields) => this.#onError(host, event, fields)
+    context.simulation.transcript.errorListeners.push((host, event, fields) =>
+      this.#onError(host, event, fields),
+    )
   }
 
   /** Resolves when the nodes that it stopped were started again. Returns false if it had no effect. */
@@ -238,13 +240,13 @@ export class SegmentFaults {
  * The CRC covers neither the base offset nor the leader epoch, so a broker judges them by the neighbouring batches. It
  * cannot notice a base offset that moves within a gap of a compacted log, or either field of the last batch after a crash.
  */
-function isUndetectable(at: number, isCompacted: boolean, mayBeLast: boolean): boolean {
+export function isUndetectable(at: number, isCompacted: boolean, mayBeLast: boolean): boolean {
   if (at < BatchField.LENGTH) return isCompacted || mayBeLast
   return mayBeLast && at >= LEADER_EPOCH.start && at < LEADER_EPOCH.end
 }
 
 /** The synced batches of the node's replica, in their original form. */
-function storedBatches(node: SimulatedNode, topicPartition: string): StoredBatch[] {
+export function storedBatches(node: SimulatedNode, topicPartition: string): StoredBatch[] {
   const { disk } = node
   const directory = joinPath(DATA, topicPartition)
   if (disk.status(directory) === null) return []

@@ -1,6 +1,8 @@
 /** Reads each node's synced vote and metadata log end: the state that would survive a power loss. */
+
 import { decodeQuorumState } from '../../broker/quorum/log/quorum-state-file.ts'
 import { joinPath } from '../../runtime/disk.ts'
+import { alterationsInPlace } from '../altered-batches.ts'
 import { endOf, type ObservedVote } from '../history.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'
 import { readingSynced } from '../without-faults.ts'
@@ -33,11 +35,13 @@ export class QuorumDisks {
 
   /** The synced end offset of the node's metadata log. */
   logEndOf(nodeId: number): number {
-    const disk = this.#disk(nodeId)
-    if (disk === undefined) return 0
+    const node = this.#nodes().find(({ id }) => id === nodeId)
+    if (node === undefined) return 0
+    const findAltered = () => alterationsInPlace(node, `${METADATA_TOPIC}-0`)
     const log =
-      this.#logs.get(nodeId) ?? new ReplicaTracker(DIRECTORY, { isSyncedOnly: true, isCompacted: false })
+      this.#logs.get(nodeId) ??
+      new ReplicaTracker(DIRECTORY, { isSyncedOnly: true, isCompacted: false, findAltered })
     this.#logs.set(nodeId, log)
-    return endOf(log.scan(disk, true))
+    return endOf(log.scan(node.disk, true))
   }
 }

@@ -2,7 +2,7 @@
 import type { History } from '../../history.ts'
 
 export function noFalseReports({ corruption, corruptions }: History): string[] {
-  const faults = [...corruption.alterations, ...corruptions]
+  const faults = [...corruption.alterations, ...corruption.metadataAlterations, ...corruptions]
   return corruption.reports
     .filter(
       ({ atMs, node, topicPartition }) =>

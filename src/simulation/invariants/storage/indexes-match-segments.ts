@@ -2,20 +2,29 @@
  * After a graceful shutdown, each segment's indexes match a scan of the segment.
  *
  * An offset index entry holds a batch's last offset and position. A time index entry refers to a batch with a
- * new maximum timestamp, and the last entry holds the segment's maximum.
+ * new maximum timestamp, and the last entry holds the segment's maximum. An index with a flipped bit is exempt,
+ * since it is rebuilt only if it misleads a read.
  */
+
+import { segmentFileName } from '../../../storage/segment/segment-names.ts'
 import type { History, StoppedSegment } from '../../history.ts'
 import { isCorrupted } from '../is-corrupted.ts'
 
 export function indexesMatchSegments(history: History): string[] {
-  return history.stoppedSegments
-    .filter((segment) => !isCorrupted(history, segment, Number.POSITIVE_INFINITY))
-    .flatMap((segment) =>
-      [...offsetIndexViolations(segment), ...timeIndexViolations(segment)].map(
-        (violation) =>
-          `segment ${segment.baseOffset} of ${segment.topic}-${segment.partition} on node ${segment.node} ${violation}`,
-      ),
-    )
+  return history.stoppedSegments.flatMap((segment) => {
+    const { topic, partition, node, baseOffset } = segment
+    const isAltered = (role: 'index' | 'timeindex'): boolean =>
+      history.corruption.alteredFiles.some(
+        (file) =>
+          file.node === node &&
+          file.path.endsWith(`/${topic}-${partition}/${segmentFileName(baseOffset, role)}`),
+      )
+    if (isCorrupted(history, segment, Number.POSITIVE_INFINITY)) return []
+    return [
+      ...(isAltered('index') ? [] : offsetIndexViolations(segment)),
+      ...(isAltered('timeindex') ? [] : timeIndexViolations(segment)),
+    ].map((violation) => `segment ${baseOffset} of ${topic}-${partition} on node ${node} ${violation}`)
+  })
 }
 
 function offsetIndexViolations({ batches, offsetEntries }: StoppedSegment): string[] {
