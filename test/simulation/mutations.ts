@@ -1,6 +1,7 @@
 /**
  * One-line bugs in safety-critical code. `--planted` measures how quickly the simulator catches each.
  */
+import { corruptionMutations } from './corruption-mutations.ts'
 import { forwardingMutations } from './forwarding-mutations.ts'
 
 export interface Mutation {
@@ -13,6 +14,8 @@ export interface Mutation {
   readonly invariant?: string
   /** The seeds run with `--tiering`. */
   readonly tiers?: boolean
+  /** The seeds inject only these faults, and so reach the bug sooner. */
+  readonly faults?: readonly string[]
 }
 
 export const mutations: readonly Mutation[] = [
@@ -79,6 +82,7 @@ export const mutations: readonly Mutation[] = [
     to: '',
   },
   ...forwardingMutations,
+  ...corruptionMutations,
   {
     name: 'duplicates are not recognised',
     file: 'src/storage/producers/producer-entry.ts',

@@ -61,11 +61,11 @@ class BaselineSeeds {
  */
 async function seedsToCatch(
   main: string,
-  { invariant, tiers }: Mutation,
+  { invariant, tiers, faults }: Mutation,
   seedsMax: number,
   baseline: BaselineSeeds,
 ): Promise<Caught | null> {
-  const flags = tiers ? ['--tiering'] : []
+  const flags = [...(tiers ? ['--tiering'] : []), ...(faults ? ['--faults', faults.join()] : [])]
   for (let next = 1; next <= seedsMax; ) {
     let seed = next - 1
     let violation: string | null = null
@@ -91,10 +91,11 @@ async function seedsToCatch(
   return null
 }
 
-async function caughtWith(
+/** Returns null if none of the first `seedsMax` seeds catches the bug. */
+export async function caughtWith(
   mutation: Mutation,
   seedsMax: number,
-  baseline: BaselineSeeds,
+  baseline = new BaselineSeeds(),
 ): Promise<Caught | null> {
   const copy = mkdtempSync(join(tmpdir(), 'sluice-planted-'))
   try {

@@ -1,0 +1,34 @@
+/** The planted bugs that only altered bytes or a shared clock jump can show. */
+export const corruptionMutations = [
+  {
+    name: 'corruption: reads check no checksum',
+    file: 'src/storage/log/batch-selection.ts',
+    from: 'checks !== null && !isCrcValid(chunk, at)',
+    to: 'false',
+    invariant: 'no consumer receives altered bytes',
+    faults: ['bit rot', 'bit rot on all'],
+  },
+  {
+    name: 'corruption: recovery truncates a changed byte as a torn tail',
+    file: 'src/storage/recovery/corruption-search.ts',
+    from: '      if (toOffset === null) break',
+    to: '      if (toOffset === null || range.fromOffset >= this.#recoveryPoint) break',
+    invariant: 'a committed record with one intact copy is never lost',
+    faults: ['bit rot on all'],
+  },
+  {
+    name: 'corruption: a check finds the end of the active segment missing',
+    file: 'src/storage/verification/log-integrity.ts',
+    from: 'Math.min(nextBaseOffset ?? writtenOffset, writtenOffset)',
+    to: 'nextBaseOffset ?? state.logEndOffset',
+    invariant: 'no false reports of corruption',
+  },
+  {
+    name: 'a restart forgets a jump of the clock',
+    file: 'src/broker/quorum/cluster-clock.ts',
+    from: 'if (jump === null) return',
+    to: 'if (jump === null || jump.aheadMs > 0) return',
+    invariant: 'a wrong clock deletes no records',
+    faults: ['shared clock jump'],
+  },
+]
