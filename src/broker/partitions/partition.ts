@@ -5,6 +5,7 @@
  * when the epoch ends, because the next leader may truncate their records.
  */
 
+import { assert } from '../../common/assert.ts'
 import {
   fullReplicaRefusal,
   type Impairments,
@@ -351,6 +352,7 @@ export class Partition implements LogListener {
     nowMs: () => number,
     done: () => void,
   ): void {
+    assert(this.#leader === null, 'a leader never truncates its log')
     this.#isTruncating = true
     // Other records may take the offsets that an uncommitted DeleteRecords request meant.
     this.records.requestedStartOffset = 0
@@ -548,6 +550,7 @@ export class Partition implements LogListener {
   #execute(effect: LeaderEffect): void {
     switch (effect.type) {
       case 'advance-high-watermark':
+        assert(effect.offset <= this.#log.logEndOffset, 'a leader commits only records that it has')
         this.#log.setHighWatermark(effect.offset)
         this.watchers.notifyAdvanced()
         return

@@ -5,6 +5,7 @@
  * Fetched records go to the log unchanged. They are retained here only if the log must be restarted first.
  */
 
+import { assert } from '../../common/assert.ts'
 import type {
   FollowedLog,
   FollowerEffect,
@@ -315,7 +316,7 @@ export class FollowedPartition implements FollowerListener {
   }
 
   #append(): void {
-    if (this.#records === null) throw new Error('No fetched records to append')
+    assert(this.#records !== null, 'a follower appends only what it has fetched')
     const { bytes, memory, purgedOffset } = this.#records
     const wallMs = this.#world.clock.wallMs()
     const outcome = this.partition.log.inheritPurgeMark(purgedOffset)
