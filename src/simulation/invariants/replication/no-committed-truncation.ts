@@ -54,7 +54,8 @@ export function noCommittedTruncation(history: History): string[] {
       const last = previous.get(disk)
       previous.set(disk, { replica, state })
       const isNewCopy =
-        before < (purged.get(key) ?? 0) &&
+        endOffset < before &&
+        (before < (purged.get(key) ?? 0) || mayNeedFullCopy(history, replica, atMs)) &&
         (replica.count === 0 || replica.firstFileId !== last?.replica.firstFileId) &&
         !(isInIsr(state, replica) && isInIsr(last?.state, replica))
       if (endOffset < before && !isNewCopy)
@@ -64,6 +65,16 @@ export function noCommittedTruncation(history: History): string[] {
     }
   }
   return violations
+}
+
+/** A compacted log with an altered batch is set aside if the other replicas' batches do not fit into it. */
+function mayNeedFullCopy({ corruption }: History, replica: ReplicaObservation, atMs: number): boolean {
+  return (
+    replica.purgedOffset !== undefined &&
+    corruption.alterations.some(
+      (one) => one.node === replica.node && one.topicPartition === keyOf(replica) && one.atMs <= atMs,
+    )
+  )
 }
 
 function isInIsr(state: MetadataState | undefined, { topic, partition, node }: ReplicaObservation): boolean {
