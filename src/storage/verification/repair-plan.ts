@@ -134,6 +134,23 @@ function restoreOwn(
 }
 
 /**
+ * The copy that differs from `bytes` only in its epoch, where this log has no record of the epoch. A producer's retry to another
+ * leader can differ in the same way, so the copies of that offset must agree.
+ */
+function withOtherEpoch(
+  bytes: Buffer,
+  candidates: readonly Buffer[],
+  { epochOf }: RepairInput,
+): Buffer | undefined {
+  if (bytes.length < BATCH_HEADER_BYTES || epochOf(baseOffset(bytes, 0)) >= 0) return undefined
+  const [copy, ...others] = candidates.filter((batch) => baseOffset(batch, 0) === baseOffset(bytes, 0))
+  if (copy === undefined || others.some((other) => !other.equals(copy))) return undefined
+  return restoreHeader(bytes, baseOffset(copy, 0), () => leaderEpoch(copy, 0))?.equals(copy)
+    ? copy
+    : undefined
+}
+
+/**
  * The leading batches of the range, for as long as the corrupt bytes identify them. Several of its own batches with wrong offsets
  * are no chance: they belong to another log.
  */
@@ -147,7 +164,10 @@ function findOriginals(input: RepairInput, candidates: readonly Buffer[], usesOw
       isWithin(batch, rest) && isOriginalOf(batch, bytes, input.epochOf)
     let found = index
     while (found < candidates.length && !matches(candidates[found] as Buffer)) found++
-    const batch = candidates[found] ?? (usesOwn ? restoreOwn(bytes, rest, input) : undefined)
+    const batch =
+      candidates[found] ??
+      (usesOwn ? restoreOwn(bytes, rest, input) : undefined) ??
+      withOtherEpoch(bytes, candidates, input)
     if (batch === undefined || !isWithin(batch, rest)) break
 
     if (found < candidates.length) index = found + 1

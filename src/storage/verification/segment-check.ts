@@ -73,6 +73,8 @@ class SegmentCheck {
   #unexpectedEpoch: number | null = null
   #contradictsEpochs = false
   #batchBytesMax = 0
+  /** Of the batch that begins at the recovery point, or -1. */
+  #recoveryPointPosition = -1
 
   constructor(segment: Segment, window: FileWindow, bounds: CheckBounds) {
     this.#segment = segment
@@ -160,6 +162,7 @@ class SegmentCheck {
     }
     this.#batchBytesMax = Math.max(this.#batchBytesMax, batch.endPosition - batch.startPosition)
     this.#runs.add(batch)
+    if (batch.baseOffset === this.#bounds.recoveryPoint) this.#recoveryPointPosition = batch.startPosition
 
     if (this.#unconfirmedFrom === null) return
     if (batch.endPosition - this.#unconfirmedFrom < CONVINCING_RUN_BYTES && !this.#isIndexed(batch)) return
@@ -195,10 +198,24 @@ class SegmentCheck {
     // Zeros at the end are what a power failure leaves, and no evidence against the batches before them.
     const isBlankTail =
       first === limit && (yield* this.#headerAt(position))?.some((byte) => byte !== 0) !== true
-    if (this.#unconfirmedFrom !== null) this.#runs.removeFrom(this.#unconfirmedFrom)
-    else if (!isBlankTail) this.#runs.removeMisdirected()
+    if (this.#unconfirmedFrom !== null) {
+      if (!(yield* this.#confirmBeforeTornTail(first))) this.#runs.removeFrom(this.#unconfirmedFrom)
+    } else if (!isBlankTail) this.#runs.removeMisdirected()
     this.#unconfirmedFrom = first
     return first
+  }
+
+  /**
+   * A torn tail keeps a run from going on to the end. The run counts if one of its batches begins at the recovery point, and
+   * the batch at `nextPosition` does not contradict it.
+   */
+  *#confirmBeforeTornTail(nextPosition: number): Reading<boolean> {
+    const next = yield* this.#headerAt(nextPosition)
+    const { last } = this.#runs
+    const hasRecoveryPoint = this.#recoveryPointPosition >= (this.#unconfirmedFrom ?? 0)
+    if (!hasRecoveryPoint || (next !== null && baseOffset(next, 0) < last.nextOffset)) return false
+    last.isPinned = true
+    return true
   }
 
   *#followLengths(from: number): Reading<number | null> {

@@ -300,3 +300,23 @@ describe('a discard', () => {
     expect(copy.hasOpenTransaction(7n, 0)).toBe(warnings > 0)
   })
 })
+
+describe('after a crash', () => {
+  it('a flipped epoch in the first batch of that epoch is taken from a peer', async () => {
+    const batches = [1, 1, 1, 2, 2, 2].map((leaderEpoch, offset) => batchAt(offset, 1, { leaderEpoch }, 58))
+    const replica = new Replica(batches)
+    replica.restart('crashed', () => replica.flip(3 * SIZE + 13))
+    await replica.repair([new Replica(batches)])
+    expect([replica.log.corruption, replica.bytes.equals(Buffer.concat(batches))]).toEqual([null, true])
+  })
+
+  it('the batches between a zeroed page and a torn tail stay', async () => {
+    const replica = new Replica(BATCHES.slice(0, 8))
+    replica.world.die()
+    replica.corrupt(0, Buffer.alloc(4 * SIZE))
+    replica.corrupt(7 * SIZE, Buffer.alloc(SIZE))
+    replica.log = replica.world.open({ wasClean: false, recoveryPoint: 4 })
+    await replica.repair([new Replica(BATCHES.slice(0, 4))])
+    expect(replica.bytes.subarray(4 * SIZE)).toEqual(Buffer.concat(BATCHES.slice(4, 7)))
+  })
+})
