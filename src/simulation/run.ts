@@ -108,6 +108,8 @@ const CONFIGS = {
   'usage.flush.interval.ms': '3000',
   'log.retention.check.interval.ms': '500',
   'log.cleaner.backoff.ms': '300',
+  // The invariants need the whole metadata log. Jumps of the clock would cause snapshots, which replace its start.
+  'metadata.log.max.snapshot.interval.ms': '0',
   // A broker with a skewed clock must not reject the clients' timestamps.
   'log.message.timestamp.after.max.ms': '9223372036854775807',
 }
