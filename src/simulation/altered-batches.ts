@@ -3,20 +3,12 @@
  *
  * Only the disk says whether an alteration is still in place: a repair removes it, and a power loss may bring it back.
  */
+
 import { crc32c } from '../protocol/records/crc32c.ts'
 import type { MemoryDisk } from '../runtime/memory/memory-disk.ts'
-import type { ObservedBatch } from './history.ts'
+import type { AlteredBatch } from './observers/observed-batch.ts'
 import { contentOf } from './observers/replica-tracker.ts'
 import { readingSynced } from './without-faults.ts'
-
-export interface AlteredBatch extends ObservedBatch {
-  /** `topic-partition` */
-  readonly topicPartition: string
-  readonly path: string
-  readonly position: number
-  readonly original: Buffer
-  readonly altered: Buffer
-}
 
 /** Unlike a batch's CRC, this also covers its base offset, length and leader epoch. */
 export function digestOf(batch: Buffer): number {

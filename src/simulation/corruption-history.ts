@@ -1,5 +1,5 @@
 /** What faults did to stored bytes, and what consumers and brokers made of it. */
-import type { ObservedBatch } from './history.ts'
+import type { ObservedBatch } from './observers/observed-batch.ts'
 
 /** A batch that a fault altered on one replica, with its original fields. */
 export interface Alteration extends ObservedBatch {

@@ -9,8 +9,11 @@
 import type { MetadataImage } from '../coordination/metadata/image/image.ts'
 import { CorruptionHistory } from './corruption-history.ts'
 import { KafkajsHistory } from './kafkajs-history.ts'
+import type { ObservedBatch } from './observers/observed-batch.ts'
 import { ShareHistory } from './share-history.ts'
 import { TransactionHistory } from './transaction-history.ts'
+
+export type { ObservedBatch }
 
 export interface SentRecords {
   readonly writer: string
@@ -206,14 +209,6 @@ export interface DeliveredRecord {
   readonly partition: number
   readonly offset: number
   readonly label: string
-}
-
-/** A batch as observed on a disk. */
-export interface ObservedBatch {
-  readonly baseOffset: number
-  readonly lastOffset: number
-  readonly leaderEpoch: number
-  readonly checksum: number
 }
 
 /** The first observation of a batch on one replica. */

@@ -1,11 +1,13 @@
 /** The copies of one partition's batches that the disks hold at one moment. */
+
 import { type PartitionImage, topicByName } from '../../coordination/metadata/image/image.ts'
 import { joinPath } from '../../runtime/disk.ts'
 import { decodePartitionOffsets } from '../../storage/checkpoint-format.ts'
-import { type AlteredBatch, alterationsInPlace } from '../altered-batches.ts'
+import { alterationsInPlace } from '../altered-batches.ts'
 import type { TopicPartition } from '../final-state.ts'
 import { endOf, type ObservedBatch } from '../history.ts'
 import { batchAt } from '../invariants/batch-at.ts'
+import type { AlteredBatch } from '../observers/observed-batch.ts'
 import { contentOf, isSameBatch, type ReplicaScan, ReplicaTracker } from '../observers/replica-tracker.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'
 import { withoutFaults } from '../without-faults.ts'

@@ -21,9 +21,9 @@ import { joinPath } from '../../runtime/disk.ts'
 import type { MemoryDisk } from '../../runtime/memory/memory-disk.ts'
 import { DELETED_TOPIC_ID } from '../../storage/directories/deletion-marker.ts'
 import { PARTITION_METADATA_FILE } from '../../storage/log/metadata-files.ts'
-import type { AlteredBatch } from '../altered-batches.ts'
 import type { ObservedBatch } from '../history.ts'
 import { readingSynced } from '../without-faults.ts'
+import type { AlteredBatch } from './observed-batch.ts'
 
 const SWAP = '.swap'
 const SWAPPED = `.log${SWAP}`
