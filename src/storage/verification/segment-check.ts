@@ -158,6 +158,7 @@ class SegmentCheck {
     if (invalid === null) batch.isPinned = skippedOffsets === 0
     else {
       batch.isPinned = [lastOffsetDelta(invalid, 0) + 1, recordCount(invalid, 0)].includes(skippedOffsets)
+      batch.isPinned ||= yield* this.#continuesInvalid(last.endPosition, batch)
       last.isPinned ||= baseOffset(invalid, 0) === last.nextOffset
     }
     this.#batchBytesMax = Math.max(this.#batchBytesMax, batch.endPosition - batch.startPosition)
@@ -168,6 +169,25 @@ class SegmentCheck {
     if (batch.endPosition - this.#unconfirmedFrom < CONVINCING_RUN_BYTES && !this.#isIndexed(batch)) return
     this.#unconfirmedFrom = null
     this.#runs.last.isPinned = true
+  }
+
+  /** Whether the lengths of the invalid batches at `from` lead to `batch`, and the last of them ends at its offset. */
+  *#continuesInvalid(from: number, batch: BatchRun): Reading<boolean> {
+    let position = from
+    for (let attempt = 0; attempt < FRAMING_ATTEMPTS_MAX; attempt++) {
+      const header = yield* this.#headerAt(position)
+      if (header === null || batchSizeBytes(header, 0) < BATCH_HEADER_BYTES) return false
+      position += batchSizeBytes(header, 0)
+      if (position !== batch.startPosition) continue
+      const offsetCount = batch.baseOffset - baseOffset(header, 0)
+      // A misdirected write has consistent headers too, but they do not continue this log.
+      const first = (yield* this.#headerAt(from)) as Buffer
+      return (
+        baseOffset(first, 0) === this.#runs.last.nextOffset &&
+        [lastOffsetDelta(header, 0) + 1, recordCount(header, 0)].includes(offsetCount)
+      )
+    }
+    return false
   }
 
   /** An index that cannot be read confirms nothing. */

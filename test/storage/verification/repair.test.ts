@@ -310,6 +310,14 @@ describe('after a crash', () => {
     expect([replica.log.corruption, replica.bytes.equals(Buffer.concat(batches))]).toEqual([null, true])
   })
 
+  it('a valid batch between corrupt ones is still a source', async () => {
+    const replica = new Replica(BATCHES.slice(0, 4))
+    replica.restart('crashed', () => {
+      for (const index of [0, 1, 3]) replica.flip(index * SIZE + 80)
+    })
+    expect(await replica.copiesOf({ fromOffset: 2, toOffset: 3 })).toMatchObject([{ records: BATCHES[2] }])
+  })
+
   it('the batches between a zeroed page and a torn tail stay', async () => {
     const replica = new Replica(BATCHES.slice(0, 8))
     replica.world.die()
