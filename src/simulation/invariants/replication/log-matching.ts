@@ -2,13 +2,14 @@
  * Log matching: a leader epoch and an offset identify one batch on every disk, because an epoch has only one
  * leader. This covers partitions and the metadata log.
  */
-import type { History } from '../../history.ts'
+import type { History, WrittenBatch } from '../../history.ts'
 
 export function logMatching(history: History): string[] {
   const violations: string[] = []
   const known = new Map<string, { readonly checksum: number; readonly node: number }>()
   for (const batch of history.writtenBatches) {
     const { topic, partition, node, baseOffset, leaderEpoch, checksum } = batch
+    if (mayBePlaceholder(history, batch)) continue
     const place = `${topic}-${partition}@${baseOffset} of epoch ${leaderEpoch}`
     const before = known.get(place)
     if (before === undefined) known.set(place, { checksum, node })
@@ -16,4 +17,18 @@ export function logMatching(history: History): string[] {
       violations.push(`${place} differs between node ${before.node} and node ${node}`)
   }
   return violations
+}
+
+/** A repair fills altered batches below the log start offset with an empty one, since no replica serves them. */
+function mayBePlaceholder({ corruption, topics }: History, batch: WrittenBatch): boolean {
+  const { topic, partition, node, baseOffset, lastOffset, atMs } = batch
+  if (topics.get(topic)?.hasShortRetention !== true) return false
+  return corruption.alterations.some(
+    (one) =>
+      one.node === node &&
+      one.topicPartition === `${topic}-${partition}` &&
+      one.atMs <= atMs &&
+      one.baseOffset <= lastOffset &&
+      baseOffset <= one.lastOffset,
+  )
 }
