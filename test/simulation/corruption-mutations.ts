@@ -11,8 +11,8 @@ export const corruptionMutations = [
   {
     name: 'corruption: recovery truncates a changed byte as a torn tail',
     file: 'src/storage/recovery/corruption-search.ts',
-    from: '      if (toOffset === null) break',
-    to: '      if (toOffset === null || range.fromOffset >= this.#recoveryPoint) break',
+    from: 'const corrupt = this.#withoutTornWrite(segment, range)',
+    to: 'const corrupt = range.fromOffset >= this.#recoveryPoint ? null : this.#withoutTornWrite(segment, range)',
     invariant: 'a committed record with one intact copy is never lost',
     faults: ['bit rot on all'],
   },

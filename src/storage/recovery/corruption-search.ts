@@ -68,33 +68,41 @@ export class CorruptionSearch {
     this.#isCheckpointWrong ||= findings.contradictsEpochs
     const ranges: CorruptRange[] = []
     for (const range of findings.ranges) {
-      const toOffset = this.#endOf(segment, range)
-      if (toOffset === null) break
-      ranges.push({ ...range, toOffset })
+      const corrupt = this.#withoutTornWrite(segment, range)
+      if (corrupt !== null) ranges.push(corrupt)
+      if (corrupt?.endPosition !== range.endPosition) break
     }
     return ranges
   }
 
-  /** Null if the range is a torn write. */
-  #endOf(segment: Segment, range: CorruptRange): number | null {
+  /** Null if all of the range is a torn write. */
+  #withoutTornWrite(segment: Segment, range: CorruptRange): CorruptRange | null {
     const { fromOffset, toOffset, reason } = range
     const isLastSegment = segment === this.#state.segments.active
     const isDurable =
       classifyFault(this.#shutdown, { offset: fromOffset, reason, isLastSegment }).kind === 'corruption'
-    if (isDurable && Number.isFinite(toOffset)) return toOffset
+    if (isDurable && Number.isFinite(toOffset)) return range
 
-    const writtenOffset = this.#endOfChangedBatches(segment, range)
-    if (isDurable) return Math.max(writtenOffset ?? fromOffset + 1, this.#recoveryPoint)
-    return writtenOffset === toOffset || !Number.isFinite(toOffset) ? writtenOffset : null
+    const end = this.#endOfChangedBatches(segment, range)
+    const isWhole = end.position === range.endPosition
+    if (isDurable && end.offset < this.#recoveryPoint) return { ...range, toOffset: this.#recoveryPoint }
+    if (isWhole)
+      return isDurable || end.offset === toOffset || !Number.isFinite(toOffset)
+        ? { ...range, toOffset: end.offset }
+        : null
+    if (end.position > range.startPosition && !this.#shutdown.wasClean)
+      return { ...range, toOffset: end.offset, endPosition: end.position }
+    return isDurable ? { ...range, toOffset: Math.max(fromOffset + 1, this.#recoveryPoint) } : null
   }
 
   #endOfChangedBatches(
     segment: Segment,
     { fromOffset, startPosition, endPosition }: CorruptRange,
-  ): number | null {
-    if (endPosition - startPosition > limits.plausibleBatchBytesMax) return null
+  ): OffsetPosition {
+    const start = { position: startPosition, offset: fromOffset }
+    if (endPosition - startPosition > limits.plausibleBatchBytesMax) return start
     const bytes = Buffer.alloc(endPosition - startPosition)
     segment.log.use().readSync(bytes, 0, bytes.length, startPosition)
-    return endOfChangedBatches(bytes, { position: startPosition, offset: fromOffset }, this.savedEpochOf)
+    return endOfChangedBatches(bytes, start, this.savedEpochOf)
   }
 }

@@ -13,7 +13,7 @@ import {
   setLeaderEpoch,
   storedCrc,
 } from '../../protocol/records/batch.ts'
-import { findChangedByte } from '../../protocol/records/crc32c.ts'
+import { crc32c, findChangedByte } from '../../protocol/records/crc32c.ts'
 import type { EpochLookup } from '../log/leader-epoch-cache.ts'
 
 const SECTOR_BYTES = 512
@@ -22,13 +22,22 @@ function isFramed(bytes: Buffer): boolean {
   return batchSizeBytes(bytes, 0) >= BATCH_HEADER_BYTES && batchSizeBytes(bytes, 0) <= bytes.length
 }
 
+/** The size of the first batch, if its checksum fits the stored length, or one that is a bit away from it. */
+function checksummedSize(bytes: Buffer): number | undefined {
+  const length = bytes.readInt32BE(BatchField.LENGTH)
+  return [length, ...Array.from({ length: 32 }, (_, bit) => length ^ (1 << bit))]
+    .map((candidate) => candidate + BATCH_OVERHEAD_BYTES)
+    .filter((sizeBytes) => sizeBytes >= BATCH_HEADER_BYTES && sizeBytes <= bytes.length)
+    .find((sizeBytes) => crc32c(bytes, BatchField.ATTRIBUTES, sizeBytes) === storedCrc(bytes, 0))
+}
+
 /**
  * The first batch of `bytes`, with the fields outside its checksum derived from its place in the log. Null if that changes more
  * than one byte, or the checksum fails.
  */
 export function restoreHeader(bytes: Buffer, offset: number, epochOf: EpochLookup): Buffer | null {
   if (bytes.length < BATCH_HEADER_BYTES) return null
-  const sizeBytes = isFramed(bytes) && isCrcValid(bytes, 0) ? batchSizeBytes(bytes, 0) : bytes.length
+  const sizeBytes = checksummedSize(bytes) ?? bytes.length
   const batch = Buffer.from(bytes.subarray(0, sizeBytes))
   setBaseOffset(batch, 0, offset)
   batch.writeInt32BE(sizeBytes - BATCH_OVERHEAD_BYTES, BatchField.LENGTH)
@@ -60,21 +69,22 @@ export function guessOriginal(bytes: Buffer, filePosition: number): Buffer | nul
 }
 
 /**
- * The offset after `bytes`, if they are batches that were written whole and have one changed byte each. Null if they may be a
- * torn write.
+ * The end of the leading batches of `bytes` that were written whole and have one changed byte each. What follows may be a torn
+ * write.
  */
 export function endOfChangedBatches(
   bytes: Buffer,
   start: { readonly position: number; readonly offset: number },
   epochOf: EpochLookup,
-): number | null {
+): typeof start {
   let { offset } = start
-  for (let at = 0; at < bytes.length; ) {
+  let at = 0
+  while (at < bytes.length) {
     const rest = bytes.subarray(at)
     const batch = restoreHeader(rest, offset, epochOf) ?? guessOriginal(rest, start.position + at)
-    if (batch === null || baseOffset(batch, 0) < offset) return null
+    if (batch === null || baseOffset(batch, 0) < offset) break
     offset = lastOffset(batch, 0) + 1
     at += batch.length
   }
-  return offset
+  return { position: start.position + at, offset }
 }

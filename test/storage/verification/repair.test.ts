@@ -318,6 +318,26 @@ describe('after a crash', () => {
     expect(await replica.copiesOf({ fromOffset: 2, toOffset: 3 })).toMatchObject([{ records: BATCHES[2] }])
   })
 
+  it('a flipped length before another flipped bit is no torn tail', async () => {
+    const replica = new Replica(BATCHES)
+    replica.restart('crashed', () => {
+      replica.flip(5 * SIZE + 10, 5)
+      replica.flip(6 * SIZE + 80)
+    })
+    await replica.repair([new Replica(BATCHES)])
+    expect(replica.bytes.equals(WHOLE)).toBe(true)
+  })
+
+  it('a batch with a flipped bit is not truncated with the torn tail after it', async () => {
+    const replica = new Replica(BATCHES.slice(0, 7))
+    replica.restart('crashed', () => {
+      replica.flip(5 * SIZE + 80)
+      replica.corrupt(6 * SIZE + 70, Buffer.alloc(SIZE))
+    })
+    await replica.repair([new Replica(BATCHES)])
+    expect([replica.log.corruption, replica.bytes.equals(WHOLE.subarray(0, 6 * SIZE))]).toEqual([null, true])
+  })
+
   it('the batches between a zeroed page and a torn tail stay', async () => {
     const replica = new Replica(BATCHES.slice(0, 8))
     replica.world.die()
