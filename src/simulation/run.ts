@@ -110,6 +110,8 @@ const CONFIGS = {
   'log.cleaner.backoff.ms': '300',
   // The invariants need the whole metadata log. Jumps of the clock would cause snapshots, which replace its start.
   'metadata.log.max.snapshot.interval.ms': '0',
+  // They would also roll the internal topics, which the invariants take for uncompacted. This is ten years.
+  'log.roll.ms': '315360000000',
   // A broker with a skewed clock must not reject the clients' timestamps.
   'log.message.timestamp.after.max.ms': '9223372036854775807',
 }
