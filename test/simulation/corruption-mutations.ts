@@ -17,10 +17,10 @@ export const corruptionMutations = [
     faults: ['bit rot on all'],
   },
   {
-    name: 'corruption: a check finds the end of the active segment missing',
-    file: 'src/storage/verification/log-integrity.ts',
-    from: 'Math.min(nextBaseOffset ?? writtenOffset, writtenOffset)',
-    to: 'nextBaseOffset ?? state.logEndOffset',
+    name: 'corruption: a check takes a gap of compaction for missing batches',
+    file: 'src/storage/verification/segment-check.ts',
+    from: 'if (isMissing || ',
+    to: 'if (isGap || ',
     invariant: 'no false reports of corruption',
   },
   {
