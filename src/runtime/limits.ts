@@ -178,7 +178,7 @@ export const limits = {
   verificationChunkBytes: 256 * KiB,
   /** A larger length may be corrupt, so it gets memory only if another batch follows there. */
   plausibleBatchBytesMax: 16 * MiB,
-  /** A repair holds its range in memory. For a larger one the whole log is copied. */
+  /** What a repair takes from one replica at a time. */
   repairBytesMax: 32 * MiB,
   /** Another replica may check a whole segment before it responds. */
   repairRequestTimeoutMs: 10_000,

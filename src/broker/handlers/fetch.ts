@@ -12,7 +12,7 @@
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type FetchRequest, type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
-import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
+import { BATCH_HEADER_BYTES, recordCount } from '../../protocol/records/batch.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { BatchClaim } from '../../storage/log/oversized-batches.ts'
@@ -79,6 +79,18 @@ function topicAuthorizer(
       last = { target, image, code: topicDenialCode(permissions, 'READ', { name, topicId }, image) }
     return last.code
   }
+}
+
+/** kafkajs does not advance over empty batches at the end of a log, and would fetch them again at once. */
+function hasOnlyEmptyBatches({ sizeBytes, parts }: FetchOutcome): boolean {
+  // A read skips empty batches if records follow.
+  return (
+    sizeBytes > 0 &&
+    parts.every(
+      ({ records: [first] }) =>
+        first === undefined || (Buffer.isBuffer(first) && recordCount(first, 0) === 0),
+    )
+  )
 }
 
 /** Whether the response is empty only because tiered or repaired records have not arrived yet. */
@@ -164,7 +176,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
       const leftMs = this.#deadlineOf(outcome) - nowMs
       const hasMinBytes =
         outcome.parts.some(({ remote, sizeBytes }) => remote === 'read' && sizeBytes > 0) ||
-        (outcome.sizeBytes >= this.#minBytes && !isLoading(outcome)) ||
+        (outcome.sizeBytes >= this.#minBytes && !isLoading(outcome) && !hasOnlyEmptyBatches(outcome)) ||
         (outcome.sizeBytes > 0 && reservedBytes < this.#minBytes)
       // Only a parked fetch is in the queue for memory. A busy partition must not keep it out.
       const enough =

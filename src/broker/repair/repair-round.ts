@@ -9,7 +9,7 @@ import type { Log } from '../../storage/log/log.ts'
 import type { CorruptRange } from '../../storage/verification/corrupt-range.ts'
 import type { IntactCopy } from '../../storage/verification/intact-copy.ts'
 import { emptyBatches, fillRange } from '../../storage/verification/placeholders.ts'
-import { RangeReplacement } from '../../storage/verification/range-replacement.ts'
+import { type Piece, RangeReplacement } from '../../storage/verification/range-replacement.ts'
 import {
   gapsBetween,
   planRepair,
@@ -31,10 +31,14 @@ export interface LostRange extends OffsetRange {
 /**
  * Why a range is still corrupt.
  * - `no-copy`: no replica that responded has all of it.
- * - `needs-full-copy`: the copies conflict with this log, or are too large.
+ * - `needs-full-copy`: the copies conflict with this log, or do not fit into the segment.
  * - `failed`: the disk failed, or the log changed meanwhile.
  */
 export type Obstacle = 'no-copy' | 'needs-full-copy' | 'failed'
+
+type PlannedPiece = RepairPlan & OffsetRange
+
+const NO_BYTES = Buffer.alloc(0)
 
 export class RepairRound {
   /** By the first offset of the range. */
@@ -93,10 +97,10 @@ export class RepairRound {
     const { range } = replacement
     if (!replacement.isCurrent) return 'failed'
     const fitsMemory = range.endPosition - range.startPosition <= limits.repairBytesMax
-    const corruptBytes = fitsMemory ? await replacement.readCorruptBytes() : Buffer.alloc(0)
+    const corruptBytes = fitsMemory ? await replacement.readCorruptBytes() : NO_BYTES
     const plan = await this.#plan(range, corruptBytes)
-    if (plan === null) {
-      this.error = `Another replica has ${offsetsText(range)}. They are too many to repair, so this log is copied again once the leader's is intact.`
+    if (!replacement.hasSpaceFor(totalBytes(plan.batches) - corruptBytes.length)) {
+      this.error = `The segment has no space for ${offsetsText(range)}, so this log is copied again once the leader's is intact.`
       return 'needs-full-copy'
     }
     if (!replacement.isCurrent) return 'failed'
@@ -106,7 +110,7 @@ export class RepairRound {
     const isWritten =
       plan.kind !== 'equivalent'
         ? await replacement.overwrite(plan.batches)
-        : await this.#rewrite(replacement, corruptBytes, plan)
+        : await this.#rewrite(replacement, this.#completed(replacement, corruptBytes, plan))
     if (!isWritten) return 'failed'
     const { topic, partition } = this.#log
     const { fromOffset, toOffset } = range
@@ -122,8 +126,8 @@ export class RepairRound {
     return null
   }
 
-  /** Goes through the other replicas until the originals are complete. Null if the copies are too large. */
-  async #plan(range: CorruptRange, corruptBytes: Buffer): Promise<RepairPlan | null> {
+  /** Goes through the other replicas until the originals are complete. Of a large range it plans the first piece. */
+  async #plan(range: OffsetRange, corruptBytes: Buffer): Promise<PlannedPiece> {
     const log = this.#log
     // Recovery cannot know whether an epoch began in a range above the recovery point.
     const isInsideEpoch =
@@ -132,56 +136,83 @@ export class RepairRound {
     const knowsEpochs =
       log.corruption === null || isInsideEpoch || range.fromOffset < log.recoveryTracker.recoveryPoint
     const copies: IntactCopy[] = []
-    const planNow = (): RepairPlan =>
-      planRepair({
-        ...range,
-        corruptBytes,
+    let { toOffset } = range
+    const planNow = (): PlannedPiece => {
+      const offsets = { fromOffset: range.fromOffset, toOffset }
+      const plan = planRepair({
+        ...offsets,
+        corruptBytes: toOffset === range.toOffset ? corruptBytes : NO_BYTES,
         copies,
         epochOf: knowsEpochs ? log.state.epochs.lookup() : NO_EPOCHS,
         isCompacted: log.config.compacts,
         purgedOffset: log.purgeMark.offset,
         logStartOffset: log.logStartOffset,
       })
+      return { ...offsets, ...plan }
+    }
 
     for (const brokerId of this.#sources.brokerIds) {
-      const fetched = await this.#sources.fetchCopies(brokerId, range)
-      if (fetched === null) return null
-      copies.push(...fetched)
+      const fetched = await this.#sources.fetchCopies(brokerId, { fromOffset: range.fromOffset, toOffset })
+      copies.push(...fetched.copies)
+      toOffset = fetched.toOffset
       const plan = planNow()
-      if (plan.kind === 'original') return plan
+      const isComplete =
+        plan.kind === 'equivalent' && !log.config.compacts && gapsBetween(plan, plan.batches).length === 0
+      if (plan.kind === 'original' || isComplete) return plan
     }
     return planNow()
   }
 
-  async #rewrite(
+  /** Adds the empty batches that a piece needs although nothing is lost. */
+  #completed(
     replacement: RangeReplacement,
     corruptBytes: Buffer,
-    { batches }: RepairPlan,
-  ): Promise<boolean> {
+    { fromOffset, toOffset, batches }: Piece,
+  ): Piece {
+    const offsets = { fromOffset, toOffset }
+    // Deleted offsets need no copy, but a marker among them still ends its transaction.
+    if (fromOffset < this.#log.logStartOffset)
+      return {
+        ...offsets,
+        ...fillRange(this.#log, { ...replacement.range, ...offsets }, corruptBytes, batches),
+      }
+    // A gap at the end of a segment would look like missing batches.
+    const gap = gapsBetween(offsets, batches).find(
+      (one) => one.toOffset === replacement.range.toOffset && replacement.isAtSegmentEnd,
+    )
+    return {
+      ...offsets,
+      batches: gap === undefined ? batches : [...batches, ...emptyBatches(this.#log.state, gap)],
+    }
+  }
+
+  /** After `first`, it takes the pieces of a large range for as long as they lose nothing. */
+  async #rewrite(replacement: RangeReplacement, first: Piece): Promise<boolean> {
     const { range } = replacement
     // Bytes between consecutive offsets belong to no record of this log, but nothing says what they are.
     if (range.fromOffset === range.toOffset) await replacement.keepAside()
-    // Deleted offsets need no copy, but a marker among them still ends its transaction.
-    if (range.fromOffset < this.#log.logStartOffset)
-      return await replacement.rewrite(fillRange(this.#log.state, range, corruptBytes, batches).batches)
-    // A gap at the end of a segment would look like missing batches.
-    const gap = gapsBetween(range, batches).find(
-      ({ toOffset }) => toOffset === range.toOffset && replacement.isAtSegmentEnd,
-    )
-    return await replacement.rewrite(
-      gap === undefined ? batches : [...batches, ...emptyBatches(this.#log.state, gap)],
-    )
+    return await replacement.rewrite(first, async (fromOffset) => {
+      const plan = await this.#plan({ fromOffset, toOffset: range.toOffset }, NO_BYTES)
+      if (plan.lost.length > 0 || plan.kind === 'conflicting') return null
+      this.repairedBytes += totalBytes(plan.batches)
+      return this.#completed(replacement, NO_BYTES, plan)
+    })
   }
 
   async #maybeDiscard(
     replacement: RangeReplacement,
     corruptBytes: Buffer,
-    plan: RepairPlan,
+    plan: PlannedPiece,
   ): Promise<Obstacle | null> {
     const obstacle = plan.lost.length > 0 ? 'no-copy' : 'needs-full-copy'
     if (this.#discard === null) return obstacle
-    const { state, topic, partition } = this.#log
-    const { batches, undecided } = fillRange(state, replacement.range, corruptBytes, plan.batches)
+    const { topic, partition } = this.#log
+    const { batches, undecided } = fillRange(
+      this.#log,
+      { ...replacement.range, toOffset: plan.toOffset },
+      corruptBytes,
+      plan.batches,
+    )
     this.#warnOf(replacement.range, undecided)
 
     const { unreachable } = this.#sources
@@ -189,7 +220,7 @@ export class RepairRound {
     if (isRefused)
       this.error = `Nothing was given up: broker ${[...unreachable].join(' or ')} may have a copy, and did not respond.`
     const path = this.#discard.execute && !isRefused ? await replacement.keepAside() : null
-    const keptAt = path !== null && (await replacement.rewrite(batches)) ? path : null
+    const keptAt = path !== null && (await this.#rewrite(replacement, { ...plan, batches })) ? path : null
     this.lost.push(...plan.lost.map((offsets) => ({ ...offsets, keptAt })))
     if (keptAt === null) return path === null ? obstacle : 'failed'
 
@@ -214,6 +245,8 @@ export class RepairRound {
       this.warnings.add(
         `The topic is compacted. A key at ${offsets} can go back to an older, deleted or aborted value.`,
       )
+    if (range.mayHaveProducers && this.#log.corruption !== null)
+      this.warnings.add(`An idempotent producer whose last batch was at ${offsets} may have to be restarted.`)
     if (tiering !== null)
       this.warnings.add(
         'The topic is tiered. Records that were uploaded are readable again once the local segment is dropped.',

@@ -27,12 +27,15 @@ export class ReplicaSources {
     this.#partition = partition
   }
 
-  /** The intact parts of `wanted` on one broker, or null if they exceed the memory of a repair. */
-  async fetchCopies(brokerId: number, wanted: OffsetRange): Promise<IntactCopy[] | null> {
+  /** The intact parts of `wanted` on one broker. `toOffset` is lower than wanted if they exceed the memory of a repair. */
+  async fetchCopies(
+    brokerId: number,
+    wanted: OffsetRange,
+  ): Promise<{ copies: IntactCopy[]; toOffset: number }> {
     const copies: IntactCopy[] = []
     let sizeBytes = 0
     for (let { fromOffset } = wanted; fromOffset < wanted.toOffset; ) {
-      if (sizeBytes > limits.repairBytesMax) return null
+      if (sizeBytes > limits.repairBytesMax) return { copies, toOffset: fromOffset }
       const response = await this.#request(brokerId, { ...wanted, fromOffset }, true)
       if (response === null || response.fromOffset >= response.toOffset) break
       const { leaderEpoch, records } = response
@@ -41,7 +44,7 @@ export class ReplicaSources {
       sizeBytes += records.length
       fromOffset = offsets.toOffset
     }
-    return copies
+    return { copies, toOffset: wanted.toOffset }
   }
 
   /** Has the broker verify its log from `offset` up to its present end. Returns where that stopped, or null if all is intact. */

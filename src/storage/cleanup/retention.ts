@@ -5,6 +5,7 @@ import { advanceLogStart } from '../log/log-state.ts'
 import type { LogSyncer } from '../log/log-syncer.ts'
 import { syncOrDropEpochs } from '../log/metadata-files.ts'
 import { syncLogStartSnapshot } from '../producers/log-start-snapshot.ts'
+import { markFirstSegment, unmarkFirstSegment } from '../segment/first-segment-mark.ts'
 import { hasValidMaxTimestamp, rebuildIndexes, verifiedMaxTimestampMs } from '../segment/index-repair.ts'
 import type { Segment } from '../segment/segment.ts'
 import { deleteSegmentFiles } from '../segment/segment-deletion.ts'
@@ -94,6 +95,7 @@ export function applyRetention(log: RetainedLog, nowMs: number, replica: Replica
   }
 
   syncLogStartSnapshot(state, segments.at(plan.deleteCount)?.baseOffset ?? active.baseOffset)
+  unmarkFirstSegment(state)
   const deleted = segments.all.slice(0, plan.deleteCount)
   let freedBytes = 0
   for (const segment of deleted) {
@@ -106,6 +108,7 @@ export function applyRetention(log: RetainedLog, nowMs: number, replica: Replica
   advanceLogStart(state, plan.logStartOffset)
   syncer.markDirChanged()
   deleteSegmentFiles(state, deleted)
+  markFirstSegment(state)
   environment.checkpointsChanged()
 
   environment.logger.info(

@@ -64,6 +64,11 @@ export class DirectoryCheckpoints {
     }
   }
 
+  /** Whether Kafka or an earlier release has written the log start offsets last. Throws `DiskError`. */
+  lacksChecksum(): boolean {
+    return readSmallFile(this.#disk, this.#files.logStart.path)?.includes(OFFSETS_TRAILER.before) === false
+  }
+
   #read(kind: CheckpointKind): Map<string, number> | null {
     const content = readSmallFile(this.#disk, this.#files[kind].path)
     const entries = content === null ? null : decodePartitionOffsets(content)

@@ -53,6 +53,7 @@ export class LogDirectory {
   #wasClean = false
   #brokerEpochAtStop = -1
   #syncHadFailed = false
+  #hasCurrentMarks = false
   #offsets: CheckpointedOffsets | null = null
   #failure: DiskError | null = null
   #isDirty = false
@@ -197,6 +198,7 @@ export class LogDirectory {
     this.#wasClean = marker !== null
     this.#brokerEpochAtStop = marker === null ? -1 : decodeCleanShutdown(marker)
     this.#offsets = this.#checkpoints.read()
+    this.#hasCurrentMarks = !this.#checkpoints.lacksChecksum()
     // Truncation lowers the recovery point first, so the cleaner offset may predate a truncation.
     for (const [name, offset] of this.#offsets.cleaner ?? [])
       this.cleanerOffsets.set(name, Math.min(offset, this.#offsets.recoveryPoint?.get(name) ?? 0))
@@ -220,6 +222,7 @@ export class LogDirectory {
       logStartOffset: offsets?.logStart?.get(name) ?? null,
       highWatermark: offsets?.highWatermark?.get(name) ?? null,
       rewritesTail: this.#syncHadFailed,
+      hasCurrentMarks: this.#hasCurrentMarks,
     }
   }
 

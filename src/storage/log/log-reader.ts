@@ -20,6 +20,7 @@ import { isTransient } from '../disk-errors.ts'
 import { type ReadCursor, ReadCursors } from '../segment/read-cursors.ts'
 import type { Segment } from '../segment/segment.ts'
 import type { CorruptRange } from '../verification/corrupt-range.ts'
+import { isLocalLoss } from '../verification/salvage-read.ts'
 import { type Selection, selectBatches } from './batch-selection.ts'
 import { NO_EPOCHS } from './leader-epoch-cache.ts'
 import type { LogState } from './log-state.ts'
@@ -453,6 +454,17 @@ class ReadJob {
     if (error.code === 'ENOENT' && this.#segment.isRetired) {
       // Retention or compaction deleted the segment. Restart on the current segments.
       this.#reader.read(this.#fromOffset, this.#options, this.#done)
+      return
+    }
+    const { log } = this.#segment
+    if (
+      this.#faults < FAULTS_MAX &&
+      error.path === log.path &&
+      isLocalLoss(this.#reader.state.environment.disk, log, error)
+    ) {
+      this.#reader.owner.log.integrity.suspect(this.#segment, () =>
+        this.#reader.read(this.#fromOffset, this.#options, this.#done, this.#faults + 1),
+      )
       return
     }
     if (!isTransient(error)) this.#reader.owner.diskFailed(error)

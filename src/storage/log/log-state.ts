@@ -35,6 +35,8 @@ export interface LogState {
   snapshotOffset: number
   /** The log has the `.new` marker: checkpoint entries under its name belong to an earlier log. */
   hasNewMarker: boolean
+  /** See `segment/first-segment-mark.ts`. */
+  markedFirstOffset: number | null
   /** A reader recently reached the log end, so new appends are worth caching. */
   hasTailReader: boolean
   /** Counts truncations, so that asynchronous work can detect that its view is stale. */

@@ -22,6 +22,7 @@ import {
 } from '../producers/producer-replay.ts'
 import type { RecoveryPointTracker } from '../recovery/recovery-point.ts'
 import { type BatchInfo, nextOffsetOf } from '../segment/batch-info.ts'
+import { unmarkFirstSegment } from '../segment/first-segment-mark.ts'
 import { rebuildIndexes } from '../segment/index-repair.ts'
 import { Segment } from '../segment/segment.ts'
 import { deleteSegmentFiles } from '../segment/segment-deletion.ts'
@@ -370,6 +371,7 @@ function restartLog(
 ): void {
   assertOffset(offset)
   const { segments, environment } = state
+  unmarkFirstSegment(state)
   removeSnapshots(state, snapshotOffsets(state))
   const old = [...segments.all]
   for (const segment of old) syncer.forget(segment)

@@ -4,7 +4,7 @@ import type { EpochLookup } from '../log/leader-epoch-cache.ts'
 import type { LogState } from '../log/log-state.ts'
 import type { OffsetPosition } from '../segment/offset-index.ts'
 import type { Segment } from '../segment/segment.ts'
-import { endOfChangedBatches } from '../verification/changed-byte.ts'
+import { endOfChangedBatches, hasBlankSector } from '../verification/changed-byte.ts'
 import type { CorruptRange } from '../verification/corrupt-range.ts'
 import { FileWindow } from '../verification/file-window.ts'
 import { checkSegment } from '../verification/segment-check.ts'
@@ -53,7 +53,7 @@ export class CorruptionSearch {
   /** Leaves out a torn tail, and everything after it. */
   #findRanges(segment: Segment, start: OffsetPosition): CorruptRange[] {
     const { segments, environment, config } = this.#state
-    const window = new FileWindow(segment.log, segment.writtenBytes, environment.buffers)
+    const window = new FileWindow(segment.log, segment.writtenBytes, environment)
     const check = checkSegment(segment, window, {
       start,
       endPosition: segment.writtenBytes,
@@ -83,7 +83,13 @@ export class CorruptionSearch {
       classifyFault(this.#shutdown, { offset: fromOffset, reason, isLastSegment }).kind === 'corruption'
     if (isDurable && Number.isFinite(toOffset)) return range
 
-    const end = this.#endOfChangedBatches(segment, range)
+    const { startPosition, endPosition } = range
+    const bytes = Buffer.alloc(Math.min(endPosition - startPosition, limits.plausibleBatchBytesMax))
+    segment.log.use().readSync(bytes, 0, bytes.length, startPosition)
+    const isBetweenBatches = endPosition < segment.writtenBytes && fromOffset < toOffset
+    if (isBetweenBatches && !hasBlankSector(bytes, startPosition)) return range
+
+    const end = endOfChangedBatches(bytes, { position: startPosition, offset: fromOffset }, this.savedEpochOf)
     const isWhole = end.position === range.endPosition
     if (isDurable && end.offset < this.#recoveryPoint) return { ...range, toOffset: this.#recoveryPoint }
     if (isWhole)
@@ -93,16 +99,5 @@ export class CorruptionSearch {
     if (end.position > range.startPosition && !this.#shutdown.wasClean)
       return { ...range, toOffset: end.offset, endPosition: end.position }
     return isDurable ? { ...range, toOffset: Math.max(fromOffset + 1, this.#recoveryPoint) } : null
-  }
-
-  #endOfChangedBatches(
-    segment: Segment,
-    { fromOffset, startPosition, endPosition }: CorruptRange,
-  ): OffsetPosition {
-    const start = { position: startPosition, offset: fromOffset }
-    if (endPosition - startPosition > limits.plausibleBatchBytesMax) return start
-    const bytes = Buffer.alloc(endPosition - startPosition)
-    segment.log.use().readSync(bytes, 0, bytes.length, startPosition)
-    return endOfChangedBatches(bytes, start, this.savedEpochOf)
   }
 }

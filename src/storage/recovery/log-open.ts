@@ -27,6 +27,12 @@ import { verifyTransactionIndexes } from '../producers/aborted-transactions.ts'
 import { snapshotOffsets } from '../producers/producer-replay.ts'
 import { ProducerState } from '../producers/producer-state.ts'
 import { nextOffsetOf } from '../segment/batch-info.ts'
+import {
+  markedOffsetIn,
+  markFirstSegment,
+  standInForSegment,
+  unmarkFirstSegment,
+} from '../segment/first-segment-mark.ts'
 import { PooledFile } from '../segment/open-files.ts'
 import { Segment, type SegmentFiles } from '../segment/segment.ts'
 import { SegmentList } from '../segment/segment-list.ts'
@@ -52,6 +58,8 @@ export interface LogCheckpoints extends RecoveryInput {
   readonly highWatermark: number | null
   /** A sync failed in this log directory, so the data above the recovery point must be rewritten. */
   readonly rewritesTail: boolean
+  /** The last process kept the marks of first segments up to date. Kafka and earlier releases do not. */
+  readonly hasCurrentMarks?: boolean
 }
 
 /**
@@ -122,7 +130,7 @@ export function openLog(
   const checkpoints =
     isMarked && !checkpointed.wasClean ? { ...checkpointed, ...NO_CHECKPOINTS } : checkpointed
 
-  const segmentFiles = segmentsIn(files)
+  const segmentFiles = findSegments(environment, identity, files, checkpoints)
   const segments = segmentFiles.map((segment) => new Segment(environment.files, identity.folder, segment))
   if (segments.length === 0) {
     const startOffset = checkpoints.logStartOffset ?? 0
@@ -144,6 +152,9 @@ export function openLog(
   state.epochs.truncateFromStart(state.logStartOffset)
   if (has(PURGED_OFFSET_FILE)) loadPurgeMark(state)
   verifyTransactionIndexes(state)
+  state.markedFirstOffset = markedOffsetIn(files)
+  if (state.markedFirstOffset !== state.segments.first.baseOffset) unmarkFirstSegment(state)
+  markFirstSegment(state)
 
   const durableOffset = checkpoints.wasClean
     ? recovered.endOffset
@@ -215,6 +226,7 @@ function newState(
     purgeMark: NEVER_PURGED,
     snapshotOffset: -1,
     hasNewMarker: false,
+    markedFirstOffset: null,
     hasTailReader: false,
     truncationCount: 0,
   }
@@ -271,6 +283,24 @@ function swapEnd(
   // A corrupt base offset in the last batch must not cost the segments that it seems to cover.
   const isAtSegment = files.some((other) => other.name === segmentFileName(nextOffset, 'log'))
   return { baseOffset, nextOffset: isAtSegment ? nextOffset : (lastGapOffset ?? nextOffset) }
+}
+
+/** Adds a stand-in for a first segment that is missing. */
+function findSegments(
+  environment: LogEnvironment,
+  { folder }: LogIdentity,
+  files: readonly FileInfo[],
+  checkpoints: LogCheckpoints,
+): SegmentFiles[] {
+  const segments = segmentsIn(files)
+  const markedOffset = checkpoints.hasCurrentMarks ? markedOffsetIn(files) : null
+  if (
+    markedOffset === null ||
+    Math.max(markedOffset, checkpoints.logStartOffset ?? 0) >= (segments[0]?.baseOffset ?? 0)
+  )
+    return segments
+  standInForSegment(environment.disk, folder, markedOffset)
+  return segmentsIn(listFiles(environment, folder))
 }
 
 function segmentsIn(files: readonly FileInfo[]): SegmentFiles[] {

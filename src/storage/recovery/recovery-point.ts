@@ -5,6 +5,7 @@
  * Leader epochs, the indexes of rolled segments and a recent producer snapshot are therefore written first.
  * This class also seals segments and writes a producer snapshot at each roll.
  */
+
 import { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
 import { awaitAll, catchDiskError, isTransient, toDiskError, worseError } from '../disk-errors.ts'
@@ -16,6 +17,7 @@ import { saveEpochs, snapshotProducers, writeSnapshot } from '../log/metadata-fi
 import { encodeProducerSnapshot } from '../producers/producer-snapshot.ts'
 import type { ProducerChange } from '../producers/producer-state.ts'
 import type { BatchInfo } from '../segment/batch-info.ts'
+import { markFirstSegment } from '../segment/first-segment-mark.ts'
 import type { Segment } from '../segment/segment.ts'
 
 interface DueSnapshot {
@@ -104,6 +106,7 @@ export class RecoveryPointTracker implements RollListener {
     if (this.#unsealed.length === 0 && this.#dueSnapshots.length === 0) return
     this.#sealRolled()
     this.#tryIndexWrite(() => this.#writeDueSnapshots())
+    markFirstSegment(this.#state)
     // Sync a rolled segment regardless of the flush policy.
     this.#syncer.requestSync(this.#state.segments.active.baseOffset)
     this.#state.environment.checkpointsChanged()

@@ -82,6 +82,8 @@ export function verifiedMaxTimestampMs(state: LogState, segment: Segment): numbe
 export function rebuildIndexes(state: LogState, segment: Segment): boolean {
   const isSealed = segment !== state.segments.active
   try {
+    // The old entries may be the only sign that the file has lost its end.
+    if (isSealed) segment.formerIndexedOffset = segment.lastIndexedOffset
     segment.resetIndexes()
     const scanned = scanHeaders(segment, state.environment.buffers, 0, (info) => {
       segment.indexBatch(info, info.position, state.config.indexIntervalBytes)

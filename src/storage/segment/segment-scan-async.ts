@@ -48,12 +48,7 @@ export class TimeSlicer {
   }
 }
 
-export function readChunk(
-  segment: Segment,
-  chunk: Buffer,
-  length: number,
-  position: number,
-): Promise<number> {
+function readChunk(segment: Segment, chunk: Buffer, length: number, position: number): Promise<number> {
   return new Promise((resolve, reject) => {
     segment.log.pin().read(chunk, 0, length, position, (error, bytesRead) => {
       segment.log.unpin()
@@ -123,6 +118,12 @@ export async function scanSegmentAsync(
       buffers.release(chunk)
       chunk = larger
     }
+    const isCutShort =
+      !segment.isRetired &&
+      nextOffset < endOffset &&
+      nextOffset <= segment.lastIndexedOffset &&
+      !segment.findings.hasGaps
+    if (isCutShort && segment.findings.ranges.length === 0) throw corrupt('missing record batches')
     return true
   } finally {
     buffers.release(chunk)

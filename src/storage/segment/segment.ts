@@ -59,6 +59,7 @@ export class Segment {
    * An upper bound for the timestamps that corruption hides, or -1 if the indexes cover the whole segment.
    */
   unindexedMaxTimestampMs = -1
+  formerIndexedOffset = -1
   #bytesSinceEntry = 0
   /** Covers the batches that this process indexed, and the time index once that is loaded. */
   #maxTimestampMs = -1
@@ -113,6 +114,15 @@ export class Segment {
   get offsetOfMaxTimestamp(): number {
     if (!this.#isTimeIndexRead) this.#readTimeIndex()
     return this.#offsetOfMaxTimestamp
+  }
+
+  /** The highest offset that an index has, or has had before a rebuild. Throws `DiskError`. */
+  get lastIndexedOffset(): number {
+    return Math.max(
+      this.formerIndexedOffset,
+      this.offsetIndex.last?.offset ?? -1,
+      this.timeIndex.last?.offset ?? -1,
+    )
   }
 
   #readTimeIndex(): void {

@@ -100,7 +100,7 @@ export class TransactionIndex {
     const { bytes, start } = this.entries.entry(index)
     const entry = decodeEntry(bytes, start)
     if (index >= this.checksums.count || this.#hasChecksum(index, checksumOf(bytes, start))) return entry
-    this.#markCorrupt()
+    this.markCorrupt()
     return null
   }
 
@@ -109,7 +109,7 @@ export class TransactionIndex {
     return checksum.compare(bytes, start, start + CHECKSUM_BYTES) === 0
   }
 
-  #markCorrupt(): void {
+  markCorrupt(): void {
     this.checksums.flush()
     this.checksums.file.useOrCreate().writeSync([CORRUPT_MARK], 0)
     syncFile(this.checksums.file)
@@ -152,7 +152,7 @@ export class TransactionIndex {
       const entry = this.#at(index)
       if (entry !== null) copy.append(entry)
     }
-    if (this.#isCorrupt) copy.#markCorrupt()
+    if (this.#isCorrupt) copy.markCorrupt()
   }
 
   /** Drops entries whose marker lies at or above `offset`. */
@@ -187,7 +187,7 @@ export class TransactionIndex {
       const { bytes, start } = this.checksums.entry(kept)
       const markerOffset = readOffset(bytes, start)
       if ((markerOffset > before && markerOffset < offset) || this.#hasChecksum(0, CORRUPT_MARK))
-        this.#markCorrupt()
+        this.markCorrupt()
     }
     this.#keep(kept)
     this.verify()
@@ -203,7 +203,7 @@ export class TransactionIndex {
       checksumOf(entries, index * ENTRY_BYTES),
     )
     if (!Buffer.concat(computed).subarray(0, stored.length).equals(stored)) {
-      this.#markCorrupt()
+      this.markCorrupt()
       return false
     }
 

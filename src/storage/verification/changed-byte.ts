@@ -1,4 +1,4 @@
-/** Recognizes batches in which a single byte has changed. Does no I/O. */
+/** Tells batches whose bytes have changed from those that were never written whole. Does no I/O. */
 import {
   BATCH_HEADER_BYTES,
   BATCH_OVERHEAD_BYTES,
@@ -9,6 +9,7 @@ import {
   isCrcValid,
   lastOffset,
   MAGIC,
+  recordCount,
   setBaseOffset,
   setLeaderEpoch,
   storedCrc,
@@ -17,6 +18,8 @@ import { crc32c, findChangedByte } from '../../protocol/records/crc32c.ts'
 import type { EpochLookup } from '../log/leader-epoch-cache.ts'
 
 const SECTOR_BYTES = 512
+/** More zeros than a batch header has in a row. */
+const BLANK_BYTES = 16
 
 function isFramed(bytes: Buffer): boolean {
   return batchSizeBytes(bytes, 0) >= BATCH_HEADER_BYTES && batchSizeBytes(bytes, 0) <= bytes.length
@@ -68,8 +71,32 @@ export function guessOriginal(bytes: Buffer, filePosition: number): Buffer | nul
   return batch
 }
 
+/** A write that a power failure has torn leaves zeros up to the end of a sector. */
+export function hasBlankSector(bytes: Buffer, filePosition: number): boolean {
+  for (let at = -(filePosition % SECTOR_BYTES); at < bytes.length; at += SECTOR_BYTES)
+    if (
+      bytes
+        .subarray(Math.max(0, at), at + SECTOR_BYTES)
+        .subarray(-BLANK_BYTES)
+        .every((byte) => byte === 0)
+    )
+      return true
+  return false
+}
+
+/** The first batch of `bytes`, if its header is consistent and all its sectors were written. */
+function writtenWhole(bytes: Buffer, filePosition: number, offset: number): Buffer | null {
+  if (bytes.length < BATCH_HEADER_BYTES || !isFramed(bytes) || isCrcValid(bytes, 0)) return null
+  const batch = bytes.subarray(0, batchSizeBytes(bytes, 0))
+  const isConsistent =
+    baseOffset(batch, 0) === offset &&
+    recordCount(batch, 0) > 0 &&
+    lastOffset(batch, 0) + 1 === offset + recordCount(batch, 0)
+  return isConsistent && !hasBlankSector(batch, filePosition) ? batch : null
+}
+
 /**
- * The end of the leading batches of `bytes` that were written whole and have one changed byte each. What follows may be a torn
+ * The end of the leading batches of `bytes` that were written whole, and have changed since. What follows may be a torn
  * write.
  */
 export function endOfChangedBatches(
@@ -81,7 +108,10 @@ export function endOfChangedBatches(
   let at = 0
   while (at < bytes.length) {
     const rest = bytes.subarray(at)
-    const batch = restoreHeader(rest, offset, epochOf) ?? guessOriginal(rest, start.position + at)
+    const batch =
+      restoreHeader(rest, offset, epochOf) ??
+      guessOriginal(rest, start.position + at) ??
+      writtenWhole(rest, start.position + at, offset)
     if (batch === null || baseOffset(batch, 0) < offset) break
     offset = lastOffset(batch, 0) + 1
     at += batch.length

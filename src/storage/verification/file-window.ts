@@ -1,9 +1,9 @@
 /** Lets one generator read a file either synchronously, as recovery does, or in the background. */
 import type { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
-import { catchDiskError } from '../disk-errors.ts'
-import type { BufferPool } from '../segment/buffer-pool.ts'
+import type { LogEnvironment } from '../log/log-environment.ts'
 import type { PooledFile } from '../segment/open-files.ts'
+import { salvageRead } from './salvage-read.ts'
 
 /** Yields whenever its window must be filled. */
 export type Reading<T> = Generator<void, T, void>
@@ -13,18 +13,18 @@ export type ReadGate = (sizeBytes: number, proceed: (mayRead: boolean) => void) 
 
 export class FileWindow {
   readonly #file: PooledFile
-  readonly #buffers: BufferPool
+  readonly #environment: LogEnvironment
   readonly #fileBytes: number
   #position = 0
   #length = 0
   bytes: Buffer
 
   /** Bytes below `fileBytes` that the file lacks read as zeros. Exactly one of the `run` methods must follow. */
-  constructor(file: PooledFile, fileBytes: number, buffers: BufferPool) {
+  constructor(file: PooledFile, fileBytes: number, environment: LogEnvironment) {
     this.#file = file
-    this.#buffers = buffers
+    this.#environment = environment
     this.#fileBytes = fileBytes
-    this.bytes = buffers.acquire(Math.min(limits.verificationChunkBytes, fileBytes))
+    this.bytes = environment.buffers.acquire(Math.min(limits.verificationChunkBytes, fileBytes))
   }
 
   /** The file position after the loaded bytes. */
@@ -38,8 +38,8 @@ export class FileWindow {
     this.#position = position
     this.#length = Math.max(length, Math.min(limits.verificationChunkBytes, this.#fileBytes - position))
     if (this.bytes.length < this.#length) {
-      this.#buffers.release(this.bytes)
-      this.bytes = this.#buffers.acquire(this.#length)
+      this.#environment.buffers.release(this.bytes)
+      this.bytes = this.#environment.buffers.acquire(this.#length)
     }
     yield
     return 0
@@ -54,7 +54,7 @@ export class FileWindow {
         this.bytes.fill(0, bytesRead, this.#length)
       }
     } finally {
-      this.#buffers.release(this.bytes)
+      this.#environment.buffers.release(this.bytes)
     }
   }
 
@@ -65,7 +65,7 @@ export class FileWindow {
     done: (result: T | null, error: DiskError | null) => void,
   ): void {
     const finish: typeof done = (result, error) => {
-      this.#buffers.release(this.bytes)
+      this.#environment.buffers.release(this.bytes)
       done(result, error)
     }
     const advance = (): void => {
@@ -78,13 +78,10 @@ export class FileWindow {
   }
 
   #fill(done: (error: DiskError | null) => void): void {
-    const failure = catchDiskError(() =>
-      this.#file.pin().read(this.bytes, 0, this.#length, this.#position, (error, bytesRead) => {
-        this.#file.unpin()
-        if (error === null) this.bytes.fill(0, bytesRead, this.#length)
-        done(error)
-      }),
+    const { disk, clock } = this.#environment
+    // The read of a missing file calls back at once, and a long series of those would overflow the stack.
+    salvageRead(disk, this.#file, this.bytes.subarray(0, this.#length), this.#position, (error) =>
+      clock.endOfTurn(() => done(error)),
     )
-    if (failure !== null) done(failure)
   }
 }

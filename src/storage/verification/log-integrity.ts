@@ -34,16 +34,18 @@ export interface CheckedSegment {
 }
 
 /**
- * Kafka's cleaner can leave a gap at the end of a segment, so in a compacted log only the producer snapshot of a roll shows that
- * a file is missing.
+ * Kafka's cleaner can leave a gap at the end of a segment. So in a compacted log, batches from `offset` on count as missing only
+ * if an index knows them, or if the producer snapshot of a roll shows that a segment began there.
  */
-function hadSegmentAt(state: LogState, offset: number): boolean {
-  if (state.segments.all.some(({ baseOffset }) => baseOffset === offset)) return false
-  let hasSnapshot = false
+function hadBatchesAt(state: LogState, segment: Segment, offset: number): boolean {
+  let hadBatches = false
   catchDiskError(() => {
-    hasSnapshot = state.environment.disk.status(pathIn(state, segmentFileName(offset, 'snapshot'))) !== null
+    const snapshot = pathIn(state, segmentFileName(offset, 'snapshot'))
+    hadBatches =
+      segment.lastIndexedOffset >= offset ||
+      (offset > segment.baseOffset && state.environment.disk.status(snapshot) !== null)
   })
-  return hasSnapshot
+  return hadBatches
 }
 
 function beginCheck(
@@ -53,14 +55,15 @@ function beginCheck(
   const { segments, writtenOffset, environment, config, epochs } = state
   const nextBaseOffset = segments.nextBaseOffset(segment)
   const endOffset = Math.max(segment.baseOffset, Math.min(nextBaseOffset ?? writtenOffset, writtenOffset))
-  const window = new FileWindow(segment.log, segment.writtenBytes, environment.buffers)
+  const window = new FileWindow(segment.log, segment.writtenBytes, environment)
   const check = checkSegment(segment, window, {
     start: { position: 0, offset: segment.baseOffset },
     endPosition: segment.writtenBytes,
     endOffset,
     isCutShort: (offset, hasGaps) =>
       nextBaseOffset === null ||
-      (segment.fitsOffset(endOffset) && (!(config.compacts || hasGaps) || hadSegmentAt(state, offset))),
+      (segment.fitsOffset(endOffset) &&
+        (!(config.compacts || hasGaps) || hadBatchesAt(state, segment, offset))),
     recoveryPoint: -1,
     isCompacted: config.compacts,
     epochOf: epochs.lookup(),

@@ -8,17 +8,21 @@
 import type { OffsetRange } from '../../common/corruption.ts'
 import {
   baseOffset,
+  hasProducerId,
   isControl,
+  lastOffset,
   producerEpoch,
   producerId,
   setBaseOffset,
   setLeaderEpoch,
+  TRANSACTIONAL_BIT,
 } from '../../protocol/records/batch.ts'
-import { assembleBatch } from '../../protocol/records/batch-header.ts'
+import { assembleBatch, readBatchHeader } from '../../protocol/records/batch-header.ts'
 import { buildBatch } from '../../protocol/records/builder.ts'
 import { encodeControlRecord } from '../../protocol/records/control.ts'
+import type { Log } from '../log/log.ts'
 import type { LogState } from '../log/log-state.ts'
-import type { TransactionMarker } from '../producers/producer-entry.ts'
+import type { ProducerEntry, TransactionMarker } from '../producers/producer-entry.ts'
 import { producersAsOf } from '../producers/producer-replay.ts'
 import { readTransactionMarker } from '../producers/transaction-marker.ts'
 import { scanHeaders } from '../segment/segment-scan.ts'
@@ -85,13 +89,40 @@ function markerBatch(state: LogState, offset: number, marker: TransactionMarker)
   return batch
 }
 
+/** Whether the log, while it was whole, saw the entry's open transaction end without an abort. */
+function hasCommitted(log: Log, { producerId: id, transactionStartOffset: offset }: ProducerEntry): boolean {
+  if (log.corruption !== null || log.producerEntry(id)?.transactionStartOffset === offset) return false
+  return log.abortedRanges(offset, offset + 1)?.every((aborted) => aborted.producerId !== id) === true
+}
+
+/** An empty batch that keeps the sequence numbers of `guessed`, so that its producer can continue. */
+function withProducerOnly(state: LogState, range: OffsetRange, guessed: Buffer): Buffer[] {
+  const isSame = baseOffset(guessed, 0) === range.fromOffset && lastOffset(guessed, 0) + 1 === range.toOffset
+  if (!isSame || isControl(guessed, 0) || !hasProducerId(guessed, 0)) return []
+  const header = readBatchHeader(guessed, 0)
+  const partitionLeaderEpoch = epochAt(state, range.fromOffset)
+  return [
+    assembleBatch(
+      {
+        ...header,
+        partitionLeaderEpoch,
+        attributes: header.attributes & TRANSACTIONAL_BIT,
+        baseTimestamp: -1n,
+        recordCount: 0,
+      },
+      Buffer.alloc(0),
+    ),
+  ]
+}
+
 /** Throws `DiskError`. */
 export function fillRange(
-  state: LogState,
+  log: Log,
   range: CorruptRange,
   corruptBytes: Buffer,
   found: readonly Buffer[],
 ): FilledRange {
+  const { state } = log
   const gaps = gapsBetween(range, found)
   const isMissing = (offset: number): boolean =>
     gaps.some((gap) => gap.fromOffset <= offset && offset < gap.toOffset)
@@ -127,7 +158,33 @@ export function fillRange(
   if (only !== null && marker !== null && isMissing(baseOffset(only, 0)))
     markers.set(baseOffset(only, 0), marker)
 
-  const known = [...found, ...[...markers].map(([offset, one]) => markerBatch(state, offset, one))]
+  // If the marker of a committed transaction came later, another one here changes nothing.
+  const [gap] = gaps
+  // A missing file has taken its aborts with it.
+  const hasIndex = corruptBytes.length >= MARKER_BYTES
+  if (only === null && hasIndex && gaps.length === 1 && gap?.fromOffset === range.fromOffset) {
+    let offset = gap.fromOffset
+    for (const { producerId: id, producerEpoch: epoch, coordinatorEpoch } of open.filter((one) =>
+      hasCommitted(log, one),
+    )) {
+      while (markers.has(offset)) offset++
+      const commit = {
+        producerId: id,
+        producerEpoch: epoch,
+        coordinatorEpoch: Math.max(0, coordinatorEpoch),
+        isAbort: false,
+        timestampMs: -1,
+      }
+      if (offset < gap.toOffset) markers.set(offset, commit)
+    }
+  }
+
+  const emptied = only === null || found.length > 0 ? [] : withProducerOnly(state, range, only)
+  const known = [
+    ...found,
+    ...emptied,
+    ...[...markers].map(([offset, one]) => markerBatch(state, offset, one)),
+  ]
   const batches = [...known, ...gapsBetween(range, known).flatMap((gap) => emptyBatches(state, gap))]
   const decided = new Set([...markers.values()].map((one) => one.producerId))
   return {

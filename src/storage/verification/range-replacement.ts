@@ -4,7 +4,9 @@
  * The original batches overwrite the corrupt bytes in place. Other batches go into a copy of the segment, which is swapped in as
  * after a compaction.
  */
+
 import { assert } from '../../common/assert.ts'
+import type { OffsetRange } from '../../common/corruption.ts'
 import { baseOffset, isCrcValid, lastOffset, maxTimestamp } from '../../protocol/records/batch.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -12,14 +14,28 @@ import { CleanedOutput, createCleanedSegment } from '../cleanup/cleaned-segment.
 import { finishSwaps, removeCleaned, swapSegments } from '../cleanup/segment-swap.ts'
 import type { Log } from '../log/log.ts'
 import { pathIn } from '../log/log-state.ts'
+import { readTransactionMarker } from '../producers/transaction-marker.ts'
 import { readBatchInfo } from '../segment/batch-info.ts'
 import { wholeBatch } from '../segment/batch-records.ts'
+import { MISSING_BATCHES } from '../segment/first-segment-mark.ts'
 import { rebuildIndexes } from '../segment/index-repair.ts'
 import { PooledFile } from '../segment/open-files.ts'
 import type { Segment } from '../segment/segment.ts'
-import { CorruptBatchError, readChunk, scanSegmentAsync, TimeSlicer } from '../segment/segment-scan-async.ts'
+import { CorruptBatchError, scanSegmentAsync, TimeSlicer } from '../segment/segment-scan-async.ts'
 import type { CorruptRange } from './corrupt-range.ts'
 import { totalBytes } from './repair-plan.ts'
+import { salvageRead } from './salvage-read.ts'
+
+/** The batches for a part of a range. */
+export interface Piece extends OffsetRange {
+  readonly batches: readonly Buffer[]
+}
+
+/** Resolves with the piece that begins at an offset, or null to leave the rest of the range corrupt. */
+export type NextPiece = (fromOffset: number) => Promise<Piece | null>
+
+/** An index entry has a position of 32 bits. */
+const SEGMENT_BYTES_MAX = 2 ** 31 - 1
 
 function sync(file: PooledFile): Promise<void> {
   return new Promise((resolve, reject) => file.sync((error) => (error === null ? resolve() : reject(error))))
@@ -31,6 +47,7 @@ export class RangeReplacement {
   readonly #log: Log
   readonly #segment: Segment
   readonly #truncationCount: number
+  #hasAborts = false
 
   constructor(log: Log, segment: Segment, range: CorruptRange) {
     this.range = range
@@ -56,7 +73,11 @@ export class RangeReplacement {
 
   async #read(position: number, endPosition: number): Promise<Buffer> {
     const bytes = Buffer.alloc(endPosition - position)
-    await readChunk(this.#segment, bytes, bytes.length, position)
+    await new Promise<void>((resolve, reject) =>
+      salvageRead(this.#log.state.environment.disk, this.#segment.log, bytes, position, (error) =>
+        error === null ? resolve() : reject(error),
+      ),
+    )
     return bytes
   }
 
@@ -89,8 +110,13 @@ export class RangeReplacement {
     }
   }
 
-  #assertFits(batches: readonly Buffer[]): void {
-    let nextOffset = this.range.fromOffset
+  /** Whether the segment can grow by this much. */
+  hasSpaceFor(sizeBytes: number): boolean {
+    return this.#segment.sizeBytes + sizeBytes <= SEGMENT_BYTES_MAX
+  }
+
+  #assertFits({ batches, fromOffset, toOffset }: Piece): void {
+    let nextOffset = fromOffset
     for (const batch of batches) {
       assert(
         isCrcValid(batch, 0) && baseOffset(batch, 0) >= nextOffset,
@@ -98,18 +124,20 @@ export class RangeReplacement {
       )
       nextOffset = lastOffset(batch, 0) + 1
     }
-    assert(nextOffset <= this.range.toOffset, 'a replacement stays within its range')
+    assert(nextOffset <= toOffset && toOffset <= this.range.toOffset, 'a replacement stays within its range')
   }
 
   async overwrite(originals: readonly Buffer[]): Promise<boolean> {
     const segment = this.#segment
     const { startPosition, endPosition } = this.range
-    this.#assertFits(originals)
+    this.#assertFits({ ...this.range, batches: originals })
     assert(totalBytes(originals) === endPosition - startPosition, 'only corrupt bytes are overwritten')
     if (!this.isCurrent || this.#log.state.environment.volume.isSlow) return false
 
     // Synchronously, because a truncation must not give these positions to other batches while the write is in flight.
-    segment.log.use().writeSync([Buffer.concat(originals)], startPosition)
+    segment.log.useOrCreate().writeSync([Buffer.concat(originals)], startPosition)
+    // The file may have been missing.
+    this.#log.state.environment.disk.syncDirectorySync(this.#log.state.dir)
     await sync(segment.log)
     if (!this.isCurrent) return false
 
@@ -133,10 +161,9 @@ export class RangeReplacement {
     )
   }
 
-  async rewrite(batches: readonly Buffer[]): Promise<boolean> {
+  async rewrite(first: Piece, next: NextPiece): Promise<boolean> {
     const log = this.#log
     const { topic, partition, environment, segments } = log.state
-    this.#assertFits(batches)
     if (!this.isCurrent) return false
     if (environment.volume.spareBytes < this.#segment.sizeBytes)
       throw new DiskError('ENOSPC', this.#segment.log.path, 'no disk space for a copy of the segment')
@@ -149,13 +176,13 @@ export class RangeReplacement {
       await new Promise<void>((resolve) =>
         environment.lowerCleanedOffset(topic, partition, this.range.fromOffset, resolve),
       )
-      return this.isCurrent && (await this.#swapInCopy(batches))
+      return this.isCurrent && (await this.#swapInCopy(first, next))
     })
     if (isSwapped) log.integrity.saveHint()
     return isSwapped === true
   }
 
-  async #swapInCopy(batches: readonly Buffer[]): Promise<boolean> {
+  async #swapInCopy(first: Piece, next: NextPiece): Promise<boolean> {
     const { state, syncer, integrity } = this.#log
     const segment = this.#segment
     const { writtenBytes, findings, transactionIndex } = segment
@@ -165,9 +192,11 @@ export class RangeReplacement {
     const copy = createCleanedSegment(state, [segment])
     try {
       const output = new CleanedOutput(copy, state.config.indexIntervalBytes)
-      const ranges = await this.#copyTo(output, batches, isValid)
+      const ranges = await this.#copyTo(output, () => this.#addPieces(output, first, next), isValid)
       if (!isValid()) return false
       transactionIndex.copyTo(copy.transactionIndex)
+      // The index of a missing segment is gone with it. The next lookup rebuilds this one.
+      if (this.#hasAborts) copy.transactionIndex.markCorrupt()
       await output.finish()
       copy.findings = { ...findings, ranges }
       if (ranges.length > 0)
@@ -182,10 +211,31 @@ export class RangeReplacement {
     }
   }
 
+  /** Returns the offset that the pieces have reached. */
+  async #addPieces(output: CleanedOutput, first: Piece, next: NextPiece): Promise<number> {
+    const startPosition = output.position
+    for (let piece = first; ; ) {
+      this.#assertFits(piece)
+      for (const batch of piece.batches) {
+        const info = readBatchInfo(batch, 0)
+        this.#hasAborts ||= info.isControl && readTransactionMarker(batch, 0)?.isAbort === true
+        await output.add(info, batch)
+      }
+      const following =
+        piece.toOffset < this.range.toOffset && this.isCurrent ? await next(piece.toOffset) : null
+      if (
+        following === null ||
+        !this.hasSpaceFor(output.position - startPosition + totalBytes(following.batches))
+      )
+        return piece.toOffset
+      piece = following
+    }
+  }
+
   /** The other corrupt ranges are copied as they are. Returns them with their new positions. */
   async #copyTo(
     output: CleanedOutput,
-    batches: readonly Buffer[],
+    addPieces: () => Promise<number>,
     isValid: () => boolean,
   ): Promise<CorruptRange[]> {
     const { state } = this.#log
@@ -205,13 +255,12 @@ export class RangeReplacement {
     for (const range of this.#segment.findings.ranges) {
       await copyBatches(position, range.startPosition)
       position = range.endPosition
-      if (range === this.range) {
-        for (const batch of batches) await output.add(readBatchInfo(batch, 0), batch)
-        continue
-      }
+      const fromOffset = range === this.range ? await addPieces() : range.fromOffset
+      if (range === this.range && fromOffset === range.toOffset) continue
       const startPosition = output.position
       for await (const chunk of this.#chunksOf(range)) await output.addUnindexed(chunk)
-      moved.push({ ...range, startPosition, endPosition: output.position })
+      if (output.position === startPosition) await output.addUnindexed(MISSING_BATCHES)
+      moved.push({ ...range, fromOffset, startPosition, endPosition: output.position })
     }
     await copyBatches(position, this.#segment.writtenBytes)
     return moved

@@ -179,6 +179,16 @@ function findOriginals(input: RepairInput, candidates: readonly Buffer[], usesOw
   return originals
 }
 
+/** Whether `corruptBytes` look like `records` with a lost page inside. Another compaction would hardly give the same size. */
+function isSameAround(records: Buffer, corruptBytes: Buffer): boolean {
+  if (records.length === 0 || records.length !== corruptBytes.length) return false
+  const { ATTRIBUTES } = BatchField
+  const hasSameEnd =
+    records.subarray(0, ATTRIBUTES).equals(corruptBytes.subarray(0, ATTRIBUTES)) ||
+    records.subarray(-ATTRIBUTES).equals(corruptBytes.subarray(-ATTRIBUTES))
+  return hasSameEnd || corruptBytes.every((byte, at) => byte === 0 || byte === records[at])
+}
+
 export function planRepair(input: RepairInput): RepairPlan {
   const { corruptBytes, isCompacted, epochOf, fromOffset, toOffset } = input
   const copies = input.copies.flatMap(parse)
@@ -214,6 +224,14 @@ export function planRepair(input: RepairInput): RepairPlan {
   const isUncompacted = batches.every((batch) => recordCount(batch, 0) === lastOffsetDelta(batch, 0) + 1)
   if (fillsBytes(batches) && isUncompacted && gapsBetween(input, batches).length === 0)
     return { batches, lost, kind: 'original' }
+  const twin = matching.find(
+    (copy) =>
+      copy.fromOffset === fromOffset &&
+      copy.toOffset === toOffset &&
+      isSameAround(copy.records, corruptBytes),
+  )
+  if (twin !== undefined) return { batches: twin.batches, lost: [], kind: 'original' }
+
   const restored = findOriginals(input, candidates, true)
   if (isComplete(restored)) return { batches: restored, lost: [], kind: 'restored' }
 

@@ -3,6 +3,7 @@
 import { expect, it } from 'vitest'
 import { atMostVersion } from '../../../src/broker/peers/broker-channel.ts'
 import { alterGroupOffsets, listGroupOffsets } from '../../../src/client/admin/group-offsets.ts'
+import { discardCorruptRecords } from '../../../src/client/admin/verification/discard.ts'
 import { ClientError } from '../../../src/client/client-error.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
@@ -190,4 +191,36 @@ it('returns no error for a corrupt range beside a readable partition', async () 
   }
   expect(await simulation.settled(errorCodes(['t', 'other']))).toEqual([0, 0])
   expect(await simulation.settled(errorCodes(['t']))).toEqual([errorCode.KAFKA_STORAGE_ERROR])
+})
+
+it('does not delete the records of a first segment that the leader misses', async () => {
+  const cluster = await filledCluster({ configs: { 'segment.ms': '1000' } })
+  await cluster.simulation.pass(2_000)
+  await cluster.write('later', 'later')
+  await stopAll(cluster)
+  cluster.simulation.node(1).disk.remove('/data/t-0/00000000000000000000.log')
+  await cluster.simulation.start()
+  await cluster.makeLeader(1)
+  expect(await consumeUpTo(cluster, 'later')).toEqual([...VALUES, 'later'])
+})
+
+it('holds a fetch that finds only the empty batch of a discarded tail', async () => {
+  const cluster = await filledCluster({ nodes: 1, replicas: [1] })
+  const { simulation, client } = cluster
+  await stopAll(cluster)
+  flip(cluster, 1, VALUES[59])
+  await simulation.start()
+  await simulation.settled(
+    discardCorruptRecords(client, { topic: 't', partition: 0 }, { execute: true, ignoresUnreachable: false }),
+  )
+
+  const startMs = simulation.queue.nowMs
+  const topics = [{ topic: 't', partitions: [{ partition: 0, fetchOffset: 59n, partitionMaxBytes: 1e6 }] }]
+  const { responses } = await simulation.settled(
+    client.request(1, atMostVersion(fetch, 11), { maxWaitMs: 400, minBytes: 1, topics }),
+  )
+  expect([responses[0].partitions[0].records.length, simulation.queue.nowMs - startMs >= 400]).toEqual([
+    61,
+    true,
+  ])
 })

@@ -121,7 +121,7 @@ it('producer state survives a crash during retention and then a power loss', asy
   world.kill()
   // The process had synced a snapshot for a higher log start offset before it crashed.
   for (const { name } of world.disk.list('/data/t-0'))
-    if (name.startsWith('0'.repeat(20))) world.disk.remove(`/data/t-0/${name}`)
+    if (name.startsWith('0'.repeat(20)) || name === 'first-segment-0') world.disk.remove(`/data/t-0/${name}`)
   await world.start()
   expect(world.log().logStartOffset).toBe(2)
   world.log().truncateTo(3, () => {})

@@ -135,6 +135,8 @@ describe('a repair', () => {
   )
 
   it.each([
+    [0, 'clean', false],
+    [0, 'checkpointed', true],
     [1, 'clean', false],
     [2, 'clean', true],
     [3, 'checkpointed', false],
@@ -169,6 +171,75 @@ describe('a repair', () => {
     await replica.repair([corruptAt([8]), new Replica(BATCHES)])
     expect(replica.bytes).toEqual(WHOLE)
   })
+
+  it('misses no segment that retention or an earlier release has deleted', () => {
+    const replica = new Replica(BATCHES, { segmentBytes: 10 * SIZE, retentionMs: -1 })
+    replica.log.deleteRecordsBefore(10)
+    replica.log.cleanup.applyRetention(0)
+    replica.restart('crashed')
+    expect([replica.log.logStartOffset, replica.world.files().includes('first-segment-10')]).toEqual([
+      10,
+      true,
+    ])
+
+    replica.world.die()
+    replica.world.disk.remove(`/data/t-0/${replica.segmentNames[0]}`)
+    replica.log = replica.world.open({ hasCurrentMarks: false })
+    replica.restart('clean')
+    expect([replica.log.logStartOffset, corruptOffsets(replica.log)]).toEqual([20, []])
+  })
+
+  it('brings back the aborts of a missing segment', async () => {
+    const batches = BATCHES.with(12, batchAt(12, 1, inTransaction(0), 58)).with(13, marker(13, false))
+    const replica = new Replica(batches, { segmentBytes: 10 * SIZE })
+    replica.restart('clean', () => replica.world.disk.remove(`/data/t-0/${replica.segmentNames[1]}`))
+    await replica.repair([new Replica(batches)])
+    expect(replica.log.abortedTransactions(0, 40)).toEqual([{ producerId: 7n, firstOffset: 12 }])
+  })
+
+  it('brings back the end of a compacted segment in pieces, up to one without a copy', async () => {
+    const replica = new Replica(BATCHES, { segmentBytes: 20 * SIZE, compacts: true })
+    replica.restart('clean', () =>
+      replica.world.disk.open(`/data/t-0/${replica.segmentNames[0]}`, 'read-write').truncateSync(5 * SIZE),
+    )
+    replica.log.setHighWatermark(40)
+    await replica.settled(replica.log.cleanup.clean(replica.log.cleanup.planCleaning(null)))
+    expect(replica.read(5)).toBeNull()
+    replica.pieceOffsetsMax = 3
+    await replica.repair([corruptAt([15])])
+    expect(corruptOffsets(replica.log)).toEqual([[14, 20]])
+    await replica.repair([new Replica(BATCHES)])
+    expect(replica.bytes).toEqual(WHOLE)
+  })
+
+  it.each([0, 70])(
+    'keeps what follows garbage at byte %i of a batch above the recovery point',
+    async (at) => {
+      const replica = new Replica(BATCHES)
+      replica.restart('crashed', () => {
+        replica.corrupt(10 * SIZE + at, Buffer.alloc(30, 'garbage'))
+        replica.corrupt(39 * SIZE + 70, Buffer.alloc(30, 'garbage'))
+      })
+      await replica.repair([new Replica(BATCHES)])
+      expect([replica.bytes.equals(WHOLE), replica.log.corruption]).toEqual([true, null])
+    },
+  )
+
+  it.each(['unreadable', 'removed'])(
+    'replaces a file that is %s, and keeps the directory online',
+    async (how) => {
+      const replica = new Replica(BATCHES, { segmentBytes: 10 * SIZE })
+      const { disk, failures } = replica.world
+      const path = `/data/t-0/${replica.segmentNames[1]}`
+      replica.log.closeFiles()
+      if (how === 'removed') disk.remove(path)
+      else disk.fault = (operation, file) => (operation === 'read' && file === path ? 'EIO' : null)
+      expect([replica.read(12), corruptOffsets(replica.log)]).toEqual([null, [[10, 20]]])
+      await replica.repair([new Replica(BATCHES)])
+      disk.fault = () => null
+      expect([replica.bytes.equals(WHOLE), failures]).toEqual([true, []])
+    },
+  )
 
   it('needs no copy of deleted records', async () => {
     const replica = corruptAt([3])
@@ -220,6 +291,15 @@ describe('a repair between logs that are compacted differently', () => {
     markPurged(replica.log.state, 6)
     await replica.repair([new Replica(full, COMPACTED)])
     expect(replica.bytes).toEqual(Buffer.concat(own))
+  })
+
+  it('takes the same bytes for a zeroed page, also after a purge', async () => {
+    const batches = BATCHES.filter((_, offset) => offset % 3 !== 1)
+    const replica = new Replica(batches, COMPACTED)
+    markPurged(replica.log.state, 39)
+    replica.corrupt(500, Buffer.alloc(1_000))
+    await replica.repair([new Replica(batches, COMPACTED)])
+    expect(replica.bytes).toEqual(Buffer.concat(batches))
   })
 
   it('takes older records, and has them compacted again', async () => {
@@ -275,6 +355,26 @@ describe('a discard', () => {
     expect([...(await peer.repair([replica])).obstacles]).toEqual([[11, 'no-copy']])
   })
 
+  it('keeps the sequence numbers of a lost batch', async () => {
+    const replica = corruptAt(
+      [1],
+      {},
+      [0, 1].map((offset) => batchAt(offset, 1, { ...inTransaction(offset), attributes: 0 })),
+    )
+    replica.restart('crashed')
+    await replica.repair([], EXECUTE)
+    expect(replica.log.activeProducers()).toMatchObject([{ lastSequence: 1 }])
+  })
+
+  it('warns of a transaction whose outcome is unknown', async () => {
+    const replica = new Replica([batchAt(0, 1, inTransaction(0)), batchAt(1, 3), batchAt(4), batchAt(5)])
+    replica.corrupt(batchAt(0).length, Buffer.alloc(78))
+    expect([...(await replica.repair([], EXECUTE)).warnings]).toEqual([
+      expect.stringContaining('Producer 7 had an open transaction'),
+    ])
+    expect(new Replica([replica.bytes]).log.hasOpenTransaction(7n, 0)).toBe(true)
+  })
+
   it('never lets the offsets of a lost tail be assigned again', async () => {
     const replica = new Replica(BATCHES)
     replica.restart('checkpointed', () => replica.corrupt(38 * SIZE, Buffer.alloc(2 * SIZE)))
@@ -287,8 +387,8 @@ describe('a discard', () => {
     { commits: false, zeroed: 78, aborted: [0], warnings: 0 },
     { commits: true, zeroed: 0, aborted: [], warnings: 0 },
     { commits: false, zeroed: 0, aborted: [0], warnings: 0 },
-    { commits: true, zeroed: 78, aborted: [], warnings: 1 },
-  ])('writes a marker again, or warns: %o', async ({ commits, zeroed, aborted, warnings }) => {
+    { commits: true, zeroed: 78, aborted: [], warnings: 0 },
+  ])('writes a marker again: %o', async ({ commits, zeroed, aborted, warnings }) => {
     const batches = [batchAt(0, 1, inTransaction(0)), marker(1, commits), batchAt(2), batchAt(3)]
     const replica = corruptAt([1], {}, batches)
     replica.corrupt(batches[0].length, Buffer.alloc(zeroed))
@@ -297,7 +397,9 @@ describe('a discard', () => {
     const { log: copy } = new Replica([replica.bytes])
     for (const log of [replica.log, copy])
       expect(log.abortedTransactions(0, 4).map(({ firstOffset }) => firstOffset)).toEqual(aborted)
-    expect(copy.hasOpenTransaction(7n, 0)).toBe(warnings > 0)
+    expect([copy.hasOpenTransaction(7n, 0), copy.leaderEpochOf(1)]).toEqual([false, 1])
+    await replica.check()
+    expect(corruptOffsets(replica.log)).toEqual([])
   })
 })
 

@@ -17,6 +17,7 @@ export function batchAt(baseOffset: number, count = 1, fields = {}, valueBytes =
 export class Replica {
   readonly world = new TestWorld()
   log
+  pieceOffsetsMax = Number.POSITIVE_INFINITY
 
   constructor(batches: readonly Buffer[], config = {}) {
     this.log = this.world.create(config)
@@ -61,7 +62,11 @@ export class Replica {
     this.world.die()
     whileDown()
     this.log = this.world.open(
-      { wasClean: how === 'clean', recoveryPoint: how === 'crashed' ? 0 : logEndOffset },
+      {
+        wasClean: how === 'clean',
+        hasCurrentMarks: true,
+        recoveryPoint: how === 'crashed' ? 0 : logEndOffset,
+      },
       config,
     )
   }
@@ -96,7 +101,10 @@ export class Replica {
     const sources = {
       brokerIds: [...peers.keys()],
       unreachable: new Set(unreachable),
-      fetchCopies: (index, wanted) => peers[index].copiesOf(wanted),
+      fetchCopies: async (index, { fromOffset, toOffset: wanted }) => {
+        const toOffset = Math.min(wanted, fromOffset + this.pieceOffsetsMax)
+        return { copies: await peers[index].copiesOf({ fromOffset, toOffset }), toOffset }
+      },
     }
     return new RepairRound(this.log, sources, silentLog, discard)
   }

@@ -1,0 +1,44 @@
+/**
+ * Records the base offset of a log's first segment, in the name of an empty file.
+ *
+ * Without it, a first segment that has gone missing would look deleted. The log would start later, and as the leader it would
+ * make the other replicas delete those records too. A log without a mark is not checked, so only a removal needs a sync.
+ */
+import { type Disk, joinPath } from '../../runtime/disk.ts'
+import { replaceFileSync } from '../atomic-file.ts'
+import { catchDiskError } from '../disk-errors.ts'
+import { type LogState, pathIn } from '../log/log-state.ts'
+import { segmentFileName } from './segment-names.ts'
+
+const PREFIX = 'first-segment-'
+
+/** Stands in for batches in a segment file, so that every check finds a corrupt range there. */
+export const MISSING_BATCHES = Buffer.from('Record batches are missing here.\n')
+
+export function markedOffsetIn(files: readonly { readonly name: string }[]): number | null {
+  const offset = Number(files.find(({ name }) => name.startsWith(PREFIX))?.name.slice(PREFIX.length))
+  return Number.isSafeInteger(offset) && offset >= 0 ? offset : null
+}
+
+/** A log of one segment needs no mark. If the file cannot be created, the next roll tries again. */
+export function markFirstSegment(state: LogState): void {
+  const { segments, environment } = state
+  if (state.markedFirstOffset !== null || segments.count === 1) return
+  catchDiskError(() => {
+    environment.disk.open(pathIn(state, PREFIX + segments.first.baseOffset), 'create').close()
+    state.markedFirstOffset = segments.first.baseOffset
+  })
+}
+
+/** Call before the first segment is deleted. Throws `DiskError`. */
+export function unmarkFirstSegment(state: LogState): void {
+  if (state.markedFirstOffset === null) return
+  state.environment.disk.remove(pathIn(state, PREFIX + state.markedFirstOffset))
+  state.environment.disk.syncDirectorySync(state.dir)
+  state.markedFirstOffset = null
+}
+
+/** Creates a segment that is one corrupt range, which the repair then fills. Throws `DiskError`. */
+export function standInForSegment(disk: Disk, dir: string, baseOffset: number): void {
+  replaceFileSync(disk, joinPath(dir, segmentFileName(baseOffset, 'log')), MISSING_BATCHES)
+}

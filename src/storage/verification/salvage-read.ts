@@ -1,0 +1,50 @@
+/** Reads around bad sectors, which then look like any other corruption. Overwriting one makes the disk replace it. */
+import type { Disk, DiskError } from '../../runtime/disk.ts'
+import { parentOf } from '../atomic-file.ts'
+import { catchDiskError } from '../disk-errors.ts'
+import type { PooledFile } from '../segment/open-files.ts'
+
+type Done = (error: DiskError | null) => void
+
+const PAGE_BYTES = 4_096
+
+function read(file: PooledFile, target: Buffer, position: number, done: Done): void {
+  const failure = catchDiskError(() =>
+    file.pin().read(target, 0, target.length, position, (error, bytesRead) => {
+      file.unpin()
+      target.fill(0, error === null ? bytesRead : 0)
+      done(error)
+    }),
+  )
+  if (failure !== null) done(failure)
+}
+
+/** Whether only a part of the file, or the file, is lost. Otherwise the disk has failed. */
+export function isLocalLoss(disk: Disk, file: PooledFile, { code }: DiskError): boolean {
+  return (
+    (code === 'EIO' || code === 'ENOENT') && catchDiskError(() => disk.list(parentOf(file.path))) === null
+  )
+}
+
+/** Fills `target`, with zeros for whatever is missing or unreadable. */
+export function salvageRead(
+  disk: Disk,
+  file: PooledFile,
+  target: Buffer,
+  position: number,
+  done: Done,
+): void {
+  const readPagesFrom = (at: number): void => {
+    const end = Math.min(target.length, at + PAGE_BYTES - ((position + at) % PAGE_BYTES))
+    read(file, target.subarray(at, end), position + at, (error) => {
+      if (error !== null && !isLocalLoss(disk, file, error)) done(error)
+      else if (end === target.length || error?.code === 'ENOENT') done(null)
+      else readPagesFrom(end)
+    })
+  }
+  read(file, target, position, (error) => {
+    if (error === null) return done(null)
+    target.fill(0)
+    readPagesFrom(0)
+  })
+}
