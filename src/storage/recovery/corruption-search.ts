@@ -92,10 +92,7 @@ export class CorruptionSearch {
     const end = endOfChangedBatches(bytes, { position: startPosition, offset: fromOffset }, this.savedEpochOf)
     const isWhole = end.position === range.endPosition
     if (isDurable && end.offset < this.#recoveryPoint) return { ...range, toOffset: this.#recoveryPoint }
-    if (isWhole)
-      return isDurable || end.offset === toOffset || !Number.isFinite(toOffset)
-        ? { ...range, toOffset: end.offset }
-        : null
+    if (isWhole) return end.offset <= toOffset ? { ...range, toOffset: end.offset } : null
     if (end.position > range.startPosition && !this.#shutdown.wasClean)
       return { ...range, toOffset: end.offset, endPosition: end.position }
     return isDurable ? { ...range, toOffset: Math.max(fromOffset + 1, this.#recoveryPoint) } : null

@@ -51,6 +51,14 @@ export function restoreHeader(bytes: Buffer, offset: number, epochOf: EpochLooku
   return changed.length <= 1 && isCrcValid(batch, 0) ? batch : null
 }
 
+/** After a gap that compaction left, the stored offset is right if another field of the header was wrong. */
+function restoreAfterGap(bytes: Buffer, epochOf: EpochLookup): Buffer | null {
+  const offset = bytes.length < BATCH_HEADER_BYTES ? -1 : baseOffset(bytes, 0)
+  if (offset < 0 || !Number.isSafeInteger(offset)) return null
+  const batch = restoreHeader(bytes, offset, epochOf)
+  return batch?.equals(bytes.subarray(0, batch.length)) ? null : batch
+}
+
 /**
  * The first batch of `bytes` as it probably was, if one changed byte explains its checksum and no lost sector explains that byte.
  * Other damage can pass this test by chance, so records are never taken from the result.
@@ -110,6 +118,7 @@ export function endOfChangedBatches(
     const rest = bytes.subarray(at)
     const batch =
       restoreHeader(rest, offset, epochOf) ??
+      restoreAfterGap(rest, epochOf) ??
       guessOriginal(rest, start.position + at) ??
       writtenWhole(rest, start.position + at, offset)
     if (batch === null || baseOffset(batch, 0) < offset) break

@@ -440,6 +440,14 @@ describe('after a crash', () => {
     expect([replica.log.corruption, replica.bytes.equals(WHOLE.subarray(0, 6 * SIZE))]).toEqual([null, true])
   })
 
+  it('a flipped length in a last batch after a gap is no torn tail', async () => {
+    const batches = [0, 5].map((offset) => BATCHES[offset])
+    const replica = new Replica(batches, COMPACTED)
+    replica.restart('crashed', () => replica.flip(SIZE + 10))
+    await replica.repair([new Replica(batches, COMPACTED)])
+    expect([replica.log.corruption, replica.bytes.equals(Buffer.concat(batches))]).toEqual([null, true])
+  })
+
   it('the batches between a zeroed page and a torn tail stay', async () => {
     const replica = new Replica(BATCHES.slice(0, 8))
     replica.world.die()
