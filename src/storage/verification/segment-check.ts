@@ -92,6 +92,8 @@ class SegmentCheck {
     }
 
     this.#runs.removeShiftedFrom(recoveryPoint)
+    // After unframed bytes, only the recovery point can vouch for the offset of a single last batch.
+    this.#runs.last.isPinned ||= this.#unconfirmedFrom === this.#recoveryPointPosition
     const runs = this.#runs.finish(boundary(endPosition, endOffset, Number.POSITIVE_INFINITY), isCompacted)
     const ranges: CorruptRange[] = []
     let { hasGaps } = this.#runs

@@ -448,6 +448,16 @@ describe('after a crash', () => {
     expect([replica.log.corruption, replica.bytes.equals(Buffer.concat(batches))]).toEqual([null, true])
   })
 
+  it('a single batch after a zeroed page stays if it begins at the recovery point', async () => {
+    const replica = new Replica(BATCHES.slice(0, 5))
+    replica.world.die()
+    replica.corrupt(0, Buffer.alloc(4 * SIZE))
+    replica.log = replica.world.open({ wasClean: false, recoveryPoint: 4 })
+    expect(replica.log.logEndOffset).toBe(5)
+    await replica.repair([new Replica(BATCHES.slice(0, 4))])
+    expect(replica.bytes.subarray(4 * SIZE)).toEqual(BATCHES[4])
+  })
+
   it('the batches between a zeroed page and a torn tail stay', async () => {
     const replica = new Replica(BATCHES.slice(0, 8))
     replica.world.die()
