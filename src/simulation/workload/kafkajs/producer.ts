@@ -75,6 +75,11 @@ export class KafkajsProducer {
     })
   }
 
+  /** A send fails with its first request. The others keep their sequence numbers until they time out. */
+  async awaitRequests(): Promise<void> {
+    await Promise.all(this.#locks.values())
+  }
+
   disconnect(): void {
     for (const broker of this.#brokers.values()) broker.disconnect()
   }

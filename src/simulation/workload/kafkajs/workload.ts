@@ -68,6 +68,7 @@ export class KafkajsWorkload implements Workload {
     const run = async (application: KafkajsApplication): Promise<void> => {
       const { concurrency } = application.options
       await application.run('faults', FAULT_PAUSE_MS_MAX * concurrency, isOver)
+      await application.producer.awaitRequests()
       await application.send('recovered')
       application.producer.disconnect()
     }
