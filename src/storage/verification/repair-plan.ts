@@ -111,9 +111,11 @@ function isOriginalOf(batch: Buffer, bytes: Buffer, epochOf: EpochLookup): boole
   const hasSameContent =
     storedCrc(batch, 0) === storedCrc(bytes, 0) ||
     batch.subarray(ATTRIBUTES).equals(bytes.subarray(ATTRIBUTES, batch.length))
+  const knownEpoch = epochOf(baseOffset(batch, 0))
   const hasSamePlace =
-    baseOffset(batch, 0) === baseOffset(bytes, 0) && leaderEpoch(batch, 0) === leaderEpoch(bytes, 0)
-  return hasSameContent && (hasSamePlace || leaderEpoch(batch, 0) === epochOf(baseOffset(batch, 0)))
+    leaderEpoch(batch, 0) === leaderEpoch(bytes, 0) &&
+    (knownEpoch < 0 || baseOffset(batch, 0) === baseOffset(bytes, 0))
+  return hasSameContent && (hasSamePlace || leaderEpoch(batch, 0) === knownEpoch)
 }
 
 /** The range's own first batch, if its records are intact and its offset is certain. */

@@ -404,6 +404,13 @@ describe('a discard', () => {
 })
 
 describe('after a crash', () => {
+  it('the first two batches get their base offsets back, although their epoch is unknown', async () => {
+    const replica = new Replica(BATCHES)
+    replica.restart('crashed', () => [0, SIZE].map((position) => replica.flip(position)))
+    await replica.repair([new Replica(BATCHES)])
+    expect([replica.log.corruption, replica.bytes.equals(WHOLE)]).toEqual([null, true])
+  })
+
   it('a flipped epoch in the first batch of that epoch is taken from a peer', async () => {
     const batches = [1, 1, 1, 2, 2, 2].map((leaderEpoch, offset) => batchAt(offset, 1, { leaderEpoch }, 58))
     const replica = new Replica(batches)
