@@ -4,12 +4,21 @@
  */
 import type { History, StoppedReplica } from '../../history.ts'
 
-export function checkpointsMatchLog({ stoppedReplicas }: History): string[] {
-  return stoppedReplicas.flatMap((replica) =>
-    [...epochMismatches(replica), ...extraSnapshotEntries(replica), ...missingSnapshotEntries(replica)].map(
-      (violation) => `${replica.topic}-${replica.partition} on node ${replica.node} ${violation}`,
-    ),
-  )
+export function checkpointsMatchLog({ stoppedReplicas, corruption }: History): string[] {
+  return stoppedReplicas.flatMap((replica) => {
+    const name = `${replica.topic}-${replica.partition}`
+    // A running node does not read these files, so a flipped bit stays until its next start. It must be detectable.
+    const isUnreadable = (suffix: string, entries: readonly unknown[]): boolean =>
+      entries.length === 0 &&
+      corruption.alteredFiles.some(
+        ({ node, path }) => node === replica.node && path.includes(`/${name}/`) && path.endsWith(suffix),
+      )
+    return [
+      ...(isUnreadable('leader-epoch-checkpoint', replica.epochs) ? [] : epochMismatches(replica)),
+      ...extraSnapshotEntries(replica),
+      ...(isUnreadable('.snapshot', replica.snapshotBatches) ? [] : missingSnapshotEntries(replica)),
+    ].map((violation) => `${name} on node ${replica.node} ${violation}`)
+  })
 }
 
 function epochMismatches({ startOffset, batches, epochs }: StoppedReplica): string[] {
