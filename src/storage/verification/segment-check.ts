@@ -159,7 +159,12 @@ class SegmentCheck {
     const invalid = last.endPosition < batch.startPosition ? yield* this.#headerAt(last.endPosition) : null
     if (invalid === null) batch.isPinned = skippedOffsets === 0
     else {
-      batch.isPinned = [lastOffsetDelta(invalid, 0) + 1, recordCount(invalid, 0)].includes(skippedOffsets)
+      // The invalid bytes held some offsets. A zeroed page that ends in this batch's base offset would leave them none.
+      if (skippedOffsets === 0 && this.#unconfirmedFrom === batch.startPosition) return
+      const counts = invalid.some((byte) => byte !== 0)
+        ? [lastOffsetDelta(invalid, 0) + 1, recordCount(invalid, 0)]
+        : []
+      batch.isPinned = skippedOffsets > 0 && counts.includes(skippedOffsets)
       batch.isPinned ||= yield* this.#continuesInvalid(last.endPosition, batch)
       last.isPinned ||= baseOffset(invalid, 0) === last.nextOffset
     }

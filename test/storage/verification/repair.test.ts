@@ -92,6 +92,16 @@ describe('a check', () => {
     },
   )
 
+  it.each([false, true])(
+    'does not trust a base offset in which a zeroed page ends, compacted: %s',
+    async (compacts) => {
+      const replica = new Replica(BATCHES, { compacts })
+      replica.corrupt(0, Buffer.alloc(8 * SIZE + 8))
+      await replica.check()
+      expect(corruptOffsets(replica.log)).toEqual([[0, 9]])
+    },
+  )
+
   it('does not trust a shifted batch next to a corrupt one', async () => {
     const batches = [batchAt(0), batchAt(1), batchAt(2), batchAt(3, 5), batchAt(8), batchAt(9)]
     const replica = corruptAt([3], {}, batches)
