@@ -189,8 +189,11 @@ export class RepairRound {
   /** After `first`, it takes the pieces of a large range for as long as they lose nothing. */
   async #rewrite(replacement: RangeReplacement, first: Piece): Promise<boolean> {
     const { range } = replacement
-    // Bytes between consecutive offsets belong to no record of this log, but nothing says what they are.
-    if (range.fromOffset === range.toOffset) await replacement.keepAside()
+    // Nothing says what the bytes between consecutive offsets are, or those after the last known offset.
+    const mayHoldMore =
+      this.#log.corruption?.isEndUnknown === true &&
+      totalBytes(first.batches) < range.endPosition - range.startPosition
+    if (range.fromOffset === range.toOffset || mayHoldMore) await replacement.keepAside()
     return await replacement.rewrite(first, async (fromOffset) => {
       const plan = await this.#plan({ fromOffset, toOffset: range.toOffset }, NO_BYTES)
       if (plan.lost.length > 0 || plan.kind === 'conflicting') return null

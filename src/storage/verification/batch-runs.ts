@@ -111,7 +111,13 @@ export class BatchRuns {
   removeShiftedFrom(offset: number): void {
     const { last } = this
     const before = this.#runs.at(-2)
-    if (before === undefined || last.batchCount !== 1 || last.nextOffset === offset) return
+    if (
+      before === undefined ||
+      last.batchCount !== 1 ||
+      last.nextOffset === offset ||
+      !isAdjacent(before, last)
+    )
+      return
     if (before.nextOffset + last.nextOffset - last.baseOffset === offset) this.#runs.pop()
   }
 

@@ -414,6 +414,14 @@ describe('a discard', () => {
 })
 
 describe('after a crash', () => {
+  it('a last batch is not taken for the zeroed one before it', () => {
+    const replica = new Replica(BATCHES.slice(0, 2))
+    replica.world.die()
+    replica.corrupt(0, Buffer.alloc(SIZE))
+    const log = replica.world.open({ recoveryPoint: 1 })
+    expect([corruptOffsets(log), log.logEndOffset]).toEqual([[[0, 1]], 2])
+  })
+
   it('the first two batches get their base offsets back, although their epoch is unknown', async () => {
     const replica = new Replica(BATCHES)
     replica.restart('crashed', () => [0, SIZE].map((position) => replica.flip(position)))
