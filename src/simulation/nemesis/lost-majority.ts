@@ -4,7 +4,10 @@
  * This starts a new Raft history, which the invariants cannot follow. It therefore runs after they have been checked, on the
  * stopped cluster, and has checks of its own.
  */
+
 import { recover } from '../../broker/node/recover.ts'
+import { METADATA_LOG_NAME } from '../../storage/directories/directory-inspection.ts'
+import { alterationsInPlace } from '../altered-batches.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'
 import type { Simulation } from '../simulation.ts'
 
@@ -16,13 +19,20 @@ const POLL_MS = 250
 
 type TopicPartition = { readonly topic: string; readonly partition: number }
 
+/** A garbled batch that the node has not read yet would leave no copy. One flipped bit is corrected. */
+function hasWholeMetadata(node: SimulatedNode): boolean {
+  return alterationsInPlace(node, METADATA_LOG_NAME).every(
+    ({ original, altered }) => altered.filter((byte, at) => byte !== original[at]).length <= 1,
+  )
+}
+
 /** `partitions` are partitions without retention that all three nodes hold in full. Returns the violations. */
 export async function loseMajority(
   simulation: Simulation,
   partitions: readonly TopicPartition[],
 ): Promise<string[]> {
   const random = simulation.random.stream(LOST_MAJORITY)
-  const survivor = random.pick(simulation.nodes)
+  const survivor = random.pick(simulation.nodes.filter(hasWholeMetadata))
   const lost = simulation.nodes.filter((node) => node !== survivor)
   const expected = partitions.map(({ topic, partition }) => survivor.wholeLog(topic, partition))
   const holdsAll = (node: SimulatedNode): boolean =>
