@@ -106,7 +106,13 @@ export class LogIntegrity {
     this.#hint = hint?.toString() ?? ''
     const baseOffsets = this.#hint.split('\n')
     const suspects = state.segments.all.filter(({ baseOffset }) => baseOffsets.includes(String(baseOffset)))
-    for (const segment of suspects) this.suspect(segment)
+    for (const segment of suspects) {
+      // The last process may have ended between a repair's write and its sync, and the check would see only the cache.
+      segment.log.sync((error) => {
+        if (error !== null && !isTransient(error)) this.#diskFailed(error)
+      })
+      this.suspect(segment)
+    }
     this.#report(this.corruptRanges)
   }
 

@@ -414,6 +414,22 @@ describe('a discard', () => {
 })
 
 describe('after a crash', () => {
+  it('a repair that reached only the page cache is synced', () => {
+    const replica = corruptAt([3], { segmentBytes: 10 * SIZE })
+    replica.read(3)
+    replica.restart('checkpointed', () =>
+      replica.world.disk
+        .open(`/data/t-0/${replica.segmentNames[0]}`, 'read-write')
+        .writeSync([BATCHES[3]], 3 * SIZE),
+    )
+    replica.world.settle()
+    replica.world.disk.crashLeaving({
+      keepsNames: () => true,
+      content: () => ({ keptSteps: 0, tornBytes: 0, losesSector: () => true }),
+    })
+    expect(replica.bytes.equals(WHOLE)).toBe(true)
+  })
+
   it('a last batch is not taken for the zeroed one before it', () => {
     const replica = new Replica(BATCHES.slice(0, 2))
     replica.world.die()
