@@ -80,7 +80,9 @@ class DelayedDeleteRecords {
 
   /** Responds if no partition is pending, and otherwise schedules the next check. */
   poll(): void {
-    const { brokerEpochs } = this.#call.broker.partitions
+    // A broker that is shutting down counts: it serves as the leader until it learns of its successor.
+    const brokers = [...(this.#call.broker.partitions.image?.brokers.values() ?? [])]
+    const brokerEpochs = new Map(brokers.filter(({ fenced }) => !fenced).map(({ id, epoch }) => [id, epoch]))
     const { clock } = this.#call.broker.world
     const isExpired = clock.monotonicMs() >= this.#deadlineMs
     for (const [result, { partition, offset }] of this.#pending) {
