@@ -41,7 +41,6 @@ export class OfflineLogReader {
       return scanSegment(file, new BufferPool(), {
         startPosition: 0,
         endPosition,
-        verifyFromPosition: 0,
         offsetMin: baseOffset,
         visit: () => true,
       })

@@ -26,7 +26,7 @@ import { unmarkFirstSegment } from '../segment/first-segment-mark.ts'
 import { rebuildIndexes } from '../segment/index-repair.ts'
 import { Segment } from '../segment/segment.ts'
 import { deleteSegmentFiles } from '../segment/segment-deletion.ts'
-import { corruptionFoundBy, corruptionIn, type ScanResult, scanHeaders } from '../segment/segment-scan.ts'
+import { corruptionFoundBy, corruptionIn, type ScanResult, scanBatches } from '../segment/segment-scan.ts'
 import { findCorruptRanges } from '../verification/log-integrity.ts'
 import { assertOffset, type LogState } from './log-state.ts'
 import type { LogSyncer } from './log-syncer.ts'
@@ -251,7 +251,7 @@ function overrunsInto({ segments, environment }: LogState, offset: number): bool
   const index = segments.indexOf(offset)
   const before = segments.at(index - 1)
   if (before === undefined || segments.at(index)?.baseOffset !== offset) return false
-  const { fault, nextOffset } = scanHeaders(before, environment.buffers, 0, () => true, [])
+  const { fault, nextOffset } = scanBatches(before, environment.buffers, 0, () => true, [])
   return nextOffset > offset || (nextOffset === offset && fault !== null)
 }
 
@@ -286,7 +286,7 @@ function scanRetained(
   const retainedRanges = segment.findings.ranges.filter(
     (range) => range.fromOffset < offset && range.toOffset <= offset,
   )
-  const scanned = scanHeaders(segment, state.environment.buffers, fromPosition, visit, retainedRanges)
+  const scanned = scanBatches(segment, state.environment.buffers, fromPosition, visit, retainedRanges)
   // Everything after a corrupt batch is truncated with it. But the index may be at fault instead, and point
   // to no batch or to a removed one, so rescan from the start.
   if (fromPosition !== 0 && (scanned.fault !== null || scanned.endPosition === fromPosition))

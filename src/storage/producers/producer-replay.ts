@@ -6,7 +6,7 @@ import type { BatchInfo } from '../segment/batch-info.ts'
 import { verifiedFloor } from '../segment/index-repair.ts'
 import type { Segment } from '../segment/segment.ts'
 import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
-import { corruptionFoundBy, corruptionIn, type ScanFault, scanHeaders } from '../segment/segment-scan.ts'
+import { corruptionFoundBy, corruptionIn, type ScanFault, scanBatches } from '../segment/segment-scan.ts'
 import type { ProducerEntry } from './producer-entry.ts'
 import { type CompletedTransaction, ProducerState } from './producer-state.ts'
 import { readTransactionMarker } from './transaction-marker.ts'
@@ -36,7 +36,7 @@ export function producersAsOf(state: LogState, offset: number): ProducerEntry[] 
   for (const segment of segments.from(fromOffset)) {
     if (segment.baseOffset >= offset) break
     if (segment.writtenBytes === 0) continue
-    scanHeaders(segment, environment.buffers, 0, (info, chunk, at) => {
+    scanBatches(segment, environment.buffers, 0, (info, chunk, at) => {
       if (info.baseOffset >= offset) return false
       if (info.baseOffset >= fromOffset) applyBatch(producers, nowMs, info, chunk, at)
       return true
@@ -50,7 +50,7 @@ export function abortsInSegment(state: LogState, target: Segment): CompletedTran
   const { producers, fromOffset } = snapshotAtOrBelow(state, target.baseOffset)
   const aborts: CompletedTransaction[] = []
   for (const segment of state.segments.from(fromOffset)) {
-    const scanned = scanHeaders(segment, state.environment.buffers, 0, (info, chunk, at) => {
+    const scanned = scanBatches(segment, state.environment.buffers, 0, (info, chunk, at) => {
       const completed = info.baseOffset < fromOffset ? null : applyBatch(producers, 0, info, chunk, at)
       if (completed?.isAbort === true && segment === target) aborts.push(completed)
       producers.onHighWatermark(info.baseOffset)
@@ -149,7 +149,7 @@ export function replayProducers(
     if (segment.writtenBytes === 0) continue
     const startPosition =
       fromOffset > segment.baseOffset ? verifiedFloor(state, segment, fromOffset).position : 0
-    const scanned = scanHeaders(segment, environment.buffers, startPosition, (info, chunk, at) => {
+    const scanned = scanBatches(segment, environment.buffers, startPosition, (info, chunk, at) => {
       if (info.baseOffset < fromOffset) return true
       const completed = applyBatch(state.producers, nowMs, info, chunk, at)
       if (completed?.isAbort === true && info.baseOffset >= abortsFrom) transactionIndex.append(completed)

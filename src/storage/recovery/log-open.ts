@@ -271,7 +271,6 @@ function swapEnd(
   const { nextOffset } = scanSegment(file, environment.buffers, {
     startPosition: 0,
     endPosition: files.find((candidate) => candidate.name === name)?.sizeBytes ?? 0,
-    verifyFromPosition: 0,
     offsetMin: baseOffset,
     visit: (info) => {
       lastGapOffset = info.baseOffset > expected ? expected : null

@@ -21,7 +21,7 @@ import {
   corruptionIn,
   type ScanFault,
   type ScanResult,
-  scanHeaders,
+  scanBatches,
 } from '../segment/segment-scan.ts'
 import { CorruptionSearch } from './corruption-search.ts'
 import { classifyFault, recoveryStartOffset, type ShutdownState } from './recovery-policy.ts'
@@ -263,7 +263,7 @@ function recoverSegment(
   const isUncleaned = segment === state.segments.active && segment.baseOffset >= cleanedOffset
   const gapMeansLoss = !state.config.compacts && isUncleaned
 
-  const scanned = scanHeaders(segment, state.environment.buffers, startPosition, (info) => {
+  const scanned = scanBatches(segment, state.environment.buffers, startPosition, (info) => {
     expected =
       segment.findings.ranges.find(({ endPosition }) => endPosition === info.position)?.toOffset ?? expected
     hasDurableGap ||= expected < Math.min(checkedFrom, info.baseOffset)
@@ -381,7 +381,7 @@ function findEnd(state: LogState): LogEnd {
     return { offset: active.baseOffset, lastEpoch, lastBaseOffset, corruption: null }
 
   const { position } = verifiedFloor(state, active, Number.POSITIVE_INFINITY)
-  const scanned = scanHeaders(active, state.environment.buffers, position, (info) => {
+  const scanned = scanBatches(active, state.environment.buffers, position, (info) => {
     lastEpoch = info.leaderEpoch
     lastBaseOffset = info.baseOffset
     return true
@@ -407,7 +407,7 @@ function repairFirstEpoch(state: LogState): ScanFault | null {
   const segment = state.segments.at(Math.max(0, state.segments.indexOf(state.logStartOffset)))
   if (segment === undefined) return null
   const missing: EpochStart[] = []
-  scanHeaders(
+  scanBatches(
     segment,
     state.environment.buffers,
     segment.offsetIndex.floor(state.logStartOffset).position,
@@ -429,7 +429,7 @@ function replayEpochs(state: LogState): ScanFault | null {
   const { segments, environment, logStartOffset } = state
   let corruption: ScanFault | null = null
   for (const segment of segments.from(logStartOffset)) {
-    const scanned = scanHeaders(segment, environment.buffers, 0, (info) => {
+    const scanned = scanBatches(segment, environment.buffers, 0, (info) => {
       recoverEpoch(state, info)
       return true
     })

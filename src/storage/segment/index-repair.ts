@@ -5,7 +5,7 @@ import type { LogState } from '../log/log-state.ts'
 import { nextOffsetOf } from './batch-info.ts'
 import type { OffsetPosition } from './offset-index.ts'
 import type { Segment } from './segment.ts'
-import { scanHeaders } from './segment-scan.ts'
+import { scanBatches } from './segment-scan.ts'
 import type { TimestampOffset } from './time-index.ts'
 
 /**
@@ -16,7 +16,7 @@ export function verifiedFloor(state: LogState, segment: Segment, offset: number)
   const entry = segment.offsetIndex.floor(offset)
   let matches = false
   if (entry.position !== 0)
-    scanHeaders(segment, state.environment.buffers, entry.position, (info) => {
+    scanBatches(segment, state.environment.buffers, entry.position, (info) => {
       matches = info.position === entry.position && nextOffsetOf(info) === entry.offset + 1
       return false
     })
@@ -29,7 +29,7 @@ export function verifiedFloor(state: LogState, segment: Segment, offset: number)
  */
 export function matchesBatch(state: LogState, segment: Segment, entry: TimestampOffset): boolean {
   let matches = false
-  scanHeaders(
+  scanBatches(
     segment,
     state.environment.buffers,
     segment.offsetIndex.floor(entry.offset).position,
@@ -53,7 +53,7 @@ export function hasValidMaxTimestamp(state: LogState, segment: Segment): boolean
   if (!matchesBatch(state, segment, last)) return false
   let isLargest = true
   const from = segment.offsetIndex.last?.position ?? 0
-  const scanned = scanHeaders(segment, state.environment.buffers, from, ({ maxTimestampMs }) => {
+  const scanned = scanBatches(segment, state.environment.buffers, from, ({ maxTimestampMs }) => {
     isLargest = maxTimestampMs <= segment.maxTimestampMs
     return isLargest
   })
@@ -85,7 +85,7 @@ export function rebuildIndexes(state: LogState, segment: Segment): boolean {
     // The old entries may be the only sign that the file has lost its end.
     if (isSealed) segment.formerIndexedOffset = segment.lastIndexedOffset
     segment.resetIndexes()
-    const scanned = scanHeaders(segment, state.environment.buffers, 0, (info) => {
+    const scanned = scanBatches(segment, state.environment.buffers, 0, (info) => {
       segment.indexBatch(info, info.position, state.config.indexIntervalBytes)
       return true
     })

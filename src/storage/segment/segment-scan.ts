@@ -28,8 +28,6 @@ export interface ScanOptions {
   readonly startPosition: number
   /** The size of the segment. */
   readonly endPosition: number
-  /** Checksums are verified from this position on. */
-  readonly verifyFromPosition: number
   /** The segment's base offset. */
   readonly offsetMin: number
   /** Returns false to stop before this batch. `chunk` holds the batch at `at` only during the call. */
@@ -64,7 +62,7 @@ export function corruptionIn({ fromOffset, reason }: CorruptRange, segment: Segm
 }
 
 /** Like `scanSegment`, from a position to the end. It passes the `skipped` ranges as if they were batches. */
-export function scanHeaders(
+export function scanBatches(
   segment: Segment,
   buffers: BufferPool,
   fromPosition: number,
@@ -77,7 +75,7 @@ export function scanHeaders(
 
   let start = { position: fromPosition, offset: offsetMin }
   const scanUpTo = (endPosition: number): ScanResult => {
-    const options = { startPosition: start.position, endPosition, verifyFromPosition: 0, offsetMin, visit }
+    const options = { startPosition: start.position, endPosition, offsetMin, visit }
     const scanned = scanSegment(segment.log, buffers, options)
     return { ...scanned, nextOffset: Math.max(scanned.nextOffset, start.offset) }
   }
@@ -114,7 +112,7 @@ export function scanSegment(file: PooledFile, buffers: BufferPool, options: Scan
         }
         if (fault !== null) return end(fault)
         if (at + sizeBytes > bytesRead) break
-        if (position >= options.verifyFromPosition && !isCrcValid(chunk, at)) {
+        if (!isCrcValid(chunk, at)) {
           return end(`checksum mismatch at offset ${baseOffset(chunk, at)}`)
         }
         const info = { ...readBatchInfo(chunk, at), position }

@@ -25,7 +25,7 @@ import type { LogState } from '../log/log-state.ts'
 import type { ProducerEntry, TransactionMarker } from '../producers/producer-entry.ts'
 import { producersAsOf } from '../producers/producer-replay.ts'
 import { readTransactionMarker } from '../producers/transaction-marker.ts'
-import { scanHeaders } from '../segment/segment-scan.ts'
+import { scanBatches } from '../segment/segment-scan.ts'
 import type { AbortedTransactionEntry } from '../segment/transaction-index.ts'
 import { guessOriginal } from './changed-byte.ts'
 import type { CorruptRange } from './corrupt-range.ts'
@@ -45,7 +45,7 @@ function epochAt(state: LogState, offset: number): number {
   const { epochs, segments, environment } = state
   let epoch = epochs.epochOf(offset)
   if (epoch >= 0) return epoch
-  scanHeaders(segments.at(segments.indexOf(offset)) ?? segments.first, environment.buffers, 0, (info) => {
+  scanBatches(segments.at(segments.indexOf(offset)) ?? segments.first, environment.buffers, 0, (info) => {
     if (info.baseOffset < offset) epoch = info.leaderEpoch
     return info.baseOffset < offset
   })

@@ -2,6 +2,7 @@ import { describe, expect, it } from 'vitest'
 import { baseOffset, setBaseOffset, setLeaderEpoch } from '../../../src/protocol/records/batch.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import { markPurged } from '../../../src/storage/cleanup/purge-mark.ts'
+import { RangeReplacement } from '../../../src/storage/verification/range-replacement.ts'
 import { totalBytes } from '../../../src/storage/verification/repair-plan.ts'
 import { markerBatch } from '../support/batches.ts'
 import { corruptOffsets } from '../support/world.ts'
@@ -250,6 +251,21 @@ describe('a repair', () => {
       expect([replica.bytes.equals(WHOLE), failures]).toEqual([true, []])
     },
   )
+
+  it('writes nothing over the batches that have replaced a truncated range', async () => {
+    const replica = corruptAt([10])
+    await replica.check()
+    const { log, world } = replica
+    const replacement = new RangeReplacement(log, log.state.segments.first, log.integrity.corruptRanges[0])
+    log.truncateTo(10, () => {})
+    world.settle()
+    const other = batchAt(10, 1, { leaderEpoch: 2 }, 200)
+    replica.append(other)
+    expect([await replica.settled(replacement.overwrite([BATCHES[10]])), replica.read(10)]).toEqual([
+      false,
+      other,
+    ])
+  })
 
   it('needs no copy of deleted records', async () => {
     const replica = corruptAt([3])
