@@ -3,20 +3,16 @@
  *
  * Proposals with a stale leader, partition or broker epoch are exempt, because the controller rejects them.
  */
+
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import type { History, IsrProposal, MetadataState, ReplicaObservation } from '../../history.ts'
 import { batchAt } from '../batch-at.ts'
 import { committedAt, committedByPartition } from '../committed.ts'
+import { isCorrupted } from '../is-corrupted.ts'
 import { metadataAt } from '../metadata-at.ts'
 
-export function proposedIsrCompleteness({
-  sends,
-  reads,
-  observations,
-  proposals,
-  metadataStates,
-  highWatermarks,
-}: History): string[] {
+export function proposedIsrCompleteness(history: History): string[] {
+  const { sends, reads, observations, proposals, metadataStates, highWatermarks } = history
   const violations: string[] = []
   const committed = committedByPartition(sends, reads, [], highWatermarks)
   const stateAt = metadataAt(metadataStates)
@@ -29,7 +25,11 @@ export function proposedIsrCompleteness({
     for (const replica of observation.replicas) {
       const key = `${replica.topic}-${replica.partition}`
       const endOffset = committedAt(committed.get(key) ?? [], proposal.atMs)
-      if (endOffset <= replica.startOffset || !replica.isIntact || !isProposed(state, proposal, replica))
+      if (
+        endOffset <= replica.startOffset ||
+        !replica.isIntact ||
+        !isProposed(history, state, proposal, replica)
+      )
         continue
       if (batchAt(replica.batches, endOffset - 1, replica.count) === undefined)
         violations.push(
@@ -40,14 +40,20 @@ export function proposedIsrCompleteness({
   return violations
 }
 
-function isProposed({ image }: MetadataState, proposal: IsrProposal, replica: ReplicaObservation): boolean {
+function isProposed(
+  history: History,
+  { image }: MetadataState,
+  proposal: IsrProposal,
+  replica: ReplicaObservation,
+): boolean {
   const topic = topicByName(image, replica.topic)
   if (topic?.id !== proposal.topicId || replica.partition !== proposal.partition) return false
   const now = topic.partitions.get(proposal.partition)
   if (now?.leaderEpoch !== proposal.leaderEpoch || now.partitionEpoch !== proposal.partitionEpoch)
     return false
-  // A member that is down stays in the ISR until it is fenced. The leader cannot see what its disk loses meanwhile.
-  if (replica.isDown && now.isr.includes(replica.node)) return false
+  // A member that is down or starting stays in the ISR until it is fenced. The leader cannot see what its disk loses meanwhile.
+  if ((replica.isDown || isCorrupted(history, replica, proposal.atMs)) && now.isr.includes(replica.node))
+    return false
   const member = proposal.isr.find(({ brokerId }) => brokerId === replica.node)
   const broker = image.brokers.get(replica.node)
   if (member === undefined || broker?.epoch !== member.brokerEpoch || replica.directoryId === null)
