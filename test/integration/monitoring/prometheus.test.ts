@@ -39,7 +39,9 @@ test('every metric that an alert uses exists, and Prometheus evaluates the rules
     .poll(async () => (await rules()).filter(({ health }) => health !== 'ok'), { timeout: 10_000 })
     .toEqual([])
   const names = (await rules()).flatMap(({ query }) => query.match(/\b(kafka|sluice)_\w+/g))
-  expect(await scraped.queriesWithoutData(names)).toEqual([])
+  // This series exists only for a corrupt range, and `corrupt-only-replica.test.ts` scrapes it.
+  const permanent = names.filter((name) => name !== 'sluice_log_corrupt_range_info')
+  expect(await scraped.queriesWithoutData(permanent)).toEqual([])
   expect((await rules()).filter(({ state }) => state === 'firing')).toEqual([])
 })
 
