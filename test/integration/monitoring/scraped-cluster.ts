@@ -70,7 +70,7 @@ export async function startScrapedCluster(
     writeFileSync(join(directory, 'prometheus.yml'), JSON.stringify(config))
     const prometheus = spawn(
       'prometheus',
-      ['--config.file=prometheus.yml', `--web.listen-address=127.0.0.1:${port}`],
+      ['--config.file=prometheus.yml', '--storage.tsdb.path=data', `--web.listen-address=127.0.0.1:${port}`],
       {
         cwd: directory,
         stdio: 'ignore',
