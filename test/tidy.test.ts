@@ -47,7 +47,9 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
 const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   node: [
     'handlers',
-    'remote',
+    'tiering',
+    'backup',
+    'object-store',
     'health',
     'verification',
     'monitoring',
@@ -70,7 +72,9 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
     'config',
   ],
   handlers: [
-    'remote',
+    'tiering',
+    'backup',
+    'object-store',
     'monitoring',
     'usage',
     'explain',
@@ -95,7 +99,9 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   verification: ['config'],
   explain: ['coordinators', 'partitions'],
   monitoring: ['coordinators', 'controller', 'peers', 'partitions', 'config'],
-  remote: ['coordinators', 'controller', 'peers', 'partitions', 'quorum', 'config'],
+  tiering: ['backup', 'object-store', 'controller', 'partitions'],
+  backup: ['object-store', 'coordinators', 'controller', 'peers', 'partitions', 'quorum', 'config'],
+  'object-store': ['coordinators', 'controller', 'peers', 'partitions', 'quorum', 'config'],
   usage: ['coordinators', 'partitions', 'config'],
   schemas: ['share', 'peers', 'partitions', 'config'],
   share: ['coordinators', 'peers', 'partitions', 'config'],

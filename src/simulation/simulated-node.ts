@@ -16,8 +16,8 @@ import { withoutFaults } from './without-faults.ts'
 // The broker imports these modules lazily. That takes real time, which virtual time cannot wait for, so load them
 // up front.
 import '../broker/quorum/transport/peer-codec.ts'
-import '../broker/remote/backups.ts'
-import '../broker/remote/tier/tiering.ts'
+import '../broker/backup/backups.ts'
+import '../broker/tiering/tiering.ts'
 import type { Clock } from '../runtime/clock.ts'
 import { joinPath } from '../runtime/disk.ts'
 import type { Log } from '../runtime/log.ts'

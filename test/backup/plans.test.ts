@@ -1,17 +1,17 @@
 import { describe, expect, it } from 'vitest'
 import { loadConfig } from '../../src/broker/config/load-config.ts'
-import { cutPhase, phaseOf } from '../../src/coordination/remote/cut.ts'
-import { retainedPoints } from '../../src/coordination/remote/point-retention.ts'
+import { cutPhase, phaseOf } from '../../src/coordination/backup/cut.ts'
+import { retainedPoints } from '../../src/coordination/backup/point-retention.ts'
 import {
   extentsAfter,
   isComplete,
   mergeOffset,
   sizeOf,
   uploadOffset,
-} from '../../src/coordination/remote/upload-plan.ts'
+} from '../../src/coordination/backup/upload-plan.ts'
 import { SeededRandom } from '../../src/runtime/seeded-random.ts'
 import { ObjectCipher } from '../../src/security/object-cipher.ts'
-import { openBlocks, sealBlock, UnreadableObject } from '../../src/storage/remote/blocks.ts'
+import { openBlocks, sealBlock, UnreadableObject } from '../../src/storage/object-store/blocks.ts'
 
 const MINUTE = 60_000
 const HOUR = 60 * MINUTE

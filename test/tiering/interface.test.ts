@@ -1,6 +1,6 @@
 /** The configs and offsets of KIP-405, KIP-950 and KIP-1023. */
 import { describe, expect, it } from 'vitest'
-import { decideUpdateTiers } from '../../src/coordination/remote/tier/update-tiers.ts'
+import { decideUpdateTiers } from '../../src/coordination/tiering/update-tiers.ts'
 import { createArchive, range, SWEPT_MS, startArchive, startEmpty, TIERED } from './support/archive.ts'
 
 const INVALID = { code: 'INVALID_CONFIG' }

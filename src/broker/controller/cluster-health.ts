@@ -4,6 +4,7 @@
  * It asks no other node, so it answers at once, also without a quorum. The metadata may then be stale.
  */
 
+import { backupStatus, backupWarnings } from '../../coordination/backup/backup-status.ts'
 import {
   type BrokerCorruption,
   corruptionsOf,
@@ -23,8 +24,7 @@ import {
   type LeaderRebalancing,
 } from '../../coordination/metadata/partitions/leader-imbalance.ts'
 import { isCordoned } from '../../coordination/metadata/partitions/placement.ts'
-import { backupStatus, backupWarnings } from '../../coordination/remote/backup-status.ts'
-import { tierWarnings } from '../../coordination/remote/tier/tier-state.ts'
+import { tierWarnings } from '../../coordination/tiering/tier-state.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { World } from '../../runtime/world.ts'

@@ -1,5 +1,5 @@
 /** As the leader of a tiered partition: what keeps its records in each tier, and what a failing object store means for it. */
-import type { TierState } from '../../coordination/remote/tier/tier-state.ts'
+import type { TierState } from '../../coordination/tiering/tier-state.ts'
 import { durationText } from '../../protocol/durations.ts'
 import type { RetentionCause, TieringCause } from '../../protocol/extensions/explain.ts'
 import {

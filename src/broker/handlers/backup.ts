@@ -1,6 +1,6 @@
 /** Backup (1005) for `sluice backup` and `sluice topic restore`, and BackupStep (1006) for the backup leader. */
-import { backupLeaderOf, backupStateOf } from '../../coordination/remote/backup-state.ts'
-import { backupStatus, setupProblem } from '../../coordination/remote/backup-status.ts'
+import { backupLeaderOf, backupStateOf } from '../../coordination/backup/backup-state.ts'
+import { backupStatus, setupProblem } from '../../coordination/backup/backup-status.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type BackupRequest,

@@ -9,7 +9,7 @@ import {
 } from '../controller/broker-lifecycle-commands.ts'
 import { type ControllerCommand, untyped } from '../controller/command.ts'
 import { reportLoadCommand } from '../controller/load-reporter.ts'
-import { updateBackupCommand, updateTiersCommand } from '../controller/remote-commands.ts'
+import { updateBackupCommand, updateTiersCommand } from '../controller/object-store-commands.ts'
 import { alterConfigsCommand } from './alter-configs.ts'
 import { alterPartitionReassignmentsCommand } from './alter-partition-reassignments.ts'
 import { balanceCommand } from './balance.ts'

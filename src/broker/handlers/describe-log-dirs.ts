@@ -6,7 +6,7 @@
  */
 
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
-import { type TierState, tierStateOf } from '../../coordination/remote/tier/tier-state.ts'
+import { type TierState, tierStateOf } from '../../coordination/tiering/tier-state.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type DescribeLogDirsRequest,

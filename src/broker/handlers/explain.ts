@@ -1,7 +1,7 @@
 /** Explain (1003): Sluice's API for `sluice explain`. It reports this broker's history, leaders and coordinators. */
 
 import { committedOffset } from '../../coordination/groups/state.ts'
-import { tierProblemOf } from '../../coordination/remote/tier/tier-state.ts'
+import { tierProblemOf } from '../../coordination/tiering/tier-state.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   EXPLAIN_PARTITIONS_MAX,

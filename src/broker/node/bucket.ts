@@ -1,10 +1,11 @@
 /** What an operator does with a bucket while there is no cluster: list, verify and restore its points. */
+
+import { sizeOf } from '../../coordination/backup/upload-plan.ts'
 import { replicaTargetOf } from '../../coordination/metadata/decide/grow-topics.ts'
-import { savedTierOf } from '../../coordination/remote/tier/tier-records.ts'
-import { sizeOf } from '../../coordination/remote/upload-plan.ts'
+import { savedTierOf } from '../../coordination/tiering/tier-records.ts'
 import type { ObjectStoreOptions } from '../../runtime/objects/object-store.ts'
 import type { World } from '../../runtime/world.ts'
-import { openBackupStore } from '../remote/restore/open-store.ts'
+import { openBackupStore } from '../backup/restore/open-store.ts'
 import {
   choosePoint,
   type ListedPoint,
@@ -14,8 +15,8 @@ import {
   type PointChoice,
   type PointListing,
   verifyExtents,
-} from '../remote/restore/points.ts'
-import { checkTieredObjects } from '../remote/restore/tiered-copies.ts'
+} from '../backup/restore/points.ts'
+import { checkTieredObjects } from '../backup/restore/tiered-copies.ts'
 import { checkTarget, type RestoreTarget, restoreNode } from './restore.ts'
 
 interface SavedTopic {

@@ -8,13 +8,13 @@ import type { BrokerServices } from '../handlers/common/services.ts'
 import { collectLag } from '../monitoring/consumer-lag.ts'
 import { collectCorruptRanges, registerCorruptionMetrics } from '../monitoring/corruption-metrics.ts'
 import { MetadataChangeLog } from '../monitoring/metadata-change-log.ts'
+import { registerRemoteMetrics } from '../monitoring/object-store-metrics.ts'
 import {
   collectBrokers,
   collectDirectories,
   collectReplicas,
   collectTopics,
 } from '../monitoring/partition-metrics.ts'
-import { registerRemoteMetrics } from '../monitoring/remote-metrics.ts'
 import { collectShareLag } from '../monitoring/share-lag.ts'
 import { brokerRequests } from '../peers/broker-request.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'

@@ -4,24 +4,25 @@
  * The other configured nodes join as after `sluice recover`. Until the last step the directory has a marker file. A node refuses
  * to start on it, and the next restore may empty it.
  */
+
+import { RESTORED_BROKER_EPOCH, restoredRecords } from '../../coordination/backup/point-metadata.ts'
 import { encodeHistory } from '../../coordination/cluster-history.ts'
 import { apply } from '../../coordination/metadata/image/apply.ts'
 import { emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { encodeAtLevel } from '../../coordination/metadata/record-versions.ts'
-import { RESTORED_BROKER_EPOCH, restoredRecords } from '../../coordination/remote/point-metadata.ts'
-import { restoredTierRecords } from '../../coordination/remote/tier/tier-records.ts'
+import { restoredTierRecords } from '../../coordination/tiering/tier-records.ts'
 import { type Disk, joinPath } from '../../runtime/disk.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
 import { replaceFileSync } from '../../storage/atomic-file.ts'
+import type { BackupStore } from '../../storage/backup/backup-store.ts'
 import { METADATA_TOPIC } from '../../storage/directories/directory-inspection.ts'
 import { LogManager } from '../../storage/directories/log-manager.ts'
 import { MetadataSnapshots } from '../../storage/log/metadata-snapshots.ts'
-import type { BackupStore } from '../../storage/remote/backup-store.ts'
+import { writeLogs } from '../backup/restore/log-writer.ts'
+import type { OpenedPoint } from '../backup/restore/points.ts'
 import { Settings } from '../config/settings.ts'
 import { votersRecords } from '../quorum/voters/voter-records.ts'
-import { writeLogs } from '../remote/restore/log-writer.ts'
-import type { OpenedPoint } from '../remote/restore/points.ts'
 import { METADATA_TOPIC_ID, metadataLogConfig, updateProperties } from './broker-storage.ts'
 import { RESTORE_MARKER_FILE } from './directory-check.ts'
 

@@ -1,8 +1,8 @@
 /** What a partition receives from the registry that creates it, and from the fetches of its followers. */
 import type { Hosts } from '../../common/hosts.ts'
 import type { Impairments } from '../../coordination/health/impairments.ts'
-import type { TierState } from '../../coordination/remote/tier/tier-state.ts'
 import type { LeaderPartition, LeaderSettings } from '../../coordination/replication/partition-leader.ts'
+import type { TierState } from '../../coordination/tiering/tier-state.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Log } from '../../runtime/log.ts'
 import type { PartitionController } from './partition-controller.ts'

@@ -7,6 +7,7 @@
  */
 
 import { type Hosts, NO_HOSTS } from '../../common/hosts.ts'
+import { backupStateOf, NO_BACKUP } from '../../coordination/backup/backup-state.ts'
 import { impairmentsOf, NO_IMPAIRMENTS } from '../../coordination/health/impairments.ts'
 import { TIERING_FEATURE } from '../../coordination/metadata/features.ts'
 import { hostsOf } from '../../coordination/metadata/hosts.ts'
@@ -17,9 +18,8 @@ import {
   type PartitionImage,
   topicByName,
 } from '../../coordination/metadata/image/image.ts'
-import { backupStateOf, NO_BACKUP } from '../../coordination/remote/backup-state.ts'
-import { TIER_RESOURCE_TYPE, tierStateOf } from '../../coordination/remote/tier/tier-state.ts'
 import { type LeaderSettings, mayBeElected } from '../../coordination/replication/partition-leader.ts'
+import { TIER_RESOURCE_TYPE, tierStateOf } from '../../coordination/tiering/tier-state.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { FetchRequest } from '../../protocol/messages/fetch.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'

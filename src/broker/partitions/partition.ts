@@ -13,7 +13,6 @@ import {
   replicaImpairment,
 } from '../../coordination/health/impairments.ts'
 import { RECOVERING } from '../../coordination/metadata/partitions/partition-change.ts'
-import type { TierState } from '../../coordination/remote/tier/tier-state.ts'
 import { isOutdated } from '../../coordination/replication/follower-progress.ts'
 import type { LogSummary } from '../../coordination/replication/log-verification.ts'
 import {
@@ -24,6 +23,7 @@ import {
   mayBeElected,
   PartitionLeader,
 } from '../../coordination/replication/partition-leader.ts'
+import type { TierState } from '../../coordination/tiering/tier-state.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type AppendOptions, type AppendOutcome, appendFailure } from '../../storage/log/append-outcome.ts'
 import type { LogListener } from '../../storage/log/log-listener.ts'

@@ -3,7 +3,7 @@
  *
  * Replication knows only the log, whose start offset is the partition's local one.
  */
-import type { TierState } from '../../coordination/remote/tier/tier-state.ts'
+import type { TierState } from '../../coordination/tiering/tier-state.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { readFailure } from '../../storage/log/log-reader.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'

@@ -1,7 +1,7 @@
 /** Plans the metadata that a cluster continues with after the majority of its voters is lost. */
 
 import { sharesHost } from '../../common/hosts.ts'
-import { recoveredTierRecords } from '../remote/tier/tier-records.ts'
+import { recoveredTierRecords } from '../tiering/tier-records.ts'
 import { decideFenceBroker } from './decide/fence-broker.ts'
 import { hostsOf } from './hosts.ts'
 import { apply } from './image/apply.ts'

@@ -6,7 +6,7 @@ import { createRestorePoint } from '../../../src/client/admin/backups.ts'
 import { pause } from '../../../src/runtime/waiting.ts'
 import { ObjectCipher } from '../../../src/security/object-cipher.ts'
 import { DATA } from '../../../src/simulation/simulated-node.ts'
-import { BackupStore, backupKeys } from '../../../src/storage/remote/backup-store.ts'
+import { BackupStore, backupKeys } from '../../../src/storage/backup/backup-store.ts'
 import { Bank } from './bank.ts'
 import { createStage, KEYS, startStage } from './stage.ts'
 

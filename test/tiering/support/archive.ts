@@ -2,7 +2,7 @@
 import { expect } from 'vitest'
 import { clusterHealth } from '../../../src/client/admin/health.ts'
 import { lookUpOffset } from '../../../src/client/internal.ts'
-import { tierStateOf } from '../../../src/coordination/remote/tier/tier-state.ts'
+import { tierStateOf } from '../../../src/coordination/tiering/tier-state.ts'
 import { errorName } from '../../../src/protocol/errors.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { createStage } from '../../backup/support/stage.ts'

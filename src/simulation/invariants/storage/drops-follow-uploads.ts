@@ -1,5 +1,5 @@
 /** A replica of a tiered partition drops a segment only after the metadata says that it is uploaded. */
-import { tierStateOf } from '../../../coordination/remote/tier/tier-state.ts'
+import { tierStateOf } from '../../../coordination/tiering/tier-state.ts'
 import type { History } from '../../history.ts'
 import { metadataAt } from '../metadata-at.ts'
 

@@ -1,0 +1,154 @@
+/** A broker's backups, as the node and the handlers see them. Only a broker with an object store loads this module. */
+
+import { backupStateOf } from '../../coordination/backup/backup-state.ts'
+import { topicByName } from '../../coordination/metadata/image/image.ts'
+import type { TierState } from '../../coordination/tiering/tier-state.ts'
+import { errorCode } from '../../protocol/errors.ts'
+import {
+  type BackupRequest,
+  type BackupResponse,
+  backupAction,
+  type StepRequest,
+  type StepResponse,
+} from '../../protocol/extensions/backup.ts'
+import type { MetricsRegistry } from '../../runtime/metrics.ts'
+import type { BackupStore } from '../../storage/backup/backup-store.ts'
+import { UnreadableObject } from '../../storage/object-store/blocks.ts'
+import { BackupError, failureResponse } from '../object-store/errors.ts'
+import type { BackupServices } from '../object-store/services.ts'
+import { BackupLeader } from './backup-leader.ts'
+import type { ClusterIdentity } from './open-ledger.ts'
+import { openBackupStore } from './restore/open-store.ts'
+import {
+  candidatePoints,
+  type ListedPoint,
+  listPoints,
+  type OpenedPoint,
+  openPoint,
+  type PointListing,
+  verifyExtents,
+} from './restore/points.ts'
+import { readSavedOffsets } from './restore/saved-offsets.ts'
+import { StepServer } from './step-server.ts'
+import { TierPins } from './tier-pins.ts'
+import { beginRestore } from './topic-restores.ts'
+
+export class Backups {
+  readonly store: BackupStore
+  readonly #services: BackupServices
+  readonly #identity: ClusterIdentity
+  readonly #steps: StepServer
+  readonly #leader: BackupLeader
+  readonly #tierPins: TierPins
+  /** Kept between the requests of one verification. */
+  #verified: OpenedPoint | null = null
+
+  constructor(services: BackupServices, metrics: MetricsRegistry, identity: ClusterIdentity) {
+    const { objectStore, backupKey } = services.config
+    if (objectStore === null) throw new Error('Backups need object.store.url')
+    this.#services = services
+    this.store = openBackupStore(services.world, objectStore, backupKey)
+    this.#identity = identity
+    this.#tierPins = new TierPins(this.store)
+    this.#steps = new StepServer(services, this.store, metrics)
+    this.#leader = new BackupLeader(services, this.store, this.#steps, identity)
+  }
+
+  start(): void {
+    void this.#leader.run()
+  }
+
+  close(): void {
+    this.#leader.close()
+    this.#steps.close()
+  }
+
+  /** Never rejects. */
+  step(request: StepRequest): Promise<Partial<StepResponse>> {
+    return this.#steps.execute(request).catch(failureResponse)
+  }
+
+  /** Never rejects. */
+  serve(request: BackupRequest): Promise<Partial<BackupResponse>> {
+    return this.#execute(request).catch(failureResponse)
+  }
+
+  /** The states of tiered partitions in every point that exists, or that could still complete with a state older than now. */
+  async fetchTierPins(): Promise<Map<string, TierState[]>> {
+    const { settings, quorum } = this.#services
+    // Between two points, a new catalog supersedes every write whose outcome is unknown.
+    if (settings.boolean('backup.enable')) await this.#leader.submit(({ ledger }) => ledger.write(null))
+
+    const { backupId, earlierIds } = backupStateOf(quorum.image)
+    const current = await listPoints(this.store, [backupId ?? ''])
+    if (current.warnings[0] !== undefined) throw new Error(current.warnings[0])
+    const earlier = earlierIds.length === 0 ? [] : (await listPoints(this.store, earlierIds)).points
+    return await this.#tierPins.fetch([...earlier, ...current.points])
+  }
+
+  async #execute(request: BackupRequest): Promise<Partial<BackupResponse>> {
+    switch (request.action) {
+      case backupAction.list:
+        return await this.#list()
+      case backupAction.verify:
+        return await this.#verify(request)
+      case backupAction.create:
+        return this.#create(request)
+      case backupAction.restoreTopic:
+        return await this.#restoreTopic(request)
+      default:
+        throw new BackupError(errorCode.INVALID_REQUEST, `The action ${request.action} is unknown`)
+    }
+  }
+
+  /** The points of this cluster and of its predecessors. Another cluster's records are not for this one's operators to read. */
+  #list(): Promise<PointListing> {
+    const { backupId, earlierIds } = backupStateOf(this.#services.quorum.image)
+    return listPoints(this.store, [...earlierIds, backupId ?? ''])
+  }
+
+  async #candidates({ pointId, atMs }: BackupRequest): Promise<ListedPoint[]> {
+    return candidatePoints(await this.#list(), {
+      pointId: pointId ?? undefined,
+      atMs: atMs < 0 ? undefined : atMs,
+    })
+  }
+
+  async #verify(request: BackupRequest): Promise<Partial<BackupResponse>> {
+    const isContinued = request.cursor > 0 && this.#verified?.point.id === request.pointId
+    const opened =
+      (isContinued ? this.#verified : null) ??
+      (await openPoint(this.store, (await this.#candidates(request))[0] as ListedPoint))
+
+    const progress = await verifyExtents(this.store, opened, Math.max(0, request.cursor))
+    this.#verified = progress.nextCursor < 0 ? null : opened
+    return { points: [opened.point], ...progress }
+  }
+
+  #create({ cursor }: BackupRequest): Partial<BackupResponse> {
+    const { sequence, point } = this.#leader.requestPoint(Math.max(0, cursor))
+    const backupId = backupStateOf(this.#services.quorum.image).backupId ?? ''
+    const { clusterId } = this.#identity
+    return { nextCursor: sequence, points: point === undefined ? [] : [{ ...point, backupId, clusterId }] }
+  }
+
+  /** Uses the newest allowed point that has the topic, which may have been deleted since. */
+  async #restoreTopic(request: BackupRequest): Promise<Partial<BackupResponse>> {
+    const warnings: string[] = []
+    for (const point of await this.#candidates(request)) {
+      const opened = await openPoint(this.store, point).catch((error: unknown) => {
+        if (!(error instanceof UnreadableObject)) throw error
+        warnings[0] ??= `The point ${point.id} cannot be read. ${error.message}`
+      })
+      const source = opened && topicByName(opened.image, request.topic)
+      if (!opened || !source) continue
+
+      const groupOffsets = await readSavedOffsets(this.store, this.#services.world.clock, opened, source)
+      await this.#leader.submit((session) => beginRestore(session, opened, source, request))
+      return { points: [point], groupOffsets, warnings }
+    }
+    if (warnings[0] !== undefined) throw new BackupError(errorCode.CORRUPT_MESSAGE, warnings[0])
+    const scope = request.pointId !== null || request.atMs >= 0 ? 'No such restore point' : 'No restore point'
+    throw new BackupError(errorCode.RESOURCE_NOT_FOUND, `${scope} has the topic ${request.topic}`)
+  }
+}

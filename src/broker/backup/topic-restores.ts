@@ -1,0 +1,124 @@
+/** The backup leader's part of restoring topics into a running cluster: it creates them, and has their leaders import. */
+
+import { messageOf } from '../../common/errors.ts'
+import type { TopicRestore } from '../../coordination/backup/backup-state.ts'
+import { sizeOf } from '../../coordination/backup/upload-plan.ts'
+import { configResourceType } from '../../coordination/configs/definition.ts'
+import { replicaTargetOf } from '../../coordination/metadata/decide/grow-topics.ts'
+import { hostCount } from '../../coordination/metadata/hosts.ts'
+import { configsOf, type TopicImage } from '../../coordination/metadata/image/image.ts'
+import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
+import { savedTierOf } from '../../coordination/tiering/tier-records.ts'
+import { errorCode } from '../../protocol/errors.ts'
+import { type BackupRequest, stepAction } from '../../protocol/extensions/backup.ts'
+import { randomUuid } from '../../runtime/random.ts'
+import { BackupError, codeOf } from '../object-store/errors.ts'
+import { unfencedBrokerIds } from '../object-store/services.ts'
+import type { Ledger, LedgerEnvironment } from './ledger.ts'
+import type { OpenedPoint } from './restore/points.ts'
+import type { StepClient } from './step-client.ts'
+
+/** The state is one config value. */
+const RESTORES_MAX = 16
+const FAILURE_LENGTH_MAX = 500
+
+export async function beginRestore(
+  { services, term, ledger }: LedgerEnvironment & { readonly ledger: Ledger },
+  { point, manifest, image: saved }: OpenedPoint,
+  source: TopicImage,
+  request: Pick<BackupRequest, 'newName' | 'configs'>,
+): Promise<void> {
+  const { quorum, world } = services
+  const { backupId, id: pointId, manifestId } = point
+  const name = request.newName
+  const copies = manifest.partitions.filter(({ topicId }) => topicId === source.id)
+  const invalid = (message: string): Error => new BackupError(errorCode.INVALID_REQUEST, message)
+  if (isInternalTopic(source.name) || isInternalTopic(name))
+    throw invalid('An internal topic can only be restored with its cluster')
+  if (copies.some(({ isExcluded }) => isExcluded))
+    throw invalid(
+      `The point ${pointId} has no records of ${source.name}, because backup.exclude.topics matched it`,
+    )
+  if (backupId === ledger.backupId && !ledger.catalog.points.some(({ id }) => id === pointId))
+    throw invalid(`The point ${pointId} has just expired`)
+  if (term.state.restores.length >= RESTORES_MAX)
+    throw invalid(`At most ${RESTORES_MAX} topics can be restored at a time`)
+  if (quorum.image.topicIds.has(name))
+    throw new BackupError(
+      errorCode.TOPIC_ALREADY_EXISTS,
+      `The topic ${name} exists. Restore under another name, or delete it and stop the clients that would create it again`,
+    )
+
+  const topicId = randomUuid(world.random)
+  const configs = new Map(configsOf(saved, { type: configResourceType.topic, name: source.name }))
+  for (const override of request.configs) configs.set(override.name, override.value)
+  const topic = {
+    id: topicId,
+    name,
+    numPartitions: source.partitions.size,
+    replicationFactor: Math.min(replicaTargetOf(saved, source.id), hostCount(quorum.image)),
+    configs: Array.from(configs, ([key, value]) => ({ name: key, value })),
+  }
+  const sizeBytes = sizeOf(copies.flatMap((copy) => [...copy.extents, savedTierOf(copy) ?? { sizeBytes: 0 }]))
+  const restore = {
+    topicId,
+    pointId,
+    backupId,
+    manifestId,
+    sourceTopicId: source.id,
+    partitionCount: copies.length,
+    sizeBytes,
+    restoredBytes: 0,
+  }
+  await term.commit({ restores: [...term.state.restores, { ...restore, failure: null }] }, [topic])
+  world.log.info(`Restoring the topic ${name} from the point ${pointId}`, { topic: name, point: pointId })
+}
+
+/** Takes one step of the oldest restore. Returns whether it should be called again soon. */
+export async function advanceRestores(env: LedgerEnvironment, client: StepClient): Promise<boolean> {
+  const { services, term } = env
+  const before = term.state.restores
+  // Deleting the topic cancels its restore.
+  const existing = before.filter(({ topicId }) => services.quorum.image.topics.has(topicId))
+  const current = existing.find(({ failure }) => failure === null)
+  const next = current === undefined ? current : await importStep(env, client, current)
+
+  const restores = existing.flatMap((one) => (one === current ? (next ?? []) : one))
+  if (JSON.stringify(restores) !== JSON.stringify(before)) await term.commit({ restores })
+  return current !== undefined && next !== current
+}
+
+/** Returns null when the topic is complete, and the same object if the step failed but may succeed later. */
+async function importStep(
+  { services }: LedgerEnvironment,
+  client: StepClient,
+  restore: TopicRestore,
+): Promise<TopicRestore | null> {
+  const { quorum, world } = services
+  const { name } = quorum.image.topics.get(restore.topicId) as TopicImage
+  const step = { action: stepAction.import, topicId: restore.topicId }
+  const isDone = new Map<number, boolean>()
+  let pendingBytes = 0
+  try {
+    await client.sendEach(
+      unfencedBrokerIds(quorum.image).map((id) => [id, step]),
+      (result) => {
+        pendingBytes += result.pendingBytes
+        for (const report of result.partitions) isDone.set(report.partition, report.isDone)
+      },
+    )
+  } catch (error) {
+    const reason = messageOf(error).slice(0, FAILURE_LENGTH_MAX)
+    const isFinal = codeOf(error) === errorCode.CORRUPT_MESSAGE
+    world.log.warn(`The restore of ${name} ${isFinal ? 'failed' : 'is interrupted; retrying'}. ${reason}`, {
+      topic: name,
+    })
+    return isFinal ? { ...restore, failure: reason } : restore
+  }
+
+  if (isDone.size < restore.partitionCount) return restore
+  if ([...isDone.values()].includes(false))
+    return { ...restore, restoredBytes: restore.sizeBytes - pendingBytes }
+  world.log.info(`Restored the topic ${name}`, { topic: name })
+  return null
+}

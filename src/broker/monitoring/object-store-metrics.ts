@@ -1,0 +1,37 @@
+/** The metrics of backups and tiered storage that every broker reports from the metadata, so that alerts always find them. */
+
+import { backupStateOf } from '../../coordination/backup/backup-state.ts'
+import { type BackupStatus, backupStatus } from '../../coordination/backup/backup-status.ts'
+import type { NodeFacts } from '../../coordination/metadata/config-layers.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
+import { tierProblemOf } from '../../coordination/tiering/tier-state.ts'
+import type { Clock } from '../../runtime/clock.ts'
+import type { MetricsRegistry } from '../../runtime/metrics.ts'
+
+export function registerRemoteMetrics(
+  metrics: MetricsRegistry,
+  image: () => MetadataImage,
+  node: NodeFacts,
+  clock: Clock,
+): void {
+  const status = (): BackupStatus => backupStatus(image(), node, clock.wallMs())
+  metrics.gauge(
+    'sluice_backup_newest_point_age_seconds',
+    'Age of the newest restore point, or -1 if there is none.',
+    () => {
+      const ageMs = status().newestPointAgeMs
+      return ageMs === null ? -1 : ageMs / 1_000
+    },
+  )
+  metrics.gauge('sluice_backup_overdue', '1 if backups are enabled and no recent restore point exists.', () =>
+    Number(status().isOverdue),
+  )
+  metrics.gauge(
+    'sluice_backup_stored_bytes',
+    'Record bytes that the restore points keep in the object store.',
+    () => backupStateOf(image()).storedBytes,
+  )
+  metrics.gauge('sluice_tiered_failing', '1 while uploads, reads or deletions of tiered records fail.', () =>
+    Number(tierProblemOf(image(), node.nodeId) !== null),
+  )
+}

@@ -1,0 +1,54 @@
+/** A failure of a backup request, with the error code of its response. */
+import { messageOf } from '../../common/errors.ts'
+import { errorCode } from '../../protocol/errors.ts'
+import type { PartitionLog } from '../../storage/log/partition-log.ts'
+import { UnreadableObject } from '../../storage/object-store/blocks.ts'
+import type { BackupServices } from './services.ts'
+
+export class BackupError extends Error {
+  override readonly name = 'BackupError'
+  readonly code: number
+
+  constructor(code: number, message: string) {
+    super(message)
+    this.code = code
+  }
+}
+
+/** The cluster changed during the attempt. The next attempt may well succeed. */
+export function disturbed(message: string): BackupError {
+  return new BackupError(errorCode.CONCURRENT_TRANSACTIONS, message)
+}
+
+export function isDisturbance(error: unknown): boolean {
+  return codeOf(error) === errorCode.CONCURRENT_TRANSACTIONS
+}
+
+/** Logs the failure. The returned error names no topic, because health reports show it. */
+export function unreadableLog(
+  { world, config }: Pick<BackupServices, 'world' | 'config'>,
+  { topic, partition }: PartitionLog,
+  offset: number,
+  reason: string,
+): Error {
+  world.log.error(`Cannot upload ${topic}-${partition} from offset ${offset}: ${reason}`, {
+    topic,
+    partition,
+  })
+  return new Error(`A partition cannot be read. The log of broker ${config.nodeId} names it`)
+}
+
+export function codeOf(error: unknown): number {
+  if (error instanceof BackupError) return error.code
+  return error instanceof UnreadableObject ? errorCode.CORRUPT_MESSAGE : errorCode.KAFKA_STORAGE_ERROR
+}
+
+export function failureResponse(error: unknown): { errorCode: number; errorMessage: string } {
+  return { errorCode: codeOf(error), errorMessage: messageOf(error) }
+}
+
+/** Each attempt names another object, and must not count as news. */
+export function isSameProblem(one: string | null, other: string | null): boolean {
+  const withoutKeys = (text: string | null): string | undefined => text?.replace(/\S+\/\S+/g, '')
+  return withoutKeys(one) === withoutKeys(other)
+}

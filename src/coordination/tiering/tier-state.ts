@@ -1,0 +1,149 @@
+/**
+ * What the metadata holds about tiered storage (KIP-405), as configs of a private resource type.
+ *
+ * A partition is tiered while it has a state. From then on its log start offset is the state's, and its logs hold only a
+ * suffix: no replica drops a segment before a committed state covers it.
+ */
+import { type RemoteSegment, tierKeys } from '../../protocol/stored/tier.ts'
+import { configResourceType } from '../configs/definition.ts'
+import { configsOf, type MetadataImage } from '../metadata/image/image.ts'
+import type { MetadataRecord } from '../metadata/record.ts'
+
+/** The resource of a topic id has a state for each partition. That of the empty name has the owner and the brokers' problems. */
+export const TIER_RESOURCE_TYPE = 104
+export const OWNER_CONFIG = 'owner'
+
+export interface TierState {
+  /** The metadata offset at which the state was created, which tells its objects from those of an earlier state. */
+  readonly generation: number
+  /** Raised with each new manifest. An object's key has the revision that it was written for. */
+  readonly revision: number
+  readonly startOffset: number
+  /** Uploads continue here. */
+  readonly endOffset: number
+  /** Of the offset before `endOffset`, or -1. */
+  readonly leaderEpoch: number
+  /** Null if there is no segment. */
+  readonly manifestKey: string | null
+  readonly segmentCount: number
+  readonly sizeBytes: number
+  readonly maxTimestampMs: number
+  /** Of the first segment, so that retention need not read the manifest to find that it has nothing to do. */
+  readonly oldestMs: number
+  readonly oldestEndOffset: number
+  /** Set by a recovery, whose metadata may lack the last uploads. The partition has no leader until the bucket was listed. */
+  readonly isUnsure: boolean
+}
+
+export interface TieredPartition {
+  readonly topicId: string
+  readonly partition: number
+  readonly state: TierState
+}
+
+/** The controller sets the generation of a new state. */
+export function emptyTier(offset: number): TierState {
+  return {
+    generation: 0,
+    revision: 0,
+    startOffset: offset,
+    endOffset: offset,
+    leaderEpoch: -1,
+    manifestKey: null,
+    segmentCount: 0,
+    sizeBytes: 0,
+    maxTimestampMs: -1,
+    oldestMs: -1,
+    oldestEndOffset: -1,
+    isUnsure: false,
+  }
+}
+
+/** The time from which retention counts a segment's age. */
+export function ageStartMs({ maxTimestampMs, uploadedMs }: RemoteSegment): number {
+  return maxTimestampMs >= 0 ? maxTimestampMs : uploadedMs
+}
+
+/** The state after a manifest with these segments, of which there is at least one, was written for `revision`. */
+export function withManifest(
+  state: TierState,
+  revision: number,
+  manifestKey: string,
+  segments: readonly RemoteSegment[],
+): TierState {
+  const first = segments[0] as RemoteSegment
+  const last = segments.at(-1) as RemoteSegment
+  return {
+    ...state,
+    ...(last.endOffset > state.endOffset && { endOffset: last.endOffset, leaderEpoch: last.leaderEpoch }),
+    revision,
+    manifestKey,
+    segmentCount: segments.length,
+    sizeBytes: segments.reduce((sum, { recordBytes }) => sum + recordBytes, 0),
+    maxTimestampMs: segments.reduce((max, { maxTimestampMs }) => Math.max(max, maxTimestampMs), -1),
+    oldestMs: ageStartMs(first),
+    oldestEndOffset: first.endOffset,
+  }
+}
+
+/** The state after the records below `offset` were deleted. It needs no new manifest, so it works while the bucket is down. */
+export function withStart(state: TierState, offset: number): TierState {
+  if (offset <= state.startOffset) return state
+  if (offset < state.endOffset) return { ...state, startOffset: offset }
+  return { ...emptyTier(offset), generation: state.generation, revision: state.revision + 1 }
+}
+
+export function directoryOf(ownerId: string, { topicId, partition, state }: TieredPartition): string {
+  return tierKeys.directory(ownerId, topicId, partition, state.generation)
+}
+
+export function tierStateOf(image: MetadataImage, topicId: string, partition: number): TierState | null {
+  const text = configsOf(image, { type: TIER_RESOURCE_TYPE, name: topicId }).get(String(partition))
+  return text === undefined ? null : JSON.parse(text)
+}
+
+export function isTieringEnabled(image: MetadataImage, topic: string): boolean {
+  const configs = configsOf(image, { type: configResourceType.topic, name: topic })
+  return configs.get('remote.storage.enable')?.trim().toLowerCase() === 'true'
+}
+
+/** Includes those of deleted topics, until the sweeper has removed them. */
+export function* tieredPartitions(image: MetadataImage): Generator<TieredPartition> {
+  for (const { resource, values } of image.configs.values()) {
+    if (resource.type !== TIER_RESOURCE_TYPE || resource.name === '') continue
+    for (const [name, text] of values)
+      yield { topicId: resource.name, partition: Number(name), state: JSON.parse(text) }
+  }
+}
+
+export function encodeTierState(state: TierState | null): string | null {
+  return state === null ? null : JSON.stringify(state)
+}
+
+export function tierStateRecord(topicId: string, partition: number, state: TierState | null): MetadataRecord {
+  return tierRecord(topicId, String(partition), encodeTierState(state))
+}
+
+export function tierRecord(resourceName: string, name: string, value: string | null): MetadataRecord {
+  return { type: 'ConfigRecord', value: { resourceType: TIER_RESOURCE_TYPE, resourceName, name, value } }
+}
+
+/**
+ * The random name of this cluster's prefix. The cluster id will not do: a cluster that was started empty with the same id would
+ * delete its predecessor's objects.
+ */
+export function tierOwnerOf(image: MetadataImage): string | null {
+  return configsOf(image, { type: TIER_RESOURCE_TYPE, name: '' }).get(OWNER_CONFIG) ?? null
+}
+
+/** Why the broker's last upload, read or sweep failed. It names no topic, because health reports show it. */
+export function tierProblemOf(image: MetadataImage, brokerId: number): string | null {
+  return configsOf(image, { type: TIER_RESOURCE_TYPE, name: '' }).get(String(brokerId)) ?? null
+}
+
+export function tierWarnings(image: MetadataImage): string[] {
+  return [...image.brokers.values()].flatMap(({ id, fenced }) => {
+    const problem = fenced ? null : tierProblemOf(image, id)
+    return problem === null ? [] : `Tiered storage fails on broker ${id}: ${problem.replace(/\.$/, '')}.`
+  })
+}
