@@ -10,8 +10,8 @@ import { errorCode } from '../../protocol/errors.ts'
 import type { RestorePoint } from '../../protocol/stored/backup.ts'
 import { pause } from '../../runtime/waiting.ts'
 import type { BackupStore } from '../../storage/backup/backup-store.ts'
-import { BackupError, isDisturbance, isSameProblem } from '../object-store/errors.ts'
-import type { BackupServices } from '../object-store/services.ts'
+import { BackupError, isRetryable, isSameProblem } from '../object-store/errors.ts'
+import type { StoreServices } from '../object-store/services.ts'
 import { LeaderTerm } from './leader-term.ts'
 import type { Ledger, LedgerEnvironment } from './ledger.ts'
 import { type ClusterIdentity, openLedger } from './open-ledger.ts'
@@ -25,7 +25,7 @@ const UPLOAD_INTERVAL_MS = 2_000
 const RESTORE_POLL_MS = 50
 const BACKOFF = { initialMs: 200, maxMs: 10_000 }
 /** A change of leader disturbs a few attempts, which is not worth a warning. */
-const QUIET_DISTURBANCES_MAX = 3
+const QUIET_RETRIES_MAX = 3
 const POINTS_PER_SWEEP = 10
 /** How long a missing object can go unnoticed, however rare the points are. */
 const CHECK_INTERVAL_MS = 600_000
@@ -46,7 +46,7 @@ interface Session extends LedgerEnvironment {
 type Task = (session: LedgerEnvironment & { readonly ledger: Ledger }) => Promise<void>
 
 export class BackupLeader {
-  readonly #services: BackupServices
+  readonly #services: StoreServices
   readonly #store: BackupStore
   readonly #identity: ClusterIdentity
   readonly #clients: Clients
@@ -59,7 +59,7 @@ export class BackupLeader {
   #wake = new AbortController()
   #isClosed = false
 
-  constructor(services: BackupServices, store: BackupStore, local: StepServer, identity: ClusterIdentity) {
+  constructor(services: StoreServices, store: BackupStore, local: StepServer, identity: ClusterIdentity) {
     this.#services = services
     this.#store = store
     this.#identity = identity
@@ -207,8 +207,8 @@ export class BackupLeader {
 
   async #onFailure(error: unknown, earlierFailures: number): Promise<void> {
     this.#failTasks(error)
-    const isDisturbed = isDisturbance(error) || this.#term?.isOver !== false
-    if (this.#isClosed || (isDisturbed && earlierFailures < QUIET_DISTURBANCES_MAX)) return
+    const isTransient = isRetryable(error) || this.#term?.isOver !== false
+    if (this.#isClosed || (isTransient && earlierFailures < QUIET_RETRIES_MAX)) return
 
     const problem = messageOf(error).slice(0, PROBLEM_LENGTH_MAX)
     if (isSameProblem(problem, this.#term?.state.problem ?? null)) return

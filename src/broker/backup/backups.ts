@@ -15,7 +15,7 @@ import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { BackupStore } from '../../storage/backup/backup-store.ts'
 import { UnreadableObject } from '../../storage/object-store/blocks.ts'
 import { BackupError, failureResponse } from '../object-store/errors.ts'
-import type { BackupServices } from '../object-store/services.ts'
+import type { StoreServices } from '../object-store/services.ts'
 import { BackupLeader } from './backup-leader.ts'
 import type { ClusterIdentity } from './open-ledger.ts'
 import { openBackupStore } from './restore/open-store.ts'
@@ -35,7 +35,7 @@ import { beginRestore } from './topic-restores.ts'
 
 export class Backups {
   readonly store: BackupStore
-  readonly #services: BackupServices
+  readonly #services: StoreServices
   readonly #identity: ClusterIdentity
   readonly #steps: StepServer
   readonly #leader: BackupLeader
@@ -43,7 +43,7 @@ export class Backups {
   /** Kept between the requests of one verification. */
   #verified: OpenedPoint | null = null
 
-  constructor(services: BackupServices, metrics: MetricsRegistry, identity: ClusterIdentity) {
+  constructor(services: StoreServices, metrics: MetricsRegistry, identity: ClusterIdentity) {
     const { objectStore, backupKey } = services.config
     if (objectStore === null) throw new Error('Backups need object.store.url')
     this.#services = services

@@ -8,23 +8,23 @@ import type { UpdateBackupRequest } from '../../protocol/extensions/backup.ts'
 import { pause } from '../../runtime/waiting.ts'
 import { updateBackupCommand } from '../controller/object-store-commands.ts'
 import { BackupError } from '../object-store/errors.ts'
-import type { BackupServices } from '../object-store/services.ts'
+import type { StoreServices } from '../object-store/services.ts'
 
 const APPLY_POLL_MS = 2
 const APPLY_WAIT_MS_MAX = 5_000
 
 export class LeaderTerm {
-  readonly #services: BackupServices
+  readonly #services: StoreServices
   #state: BackupState
   #isOver = false
 
-  private constructor(services: BackupServices) {
+  private constructor(services: StoreServices) {
     this.#services = services
     this.#state = backupStateOf(services.quorum.image)
   }
 
   /** Fences all earlier leaders. */
-  static async begin(services: BackupServices): Promise<LeaderTerm> {
+  static async begin(services: StoreServices): Promise<LeaderTerm> {
     const term = new LeaderTerm(services)
     const { epoch, sinceMs } = term.state
     await term.commit({ epoch: epoch + 1, sinceMs: sinceMs ?? services.world.clock.wallMs() })

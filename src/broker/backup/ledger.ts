@@ -16,13 +16,13 @@ import type { PartitionReport, UploadRequest } from '../../protocol/extensions/b
 import type { Catalog, Manifest, PartitionCopy, RestorePoint } from '../../protocol/stored/backup.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import { type BackupStore, backupKeys } from '../../storage/backup/backup-store.ts'
-import type { BackupServices } from '../object-store/services.ts'
+import type { StoreServices } from '../object-store/services.ts'
 import type { LeaderTerm } from './leader-term.ts'
 
 const DELETES_AT_ONCE = 8
 
 export interface LedgerEnvironment {
-  readonly services: BackupServices
+  readonly services: StoreServices
   readonly store: BackupStore
   readonly term: LeaderTerm
 }

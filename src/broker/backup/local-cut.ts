@@ -5,8 +5,8 @@ import type { PartitionReport } from '../../protocol/extensions/backup.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { pause } from '../../runtime/waiting.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
-import { disturbed } from '../object-store/errors.ts'
-import { type BackupServices, readyLeader } from '../object-store/services.ts'
+import { retryable } from '../object-store/errors.ts'
+import { readyLeader, type StoreServices } from '../object-store/services.ts'
 import type { Partition } from '../partitions/partition.ts'
 
 const QUIET_WAIT_MS_MAX = 500
@@ -32,7 +32,7 @@ export function backupStartOf({ log, records }: Partition): number {
 
 export class LocalCut {
   readonly id: string
-  readonly #services: BackupServices
+  readonly #services: StoreServices
   readonly #onReleased: (heldMs: number) => void
   readonly #partitions = new Map<string, CutPartition>()
   /** What the led partitions began with at the hold. */
@@ -45,7 +45,7 @@ export class LocalCut {
   #isFinished = false
 
   /** Holds commits at once. */
-  constructor(id: string, services: BackupServices, onReleased: (heldMs: number) => void) {
+  constructor(id: string, services: StoreServices, onReleased: (heldMs: number) => void) {
     const { clock } = services.world
     this.id = id
     this.#services = services
@@ -71,7 +71,7 @@ export class LocalCut {
     while (!commitHold.isQuiet) {
       if (clock.monotonicMs() >= deadlineMs) {
         this.finish()
-        throw disturbed('A transaction coordinator is loading, or cannot write the markers of a commit')
+        throw retryable('A transaction coordinator is loading, or cannot write the markers of a commit')
       }
       await pause(clock, QUIET_POLL_MS)
     }
@@ -127,7 +127,7 @@ export class LocalCut {
     const isIntact = this.#services.transactions.commitHold.commitCount === this.#commitCount
     this.#resumeCommits()
     this.renew()
-    if (!isIntact) throw disturbed('A transaction committed while the logs were being cut')
+    if (!isIntact) throw retryable('A transaction committed while the logs were being cut')
   }
 
   #resumeCommits(): void {

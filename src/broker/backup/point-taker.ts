@@ -18,7 +18,7 @@ import { encodeAtLevel } from '../../coordination/metadata/record-versions.ts'
 import { type PartitionReport, stepAction } from '../../protocol/extensions/backup.ts'
 import type { PartitionCopy } from '../../protocol/stored/backup.ts'
 import { randomUuid } from '../../runtime/random.ts'
-import { disturbed } from '../object-store/errors.ts'
+import { retryable } from '../object-store/errors.ts'
 import { unfencedBrokerIds } from '../object-store/services.ts'
 import type { Ledger, LedgerEnvironment, NewPoint } from './ledger.ts'
 import type { Step, StepClient } from './step-client.ts'
@@ -84,7 +84,7 @@ export class PointTaker {
       await term.commit({})
       const { image } = quorum
       if (!isCutValid(image, cut) || hasOutdatedTier(before, cut))
-        throw disturbed('A leader changed or was not ready while the logs were being cut')
+        throw retryable('A leader changed or was not ready while the logs were being cut')
 
       const all = this.#partitionsOf(image)
       const pending = this.#included(all)
@@ -142,7 +142,7 @@ export class PointTaker {
       }
       // An earlier copy may end at the cut by chance, without the leader having compared it with its log.
       if (cutId !== '' && partitions.length !== steps.get(leader)?.uploads?.length)
-        throw disturbed('A leader changed before its partition was uploaded')
+        throw retryable('A leader changed before its partition was uploaded')
     })
   }
 

@@ -4,7 +4,7 @@ import { errorCode } from '../../protocol/errors.ts'
 import { backupStep, type StepRequest } from '../../protocol/extensions/backup.ts'
 import { repeat } from '../../runtime/waiting.ts'
 import { BackupError, codeOf } from '../object-store/errors.ts'
-import type { BackupServices } from '../object-store/services.ts'
+import type { StoreServices } from '../object-store/services.ts'
 import type { BrokerConnection } from '../peers/broker-channel.ts'
 import { connectTo } from '../peers/broker-request.ts'
 import type { StepResult, StepServer } from './step-server.ts'
@@ -17,12 +17,12 @@ const DEFAULTS = { cutId: '', phase: 0, backupId: '', catalogKey: '', uploads: [
 export type Step = Pick<StepRequest, 'action'> & Partial<StepRequest>
 
 export class StepClient {
-  readonly #services: BackupServices
+  readonly #services: StoreServices
   readonly #local: StepServer
   readonly #timeoutMs: number
   readonly #connections = new Map<number, { readonly epoch: bigint; readonly connection: BrokerConnection }>()
 
-  constructor(services: BackupServices, local: StepServer, timeoutMs: number) {
+  constructor(services: StoreServices, local: StepServer, timeoutMs: number) {
     this.#services = services
     this.#local = local
     this.#timeoutMs = timeoutMs

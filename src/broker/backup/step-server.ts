@@ -5,8 +5,8 @@ import { type StepRequest, type StepResponse, stepAction } from '../../protocol/
 import type { Histogram, MetricsRegistry } from '../../runtime/metrics.ts'
 import type { BackupStore } from '../../storage/backup/backup-store.ts'
 import { UnreadableObject } from '../../storage/object-store/blocks.ts'
-import { BackupError, disturbed } from '../object-store/errors.ts'
-import type { BackupServices } from '../object-store/services.ts'
+import { BackupError, retryable } from '../object-store/errors.ts'
+import type { StoreServices } from '../object-store/services.ts'
 import { LocalCut } from './local-cut.ts'
 import { fetchWholeCopy, type WholeCopy } from './restore/tiered-copies.ts'
 import { ImportStep } from './topic-import.ts'
@@ -25,7 +25,7 @@ export class StepServer {
   #imported: { readonly topicId: string; readonly copies: readonly WholeCopy[] } | null = null
   #isImporting = false
 
-  constructor(services: BackupServices, store: BackupStore, metrics: MetricsRegistry) {
+  constructor(services: StoreServices, store: BackupStore, metrics: MetricsRegistry) {
     const uploadedBytes = metrics.counter(
       'sluice_backup_uploaded_bytes_total',
       'Record bytes uploaded for backups.',
@@ -68,7 +68,7 @@ export class StepServer {
 
   #cutOf({ cutId }: StepRequest): LocalCut {
     if (this.#cut?.id !== cutId || this.#cut.isFinished)
-      throw disturbed('The cut took too long, or was replaced')
+      throw retryable('The cut took too long, or was replaced')
     return this.#cut
   }
 

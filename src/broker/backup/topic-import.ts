@@ -18,8 +18,8 @@ import {
 import type { BackupStore } from '../../storage/backup/backup-store.ts'
 import { batchesIn, ExtentReader } from '../../storage/backup/extent-reader.ts'
 import { abortBatches, appendRun, appendRuns, fillerBatches } from '../../storage/backup/log-filling.ts'
-import { disturbed } from '../object-store/errors.ts'
-import { type BackupServices, readyLeader } from '../object-store/services.ts'
+import { retryable } from '../object-store/errors.ts'
+import { readyLeader, type StoreServices } from '../object-store/services.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { emptyReport } from './local-cut.ts'
 import type { WholeCopy } from './restore/tiered-copies.ts'
@@ -36,12 +36,12 @@ function detachProducer(batch: Buffer): void {
 }
 
 export class ImportStep {
-  readonly #services: BackupServices
+  readonly #services: StoreServices
   readonly #store: BackupStore
   readonly #restore: TopicRestore
   #bytesLeft = STEP_BYTES_MAX
 
-  constructor(services: BackupServices, store: BackupStore, restore: TopicRestore) {
+  constructor(services: StoreServices, store: BackupStore, restore: TopicRestore) {
     this.#services = services
     this.#store = store
     this.#restore = restore
@@ -106,13 +106,13 @@ export class ImportStep {
     for (const run of appendRuns(batches)) {
       const refusal = partition.leaderError(epoch) || partition.acksAllError
       if (refusal !== 0)
-        throw disturbed(`A partition that is being restored refuses writes: ${errorName(refusal)}`)
+        throw retryable(`A partition that is being restored refuses writes: ${errorName(refusal)}`)
       await appendRun(partition.log, run, epoch, this.#services.world.clock.wallMs())
     }
 
     const code = await new Promise<number>((settle) =>
       partition.whenCommitted({ endOffset: partition.log.logEndOffset, settle }),
     )
-    if (code !== 0) throw disturbed(`A partition that is being restored cannot commit: ${errorName(code)}`)
+    if (code !== 0) throw retryable(`A partition that is being restored cannot commit: ${errorName(code)}`)
   }
 }

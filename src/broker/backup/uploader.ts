@@ -14,8 +14,8 @@ import { batchesIn } from '../../storage/backup/extent-reader.ts'
 import { PackWriter } from '../../storage/backup/pack-writer.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { ReadOutcome } from '../../storage/log/read-outcome.ts'
-import { disturbed, unreadableLog } from '../object-store/errors.ts'
-import { type BackupServices, readyLeader } from '../object-store/services.ts'
+import { retryable, unreadableLog } from '../object-store/errors.ts'
+import { readyLeader, type StoreServices } from '../object-store/services.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { backupStartOf, type LocalCut } from './local-cut.ts'
 
@@ -37,7 +37,7 @@ interface Upload {
 }
 
 export interface UploadEnvironment {
-  readonly services: BackupServices
+  readonly services: StoreServices
   readonly store: BackupStore
   readonly uploadedBytes: Counter
   /** Identifies a log's count of purges, which starts again with each log and process. */
@@ -78,7 +78,7 @@ export class UploadStep {
     await this.#send()
     await Promise.all(this.#puts)
 
-    if (this.#cut?.isFinished) throw disturbed('The cut expired before its upload')
+    if (this.#cut?.isFinished) throw retryable('The cut expired before its upload')
     return { partitions: uploads.map((upload) => this.#reportOf(upload)), pendingBytes: pendingBytes() }
   }
 
@@ -130,7 +130,7 @@ export class UploadStep {
         upload.log.read(upload.nextOffset, options, done),
       )
       if (!outcome.ok && outcome.errorCode === errorCode.OFFSET_OUT_OF_RANGE) {
-        if (this.#cut !== null) throw disturbed('Records of the cut were deleted to free space')
+        if (this.#cut !== null) throw retryable('Records of the cut were deleted to free space')
         // Retention has passed the offset, and the next request starts from the new log start.
         return
       }

@@ -8,7 +8,7 @@ import { tierProblemOf } from '../../coordination/tiering/tier-state.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 
-export function registerRemoteMetrics(
+export function registerObjectStoreMetrics(
   metrics: MetricsRegistry,
   image: () => MetadataImage,
   node: NodeFacts,

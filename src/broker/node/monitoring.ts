@@ -8,7 +8,7 @@ import type { BrokerServices } from '../handlers/common/services.ts'
 import { collectLag } from '../monitoring/consumer-lag.ts'
 import { collectCorruptRanges, registerCorruptionMetrics } from '../monitoring/corruption-metrics.ts'
 import { MetadataChangeLog } from '../monitoring/metadata-change-log.ts'
-import { registerRemoteMetrics } from '../monitoring/object-store-metrics.ts'
+import { registerObjectStoreMetrics } from '../monitoring/object-store-metrics.ts'
 import {
   collectBrokers,
   collectDirectories,
@@ -72,7 +72,7 @@ export function startMonitoring(services: BrokerServices, quorum: ClusterQuorum)
     node_id: String(config.nodeId),
     cluster_id: quorum.clusterId,
   })
-  registerRemoteMetrics(metrics, () => quorum.image, config, world.clock)
+  registerObjectStoreMetrics(metrics, () => quorum.image, config, world.clock)
   registerCorruptionMetrics(metrics, () => services.repairs.corruptions)
   metrics.addCollector((scrape) => collect(scrape, services, quorum))
   quorum.listen(async (_image, { topicsDeleted }) => {

@@ -52,7 +52,7 @@ import { checkDirectories } from './directory-check.ts'
 import { openNodeQuorum } from './node-quorum.ts'
 import { type NodeSecurity, openSecurity } from './node-security.ts'
 import { serveObservability } from './observability.ts'
-import { openRemote, type RemoteParts } from './open-object-store.ts'
+import { openObjectStore, type StoreParts } from './open-object-store.ts'
 import { repairMetadataLog, resumeMetadataRepair } from './rejoin/metadata-repair.ts'
 import { checkRejoin } from './rejoin/rejoin-check.ts'
 import { checkRole } from './role-check.ts'
@@ -387,10 +387,10 @@ export class Node {
     security: NodeSecurity,
   ): Promise<void> {
     const { services } = parts
-    let remote: RemoteParts | null = null
+    let remote: StoreParts | null = null
     if (this.#config.objectStore !== null) {
       const identity = { clusterId: storage.clusterId, historyId: quorum.history?.id ?? '' }
-      remote = this.#resources.add(await openRemote(services, identity, storage.dropUploaded))
+      remote = this.#resources.add(await openObjectStore(services, identity, storage.dropUploaded))
       this.#throwIfStopped()
     }
 

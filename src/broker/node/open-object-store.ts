@@ -3,17 +3,17 @@
 import type { ClusterIdentity } from '../backup/open-ledger.ts'
 import type { BrokerServices } from '../handlers/common/services.ts'
 
-export interface RemoteParts {
+export interface StoreParts {
   start(): void
   close(): void
 }
 
 /** `dropUploaded` applies local retention to the tiered logs. */
-export async function openRemote(
+export async function openObjectStore(
   services: BrokerServices,
   identity: ClusterIdentity,
   dropUploaded: () => void,
-): Promise<RemoteParts> {
+): Promise<StoreParts> {
   const { Backups } = await import('../backup/backups.ts')
   const backups = new Backups(services, services.metrics, identity)
   services.backups = backups

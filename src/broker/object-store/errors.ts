@@ -3,7 +3,7 @@ import { messageOf } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { UnreadableObject } from '../../storage/object-store/blocks.ts'
-import type { BackupServices } from './services.ts'
+import type { StoreServices } from './services.ts'
 
 export class BackupError extends Error {
   override readonly name = 'BackupError'
@@ -16,17 +16,17 @@ export class BackupError extends Error {
 }
 
 /** The cluster changed during the attempt. The next attempt may well succeed. */
-export function disturbed(message: string): BackupError {
+export function retryable(message: string): BackupError {
   return new BackupError(errorCode.CONCURRENT_TRANSACTIONS, message)
 }
 
-export function isDisturbance(error: unknown): boolean {
+export function isRetryable(error: unknown): boolean {
   return codeOf(error) === errorCode.CONCURRENT_TRANSACTIONS
 }
 
 /** Logs the failure. The returned error names no topic, because health reports show it. */
 export function unreadableLog(
-  { world, config }: Pick<BackupServices, 'world' | 'config'>,
+  { world, config }: Pick<StoreServices, 'world' | 'config'>,
   { topic, partition }: PartitionLog,
   offset: number,
   reason: string,

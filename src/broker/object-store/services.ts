@@ -10,7 +10,7 @@ import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
 import type { MetadataQuorum } from '../quorum/metadata-quorum.ts'
 
-export interface BackupServices extends ChannelServices {
+export interface StoreServices extends ChannelServices {
   readonly world: World
   readonly quorum: Pick<MetadataQuorum, 'image' | 'appliedOffset'>
   readonly config: BrokerConfig
@@ -21,11 +21,7 @@ export interface BackupServices extends ChannelServices {
 }
 
 /** Null unless this broker leads the partition, and its high watermark covers what earlier leaders committed. */
-export function readyLeader(
-  { partitions }: BackupServices,
-  topicId: string,
-  index: number,
-): Partition | null {
+export function readyLeader({ partitions }: StoreServices, topicId: string, index: number): Partition | null {
   const partition = partitions.byTopicId(topicId, index)
   if (typeof partition === 'number' || partition.leaderError(-1) !== 0) return null
   return partition.isHighWatermarkBehind ? null : partition

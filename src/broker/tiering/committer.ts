@@ -13,8 +13,8 @@ import { errorCode, errorName } from '../../protocol/errors.ts'
 import type { UpdateTiersRequest } from '../../protocol/extensions/tier.ts'
 import { pause } from '../../runtime/waiting.ts'
 import { updateTiersCommand } from '../controller/object-store-commands.ts'
-import { disturbed } from '../object-store/errors.ts'
-import type { BackupServices } from '../object-store/services.ts'
+import { retryable } from '../object-store/errors.ts'
+import type { StoreServices } from '../object-store/services.ts'
 import type { Partition } from '../partitions/partition.ts'
 
 /** Keeps a metadata batch small. */
@@ -32,11 +32,11 @@ interface QueuedChange {
 export class Committer {
   /** Sent with every request. */
   problem: string | null = null
-  readonly #services: BackupServices
+  readonly #services: StoreServices
   #queue: QueuedChange[] = []
   #isSending = false
 
-  constructor(services: BackupServices) {
+  constructor(services: StoreServices) {
     this.#services = services
   }
 
@@ -74,7 +74,7 @@ export class Committer {
     if (code === errorCode.NONE) return errorCodes
 
     const message = errorMessage ?? errorName(code)
-    throw code === errorCode.UNSUPPORTED_VERSION ? new Error(message) : disturbed(message)
+    throw code === errorCode.UNSUPPORTED_VERSION ? new Error(message) : retryable(message)
   }
 
   async #sendAll(): Promise<void> {
@@ -110,8 +110,8 @@ export class Committer {
       while (isStale() && world.clock.monotonicMs() < deadlineMs) await pause(world.clock, APPLY_POLL_MS)
 
       if (code !== errorCode.NONE)
-        done.reject(disturbed(`The controller refused the change: ${errorName(code)}`))
-      else if (isStale()) done.reject(disturbed("The broker's metadata is stale"))
+        done.reject(retryable(`The controller refused the change: ${errorName(code)}`))
+      else if (isStale()) done.reject(retryable("The broker's metadata is stale"))
       else done.resolve()
     }
   }

@@ -4,13 +4,13 @@ import type { Pacer } from '../../runtime/waiting.ts'
 import type { Semaphore } from '../../storage/semaphore.ts'
 import type { TierReader } from '../../storage/tiering/tier-reader.ts'
 import type { TierStore } from '../../storage/tiering/tier-store.ts'
-import type { BackupServices } from '../object-store/services.ts'
+import type { StoreServices } from '../object-store/services.ts'
 import type { Committer } from './committer.ts'
 import type { Owner } from './owner.ts'
 import type { TierMetrics } from './tier-metrics.ts'
 
 export interface TierEnvironment {
-  readonly services: BackupServices
+  readonly services: StoreServices
   readonly store: TierStore
   readonly reader: TierReader
   readonly committer: Committer

@@ -3,19 +3,19 @@ import { tierOwnerOf } from '../../coordination/tiering/tier-state.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import { UnreadableObject } from '../../storage/object-store/blocks.ts'
 import type { TierStore } from '../../storage/tiering/tier-store.ts'
-import { disturbed } from '../object-store/errors.ts'
-import type { BackupServices } from '../object-store/services.ts'
+import { retryable } from '../object-store/errors.ts'
+import type { StoreServices } from '../object-store/services.ts'
 import type { Committer } from './committer.ts'
 
 export class Owner {
-  readonly #services: BackupServices
+  readonly #services: StoreServices
   readonly #store: TierStore
   readonly #committer: Committer
   /** A prefix whose marker this broker has written. */
   #markedId: string | null = null
   #claim: Promise<void> | null = null
 
-  constructor(services: BackupServices, store: TierStore, committer: Committer) {
+  constructor(services: StoreServices, store: TierStore, committer: Committer) {
     this.#services = services
     this.#store = store
     this.#committer = committer
@@ -39,7 +39,7 @@ export class Owner {
    */
   async check(): Promise<string> {
     const { id } = this
-    if (id === null) throw disturbed('Tiered storage has no prefix')
+    if (id === null) throw retryable('Tiered storage has no prefix')
     this.#markedId = null
     await this.#store.readMarker(id).catch((error: unknown) => {
       if (!(error instanceof UnreadableObject)) throw error

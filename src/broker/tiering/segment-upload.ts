@@ -8,7 +8,7 @@ import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { ReadOutcome } from '../../storage/log/read-outcome.ts'
 import { SegmentBuilder } from '../../storage/tiering/segment-builder.ts'
 import { BLOCK_BYTES } from '../../storage/tiering/tier-reader.ts'
-import { disturbed, unreadableLog } from '../object-store/errors.ts'
+import { retryable, unreadableLog } from '../object-store/errors.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { TierEnvironment } from './environment.ts'
 
@@ -107,7 +107,7 @@ export class SegmentUpload {
   #checkLog(offset: number): void {
     const partition = this.#partition
     const isSame = partition.leaderError(this.#range.leaderEpoch) === 0 && partition.log === this.#log
-    if (!isSame || offset < this.#log.logStartOffset) throw disturbed('The log changed during its upload')
+    if (!isSame || offset < this.#log.logStartOffset) throw retryable('The log changed during its upload')
   }
 
   #unreadable(offset: number, reason: string): Error {

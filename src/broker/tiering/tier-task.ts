@@ -15,7 +15,7 @@ import {
 import { type RemoteSegment, tierKeys } from '../../protocol/stored/tier.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import { mayExpire, planTotalRetention } from '../../storage/tiering/total-retention.ts'
-import { disturbed } from '../object-store/errors.ts'
+import { retryable } from '../object-store/errors.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { adoptUploads } from './adoption.ts'
 import type { TierEnvironment } from './environment.ts'
@@ -162,7 +162,7 @@ export class TierTask {
     await this.#commit((state) => {
       // The objects were written for the next revision of this very state, and a sweep may delete them after any other.
       const isSame = state?.generation === base.generation && state.revision === base.revision
-      if (!isSame || owner.id !== ownerId) throw disturbed('The state changed during the upload')
+      if (!isSame || owner.id !== ownerId) throw retryable('The state changed during the upload')
       return withManifest(state, revision, key, segments)
     })
   }

@@ -12,8 +12,8 @@ import { Semaphore } from '../../storage/semaphore.ts'
 import { TierReader } from '../../storage/tiering/tier-reader.ts'
 import { TierStore } from '../../storage/tiering/tier-store.ts'
 import type { Backups } from '../backup/backups.ts'
-import { isDisturbance, isSameProblem } from '../object-store/errors.ts'
-import type { BackupServices } from '../object-store/services.ts'
+import { isRetryable, isSameProblem } from '../object-store/errors.ts'
+import type { StoreServices } from '../object-store/services.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { RemoteRecords } from '../partitions/tiered-log.ts'
 import { Committer } from './committer.ts'
@@ -64,7 +64,7 @@ export class Tiering implements RemoteRecords {
 
   /** `dropUploaded` applies local retention to the tiered logs. */
   constructor(
-    services: BackupServices,
+    services: StoreServices,
     registry: MetricsRegistry,
     backups: Backups,
     dropUploaded: () => void,
@@ -244,7 +244,7 @@ export class Tiering implements RemoteRecords {
     } catch (error) {
       job.isRunning = false
       job.dueMs = this.#env.services.world.clock.monotonicMs() + backoffMs(BACKOFF, job.failures++)
-      if (!isDisturbance(error)) job.problem = messageOf(error)
+      if (!isRetryable(error)) job.problem = messageOf(error)
       return false
     }
   }
