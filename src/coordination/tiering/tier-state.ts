@@ -13,6 +13,8 @@ import type { MetadataRecord } from '../metadata/record.ts'
 export const TIER_RESOURCE_TYPE = 104
 export const OWNER_CONFIG = 'owner'
 
+export type OffsetRange = readonly [fromOffset: number, toOffset: number]
+
 export interface TierState {
   /** The metadata offset at which the state was created, which tells its objects from those of an earlier state. */
   readonly generation: number
@@ -33,6 +35,8 @@ export interface TierState {
   readonly oldestEndOffset: number
   /** Set by a recovery, whose metadata may lack the last uploads. The partition has no leader until the bucket was listed. */
   readonly isUnsure: boolean
+  /** The offsets whose objects an operator has given up, in order. Consumers skip them. */
+  readonly lostRanges?: readonly OffsetRange[]
 }
 
 export interface TieredPartition {

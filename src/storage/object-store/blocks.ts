@@ -27,12 +27,27 @@ export interface BlockCipher {
   decrypt(objectKey: string, context: Buffer, sealed: Buffer): Buffer | null
 }
 
+/**
+ * - `archived`: the store has moved the object to a class that cannot be read at once.
+ * - `incompatible`: it is intact, and needs another key or version. That is a fault of the set-up, and no loss.
+ */
+export type ObjectFault = 'missing' | 'corrupt' | 'archived' | 'incompatible'
+
+export interface BlockStore {
+  readonly objects: ObjectStore
+  readonly cipher: BlockCipher | null
+}
+
 /** An object is missing, corrupt, or cannot be decrypted. Repeating the read will not help. */
 export class UnreadableObject extends Error {
   override readonly name = 'UnreadableObject'
+  readonly objectKey: string
+  readonly fault: ObjectFault
 
-  constructor(objectKey: string, reason: string) {
+  constructor(objectKey: string, reason: string, fault: ObjectFault = 'corrupt') {
     super(`The object ${objectKey} ${reason}`)
+    this.objectKey = objectKey
+    this.fault = fault
   }
 }
 
@@ -83,20 +98,21 @@ function checkedBlock(objectKey: string, position: number, rest: Buffer): Buffer
   const unreadable = (reason: string): Error => new UnreadableObject(objectKey, reason)
   if (rest.length < HEADER_BYTES) throw unreadable(`is truncated at byte ${position + rest.length}`)
   if (rest.readUInt32BE(0) !== MAGIC) throw unreadable(`is corrupt at byte ${position}, or is not Sluice's`)
-  const version = rest.readInt8(VERSION_AT)
-  if (version !== FORMAT_VERSION)
-    throw unreadable(`has format ${version}, and this version of Sluice reads only format ${FORMAT_VERSION}`)
 
   const sizeBytes = HEADER_BYTES + rest.readUInt32BE(SIZE_AT) + CHECKSUM_BYTES
   if (sizeBytes > rest.length) throw unreadable(`is truncated or corrupt at byte ${position}`)
   const block = rest.subarray(0, sizeBytes)
   if (block.readUInt32BE(sizeBytes - CHECKSUM_BYTES) !== checksumOf(block, contextOf(objectKey, position)))
     throw unreadable(`is corrupt: the checksum of the block at byte ${position} differs`)
-  return block
+
+  const version = rest.readInt8(VERSION_AT)
+  if (version === FORMAT_VERSION) return block
+  const reason = `has format ${version}, and this version of Sluice reads only format ${FORMAT_VERSION}`
+  throw new UnreadableObject(objectKey, reason, 'incompatible')
 }
 
 function contentOf(cipher: BlockCipher | null, objectKey: string, position: number, block: Buffer): Buffer {
-  const unreadable = (reason: string): Error => new UnreadableObject(objectKey, reason)
+  const unreadable = (reason: string): Error => new UnreadableObject(objectKey, reason, 'incompatible')
   const payload = block.subarray(HEADER_BYTES, -CHECKSUM_BYTES)
   const isEncrypted = block.readInt8(IS_ENCRYPTED_AT) !== 0
   if (cipher === null) {
@@ -109,25 +125,32 @@ function contentOf(cipher: BlockCipher | null, objectKey: string, position: numb
   if (!block.subarray(KEY_ID_AT, SIZE_AT).equals(cipher.keyId))
     throw unreadable('is encrypted with another key')
   const content = cipher.decrypt(objectKey, contextOf(objectKey, position), payload)
-  if (content === null) throw unreadable(`was altered in the block at byte ${position}`)
+  if (content === null) throw new UnreadableObject(objectKey, `was altered in the block at byte ${position}`)
   return content
 }
 
 /** Returns bytes that are not verified yet. */
 export async function readRange(objects: ObjectStore, key: string, range?: ByteRange): Promise<Buffer> {
   const bytes = await objects.get(key, range)
-  if (bytes === null) throw new UnreadableObject(key, 'is missing')
+  if (bytes === null) throw new UnreadableObject(key, 'is missing', 'missing')
   if (bytes.length < (range?.sizeBytes ?? 0)) throw new UnreadableObject(key, 'is truncated')
   return bytes
 }
 
 /** Reads an object, or a range of whole blocks of it. */
 export async function readBlocks(
-  { objects, cipher }: { readonly objects: ObjectStore; readonly cipher: BlockCipher | null },
+  { objects, cipher }: BlockStore,
   key: string,
   range?: ByteRange,
 ): Promise<Buffer[]> {
   return [...openBlocks(cipher, key, range?.position ?? 0, await readRange(objects, key, range))]
+}
+
+/** Verifies every block of an object, and returns the object's size. Throws `UnreadableObject`. */
+export async function checkObject({ objects, cipher }: BlockStore, key: string): Promise<number> {
+  const bytes = await readRange(objects, key)
+  Array.from(openBlocks(cipher, key, 0, bytes))
+  return bytes.length
 }
 
 export function decodeObject<F extends Fields>(

@@ -41,6 +41,6 @@ export async function checkTieredObjects(
     )) {
       const present = new Set(await store.objects.list(directory))
       const missing = segments.map(tierKeys.segment).find((key) => !present.has(key))
-      if (missing !== undefined) throw new UnreadableObject(missing, 'is missing')
+      if (missing !== undefined) throw new UnreadableObject(missing, 'is missing', 'missing')
     }
 }
