@@ -27,6 +27,8 @@ export interface TierState {
   readonly leaderEpoch: number
   /** Null if there is no segment. */
   readonly manifestKey: string | null
+  /** The end offset of the manifest's segments in each directory other than its own, for rebuilding it. */
+  readonly inherited?: Readonly<Record<string, number>> | undefined
   readonly segmentCount: number
   readonly sizeBytes: number
   readonly maxTimestampMs: number
@@ -77,11 +79,15 @@ export function withManifest(
 ): TierState {
   const first = segments[0] as RemoteSegment
   const last = segments.at(-1) as RemoteSegment
+  const ends = segments
+    .filter(({ directory }) => !manifestKey.startsWith(directory))
+    .map(({ directory, endOffset }) => [directory, endOffset])
   return {
     ...state,
     ...(last.endOffset > state.endOffset && { endOffset: last.endOffset, leaderEpoch: last.leaderEpoch }),
     revision,
     manifestKey,
+    inherited: ends.length === 0 ? undefined : Object.fromEntries(ends),
     segmentCount: segments.length,
     sizeBytes: segments.reduce((sum, { recordBytes }) => sum + recordBytes, 0),
     maxTimestampMs: segments.reduce((max, { maxTimestampMs }) => Math.max(max, maxTimestampMs), -1),

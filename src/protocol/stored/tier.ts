@@ -54,17 +54,19 @@ export interface RemoteSegment extends Omit<Value<typeof tierManifest>['segments
 /** What the key of a manifest or segment says. The offsets of a manifest are -1. */
 export interface TierObject {
   readonly key: string
+  readonly directory: string
   readonly topicId: string
   readonly partition: number
   readonly generation: number
   readonly revision: number
+  readonly id: string
   readonly isManifest: boolean
   readonly baseOffset: number
   readonly endOffset: number
 }
 
 const KEY =
-  /^tiered\/[\w-]{22}\/([\w-]{22})\/(\d+)\/(\d+)\/(\d+)\.[\w-]{22}\.(?:manifest|(\d+)-(\d+)\.segment)$/
+  /^tiered\/[\w-]{22}\/([\w-]{22})\/(\d+)\/(\d+)\/(\d+)\.([\w-]{22})\.(?:manifest|(\d+)-(\d+)\.segment)$/
 
 export const tierKeys = {
   owner: (ownerId: string) => `tiered/${ownerId}/`,
@@ -81,10 +83,12 @@ export const tierKeys = {
 /** Omits the keys that are neither a manifest's nor a segment's. */
 export function parseTierKeys(keys: readonly string[]): TierObject[] {
   return keys.flatMap((key) => {
-    const [, topicId, partition, generation, revision, baseOffset, endOffset] = KEY.exec(key) ?? []
+    const [, topicId, partition, generation, revision, id = '', baseOffset, endOffset] = KEY.exec(key) ?? []
     if (topicId === undefined) return []
     return {
       key,
+      directory: key.slice(0, key.lastIndexOf('/') + 1),
+      id,
       topicId,
       partition: Number(partition),
       generation: Number(generation),

@@ -7,6 +7,8 @@ import type { ObjectStore } from './object-store.ts'
 /** The chances apply to each call. */
 export interface StoreFaults {
   readonly isDown?: boolean
+  /** As a full bucket refuses puts, and an append-only one deletes. */
+  readonly refuses?: readonly ('put' | 'delete')[]
   readonly latencyMsMax?: number
   /** The call takes effect, and times out. */
   readonly lostResponseChance?: number
@@ -61,6 +63,10 @@ export class MemoryStore {
     const isLate = random.chance(lateChance)
     const timesOut = isDown || isLate || random.chance(lostResponseChance)
     this.requestCounts[operation]++
+    if (this.faults.refuses?.some((refused) => refused === operation)) {
+      await pause(caller, LATENCY_MS)
+      throw new Error(`The object store refuses to ${operation} ${key}`)
+    }
 
     const executed = pause(
       this.#clock,

@@ -20,6 +20,8 @@ const KEY_ID_AT = 6
 const SIZE_AT = 10
 const HEADER_BYTES = 14
 const CHECKSUM_BYTES = 4
+/** Well above the largest batch that fits a request. */
+const BLOCK_BYTES_MAX = 256 * 1024 * 1024
 
 export interface BlockCipher {
   readonly keyId: Buffer
@@ -49,6 +51,17 @@ export class UnreadableObject extends Error {
     this.objectKey = objectKey
     this.fault = fault
   }
+}
+
+/** Whether the error says that an object's content cannot be had, rather than that the store or the set-up fails. */
+export function isLoss(error: unknown): error is UnreadableObject {
+  return error instanceof UnreadableObject && error.fault !== 'incompatible'
+}
+
+/** For `catch`. */
+export function nullIfLost(error: unknown): null {
+  if (isLoss(error)) return null
+  throw error
 }
 
 function contextOf(objectKey: string, position: number): Buffer {
@@ -151,6 +164,17 @@ export async function checkObject({ objects, cipher }: BlockStore, key: string):
   const bytes = await readRange(objects, key)
   Array.from(openBlocks(cipher, key, 0, bytes))
   return bytes.length
+}
+
+/** Follows the headers, and reads no content. Reading the returned range fails if one of them was wrong. */
+export async function findLastBlock(objects: ObjectStore, key: string): Promise<ByteRange> {
+  let last = { position: 0, sizeBytes: HEADER_BYTES }
+  for (let position = 0; ; position += last.sizeBytes) {
+    const header = await objects.get(key, { position, sizeBytes: HEADER_BYTES })
+    if (header === null || header.length < HEADER_BYTES || header.readUInt32BE(0) !== MAGIC) return last
+    last = { position, sizeBytes: HEADER_BYTES + header.readUInt32BE(SIZE_AT) + CHECKSUM_BYTES }
+    if (last.sizeBytes > BLOCK_BYTES_MAX) throw new UnreadableObject(key, `is corrupt at byte ${position}`)
+  }
 }
 
 export function decodeObject<F extends Fields>(

@@ -1,0 +1,149 @@
+/**
+ * Finds the segments of a partition whose manifest is lost, so that one small object does not cost the whole history.
+ *
+ * It only gets and lists, which is all that a restored cluster may do with the objects of its source. A copy of the cluster may
+ * have uploaded other records at the same offsets, so it gives up where the objects allow two results.
+ */
+import { parseTierKeys, type RemoteSegment, type TierObject, tierIndex } from '../../protocol/stored/tier.ts'
+import { ZERO_UUID } from '../../protocol/uuid.ts'
+import { decodeObject, findLastBlock, isLoss, nullIfLost, readBlocks } from '../object-store/blocks.ts'
+import type { TierStore } from './tier-store.ts'
+
+/** What a partition's committed state says about its manifest. */
+export interface ManifestSummary {
+  readonly manifestKey: string | null
+  readonly startOffset: number
+  readonly endOffset: number
+  readonly leaderEpoch: number
+  readonly segmentCount: number
+  readonly sizeBytes: number
+  readonly maxTimestampMs: number
+  readonly oldestMs: number
+  readonly inherited?: Readonly<Record<string, number>> | undefined
+}
+
+/** A placeholder stands for offsets without an object. Reading it fails, so that no consumer skips them unnoticed. */
+export function isPlaceholder({ id }: RemoteSegment): boolean {
+  return id === ZERO_UUID
+}
+
+/** Reads the manifest, or rebuilds it. Retention counts the age of rebuilt segments without timestamps from `uploadedMs`. */
+export async function fetchSegments(
+  store: TierStore,
+  state: ManifestSummary,
+  uploadedMs = state.oldestMs,
+): Promise<RemoteSegment[]> {
+  if (state.manifestKey === null) return []
+  try {
+    return await store.readManifest(state.manifestKey)
+  } catch (error) {
+    const [manifest] = parseTierKeys([state.manifestKey])
+    const rebuilt = isLoss(error) && manifest ? await rebuild(store, state, manifest, uploadedMs) : null
+    if (rebuilt === null) throw error
+    return rebuilt
+  }
+}
+
+async function rebuild(
+  store: TierStore,
+  state: ManifestSummary,
+  manifest: TierObject,
+  uploadedMs: number,
+): Promise<RemoteSegment[] | null> {
+  const siblings = parseTierKeys(await store.objects.list(manifest.directory))
+  const suffix = await fetchFromLaterManifest(store, state, manifest, siblings)
+  const boundOffset = suffix[0]?.baseOffset ?? state.endOffset
+
+  let candidates = siblings
+  for (const [directory, endOffset] of Object.entries(state.inherited ?? {})) {
+    const shared = parseTierKeys(await store.objects.list(directory))
+    candidates = candidates.concat(shared.filter((object) => object.endOffset <= endOffset))
+  }
+
+  const found: RemoteSegment[] = []
+  for (const object of candidates) {
+    const isInRange = object.endOffset > state.startOffset && object.endOffset <= boundOffset
+    if (!isInRange || object.revision > manifest.revision) continue
+    const segment = await describeSegment(store, object, uploadedMs).catch(nullIfLost)
+    if (segment !== null) found.push(segment)
+  }
+
+  const segments = chain([...found, ...suffix], state, manifest)
+  return segments !== null && agreesWith(state, segments) ? segments : null
+}
+
+/** A later manifest lists the same segments, apart from those that have expired since. */
+async function fetchFromLaterManifest(
+  store: TierStore,
+  state: ManifestSummary,
+  { revision }: TierObject,
+  siblings: readonly TierObject[],
+): Promise<RemoteSegment[]> {
+  const later = siblings.filter((object) => object.isManifest && object.revision > revision)
+  for (const { key } of later.sort((a, b) => a.revision - b.revision)) {
+    const listed = (await store.readManifest(key).catch(nullIfLost)) ?? []
+    const segments = listed.filter((segment) => segment.revision <= revision)
+    const last = segments.at(-1)
+    const endsAlike = last?.endOffset === state.endOffset && last.leaderEpoch === state.leaderEpoch
+    if (endsAlike && agreesWith(state, segments)) return segments
+  }
+  return []
+}
+
+/** Describes a segment from its own index. Its leader epoch stays unknown. */
+export async function describeSegment(
+  store: TierStore,
+  { key, directory, revision, id, baseOffset, endOffset }: TierObject,
+  uploadedMs: number,
+): Promise<RemoteSegment> {
+  const range = await findLastBlock(store.objects, key)
+  const content = await readBlocks(store, key, range)
+  const { blocks } = decodeObject(key, tierIndex, content)
+  const envelopeBytes = range.sizeBytes - (content[0] as Buffer).length
+  return {
+    ...{ directory, revision, id, baseOffset, endOffset, uploadedMs },
+    indexPosition: range.position,
+    indexBytes: range.sizeBytes,
+    recordBytes: range.position - blocks.length * envelopeBytes,
+    maxTimestampMs: Math.max(...blocks.map(({ maxTimestampMs }) => maxTimestampMs)),
+    leaderEpoch: -1,
+  }
+}
+
+/** Orders the segments and fills the gaps. Null if two overlap that are not attempts at the same upload. */
+function chain(
+  found: readonly RemoteSegment[],
+  { startOffset, endOffset, maxTimestampMs, oldestMs }: ManifestSummary,
+  { directory, revision }: TierObject,
+): RemoteSegment[] | null {
+  const segments: RemoteSegment[] = []
+  const fillUpTo = (offset: number): void => {
+    const baseOffset = segments.at(-1)?.endOffset ?? startOffset
+    if (baseOffset >= offset) return
+    const name = { directory, revision, id: ZERO_UUID, baseOffset, endOffset: offset }
+    const sizes = { indexPosition: 1, indexBytes: 1, recordBytes: 0 }
+    segments.push({ ...name, ...sizes, maxTimestampMs, uploadedMs: oldestMs, leaderEpoch: -1 })
+  }
+
+  for (const segment of found.toSorted((a, b) => a.baseOffset - b.baseOffset)) {
+    const previous = segments.at(-1)
+    if (previous !== undefined && segment.baseOffset < previous.endOffset) {
+      const fields = ['baseOffset', 'endOffset', 'recordBytes', 'maxTimestampMs'] as const
+      if (fields.every((field) => segment[field] === previous[field])) continue
+      return null
+    }
+    fillUpTo(segment.baseOffset)
+    segments.push(segment)
+  }
+  fillUpTo(endOffset)
+  return segments
+}
+
+function agreesWith(state: ManifestSummary, all: readonly RemoteSegment[]): boolean {
+  const segments = all.filter((segment) => !isPlaceholder(segment))
+  const sizeBytes = segments.reduce((sum, { recordBytes }) => sum + recordBytes, 0)
+  const newestMs = segments.reduce((max, { maxTimestampMs }) => Math.max(max, maxTimestampMs), -1)
+  if (segments.length < state.segmentCount)
+    return sizeBytes <= state.sizeBytes && newestMs <= state.maxTimestampMs
+  return sizeBytes === state.sizeBytes && newestMs === state.maxTimestampMs
+}
