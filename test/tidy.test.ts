@@ -47,6 +47,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
 const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   node: [
     'handlers',
+    'bucket',
     'tiering',
     'backup',
     'object-store',
@@ -72,6 +73,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
     'config',
   ],
   handlers: [
+    'bucket',
     'tiering',
     'backup',
     'object-store',
@@ -99,6 +101,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   verification: ['config'],
   explain: ['coordinators', 'partitions'],
   monitoring: ['coordinators', 'controller', 'peers', 'partitions', 'config'],
+  bucket: ['tiering', 'backup', 'object-store', 'repair'],
   tiering: ['backup', 'object-store', 'controller', 'partitions'],
   backup: ['object-store', 'coordinators', 'controller', 'peers', 'partitions', 'quorum', 'config'],
   'object-store': ['coordinators', 'controller', 'peers', 'partitions', 'quorum', 'config'],

@@ -16,6 +16,7 @@ import { addUserCommands } from './access/user.ts'
 import { addApplyCommands } from './apply/commands.ts'
 import { addBackupCommands } from './backup/backup.ts'
 import type { OpenBucket } from './backup/bucket.ts'
+import { addBucketCommands } from './backup/bucket-commands.ts'
 import { addRestoreCommand } from './backup/restore.ts'
 import { addClusterCommands } from './cluster/cluster.ts'
 import { addConfigCommands } from './cluster/config.ts'
@@ -124,6 +125,7 @@ export async function runProgram(host: ProgramHost): Promise<void> {
   addNodeCommands(program, context)
   addUsageCommand(program, context)
   addBackupCommands(program, context, host.openBucket)
+  addBucketCommands(program, context)
   addRestoreCommand(program, context, host.openBucket)
   addRecoverCommand(program, context, host.recover)
   addSecurityCommands(program, context, host.security)

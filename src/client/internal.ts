@@ -12,6 +12,7 @@ export {
   listRestorePoints,
   type PointChoice,
   type RestorePointListing,
+  requestBucket,
   verifyRestorePoint,
 } from './admin/backups.ts'
 export { callBalancer } from './admin/balancer.ts'

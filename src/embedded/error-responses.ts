@@ -12,6 +12,7 @@ import { describeAclsError } from '../coordination/acls/describe-acls.ts'
 import { describeScramError } from '../coordination/scram/describe-credentials.ts'
 import { backup, backupStep } from '../protocol/extensions/backup.ts'
 import { balance } from '../protocol/extensions/balance.ts'
+import { manageBucket } from '../protocol/extensions/bucket.ts'
 import { describeHealth } from '../protocol/extensions/describe-health.ts'
 import { drainProducers } from '../protocol/extensions/drain-producers.ts'
 import { explain } from '../protocol/extensions/explain.ts'
@@ -153,6 +154,7 @@ export const errorResponders = {
   DescribeHealth: responder(describeHealth, describeHealthError),
   Usage: responder(usage, usageError),
   Backup: responder(backup, backupError),
+  ManageBucket: responder(manageBucket, backupError),
   BackupStep: responder(backupStep, backupError),
   DrainProducers: responder(drainProducers, drainProducersError),
   ReadReplica: responder(readReplica, readReplicaError),

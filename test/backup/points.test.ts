@@ -96,7 +96,7 @@ describe('backups', () => {
     using shop = await startShop({ settings: { 'backup.interval.ms': '1000' } })
     for (const key of keysIn(shop, part)) shop.store.objects.delete(key)
     await shop.simulation.pass(15_000)
-    expect(shop.simulation.transcript.lines.join('\n')).toContain('Objects of the backup were deleted')
+    expect(shop.simulation.transcript.lines.join('\n')).toContain('is missing, and was written again')
     await json(shop, 'backup verify')
     await json(shop, 'topic restore orders --as copy')
     expect(await shop.read('copy')).toEqual(await shop.read('orders'))

@@ -1,17 +1,20 @@
 /**
  * The loop of the broker that leads backups. It does one thing at a time: restores topics, has the brokers upload, takes a
- * restore point when one is due, and sweeps the bucket.
+ * restore point when one is due, and sweeps the bucket. Without `backup.enable`, it only restores topics.
  */
+
 import { backoffMs } from '../../common/backoff.ts'
 import { bestEffort, messageOf } from '../../common/errors.ts'
-import { backupLeaderOf } from '../../coordination/backup/backup-state.ts'
+import { backupLeaderOf, backupStateOf } from '../../coordination/backup/backup-state.ts'
 import { setupProblem } from '../../coordination/backup/backup-status.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { RestorePoint } from '../../protocol/stored/backup.ts'
 import { pause } from '../../runtime/waiting.ts'
-import type { BackupStore } from '../../storage/backup/backup-store.ts'
+import { type BackupStore, backupKeys } from '../../storage/backup/backup-store.ts'
 import { BackupError, isRetryable, isSameProblem } from '../object-store/errors.ts'
 import type { StoreServices } from '../object-store/services.ts'
+import type { WriterGuard } from '../object-store/writer-guard.ts'
+import { BackupSweeper } from './backup-sweeper.ts'
 import { LeaderTerm } from './leader-term.ts'
 import type { Ledger, LedgerEnvironment } from './ledger.ts'
 import { type ClusterIdentity, openLedger } from './open-ledger.ts'
@@ -27,8 +30,8 @@ const BACKOFF = { initialMs: 200, maxMs: 10_000 }
 /** A change of leader disturbs a few attempts, which is not worth a warning. */
 const QUIET_RETRIES_MAX = 3
 const POINTS_PER_SWEEP = 10
-/** How long a missing object can go unnoticed, however rare the points are. */
-const CHECK_INTERVAL_MS = 600_000
+/** While no point can be written, as in a full bucket. */
+const FAILING_SWEEP_INTERVAL_MS = 10_000
 const PROBLEM_LENGTH_MAX = 1_000
 const QUICK_TIMEOUT_MS = 1_500
 /** Longer than the store's retries of one request. */
@@ -37,18 +40,26 @@ const SLOW_TIMEOUT_MS = 300_000
 interface Session extends LedgerEnvironment {
   readonly ledger: Ledger
   readonly taker: PointTaker
+  readonly sweeper: BackupSweeper
   pointDueMs: number
   writtenMs: number
-  checkedMs: number
+  sweptMs: number
   pointsUntilSweep: number
 }
 
-type Task = (session: LedgerEnvironment & { readonly ledger: Ledger }) => Promise<void>
+export interface TaskEnvironment extends LedgerEnvironment {
+  /** Both are null without `backup.enable`. */
+  readonly ledger: Ledger | null
+  readonly sweeper: BackupSweeper | null
+}
+
+type Task = (env: TaskEnvironment) => Promise<void>
 
 export class BackupLeader {
   readonly #services: StoreServices
   readonly #store: BackupStore
   readonly #identity: ClusterIdentity
+  readonly #guard: WriterGuard
   readonly #clients: Clients
   readonly #tasks: { readonly run: Task; readonly done: PromiseWithResolvers<void> }[] = []
   #term: LeaderTerm | null = null
@@ -59,10 +70,17 @@ export class BackupLeader {
   #wake = new AbortController()
   #isClosed = false
 
-  constructor(services: StoreServices, store: BackupStore, local: StepServer, identity: ClusterIdentity) {
+  constructor(
+    services: StoreServices,
+    store: BackupStore,
+    local: StepServer,
+    identity: ClusterIdentity,
+    guard: WriterGuard,
+  ) {
     this.#services = services
     this.#store = store
     this.#identity = identity
+    this.#guard = guard
     this.#clients = {
       quick: new StepClient(services, local, QUICK_TIMEOUT_MS),
       slow: new StepClient(services, local, SLOW_TIMEOUT_MS),
@@ -80,6 +98,8 @@ export class BackupLeader {
         failures = 0
       } catch (error) {
         await this.#onFailure(error, failures)
+        // The failure is reported, and the store may be down altogether.
+        await bestEffort(this.#sweepWhileFailing())
         // A client that polls for its point must not shorten the back-off.
         await pause(this.#services.world.clock, backoffMs(BACKOFF, failures++))
         continue
@@ -113,6 +133,12 @@ export class BackupLeader {
     return { sequence: wanted, point }
   }
 
+  /** Has the next point taken at once, because the newest is damaged. */
+  renewPoint(): void {
+    if (this.#session !== null) this.#session.pointDueMs = 0
+    this.#wake.abort()
+  }
+
   /** Runs a change of the backup state between two steps of the loop. */
   submit(run: Task): Promise<void> {
     const done = Promise.withResolvers<void>()
@@ -123,7 +149,9 @@ export class BackupLeader {
 
   #shouldLead(): boolean {
     const { quorum, config, settings } = this.#services
-    if (!settings.boolean('backup.enable') || backupLeaderOf(quorum.image) !== config.nodeId) return false
+    const hasWork = this.#tasks.length > 0 || backupStateOf(quorum.image).restores.length > 0
+    if (!(settings.boolean('backup.enable') || hasWork) || backupLeaderOf(quorum.image) !== config.nodeId)
+      return false
     return setupProblem(quorum.image, config) === null
   }
 
@@ -140,27 +168,35 @@ export class BackupLeader {
     for (const { done } of this.#tasks.splice(0)) done.reject(error)
   }
 
-  async #open(): Promise<Session> {
-    if (this.#term?.isOver) this.#resign()
-    this.#term ??= await LeaderTerm.begin(this.#services)
-    const env = { services: this.#services, store: this.#store, term: this.#term }
-    if (this.#session !== null) return this.#session
-
+  async #openSession(env: LedgerEnvironment): Promise<Session> {
     const ledger = await openLedger(env, this.#identity)
     const nowMs = this.#services.world.clock.monotonicMs()
-    const times = { pointDueMs: nowMs, writtenMs: nowMs, checkedMs: nowMs }
+    const times = { pointDueMs: nowMs, writtenMs: nowMs, sweptMs: nowMs }
     const taker = new PointTaker(env, ledger, this.#clients)
-    this.#session = { ...env, ledger, taker, ...times, pointsUntilSweep: 0 }
-    return this.#session
+    const sweeper = new BackupSweeper(env, ledger, this.#guard)
+    return { ...env, ledger, taker, sweeper, ...times, pointsUntilSweep: 0 }
   }
 
   /** Returns how long to wait before the next step. */
   async #advance(): Promise<number> {
+    const isEnabled = this.#services.settings.boolean('backup.enable')
+    if (this.#term?.isOver || (!isEnabled && this.#session !== null)) this.#resign()
+    this.#term ??= await LeaderTerm.begin(this.#services)
+    const env = { services: this.#services, store: this.#store, term: this.#term }
+    if (isEnabled) this.#session ??= await this.#openSession(env)
+
+    const session = this.#session
+    for (const { run, done } of this.#tasks.splice(0))
+      await run(session ?? { ...env, ledger: null, sweeper: null }).then(done.resolve, done.reject)
+    const isRestoring = await advanceRestores(env, this.#clients.slow)
+    const waitMs = session === null ? ROLE_CHECK_MS : await this.#backUp(session)
+    return isRestoring ? Math.min(waitMs, RESTORE_POLL_MS) : waitMs
+  }
+
+  async #backUp(session: Session): Promise<number> {
     const { clock } = this.#services.world
-    const session = await this.#open()
     const { ledger, taker, term } = session
-    for (const { run, done } of this.#tasks.splice(0)) await run(session).then(done.resolve, done.reject)
-    const isRestoring = await advanceRestores(session, this.#clients.slow)
+    if (!ledger.hasWritten) await ledger.write(null)
 
     const intervalMs = this.#services.settings.number('backup.interval.ms')
     if (!(await taker.catchUp())) {
@@ -176,10 +212,7 @@ export class BackupLeader {
     session.pointDueMs = Math.min(session.pointDueMs, clock.monotonicMs() + intervalMs)
     if (isRequested || clock.monotonicMs() >= session.pointDueMs)
       await this.#takePoint(session, isRequested, intervalMs)
-    return Math.min(
-      isRestoring ? RESTORE_POLL_MS : UPLOAD_INTERVAL_MS,
-      session.pointDueMs - clock.monotonicMs(),
-    )
+    return Math.min(UPLOAD_INTERVAL_MS, session.pointDueMs - clock.monotonicMs())
   }
 
   async #takePoint(session: Session, isRequested: boolean, intervalMs: number): Promise<void> {
@@ -187,9 +220,9 @@ export class BackupLeader {
     const { ledger, taker, term } = session
     const startMs = clock.monotonicMs()
     const hadProblem = term.state.problem !== null
-    if (isRequested || startMs - session.checkedMs >= CHECK_INTERVAL_MS) {
-      await ledger.check()
-      session.checkedMs = startMs
+    if (isRequested) {
+      const present = new Set(await this.#store.objects.list(backupKeys.data(ledger.backupId)))
+      if (ledger.dropPacks((key) => !present.has(key))) return
     }
 
     this.#isTakingPoint = true
@@ -201,12 +234,21 @@ export class BackupLeader {
     session.writtenMs = clock.monotonicMs()
     if (hadProblem) log.info(`Backups work again: wrote the restore point ${point.id}`, { point: point.id })
 
-    if (--session.pointsUntilSweep <= 0 && (await ledger.sweep(intervalMs)))
+    if (--session.pointsUntilSweep <= 0 && (await session.sweeper.sweep(intervalMs)))
       session.pointsUntilSweep = POINTS_PER_SWEEP
   }
 
+  async #sweepWhileFailing(): Promise<void> {
+    const session = this.#session
+    const nowMs = this.#services.world.clock.monotonicMs()
+    if (session === null || session.term.state.problem === null) return
+    if (nowMs - session.sweptMs < FAILING_SWEEP_INTERVAL_MS) return
+    session.sweptMs = nowMs
+    await session.sweeper.sweep(FAILING_SWEEP_INTERVAL_MS)
+  }
+
   async #onFailure(error: unknown, earlierFailures: number): Promise<void> {
-    this.#failTasks(error)
+    if (this.#session === null) this.#failTasks(error)
     const isTransient = isRetryable(error) || this.#term?.isOver !== false
     if (this.#isClosed || (isTransient && earlierFailures < QUIET_RETRIES_MAX)) return
 

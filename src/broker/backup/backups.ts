@@ -1,8 +1,10 @@
 /** A broker's backups, as the node and the handlers see them. Only a broker with an object store loads this module. */
 
 import { backupStateOf } from '../../coordination/backup/backup-state.ts'
+import { isExpired } from '../../coordination/backup/point-retention.ts'
 import { topicByName } from '../../coordination/metadata/image/image.ts'
-import type { TierState } from '../../coordination/tiering/tier-state.ts'
+import { bucketEntry } from '../../coordination/object-store/bucket-state.ts'
+import { includesPoint } from '../../coordination/object-store/point-runs.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type BackupRequest,
@@ -13,10 +15,12 @@ import {
 } from '../../protocol/extensions/backup.ts'
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { BackupStore } from '../../storage/backup/backup-store.ts'
-import { UnreadableObject } from '../../storage/object-store/blocks.ts'
+import { type ObjectFault, UnreadableObject } from '../../storage/object-store/blocks.ts'
 import { BackupError, failureResponse } from '../object-store/errors.ts'
 import type { StoreServices } from '../object-store/services.ts'
+import { WriterGuard } from '../object-store/writer-guard.ts'
 import { BackupLeader } from './backup-leader.ts'
+import { type HeldPoint, Holdings } from './holdings.ts'
 import type { ClusterIdentity } from './open-ledger.ts'
 import { openBackupStore } from './restore/open-store.ts'
 import {
@@ -30,16 +34,18 @@ import {
 } from './restore/points.ts'
 import { readSavedOffsets } from './restore/saved-offsets.ts'
 import { StepServer } from './step-server.ts'
-import { TierPins } from './tier-pins.ts'
 import { beginRestore } from './topic-restores.ts'
 
 export class Backups {
   readonly store: BackupStore
+  readonly guard: WriterGuard
+  readonly leader: BackupLeader
+  readonly holdings: Holdings
+  /** Receives the objects that a verification on request has found unreadable. */
+  onDamageFound: ((faults: ReadonlyMap<string, ObjectFault>) => Promise<void>) | null = null
   readonly #services: StoreServices
   readonly #identity: ClusterIdentity
   readonly #steps: StepServer
-  readonly #leader: BackupLeader
-  readonly #tierPins: TierPins
   /** Kept between the requests of one verification. */
   #verified: OpenedPoint | null = null
 
@@ -49,17 +55,20 @@ export class Backups {
     this.#services = services
     this.store = openBackupStore(services.world, objectStore, backupKey)
     this.#identity = identity
-    this.#tierPins = new TierPins(this.store)
+    this.guard = new WriterGuard(services, this.store, identity.history)
     this.#steps = new StepServer(services, this.store, metrics)
-    this.#leader = new BackupLeader(services, this.store, this.#steps, identity)
+    this.leader = new BackupLeader(services, this.store, this.#steps, identity, this.guard)
+    this.holdings = new Holdings(services, this.store, this.leader)
   }
 
   start(): void {
-    void this.#leader.run()
+    void this.guard.run()
+    void this.leader.run()
   }
 
   close(): void {
-    this.#leader.close()
+    this.guard.close()
+    this.leader.close()
     this.#steps.close()
   }
 
@@ -71,19 +80,6 @@ export class Backups {
   /** Never rejects. */
   serve(request: BackupRequest): Promise<Partial<BackupResponse>> {
     return this.#execute(request).catch(failureResponse)
-  }
-
-  /** The states of tiered partitions in every point that exists, or that could still complete with a state older than now. */
-  async fetchTierPins(): Promise<Map<string, TierState[]>> {
-    const { settings, quorum } = this.#services
-    // Between two points, a new catalog supersedes every write whose outcome is unknown.
-    if (settings.boolean('backup.enable')) await this.#leader.submit(({ ledger }) => ledger.write(null))
-
-    const { backupId, earlierIds } = backupStateOf(quorum.image)
-    const current = await listPoints(this.store, [backupId ?? ''])
-    if (current.warnings[0] !== undefined) throw new Error(current.warnings[0])
-    const earlier = earlierIds.length === 0 ? [] : (await listPoints(this.store, earlierIds)).points
-    return await this.#tierPins.fetch([...earlier, ...current.points])
   }
 
   async #execute(request: BackupRequest): Promise<Partial<BackupResponse>> {
@@ -102,9 +98,18 @@ export class Backups {
   }
 
   /** The points of this cluster and of its predecessors. Another cluster's records are not for this one's operators to read. */
-  #list(): Promise<PointListing> {
-    const { backupId, earlierIds } = backupStateOf(this.#services.quorum.image)
-    return listPoints(this.store, [...earlierIds, backupId ?? ''])
+  async #list(): Promise<PointListing> {
+    const { backupId, earlierIds, expired } = backupStateOf(this.#services.quorum.image)
+    const listing = await listPoints(this.store, [...earlierIds, backupId ?? ''])
+    const retained = listing.points.filter((point) => !isExpired(expired, point.backupId, point))
+    return { ...listing, points: retained.map((point) => this.#withDamage(point)) }
+  }
+
+  #withDamage<Point extends HeldPoint>(point: Point): Point & { readonly isDamaged: boolean } {
+    return {
+      ...point,
+      isDamaged: includesPoint(bucketEntry(this.#services.quorum.image, 'damage')?.points, point),
+    }
   }
 
   async #candidates({ pointId, atMs }: BackupRequest): Promise<ListedPoint[]> {
@@ -126,10 +131,13 @@ export class Backups {
   }
 
   #create({ cursor }: BackupRequest): Partial<BackupResponse> {
-    const { sequence, point } = this.#leader.requestPoint(Math.max(0, cursor))
+    const { sequence, point } = this.leader.requestPoint(Math.max(0, cursor))
     const backupId = backupStateOf(this.#services.quorum.image).backupId ?? ''
     const { clusterId } = this.#identity
-    return { nextCursor: sequence, points: point === undefined ? [] : [{ ...point, backupId, clusterId }] }
+    return {
+      nextCursor: sequence,
+      points: point === undefined ? [] : [this.#withDamage({ ...point, backupId, clusterId })],
+    }
   }
 
   /** Uses the newest allowed point that has the topic, which may have been deleted since. */
@@ -144,7 +152,7 @@ export class Backups {
       if (!opened || !source) continue
 
       const groupOffsets = await readSavedOffsets(this.store, this.#services.world.clock, opened, source)
-      await this.#leader.submit((session) => beginRestore(session, opened, source, request))
+      await this.leader.submit((session) => beginRestore(session, opened, source, request))
       return { points: [point], groupOffsets, warnings }
     }
     if (warnings[0] !== undefined) throw new BackupError(errorCode.CORRUPT_MESSAGE, warnings[0])

@@ -2,7 +2,9 @@
  * One broker's time as the backup leader. The term ends with the first change of the backup state that fails, or whose outcome
  * is unknown.
  */
+
 import { type BackupState, backupStateOf } from '../../coordination/backup/backup-state.ts'
+import { ownCatalogsOf } from '../../coordination/backup/own-catalogs.ts'
 import { errorCode, errorName } from '../../protocol/errors.ts'
 import type { UpdateBackupRequest } from '../../protocol/extensions/backup.ts'
 import { pause } from '../../runtime/waiting.ts'
@@ -10,6 +12,8 @@ import { updateBackupCommand } from '../controller/object-store-commands.ts'
 import { BackupError } from '../object-store/errors.ts'
 import type { StoreServices } from '../object-store/services.ts'
 
+/** Epochs rise by a random step, so that a copy of the cluster does not write its catalogs to the same keys. */
+const EPOCH_STEP_MAX = 10_000
 const APPLY_POLL_MS = 2
 const APPLY_WAIT_MS_MAX = 5_000
 
@@ -26,8 +30,10 @@ export class LeaderTerm {
   /** Fences all earlier leaders. */
   static async begin(services: StoreServices): Promise<LeaderTerm> {
     const term = new LeaderTerm(services)
-    const { epoch, sinceMs } = term.state
-    await term.commit({ epoch: epoch + 1, sinceMs: sinceMs ?? services.world.clock.wallMs() })
+    const { clock, random } = services.world
+    const epoch = term.state.epoch + 1 + random.below(EPOCH_STEP_MAX)
+    const sinceMs = term.state.sinceMs ?? (services.settings.boolean('backup.enable') ? clock.wallMs() : null)
+    await term.commit({ epoch, sinceMs, catalogs: { ...ownCatalogsOf(term.state), epoch } })
     return term
   }
 

@@ -5,12 +5,26 @@
  * every object that the highest catalog refers to:
  *
  * 1. A catalog is written after all that it refers to, under a key that is higher than every earlier one of its term.
- * 2. A term reads the highest catalog after it has begun, and writes its own before anything else.
- * 3. A sweep lists, then commits, then deletes. The commit proves that the next term will find this catalog, and that it has
- *    written none of the listed objects.
+ * 2. A term reads the highest catalog after it has begun, and writes its own before it has anything uploaded.
+ * 3. Only `backup-sweeper.ts` deletes.
  */
+import { assert } from '../../common/assert.ts'
+import type { Expiry } from '../../coordination/backup/backup-state.ts'
 import { partitionKey } from '../../coordination/backup/cut.ts'
-import { retainedPacks, retainedPoints, sparsePackIds } from '../../coordination/backup/point-retention.ts'
+import {
+  catalogName,
+  isLastCatalog,
+  isOwnCatalog,
+  ownCatalogsOf,
+  withConfirmed,
+  withReserved,
+} from '../../coordination/backup/own-catalogs.ts'
+import {
+  retainedPacks,
+  retainedPoints,
+  sparsePackIds,
+  withoutExpired,
+} from '../../coordination/backup/point-retention.ts'
 import { extentsAfter, mergeOffset, sizeOf } from '../../coordination/backup/upload-plan.ts'
 import type { PartitionReport, UploadRequest } from '../../protocol/extensions/backup.ts'
 import type { Catalog, Manifest, PartitionCopy, RestorePoint } from '../../protocol/stored/backup.ts'
@@ -18,8 +32,6 @@ import { randomUuid } from '../../runtime/random.ts'
 import { type BackupStore, backupKeys } from '../../storage/backup/backup-store.ts'
 import type { StoreServices } from '../object-store/services.ts'
 import type { LeaderTerm } from './leader-term.ts'
-
-const DELETES_AT_ONCE = 8
 
 export interface LedgerEnvironment {
   readonly services: StoreServices
@@ -48,31 +60,64 @@ function withPoint(catalog: Catalog, point: NewPoint, sequence: number, manifest
   return { ...catalog, points: [...catalog.points.slice(0, -1), ...previous, added], topicIds: [...topicIds] }
 }
 
+export function nameOfCatalog(key: string): string {
+  return key.slice(key.lastIndexOf('/') + 1)
+}
+
 export class Ledger {
+  /** This term has written a catalog. */
+  hasWritten = false
   readonly backupId: string
   readonly #env: LedgerEnvironment
   /** By `partitionKey`. They run ahead of the catalog's manifest. */
   readonly #copies: Map<string, PartitionCopy>
   readonly #purgeStamps = new Map<string, string>()
   #catalog: Catalog
-  #catalogKey = ''
-  /** The catalog before it, for a restore that finds the newest one corrupt. */
-  #previousKey = ''
+  /** Empty if there is no catalog yet. */
+  #catalogKey: string
+  /** Of the writes that have failed since then. */
+  #unsettledPoints: RestorePoint[] = []
   #confirmedPoints: readonly RestorePoint[] = []
   /** Counts failed writes too. */
   #sequence: number
   #sparsePackIds: ReadonlySet<string> = new Set()
 
-  constructor(env: LedgerEnvironment, backupId: string, catalog: Catalog, copies: readonly PartitionCopy[]) {
+  constructor(
+    env: LedgerEnvironment,
+    backupId: string,
+    catalogKey: string,
+    catalog: Catalog,
+    copies: readonly PartitionCopy[],
+  ) {
     this.backupId = backupId
     this.#env = env
     this.#catalog = catalog
+    this.#catalogKey = catalogKey
     this.#sequence = catalog.sequence
     this.#copies = new Map(copies.map((copy) => [partitionKey(copy), copy]))
   }
 
   get catalog(): Catalog {
     return this.#catalog
+  }
+
+  /** The catalog without what has expired since it was written. */
+  get retained(): Catalog {
+    return withoutExpired(this.#catalog, this.backupId, this.#env.term.state.expired)
+  }
+
+  /** Whether no failed write can still replace the catalog. */
+  get isSettled(): boolean {
+    return isLastCatalog(ownCatalogsOf(this.#env.term.state), nameOfCatalog(this.#catalogKey))
+  }
+
+  /** The points that a restore may find, now or when a failed write takes effect. */
+  get possiblePoints(): RestorePoint[] {
+    return [...this.retained.points, ...this.#unsettledPoints]
+  }
+
+  get copies(): PartitionCopy[] {
+    return [...this.#copies.values()]
   }
 
   /** The points that every later leader will find. */
@@ -112,6 +157,10 @@ export class Ledger {
     const { topicId, partition, startOffset, endOffset } = report
     const key = partitionKey(report)
     const extents = extentsAfter(this.#copies.get(key)?.extents ?? [], report)
+    assert(
+      extents.every(({ baseOffset }, index) => baseOffset === (extents[index - 1]?.endOffset ?? baseOffset)),
+      'the extents of a partition follow each other',
+    )
     this.#copies.set(key, {
       topicId,
       partition,
@@ -133,6 +182,27 @@ export class Ledger {
     }
   }
 
+  /** Has each partition uploaded again from its first extent in a lost pack on. Returns whether there was one. */
+  dropPacks(isLost: (key: string) => boolean): boolean {
+    let hasDropped = false
+    for (const [key, copy] of this.#copies) {
+      const index = copy.extents.findIndex(({ packId }) => isLost(backupKeys.pack(this.backupId, packId)))
+      if (index < 0) continue
+      const extents = copy.extents.slice(0, index)
+      this.#copies.set(key, { ...copy, extents, endOffset: extents.at(-1)?.endOffset ?? copy.startOffset })
+      // Compaction may have purged a tombstone that only the dropped extents had.
+      this.#purgeStamps.delete(key)
+      hasDropped = true
+    }
+    return hasDropped
+  }
+
+  /** What retention has passed by now. */
+  expiry(): Expiry {
+    const [oldest] = this.#retain(this.retained.points)
+    return { backupId: this.backupId, sequence: oldest?.sequence ?? 0 }
+  }
+
   /** Writes the next catalog. Without a point, it only records the uploads for the next term. */
   async write(point: NewPoint | null): Promise<void> {
     const { services, store, term } = this.#env
@@ -145,80 +215,55 @@ export class Ledger {
     }
     await store.writeManifest(this.backupId, manifestId, manifest)
 
-    const grown = point === null ? this.#catalog : withPoint(this.#catalog, point, sequence, manifestId)
-    const points = retainedPoints(grown.points, {
-      nowMs: services.world.calendar.wallMs(),
-      retentionMs: services.settings.number('backup.retention.ms'),
-      pinnedIds: term.state.restores.map(({ pointId }) => pointId),
-    })
-    const packs = retainedPacks(this.#catalog.packs, manifest.partitions, sequence, points)
+    const grown = point === null ? this.retained : withPoint(this.retained, point, sequence, manifestId)
+    const points = this.#retain(grown.points)
+    const packs = retainedPacks(grown.packs, manifest.partitions, sequence, points)
     const catalog = { ...grown, sequence, manifestId, points, packs }
-    const key = backupKeys.catalog(this.backupId, term.state.epoch, sequence)
+    const name = catalogName(term.state.epoch, sequence)
+    const key = backupKeys.catalogs(this.backupId) + name
+    assert(key > this.#catalogKey, 'a catalog sorts above the one that it replaces')
+    await term.commit({ catalogs: withReserved(ownCatalogsOf(term.state), name) })
+    if (point !== null) this.#unsettledPoints.push(...points.slice(-1))
     await store.writeCatalog(key, catalog)
 
     this.#catalog = catalog
-    this.#previousKey = this.#catalogKey
     this.#catalogKey = key
+    this.#unsettledPoints = []
     this.#sparsePackIds = sparsePackIds(packs, manifest.partitions)
+    await this.listCatalogs()
     await term.commit({
       hasCatalog: true,
+      catalogs: withConfirmed(ownCatalogsOf(term.state), name),
       newestPointMs: points.at(-1)?.timeMs ?? null,
       storedBytes: sizeOf(packs),
       ...(point !== null && { problem: null, pendingBytes: 0 }),
     })
     this.#confirmedPoints = points
+    this.hasWritten = true
   }
 
-  /** Deletes what the catalog does not refer to. Call right after `write`. Returns false if it ran out of time. */
-  async sweep(budgetMs: number): Promise<boolean> {
-    const { services, store, term } = this.#env
-    const { clock } = services.world
-    const deadlineMs = clock.monotonicMs() + budgetMs
-    // An older catalog goes first, so that none outlives what it refers to.
-    const catalogs = await store.objects.list(backupKeys.catalogs(this.backupId))
-    const data = await store.objects.list(backupKeys.data(this.backupId))
-    await term.commit({})
-
-    await this.#checkPresence(data)
-    const needed = this.#neededKeys()
-    const unneeded = [...catalogs, ...data].filter((key) => !needed.has(key))
-    for (let index = 0; index < unneeded.length; index += DELETES_AT_ONCE) {
-      await Promise.all(
-        unneeded.slice(index, index + DELETES_AT_ONCE).map((key) => store.objects.delete(key)),
-      )
-      if (clock.monotonicMs() > deadlineMs) return false
-    }
-    return true
-  }
-
-  #neededKeys(): Set<string> {
-    const { manifestId, points, packs } = this.#catalog
-    return new Set([
-      this.#catalogKey,
-      this.#previousKey,
-      backupKeys.manifest(this.backupId, manifestId),
-      ...points.map((point) => backupKeys.manifest(this.backupId, point.manifestId)),
-      ...packs.map(({ id }) => backupKeys.pack(this.backupId, id)),
-    ])
-  }
-
-  /** Rejects if someone has deleted an object, which also ends this backup. */
-  async check(): Promise<void> {
-    await this.#checkPresence(await this.#env.store.objects.list(backupKeys.data(this.backupId)))
-  }
-
-  /** The objects may return, as those of an unmounted directory do, so this backup is left as it is. */
-  async #checkPresence(listed: readonly string[]): Promise<void> {
+  /** Newest first. If another cluster has written one, this backup ends: the two would delete each other's objects. */
+  async listCatalogs(): Promise<string[]> {
     const { store, term, services } = this.#env
-    const present = new Set([...listed, this.#catalogKey, this.#previousKey])
-    const missing = [...this.#neededKeys()].find((key) => !present.has(key))
-    if (missing === undefined) return
+    const keys = (await store.findCatalogs()).get(this.backupId) ?? []
+    const foreign = keys.find((key) => !isOwnCatalog(ownCatalogsOf(term.state), nameOfCatalog(key)))
+    if (foreign === undefined) return keys
 
-    const message = `Objects of the backup were deleted from ${store.objects.url}, such as ${missing}`
-    services.world.log.error(
-      `${message}. The points that need them cannot be restored, and a new backup begins. Check the bucket's lifecycle rules.`,
-    )
+    // This commit fails if the catalog is merely that of the next term.
+    const message = `Another writer has stored the catalog ${foreign}`
     await term.abandonBackup(message)
+    services.world.log.error(
+      `The backup ${this.backupId} is left as it is, and a new one begins. ${message}.`,
+    )
     throw new Error(message)
+  }
+
+  #retain(points: readonly RestorePoint[]): RestorePoint[] {
+    const { services, term } = this.#env
+    return retainedPoints(points, {
+      nowMs: services.world.calendar.wallMs(),
+      retentionMs: services.settings.number('backup.retention.ms'),
+      pinnedIds: term.state.restores.map(({ pointId }) => pointId),
+    })
   }
 }

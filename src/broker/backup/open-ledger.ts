@@ -1,66 +1,83 @@
 /** Finds the backup that a new leader continues, or starts one. */
+import { isOwnCatalog, noCatalogs, ownCatalogsOf } from '../../coordination/backup/own-catalogs.ts'
+import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { randomUuid } from '../../runtime/random.ts'
-import { UnreadableObject } from '../../storage/object-store/blocks.ts'
-import { Ledger, type LedgerEnvironment } from './ledger.ts'
+import { nullIfLost, UnreadableObject } from '../../storage/object-store/blocks.ts'
+import { Ledger, type LedgerEnvironment, nameOfCatalog } from './ledger.ts'
 
 /** The state is one config value. */
 const EARLIER_IDS_MAX = 100
 
 export interface ClusterIdentity {
   readonly clusterId: string
-  /** The metadata history. A recovery starts a new one, in which the epochs of terms may repeat. */
-  readonly historyId: string
+  /** A recovery starts a new one, in which the epochs of terms may repeat. */
+  readonly history: ClusterHistory
 }
 
+/** Writes no object, so that it succeeds on a full bucket. */
 export async function openLedger(
   env: LedgerEnvironment,
-  { clusterId, historyId }: ClusterIdentity,
+  { clusterId, history }: ClusterIdentity,
 ): Promise<Ledger> {
   const { services, store, term } = env
+  const { clock, random, log } = services.world
   const catalogs = await store.findCatalogs()
-  const ownIds = [...term.state.earlierIds, ...(term.state.backupId === null ? [] : [term.state.backupId])]
+  const { backupId: currentId, earlierIds, epoch } = term.state
+  const ownIds = currentId === null ? earlierIds : [...earlierIds, currentId]
   // A cluster that has lost its disks must not bury its predecessor's points under empty ones.
   if (catalogs.size > 0 && !ownIds.some((id) => catalogs.has(id)))
     throw new Error(
       `${store.objects.url} holds the backup of another cluster. Restore that with \`sluice restore\`, or set object.store.url to another prefix`,
     )
 
-  const identity = `${historyId}/${store.cipher?.keyId.toString('hex') ?? 'unencrypted'}`
-  let { backupId } = term.state
-  // Without its catalog, a sweep would delete all that is left of a backup.
-  const isLost = term.state.hasCatalog && !catalogs.has(backupId ?? '')
-  if (backupId === null || isLost || identity !== term.state.identity) {
-    backupId = randomUuid(services.world.random)
-    const earlierIds = ownIds.slice(-EARLIER_IDS_MAX)
-    await term.commit({ backupId, identity, earlierIds, hasCatalog: false, newestPointMs: null })
-    services.world.log.info(`Starting the backup ${backupId} in ${store.objects.url}`, { backupId })
+  const identity = `${history.id}/${store.cipher?.keyId.toString('hex') ?? 'unencrypted'}`
+  const start = (backupId: string): Ledger => {
+    const empty = { sequence: 0, manifestId: ZERO_UUID, points: [], topicIds: [], packs: [] }
+    return new Ledger(env, backupId, '', { clusterId, startedMs: clock.wallMs(), ...empty }, [])
+  }
+  if (currentId !== null && identity === term.state.identity) {
+    const keys = catalogs.get(currentId) ?? []
+    if (keys.length === 0 && !term.state.hasCatalog) return start(currentId)
+    const found = await readLedger(env, currentId, keys)
+    if (typeof found !== 'string') return found
+    log.error(`The backup ${currentId} is left as it is, and a new one begins. ${found}.`)
   }
 
-  const ledger = await readLedger(env, backupId, clusterId, catalogs.get(backupId)?.[0]).catch(
-    async (error: unknown) => {
-      if (error instanceof UnreadableObject) await term.abandonBackup(error.message)
-      throw error
-    },
-  )
-  await ledger.write(null)
-  return ledger
+  const backupId = randomUuid(random)
+  await term.commit({
+    backupId,
+    identity,
+    earlierIds: ownIds.slice(-EARLIER_IDS_MAX),
+    catalogs: noCatalogs(epoch),
+    hasCatalog: false,
+    newestPointMs: null,
+  })
+  log.info(`Starting the backup ${backupId} in ${store.objects.url}`, { backupId })
+  return start(backupId)
 }
 
+/** `keys` are the backup's catalogs, newest first. Returns the reason if this cluster must not continue it. */
 async function readLedger(
   env: LedgerEnvironment,
   backupId: string,
-  clusterId: string,
-  catalogKey: string | undefined,
-): Promise<Ledger> {
-  const { services, store } = env
-  if (catalogKey === undefined) {
-    const startedMs = services.world.clock.wallMs()
-    const empty = { sequence: 0, manifestId: ZERO_UUID, points: [], topicIds: [], packs: [] }
-    return new Ledger(env, backupId, { clusterId, startedMs, ...empty }, [])
-  }
+  keys: readonly string[],
+): Promise<Ledger | string> {
+  const { store, term } = env
+  const own = ownCatalogsOf(term.state)
+  const foreign = keys.find((key) => !isOwnCatalog(own, nameOfCatalog(key)))
+  if (foreign !== undefined) return `This cluster's metadata does not know its catalog ${foreign}`
+  // A sweep would delete the objects that only the missing catalog refers to.
+  const [key] = keys
+  if (key === undefined || nameOfCatalog(key) < (own.confirmed ?? '')) return 'Its newest catalog is missing'
 
-  const catalog = await store.readCatalog(catalogKey)
-  const { partitions } = await store.readManifest(backupId, catalog.manifestId)
-  return new Ledger(env, backupId, catalog, partitions)
+  try {
+    const catalog = await store.readCatalog(key)
+    // Without the manifest, the logs are uploaded again.
+    const manifest = await store.readManifest(backupId, catalog.manifestId).catch(nullIfLost)
+    return new Ledger(env, backupId, key, catalog, manifest?.partitions ?? [])
+  } catch (error) {
+    if (error instanceof UnreadableObject) return error.message
+    throw error
+  }
 }

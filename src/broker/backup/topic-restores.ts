@@ -23,7 +23,7 @@ const RESTORES_MAX = 16
 const FAILURE_LENGTH_MAX = 500
 
 export async function beginRestore(
-  { services, term, ledger }: LedgerEnvironment & { readonly ledger: Ledger },
+  { services, term, ledger }: LedgerEnvironment & { readonly ledger: Ledger | null },
   { point, manifest, image: saved }: OpenedPoint,
   source: TopicImage,
   request: Pick<BackupRequest, 'newName' | 'configs'>,
@@ -39,7 +39,7 @@ export async function beginRestore(
     throw invalid(
       `The point ${pointId} has no records of ${source.name}, because backup.exclude.topics matched it`,
     )
-  if (backupId === ledger.backupId && !ledger.catalog.points.some(({ id }) => id === pointId))
+  if (backupId === ledger?.backupId && !ledger.retained.points.some(({ id }) => id === pointId))
     throw invalid(`The point ${pointId} has just expired`)
   if (term.state.restores.length >= RESTORES_MAX)
     throw invalid(`At most ${RESTORES_MAX} topics can be restored at a time`)

@@ -24,6 +24,7 @@ import {
   type LeaderRebalancing,
 } from '../../coordination/metadata/partitions/leader-imbalance.ts'
 import { isCordoned } from '../../coordination/metadata/partitions/placement.ts'
+import { bucketWarnings } from '../../coordination/object-store/bucket-status.ts'
 import { tierWarnings } from '../../coordination/tiering/tier-state.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
@@ -178,6 +179,7 @@ export class ClusterHealth {
         ...hostWarnings(image, voters),
         ...backupWarnings(image, backup),
         ...tierWarnings(image),
+        ...bucketWarnings(image),
       ],
       newestRestorePointAgeMs: (backup.isEnabled ? backup.newestPointAgeMs : null) ?? -1,
     }

@@ -23,7 +23,7 @@ export const backupError = (_request: unknown, code: number, errorMessage: strin
 
 const SUCCESS = backupError(null, errorCode.NONE, null)
 
-function withoutStore({ config }: BrokerServices): ReturnType<typeof backupError> {
+export function withoutStore({ config }: BrokerServices): ReturnType<typeof backupError> {
   return backupError(null, errorCode.INVALID_CONFIG, `Broker ${config.nodeId} has no object.store.url`)
 }
 

@@ -9,7 +9,11 @@ import {
 } from '../controller/broker-lifecycle-commands.ts'
 import { type ControllerCommand, untyped } from '../controller/command.ts'
 import { reportLoadCommand } from '../controller/load-reporter.ts'
-import { updateBackupCommand, updateTiersCommand } from '../controller/object-store-commands.ts'
+import {
+  updateBackupCommand,
+  updateBucketCommand,
+  updateTiersCommand,
+} from '../controller/object-store-commands.ts'
 import { alterConfigsCommand } from './alter-configs.ts'
 import { alterPartitionReassignmentsCommand } from './alter-partition-reassignments.ts'
 import { balanceCommand } from './balance.ts'
@@ -52,6 +56,7 @@ export const controllerCommands: readonly ControllerCommand[] = [
   untyped(balanceCommand),
   untyped(updateBackupCommand),
   untyped(updateTiersCommand),
+  untyped(updateBucketCommand),
   ...scramCommands,
   ...tokenCommands,
   ...aclCommands,

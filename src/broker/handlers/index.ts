@@ -40,6 +40,7 @@ import { listGroupsHandler } from './list-groups.ts'
 import { listOffsetsHandler } from './list-offsets.ts'
 import { listPartitionReassignmentsHandler } from './list-partition-reassignments.ts'
 import { listTransactionsHandler } from './list-transactions.ts'
+import { manageBucketHandler } from './manage-bucket.ts'
 import { metadataHandler } from './metadata.ts'
 import { offsetCommitHandler } from './offset-commit.ts'
 import { offsetDeleteHandler } from './offset-delete.ts'
@@ -115,6 +116,7 @@ export const handlers: readonly Handler[] = [
   explainHandler,
   usageHandler,
   backupHandler,
+  manageBucketHandler,
   backupStepHandler,
   drainProducersHandler,
   readReplicaHandler,

@@ -1,4 +1,4 @@
-/** ReadReplica (1010), from a broker that repairs its log. */
+/** ReadReplica (1010), from a broker that repairs its log or an object. */
 
 import { errorCode } from '../../protocol/errors.ts'
 import {
@@ -22,7 +22,7 @@ export function readReplicaError(_request: unknown, code: number): ReadReplicaRe
     fromOffset: -1n,
     toOffset: -1n,
   }
-  return { errorCode: code, ...offsets, leaderEpoch: -1, records: NO_RECORDS }
+  return { errorCode: code, ...offsets, leaderEpoch: -1, records: NO_RECORDS, aborts: [] }
 }
 
 async function read(
@@ -46,6 +46,7 @@ async function read(
     toOffset: BigInt(copy.toOffset),
     leaderEpoch: copy.leaderEpoch,
     records: request.includeRecords ? copy.records : NO_RECORDS,
+    aborts: (request.includeAborts ? log.abortedRanges(wanted.fromOffset, wanted.toOffset) : null) ?? [],
   }
 }
 

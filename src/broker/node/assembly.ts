@@ -108,6 +108,7 @@ export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): 
     fetchSessions: createFetchSessions(context),
     usage: createMetering(context, partitions, () => services),
     backups: null,
+    bucketAdmin: null,
     verificationSlots: new Semaphore(verificationLimits.requestsAtOnce),
     traffic: new TopicTraffic(metrics, () => quorum.image),
     rejectedBatches: new RateLimitedWarning(world.clock, world.log, 'Rejected a record batch'),

@@ -7,6 +7,7 @@
 
 import { reportedElsewhere } from '../../common/errors.ts'
 import { Resources } from '../../common/resources.ts'
+import { LEGACY_HISTORY } from '../../coordination/cluster-history.ts'
 import type { MetadataDelta } from '../../coordination/metadata/image/delta.ts'
 import { isEmptyDelta } from '../../coordination/metadata/image/delta.ts'
 import { emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
@@ -389,8 +390,9 @@ export class Node {
     const { services } = parts
     let remote: StoreParts | null = null
     if (this.#config.objectStore !== null) {
-      const identity = { clusterId: storage.clusterId, historyId: quorum.history?.id ?? '' }
+      const identity = { clusterId: storage.clusterId, history: quorum.history ?? LEGACY_HISTORY }
       remote = this.#resources.add(await openObjectStore(services, identity, storage.dropUploaded))
+      await remote.prepare()
       this.#throwIfStopped()
     }
 

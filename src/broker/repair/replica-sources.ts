@@ -9,6 +9,8 @@ import type { Partition } from '../partitions/partition.ts'
 import type { BrokerConnection, ChannelServices } from '../peers/broker-channel.ts'
 import { connectTo } from '../peers/broker-request.ts'
 
+type Assignment = Pick<Partition, 'topic' | 'topicId' | 'index' | 'assigned'>
+
 export class ReplicaSources {
   /** Those in the ISR come first, because they are the most likely to respond. */
   readonly brokerIds: readonly number[]
@@ -16,11 +18,11 @@ export class ReplicaSources {
   readonly unreachable = new Set<number>()
   readonly logEndOffsets = new Map<number, number>()
   readonly #services: ChannelServices
-  readonly #partition: Partition
+  readonly #partition: Assignment
   readonly #connections = new Map<number, BrokerConnection>()
   #isClosed = false
 
-  constructor(services: ChannelServices, partition: Partition) {
+  constructor(services: ChannelServices, partition: Assignment) {
     const { isr, replicas } = partition.assigned
     this.brokerIds = [...new Set([...isr, ...replicas])].filter((id) => id !== services.config.nodeId)
     this.#services = services
@@ -36,7 +38,7 @@ export class ReplicaSources {
     let sizeBytes = 0
     for (let { fromOffset } = wanted; fromOffset < wanted.toOffset; ) {
       if (sizeBytes > limits.repairBytesMax) return { copies, toOffset: fromOffset }
-      const response = await this.#request(brokerId, { ...wanted, fromOffset }, true)
+      const response = await this.#request(brokerId, { ...wanted, fromOffset }, 'records')
       if (response === null || response.fromOffset >= response.toOffset) break
       const { leaderEpoch, records } = response
       const offsets = { fromOffset: Number(response.fromOffset), toOffset: Number(response.toOffset) }
@@ -47,11 +49,16 @@ export class ReplicaSources {
     return { copies, toOffset: wanted.toOffset }
   }
 
+  /** Empty if the broker cannot say. */
+  async fetchAborts(brokerId: number, wanted: OffsetRange): Promise<ReadReplicaResponse['aborts']> {
+    return (await this.#request(brokerId, wanted, 'aborts'))?.aborts ?? []
+  }
+
   /** Has the broker verify its log from `offset` up to its present end. Returns where that stopped, or null if all is intact. */
   async verifyFrom(brokerId: number, offset: number): Promise<number | null> {
     let rest = { fromOffset: offset, toOffset: Number.MAX_SAFE_INTEGER }
     while (rest.fromOffset < rest.toOffset) {
-      const response = await this.#request(brokerId, rest, false)
+      const response = await this.#request(brokerId, rest, 'nothing')
       if (response === null) return rest.fromOffset
       const toOffset = Math.min(rest.toOffset, Number(response.logEndOffset))
       const expected = Math.max(rest.fromOffset, Number(response.logStartOffset))
@@ -69,7 +76,7 @@ export class ReplicaSources {
   async #request(
     brokerId: number,
     wanted: OffsetRange,
-    includeRecords: boolean,
+    content: 'records' | 'aborts' | 'nothing',
   ): Promise<ReadReplicaResponse | null> {
     if (this.unreachable.has(brokerId)) return null
     const { topic, topicId, index: partitionIndex } = this.#partition
@@ -78,7 +85,8 @@ export class ReplicaSources {
       partitionIndex,
       fromOffset: BigInt(wanted.fromOffset),
       toOffset: BigInt(wanted.toOffset),
-      includeRecords,
+      includeRecords: content === 'records',
+      includeAborts: content === 'aborts',
     }
     try {
       const connection =

@@ -1,60 +1,165 @@
 /**
- * After `sluice recover`, finds in the bucket the uploads that the surviving metadata lacks.
+ * Finds in the bucket the uploads that continue a partition, after `sluice recover` or on disks that were rolled back.
  *
- * The newest manifest need not have been committed. It still lists only records that were below a last stable offset.
+ * The newest upload need not have been committed. It still has only records that were below a last stable offset.
  */
-import {
-  directoryOf,
-  emptyTier,
-  type TieredPartition,
-  type TierState,
-  withManifest,
-  withStart,
-} from '../../coordination/tiering/tier-state.ts'
+import { assert } from '../../common/assert.ts'
+import { deletedGenerations, generationName } from '../../coordination/object-store/bucket-state.ts'
+import { emptyTier, type TierState, withManifest, withStart } from '../../coordination/tiering/tier-state.ts'
+import { leaderEpoch } from '../../protocol/records/batch.ts'
 import { parseTierKeys, type RemoteSegment, type TierObject, tierKeys } from '../../protocol/stored/tier.ts'
+import { randomUuid } from '../../runtime/random.ts'
+import { nullIfLost } from '../../storage/object-store/blocks.ts'
+import { agreesWith, describeSegment, fetchSegments } from '../../storage/tiering/manifest-rebuild.ts'
+import { readBatchesFrom } from '../../storage/tiering/segment-comparison.ts'
+import { readIntactCopy } from '../../storage/verification/intact-copy.ts'
+import type { Partition } from '../partitions/partition.ts'
 import type { TierEnvironment } from './environment.ts'
 
-/** The state's own manifest and the later ones, grouped by revision, newest first. */
-function candidateManifests(keys: readonly string[], state: TierState): Iterable<TierObject[]> {
-  const isLater = ({ generation, revision }: TierObject): boolean =>
-    generation > state.generation || (generation === state.generation && revision > state.revision)
-  const manifests = parseTierKeys(keys)
-    .filter((object) => object.isManifest && (object.key === state.manifestKey || isLater(object)))
-    .sort((a, b) => b.generation - a.generation || b.revision - a.revision)
-  return Map.groupBy(manifests, ({ generation, revision }) => `${generation}/${revision}`).values()
+/** A state to continue with, and the segments of its manifest. */
+interface Candidate {
+  readonly state: TierState
+  readonly segments: readonly RemoteSegment[]
 }
 
-/** Returns the state to continue with. */
-export async function adoptUploads(env: TierEnvironment, tiered: TieredPartition): Promise<TierState> {
-  const { topicId, partition, state } = tiered
-  const ownerId = await env.owner.check()
-  const prefix = tierKeys.partition(ownerId, topicId, partition)
-  const keys = await env.store.objects.list(prefix)
-  const present = new Set(keys)
-  const isPresent = (segment: RemoteSegment): boolean =>
-    !segment.directory.startsWith(prefix) || present.has(tierKeys.segment(segment))
+/** Grouped by a number, highest first. */
+function descending(
+  objects: readonly TierObject[],
+  field: 'generation' | 'revision',
+): Iterable<TierObject[]> {
+  const sorted = objects.toSorted((a, b) => b[field] - a[field])
+  return Map.groupBy(sorted, (object) => object[field]).values()
+}
 
-  const continueFrom = async ({ key, generation, revision }: TierObject): Promise<TierState | null> => {
-    const segments = await env.store.readManifest(key)
-    // Retention has deleted segments at the start, and one that is missing at the end belonged to a failed attempt. A gap in
-    // between stays, and the sweep reports it.
-    const first = segments.find(isPresent)
-    if (first === undefined || !segments.slice(-1).every(isPresent)) return null
-    const base = generation === state.generation ? state : { ...emptyTier(0), generation }
-    return withStart({ ...withManifest(base, revision, key, segments), isUnsure: false }, first.baseOffset)
+/** The manifest records where retention had arrived. */
+function candidateOf(
+  base: TierState,
+  revision: number,
+  key: string,
+  segments: readonly RemoteSegment[],
+): Candidate {
+  const { baseOffset } = segments[0] as RemoteSegment
+  return { state: withStart(withManifest(base, revision, key, segments), baseOffset), segments }
+}
+
+export class Adoption {
+  readonly #env: TierEnvironment
+  readonly #partition: Partition
+  readonly #prefersLog: boolean
+  /** The state if nothing is adopted. */
+  readonly unchanged: TierState
+
+  constructor(env: TierEnvironment, partition: Partition, state: TierState) {
+    this.#env = env
+    this.#partition = partition
+    this.#prefersLog = state.prefersLog === true
+    this.unchanged = { ...state, isUnsure: false, prefersLog: undefined }
   }
 
-  for (const attempts of candidateManifests(keys, state)) {
-    // Any attempt at a revision may be the committed one, and the longest has all of its offsets.
-    let longest: TierState | null = null
-    for (const attempt of attempts) {
-      const adopted = await continueFrom(attempt)
-      if (adopted !== null && adopted.endOffset > (longest?.endOffset ?? -1)) longest = adopted
+  /** Returns the state to continue with. What it does not adopt stays in the bucket, and the sweep reports it. */
+  async run(): Promise<TierState> {
+    const { owner, store, services } = this.#env
+    const { unchanged } = this
+    const prefix = tierKeys.partition(await owner.check(), this.#partition.topicId, this.#partition.index)
+    const deleted = deletedGenerations(services.quorum.image)
+    // A later generation began with the deletion of this one's records.
+    const isLater = ({ generation }: TierObject): boolean =>
+      generation > unchanged.generation && !(this.#prefersLog && unchanged.manifestKey !== null)
+    const objects = parseTierKeys(await store.objects.list(prefix)).filter(
+      (object) =>
+        object.generation === unchanged.generation ||
+        (isLater(object) && !deleted.has(generationName(object))),
+    )
+
+    for (const listed of descending(objects, 'generation')) {
+      const { generation } = listed[0] as TierObject
+      const base = generation === unchanged.generation ? unchanged : { ...emptyTier(0), generation }
+      const found = await this.#findManifest(base, listed)
+      const adopted = (await this.#extend(found?.state ?? base, listed)) ?? found
+      if (adopted === null) continue
+      assert(adopted.state.endOffset >= base.endOffset, 'an adoption keeps every committed upload')
+      return adopted.state
     }
-    if (longest !== null) return longest
+    return unchanged
   }
 
-  const sure = { ...state, isUnsure: false }
-  const wasSwept = state.manifestKey?.startsWith(directoryOf(ownerId, tiered)) === true
-  return wasSwept ? withStart(sure, state.endOffset) : sure
+  /** Any attempt at the newest revision may be the committed one, and the longest has all of its offsets. */
+  async #findManifest(base: TierState, listed: readonly TierObject[]): Promise<Candidate | null> {
+    const present = new Set(listed.map(({ key }) => key))
+    const manifests = listed.filter(({ isManifest, revision }) => isManifest && revision > base.revision)
+    for (const attempts of descending(manifests, 'revision')) {
+      const candidates: Candidate[] = []
+      for (const { key, revision } of attempts) {
+        const segments = await this.#env.store.readManifest(key).catch(nullIfLost)
+        const candidate = segments && candidateOf(base, revision, key, segments)
+        if (candidate !== null && (await this.#continues(base, candidate))) candidates.push(candidate)
+      }
+
+      // A sweep may have deleted the segments of a failed attempt.
+      const missingCount = ({ segments }: Candidate): number =>
+        segments.filter((segment) => !present.has(tierKeys.segment(segment))).length
+      candidates.sort((a, b) => missingCount(a) - missingCount(b) || b.state.endOffset - a.state.endOffset)
+      if (candidates[0] !== undefined) return candidates[0]
+    }
+    return null
+  }
+
+  /** Adds the segments whose manifest is lost, or was never written. Null if there are none, or the bucket is full. */
+  async #extend(base: TierState, listed: readonly TierObject[]): Promise<Candidate | null> {
+    const { store, services } = this.#env
+    const nowMs = services.world.calendar.wallMs()
+    const later = listed
+      .filter(({ revision, endOffset }) => revision > base.revision && endOffset > base.endOffset)
+      .sort((a, b) => a.baseOffset - b.baseOffset || b.endOffset - a.endOffset)
+    const isFirstUpload = base.revision === 0
+    const added: RemoteSegment[] = []
+    for (const object of later) {
+      const nextOffset =
+        added.at(-1)?.endOffset ??
+        (isFirstUpload && base.endOffset === 0 ? this.#firstOffset(later) : base.endOffset)
+      const segment =
+        object.baseOffset === nextOffset && (await describeSegment(store, object, nowMs).catch(nullIfLost))
+      if (segment) added.push(segment)
+    }
+    const last = added.pop()
+    const lastBatch = last && (await this.#readBatch([last], last.endOffset - 1))
+    const before = lastBatch && (await fetchSegments(store, base, nowMs).catch(nullIfLost))
+    if (!last || !lastBatch || !before) return null
+
+    const segments = [...before, ...added, { ...last, leaderEpoch: leaderEpoch(lastBatch, 0) }]
+    const revision = listed.reduce((max, object) => Math.max(max, object.revision), 0)
+    const key = tierKeys.manifest(last.directory, revision, randomUuid(services.world.random))
+    const candidate = candidateOf(base, revision, key, segments)
+    if (!(await this.#continues(base, candidate))) return null
+    return await store.writeManifest(key, segments).then(
+      () => candidate,
+      () => null,
+    )
+  }
+
+  /** Without a manifest, nothing records that the log's records below the first object were deleted. */
+  #firstOffset([first]: readonly TierObject[]): number {
+    const { logStartOffset, logEndOffset } = this.#partition.log
+    const { baseOffset } = first as TierObject
+    return logStartOffset === logEndOffset ? baseOffset : Math.min(baseOffset, logStartOffset)
+  }
+
+  async #continues(base: TierState, { state, segments }: Candidate): Promise<boolean> {
+    const shared = segments.filter(({ baseOffset }) => baseOffset < base.endOffset)
+    const straddles = (shared.at(-1)?.endOffset ?? 0) > base.endOffset
+    if (straddles || !agreesWith(base, shared)) return false
+    if (!this.#prefersLog) return true
+
+    // Logs that have the same batch at an offset are equal up to there.
+    const { log } = this.#partition
+    const toOffset = Math.min(log.logEndOffset, state.endOffset)
+    if (state.startOffset > Math.max(base.startOffset, log.logStartOffset)) return false
+    if (toOffset <= Math.max(log.logStartOffset, base.endOffset)) return true
+    const own = await readIntactCopy(log, { fromOffset: toOffset - 1, toOffset }, 1)
+    return own !== null && (await this.#readBatch(segments, toOffset - 1))?.equals(own.records) === true
+  }
+
+  async #readBatch(segments: readonly RemoteSegment[], offset: number): Promise<Buffer | undefined> {
+    return (await readBatchesFrom(this.#env.store, segments, offset).next().catch(nullIfLost))?.value
+  }
 }

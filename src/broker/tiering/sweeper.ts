@@ -1,147 +1,128 @@
 /**
- * Deletes the tiered objects that neither a state nor a restore point refers to: expired segments, replaced manifests, those of
- * deleted topics, and failed uploads.
+ * Deletes the tiered objects whose deletion the metadata records, and the duplicates that failed uploads leave. It reports the
+ * objects that it cannot account for.
  *
- * It compares a listing with the metadata and keeps no record of its own, so any broker can take over. An object goes in the
- * second sweep that finds it unneeded, which leaves readers of the previous state time to finish.
+ * Any broker can take over. An object goes in the second sweep that finds it unneeded, which leaves readers of the previous state
+ * time to finish.
  */
-
-import { partitionKey } from '../../coordination/backup/cut.ts'
+import { assert } from '../../common/assert.ts'
 import { TIERING_FEATURE } from '../../coordination/metadata/features.ts'
+import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import {
-  expiredObjects,
-  isExactCover,
-  isPinned,
-  liveSegments,
-} from '../../coordination/tiering/sweep-plan.ts'
-import {
-  directoryOf,
-  type TieredPartition,
-  type TierState,
-  tieredPartitions,
-  tierOwnerOf,
-} from '../../coordination/tiering/tier-state.ts'
-import { parseTierKeys, type TierObject, tierKeys } from '../../protocol/stored/tier.ts'
-import { nextTurn } from '../../runtime/waiting.ts'
+  bucketEntry,
+  deletedGenerations,
+  generationName,
+} from '../../coordination/object-store/bucket-state.ts'
+import { tieredPartitions, tierOwnerOf, tierStateOf } from '../../coordination/tiering/tier-state.ts'
+import type { TierObject } from '../../protocol/stored/tier.ts'
+import { commitBucket, publishEntries } from '../object-store/bucket-commits.ts'
+import { deleteWhile, type WriterGuard } from '../object-store/writer-guard.ts'
 import type { TierEnvironment } from './environment.ts'
+import type { Accounts, ObjectAccounts } from './object-accounts.ts'
 
-const DELETES_AT_ONCE = 8
+/** The record of a deletion outlasts its objects by this time, in which a failed upload may still take effect. */
+const LATE_WRITE_MS = 30_000
 
-/** The states in the restore points, by `partitionKey`. A point that completes later has none older than the current ones. */
-export type FetchPins = () => Promise<ReadonlyMap<string, readonly TierState[]>>
-
-interface Findings {
-  readonly expired: TierObject[]
-  /** No restore point can need these. */
-  readonly orphans: TierObject[]
-  readonly missing: string[]
-  /** Of manifests that cannot be read. The other partitions are still swept. */
-  readonly failures: unknown[]
+function assertExpired(image: MetadataImage, object: TierObject): void {
+  const state = tierStateOf(image, object.topicId, object.partition)
+  if (state?.generation !== object.generation) return
+  assert(object.key !== state.manifestKey, 'a sweep does not delete the current manifest')
+  assert(object.endOffset <= state.startOffset, 'an expired segment ends at or below the log start offset')
+  assert(object.revision <= state.revision, 'a sweep does not delete an upload that may still commit')
 }
 
 export class Sweeper {
   readonly #env: TierEnvironment
-  readonly #fetchPins: FetchPins
-  #condemned: ReadonlySet<string> = new Set()
+  readonly #accounts: ObjectAccounts
+  readonly #guard: WriterGuard
+  #markedForDeletion: ReadonlySet<string> = new Set()
+  /** When each deleted generation was first found empty. */
+  #emptySinceMs = new Map<string, number>()
 
-  constructor(env: TierEnvironment, fetchPins: FetchPins) {
+  constructor(env: TierEnvironment, accounts: ObjectAccounts, guard: WriterGuard) {
     this.#env = env
-    this.#fetchPins = fetchPins
+    this.#accounts = accounts
+    this.#guard = guard
   }
 
   async sweep(): Promise<void> {
-    const { services, store, committer } = this.#env
-    // Before the listing, so that it shows every object that the image refers to.
-    const { image, appliedOffset } = services.quorum
-    if (!image.features.has(TIERING_FEATURE.name)) return
-    const ownerId = tierOwnerOf(image)
-    const all = [...tieredPartitions(image)]
-    const tiered = all.filter(({ topicId }) => image.topics.has(topicId))
-    await committer.forget(all.filter(({ topicId }) => !image.topics.has(topicId)))
+    const { services, owner } = this.#env
+    if (!services.quorum.image.features.has(TIERING_FEATURE.name)) return
+    await this.#forgetDeletedTopics()
 
-    if (ownerId !== null) await this.#env.owner.check()
-    const objects = ownerId === null ? [] : parseTierKeys(await store.objects.list(tierKeys.owner(ownerId)))
-    if (all.length === 0 && objects.length === 0) await committer.send({ ownerId, releasesOwner: true })
-    if (ownerId === null) return
+    const objects = await this.#accounts.list()
+    const compares = bucketEntry(services.quorum.image, 'conflict') === null
+    const found = await this.#accounts.examine(objects, compares)
+    if (found.unrecorded.length > 0) return await this.#recordDeletions(found.unrecorded)
+    await this.#report(found, compares)
+    await this.#delete(found)
 
-    const { expired, orphans, missing, failures } = await this.#examine(
-      ownerId,
-      objects,
-      tiered,
-      appliedOffset,
-    )
-    const pins = expired.length === 0 ? null : await this.#fetchPins()
-    const isFree = (object: TierObject): boolean =>
-      !pins?.get(partitionKey(object))?.some((state) => isPinned(object, state))
-    await this.#delete([...expired.filter(isFree), ...orphans])
-    if (failures.length > 0) throw failures[0]
-    if (missing.length > 0)
-      throw new Error(
-        `${missing.length} objects were deleted from ${store.objects.url}, such as ${missing[0]}. Put them back, and check the bucket's lifecycle rules`,
+    // An empty listing means nothing if it is that of another bucket.
+    if (owner.id !== null) await owner.check()
+    await this.#releaseRecords(found.image, objects)
+  }
+
+  async #forgetDeletedTopics(): Promise<void> {
+    const { services, committer } = this.#env
+    const { image } = services.quorum
+    const deleted = [...tieredPartitions(image)].filter(({ topicId }) => !image.topics.has(topicId))
+    if (deleted.length === 0) return
+    // This fails with a controller of 0.2.0, which would remove the states without a record.
+    await commitBucket(services, {})
+    await committer.forget(deleted)
+  }
+
+  async #recordDeletions(manifests: readonly TierObject[]): Promise<void> {
+    const ascending = manifests.toSorted((a, b) => a.revision - b.revision)
+    const revisions = new Map(ascending.map((object) => [generationName(object), object.revision]))
+    const deletions = Array.from(revisions, ([name, revision]) => ({ name, revision }))
+    await commitBucket(this.#env.services, { deletions })
+  }
+
+  async #report({ foreign, unknown }: Accounts, wereCompared: boolean): Promise<void> {
+    const { services } = this.#env
+    // Retention would otherwise reach their offsets, and take them for this cluster's.
+    if (wereCompared && foreign[0] !== undefined)
+      await this.#guard.raise({ kind: 'unknown-history', key: foreign[0].key })
+
+    const keys = [...foreign, ...unknown].map(({ key }) => key).sort()
+    const [key] = keys
+    const isFirst = bucketEntry(services.quorum.image, 'unknown') === null
+    await publishEntries(services, { unknown: key === undefined ? null : { count: keys.length, key } })
+    if (isFirst && key !== undefined)
+      services.world.log.warn(
+        `Keeping ${keys.length} tiered objects that the metadata does not know, such as ${key}`,
       )
   }
 
-  async #examine(
-    ownerId: string,
-    objects: readonly TierObject[],
-    tiered: readonly TieredPartition[],
-    metadataOffset: number,
-  ): Promise<Findings> {
-    const findings: Findings = { expired: [], orphans: [], missing: [], failures: [] }
-    const byPartition = Map.groupBy(objects, partitionKey)
-    for (const one of tiered) {
-      const own = byPartition.get(partitionKey(one)) ?? []
-      byPartition.delete(partitionKey(one))
-      if (one.state.isUnsure) continue
-      for (const object of expiredObjects(own, one.state, metadataOffset)) findings.expired.push(object)
-      await this.#compareWithManifest(directoryOf(ownerId, one), own, one.state, findings).catch(
-        (error: unknown) => findings.failures.push(error),
-      )
-      await nextTurn(this.#env.services.world.clock)
-    }
-
-    for (const unused of byPartition.values())
-      for (const object of expiredObjects(unused, null, metadataOffset)) findings.expired.push(object)
-    return findings
-  }
-
-  async #compareWithManifest(
-    directory: string,
-    objects: readonly TierObject[],
-    state: TierState,
-    { orphans, missing }: Findings,
-  ): Promise<void> {
-    const { manifestKey, startOffset } = state
-    if (manifestKey?.startsWith(directory) && !objects.some(({ key }) => key === manifestKey)) {
-      missing.push(manifestKey)
-      return
-    }
-    const live = liveSegments(objects, state)
-    if (isExactCover(live, state)) return
-
-    const segments = await this.#env.reader.fetchManifest(manifestKey)
-    const needed = new Set(
-      segments
-        .filter((one) => one.directory === directory && one.endOffset > startOffset)
-        .map(tierKeys.segment),
-    )
-    for (const object of live) if (!needed.delete(object.key)) orphans.push(object)
-    for (const key of needed) missing.push(key)
-  }
-
-  async #delete(unneeded: readonly TierObject[]): Promise<void> {
-    const { store, metrics } = this.#env
+  async #delete({ image, expired, duplicates }: Accounts): Promise<void> {
+    const { services, store, metrics } = this.#env
+    for (const object of expired) assertExpired(image, object)
     // Manifests go first, and then the oldest segments, so that a recovery finds no gap.
-    const due = unneeded
-      .filter(({ key }) => this.#condemned.has(key))
-      .sort((a, b) => a.baseOffset - b.baseOffset)
-    this.#condemned = new Set(unneeded.map(({ key }) => key))
+    const keys = [...expired, ...duplicates].sort((a, b) => a.baseOffset - b.baseOffset).map(({ key }) => key)
+    const due = keys.filter((key) => this.#markedForDeletion.has(key))
+    this.#markedForDeletion = new Set(keys)
 
-    for (let index = 0; index < due.length; index += DELETES_AT_ONCE)
-      await Promise.all(
-        due
-          .slice(index, index + DELETES_AT_ONCE)
-          .map(({ key }) => metrics.deletes.count(0, store.objects.delete(key))),
-      )
+    const remove = (key: string): Promise<void> => metrics.deletes.count(0, store.objects.delete(key))
+    if (due.length > 0 && (await deleteWhile(due, remove, () => this.#guard.mayDelete)))
+      services.world.log.info(`Deleted ${due.length} tiered objects that had expired or were replaced`)
+  }
+
+  /** Removes the records of completed deletions, and gives up the prefix after the last. */
+  async #releaseRecords(image: MetadataImage, objects: readonly TierObject[]): Promise<void> {
+    const { services, committer } = this.#env
+    const nowMs = services.world.clock.monotonicMs()
+    const deleted = [...deletedGenerations(image).keys()]
+    const listed = new Set(objects.map(generationName))
+    const empty = deleted.filter((name) => !listed.has(name))
+    this.#emptySinceMs = new Map(empty.map((name) => [name, this.#emptySinceMs.get(name) ?? nowMs]))
+
+    const completed = empty.filter(
+      (name) => nowMs - (this.#emptySinceMs.get(name) as number) >= LATE_WRITE_MS,
+    )
+    if (completed.length > 0)
+      await commitBucket(services, { deletions: completed.map((name) => ({ name, revision: -1 })) })
+    if (objects.length === 0 && completed.length === deleted.length && tieredPartitions(image).next().done)
+      await committer.send({ ownerId: tierOwnerOf(image), releasesOwner: true })
   }
 }

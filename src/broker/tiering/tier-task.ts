@@ -4,6 +4,7 @@
  *
  * A step plans from the committed state alone, so any leader can continue after a failure at any point.
  */
+import { assert } from '../../common/assert.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import {
   directoryOf,
@@ -17,7 +18,7 @@ import { randomUuid } from '../../runtime/random.ts'
 import { mayExpire, planTotalRetention } from '../../storage/tiering/total-retention.ts'
 import { retryable } from '../object-store/errors.ts'
 import type { Partition } from '../partitions/partition.ts'
-import { adoptUploads } from './adoption.ts'
+import { Adoption } from './adoption.ts'
 import type { TierEnvironment } from './environment.ts'
 import { SegmentUpload } from './segment-upload.ts'
 
@@ -88,9 +89,17 @@ export class TierTask {
   }
 
   async #adopt(state: TierState): Promise<void> {
-    const { topicId, index: partition } = this.#partition
-    const adopted = await adoptUploads(this.#env, { topicId, partition, state })
+    const { topic, index: partition, isLeader } = this.#partition
+    const adoption = new Adoption(this.#env, this.#partition, state)
+    // A replica that already leads may have given the uploaded offsets to other records.
+    const adopted = isLeader ? adoption.unchanged : await adoption.run()
     await this.#commit((current) => (current?.isUnsure ? adopted : current))
+
+    if (adopted.manifestKey !== state.manifestKey)
+      this.#env.services.world.log.warn(
+        `Adopted uploads of ${topic}-${partition} that the metadata lacked. Tiered storage has its offsets [${adopted.startOffset}, ${adopted.endOffset})`,
+        { topic, partition },
+      )
   }
 
   /** The segments before the gap stay, because they may be the last copy of their records. */
@@ -138,6 +147,7 @@ export class TierTask {
       fromOffset: state.endOffset,
       boundOffset,
     }).run()
+    assert(added[0]?.baseOffset === state.endOffset, 'an upload continues the committed segments')
     await this.#commitManifest(state, ownerId, [...before, ...added])
   }
 
@@ -149,6 +159,10 @@ export class TierTask {
 
   async #commitManifest(base: TierState, ownerId: string, segments: readonly RemoteSegment[]): Promise<void> {
     const { services, store, reader, owner } = this.#env
+    assert(
+      segments.every(({ baseOffset }, index) => baseOffset >= (segments[index - 1]?.endOffset ?? 0)),
+      'the segments of a manifest are in order, and do not overlap',
+    )
     const revision = base.revision + 1
     const key = tierKeys.manifest(
       this.#directoryOf(ownerId, base),

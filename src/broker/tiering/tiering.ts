@@ -1,14 +1,17 @@
 /** A broker's tiered storage (KIP-405): schedules the work of its leaders and the sweeps, serves reads, and reports failures. */
+
 import { backoffMs } from '../../common/backoff.ts'
 import { bestEffort, messageOf } from '../../common/errors.ts'
 import { backupLeaderOf } from '../../coordination/backup/backup-state.ts'
-import { type TierState, tierProblemOf } from '../../coordination/tiering/tier-state.ts'
+import { type TierState, tierProblemOf, tierStateOf } from '../../coordination/tiering/tier-state.ts'
+import { parseTierKeys, type RemoteSegment } from '../../protocol/stored/tier.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import { Pacer, pause, repeat } from '../../runtime/waiting.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { ReadOptions, TieredSlice, TimestampedOffset } from '../../storage/log/read-outcome.ts'
 import { Semaphore } from '../../storage/semaphore.ts'
+import { fetchSegments, isPlaceholder } from '../../storage/tiering/manifest-rebuild.ts'
 import { TierReader } from '../../storage/tiering/tier-reader.ts'
 import { TierStore } from '../../storage/tiering/tier-store.ts'
 import type { Backups } from '../backup/backups.ts'
@@ -18,6 +21,7 @@ import type { Partition } from '../partitions/partition.ts'
 import type { RemoteRecords } from '../partitions/tiered-log.ts'
 import { Committer } from './committer.ts'
 import type { TierEnvironment } from './environment.ts'
+import { ObjectAccounts } from './object-accounts.ts'
 import { Owner } from './owner.ts'
 import { Sweeper } from './sweeper.ts'
 import { registerTierMetrics } from './tier-metrics.ts'
@@ -49,6 +53,8 @@ interface LedPartition {
 const newJob = (): Job => ({ isRunning: false, failures: 0, dueMs: 0, problem: null })
 
 export class Tiering implements RemoteRecords {
+  readonly accounts: ObjectAccounts
+  readonly owner: Owner
   readonly #env: TierEnvironment
   readonly #dropUploaded: () => void
   readonly #sweeper: Sweeper
@@ -76,6 +82,7 @@ export class Tiering implements RemoteRecords {
       clock,
       store,
       cacheBytes: () => settings.number('remote.log.cache.bytes'),
+      readManifest: (key) => this.#readManifest(key),
       load: (sizeBytes, request) => this.#load(sizeBytes, request),
     })
     const committer = new Committer(services)
@@ -91,7 +98,9 @@ export class Tiering implements RemoteRecords {
     this.#env = { services, store, reader, committer, owner, metrics, copyPacer: pacer('copy'), uploadSlots }
     this.#fetchPacer = pacer('fetch')
     this.#dropUploaded = dropUploaded
-    this.#sweeper = new Sweeper(this.#env, () => backups.fetchTierPins())
+    this.owner = owner
+    this.accounts = new ObjectAccounts(this.#env, backups.holdings)
+    this.#sweeper = new Sweeper(this.#env, this.accounts, backups.guard)
   }
 
   start(): void {
@@ -136,6 +145,18 @@ export class Tiering implements RemoteRecords {
     if (this.#isStartRequested) return
     this.#isStartRequested = true
     this.#env.services.world.clock.endOfTurn(() => this.#commitStarts())
+  }
+
+  /** The result is cached, so a bucket that is merely out of sight must not yield placeholders. */
+  async #readManifest(key: string): Promise<readonly RemoteSegment[]> {
+    const { store, services, owner } = this.#env
+    const [name] = parseTierKeys([key])
+    const state = name && tierStateOf(services.quorum.image, name.topicId, name.partition)
+    if (state?.manifestKey !== key) return await store.readManifest(key)
+
+    const segments = await fetchSegments(store, state, services.world.calendar.wallMs())
+    if (segments.every(isPlaceholder)) await owner.check()
+    return segments
   }
 
   async #load<T>(sizeBytes: number, request: () => Promise<T>): Promise<T> {

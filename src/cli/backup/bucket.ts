@@ -110,6 +110,16 @@ export function pointRow({
   isRequested,
   topicCount,
   sizeBytes,
+  isDamaged,
 }: RestorePointListing): Row {
-  return { id, time: new Date(timeMs).toISOString(), backupId, clusterId, isRequested, topicCount, sizeBytes }
+  return {
+    id,
+    time: new Date(timeMs).toISOString(),
+    backupId,
+    clusterId,
+    isRequested,
+    topicCount,
+    sizeBytes,
+    isDamaged,
+  }
 }

@@ -1,4 +1,5 @@
-/** Admin operations on Sluice's backups. */
+/** Admin operations on Sluice's backups, and on their bucket. */
+
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type BackupRequest,
@@ -6,6 +7,12 @@ import {
   backup,
   backupAction,
 } from '../../protocol/extensions/backup.ts'
+import {
+  bucketAction,
+  type ManageBucketRequest,
+  type ManageBucketResponse,
+  manageBucket,
+} from '../../protocol/extensions/bucket.ts'
 import { brokerError, ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 
@@ -30,32 +37,52 @@ const POLL_MS = 200
 /** Long enough for another broker to take over. */
 const FAILOVER_MS = 30_000
 
+/** Sends to any broker, and to the backup leader if that broker refers to it. */
+function requestLeader<Response extends Pick<BackupResponse, 'errorCode' | 'errorMessage' | 'leaderId'>>(
+  cluster: Cluster,
+  subject: string,
+  send: (nodeId: number | null) => Promise<Response>,
+): Promise<Response> {
+  let nodeId: number | null = null
+  const attempt = async (): Promise<Response> => {
+    const target = nodeId
+    nodeId = null
+    const response = await send(target)
+    if (response.errorCode === errorCode.NONE) return response
+
+    const { code, message } = brokerError(response.errorCode, subject, response.errorMessage)
+    const isMisdirected = response.errorCode === errorCode.NOT_LEADER_OR_FOLLOWER
+    if (isMisdirected && response.leaderId >= 0) nodeId = response.leaderId
+    if (target === null && nodeId !== null) return await attempt()
+    // The broker has already retried what the object store failed.
+    throw new ClientError(
+      code,
+      message,
+      isMisdirected || response.errorCode === errorCode.CONCURRENT_TRANSACTIONS,
+    )
+  }
+  return cluster.retrying(attempt)
+}
+
 function call(
   cluster: Cluster,
   action: keyof typeof backupAction,
   fields: Partial<BackupRequest> = {},
 ): Promise<BackupResponse> {
-  let nodeId: number | null = null
-  const attempt = async (): Promise<BackupResponse> => {
-    const target = nodeId
-    nodeId = null
-    const options = action === 'status' ? {} : { timeoutMs: STORE_TIMEOUT_MS }
-    const response = await cluster.request(
-      target,
-      backup,
-      { ...fields, action: backupAction[action] },
-      options,
-    )
-    if (response.errorCode === errorCode.NONE) return response
+  const options = action === 'status' ? {} : { timeoutMs: STORE_TIMEOUT_MS }
+  const request = { ...fields, action: backupAction[action] }
+  return requestLeader(cluster, 'the backup', (nodeId) => cluster.request(nodeId, backup, request, options))
+}
 
-    const { code, message } = brokerError(response.errorCode, 'the backup', response.errorMessage)
-    const isMisdirected = response.errorCode === errorCode.NOT_LEADER_OR_FOLLOWER
-    if (isMisdirected && response.leaderId >= 0) nodeId = response.leaderId
-    if (target === null && nodeId !== null) return await attempt()
-    // The broker has already retried what the object store failed.
-    throw new ClientError(code, message, isMisdirected)
-  }
-  return cluster.retrying(attempt)
+export function requestBucket(
+  cluster: Cluster,
+  action: keyof typeof bucketAction,
+  fields: Partial<ManageBucketRequest> = {},
+): Promise<ManageBucketResponse> {
+  const request = { ...fields, action: bucketAction[action] }
+  return requestLeader(cluster, 'the bucket', (nodeId) =>
+    cluster.request(nodeId, manageBucket, request, { timeoutMs: STORE_TIMEOUT_MS }),
+  )
 }
 
 /** The connection may be lost while the work continues on another broker. */

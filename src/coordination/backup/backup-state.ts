@@ -31,6 +31,23 @@ export interface TopicRestore {
   readonly failure: string | null
 }
 
+/** The names of the catalogs that this cluster wrote, or may have. See `own-catalogs.ts`. */
+export interface OwnCatalogs {
+  /** Of the last term that kept this up to date. */
+  readonly epoch: number
+  readonly confirmed: string | null
+  /** Names up to this one are not questioned. */
+  readonly floor: string
+  /** Those above it, in order. */
+  readonly reserved: readonly string[]
+}
+
+/** The backup's points below the sequence have expired, even if no catalog could be written to say so. */
+export interface Expiry {
+  readonly backupId: string
+  readonly sequence: number
+}
+
 export interface BackupState {
   readonly revision: number
   /** Raised by each new backup leader. */
@@ -41,6 +58,8 @@ export interface BackupState {
   /** The backups that this cluster wrote earlier, or was restored from. */
   readonly earlierIds: readonly string[]
   readonly hasCatalog: boolean
+  readonly catalogs?: OwnCatalogs
+  readonly expired?: Expiry
   readonly newestPointMs: number | null
   /** When backups were last started, for the age of a point that is still missing. */
   readonly sinceMs: number | null

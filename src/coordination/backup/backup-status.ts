@@ -1,7 +1,9 @@
 /** Judges whether backups keep up, for health reports, metrics and `sluice backup status`. */
+
 import { booleanValue, numberValue } from '../configs/typed-value.ts'
 import { brokerConfig, type NodeFacts } from '../metadata/config-layers.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'
+import { damagedPointsProblem } from '../object-store/bucket-status.ts'
 import { backupStateOf, brokersWithoutBackups } from './backup-state.ts'
 
 /** A point may take this long, and two more intervals, before it counts as overdue. */
@@ -26,7 +28,13 @@ export function backupStatus(image: MetadataImage, node: NodeFacts, nowMs: numbe
   const obstacle = setupProblem(image, node)
   const waitedMs = newestPointAgeMs ?? nowMs - (sinceMs ?? nowMs)
   const isOverdue = obstacle !== null || waitedMs > 3 * intervalMs + GRACE_MS
-  return { isEnabled, intervalMs, newestPointAgeMs, isOverdue, problem: obstacle ?? problem }
+  return {
+    isEnabled,
+    intervalMs,
+    newestPointAgeMs,
+    isOverdue,
+    problem: obstacle ?? problem ?? damagedPointsProblem(image),
+  }
 }
 
 export function setupProblem(image: MetadataImage, { nodeId, statics }: NodeFacts): string | null {

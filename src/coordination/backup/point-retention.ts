@@ -1,5 +1,6 @@
 /** Plans which restore points and packs a backup keeps. */
-import type { Pack, PartitionCopy, RestorePoint } from '../../protocol/stored/backup.ts'
+import type { Catalog, Pack, PartitionCopy, RestorePoint } from '../../protocol/stored/backup.ts'
+import type { Expiry } from './backup-state.ts'
 
 const HOUR_MS = 3_600_000
 const DAY_MS = 24 * HOUR_MS
@@ -42,7 +43,7 @@ function usedBytesByPack(copies: Iterable<PartitionCopy>): Map<string, number> {
   return used
 }
 
-function refersTo({ sequence }: RestorePoint, { firstSequence, endSequence }: Pack): boolean {
+export function refersTo({ sequence }: RestorePoint, { firstSequence, endSequence }: Pack): boolean {
   return sequence >= firstSequence && sequence < endSequence
 }
 
@@ -66,6 +67,19 @@ export function retainedPacks(
   for (const [id, sizeBytes] of used)
     packs.push({ id, sizeBytes, firstSequence: sequence, endSequence: IN_USE })
   return packs
+}
+
+export function isExpired(expiry: Expiry | undefined, backupId: string, { sequence }: RestorePoint): boolean {
+  return expiry?.backupId === backupId && sequence < expiry.sequence
+}
+
+/** The catalog without the points that the metadata records as expired, and without the packs that only those refer to. */
+export function withoutExpired(catalog: Catalog, backupId: string, expiry: Expiry | undefined): Catalog {
+  const points = catalog.points.filter((point) => !isExpired(expiry, backupId, point))
+  if (points.length === catalog.points.length) return catalog
+  const isUsed = (pack: Pack): boolean =>
+    pack.endSequence === IN_USE || points.some((point) => refersTo(point, pack))
+  return { ...catalog, points, packs: catalog.packs.filter(isUsed) }
 }
 
 export function sparsePackIds(packs: readonly Pack[], copies: Iterable<PartitionCopy>): Set<string> {

@@ -110,6 +110,10 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'object.store.region': 'Region of the bucket. The default is `AWS_REGION`, and then `us-east-1`.',
   'object.store.secret.access.key': 'Secret of `object.store.access.key.id`.',
   'object.store.url': '`s3://BUCKET/PREFIX`, or `file:///DIR` for a directory that all brokers share.',
+  'object.store.verify.bytes.per.second': 'Rate at which the cluster reads its objects back.',
+  'object.store.verify.interval.ms':
+    'Time between two readings of all objects; -1 only looks for missing ones.',
+  'object.store.verify.requests.per.second': 'Rate of the requests of that verification.',
   'observability.listener': '`HOST:PORT` that serves `/metrics` and the health checks.',
   'observability.names.enable': 'Exports the series that name topics and groups.',
   'observability.series.max': 'Most series of topics, partitions or groups that a node exports per metric.',

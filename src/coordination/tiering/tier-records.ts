@@ -1,8 +1,10 @@
 /** The states of tiered partitions that a cluster starts with after a recovery or a restore. */
+
 import type { PartitionCopy } from '../../protocol/stored/backup.ts'
 import { TIERING_FEATURE } from '../metadata/features.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'
 import type { MetadataRecord } from '../metadata/record.ts'
+import { bucketEntry, entryRecord } from '../object-store/bucket-state.ts'
 import {
   emptyTier,
   isTieringEnabled,
@@ -12,14 +14,23 @@ import {
   tierStateRecord,
 } from './tier-state.ts'
 
+export function supportsTiering({ brokers }: MetadataImage): boolean {
+  return [...brokers.values()].some(({ features }) =>
+    features.some(({ name }) => name === TIERING_FEATURE.name),
+  )
+}
+
 /** The lost voters may have committed uploads that this image lacks, even the first ones of a partition. */
 export function* recoveredTierRecords(image: MetadataImage): Generator<MetadataRecord> {
+  if (supportsTiering(image)) yield entryRecord('isRecovered', 'true')
   if (tierOwnerOf(image) === null) return
+
+  const prefersLog = bucketEntry(image, 'conflict') !== null
   for (const { id, name, partitions } of image.topics.values()) {
     const fallback = isTieringEnabled(image, name) ? emptyTier(0) : null
     for (const partition of partitions.keys()) {
       const state = tierStateOf(image, id, partition) ?? fallback
-      if (state !== null) yield tierStateRecord(id, partition, { ...state, isUnsure: true })
+      if (state !== null) yield tierStateRecord(id, partition, { ...state, isUnsure: true, prefersLog })
     }
   }
 }

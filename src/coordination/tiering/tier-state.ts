@@ -35,8 +35,10 @@ export interface TierState {
   /** Of the first segment, so that retention need not read the manifest to find that it has nothing to do. */
   readonly oldestMs: number
   readonly oldestEndOffset: number
-  /** Set by a recovery, whose metadata may lack the last uploads. The partition has no leader until the bucket was listed. */
+  /** The metadata may lack the last uploads. The partition has no leader until the bucket was listed. */
   readonly isUnsure: boolean
+  /** With `isUnsure`: a copy of the cluster may have made those uploads, so they must not replace a record of the log. */
+  readonly prefersLog?: boolean | undefined
   /** The offsets whose objects an operator has given up, in order. Consumers skip them. */
   readonly lostRanges?: readonly OffsetRange[]
 }
@@ -144,6 +146,16 @@ export function tierRecord(resourceName: string, name: string, value: string | n
  */
 export function tierOwnerOf(image: MetadataImage): string | null {
   return configsOf(image, { type: TIER_RESOURCE_TYPE, name: '' }).get(OWNER_CONFIG) ?? null
+}
+
+/** Whether a partition has retained records under the cluster's own prefix. */
+export function isOwnerInUse(image: MetadataImage): boolean {
+  const ownerId = tierOwnerOf(image)
+  if (ownerId === null) return false
+  const prefix = tierKeys.owner(ownerId)
+  return [...tieredPartitions(image)].some(
+    ({ topicId, state }) => image.topics.has(topicId) && state.manifestKey?.startsWith(prefix),
+  )
 }
 
 /** Why the broker's last upload, read or sweep failed. It names no topic, because health reports show it. */

@@ -5,6 +5,7 @@
  * The feature is finalized for as long as the cluster owns a prefix. That keeps out the nodes that would take a log's first
  * offset for the partition's.
  */
+
 import { errorCode } from '../../protocol/errors.ts'
 import type { UpdateTiersRequest, UpdateTiersResponse } from '../../protocol/extensions/tier.ts'
 import { nodeProblem, type QuorumFacts } from '../metadata/decide/update-features.ts'
@@ -12,6 +13,7 @@ import type { MetadataDecision } from '../metadata/decision.ts'
 import { TIERING_FEATURE } from '../metadata/features.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'
 import type { MetadataRecord } from '../metadata/record.ts'
+import { deletionRecord, generationName } from '../object-store/bucket-state.ts'
 import {
   encodeTierState,
   isTieringEnabled,
@@ -27,7 +29,7 @@ import {
 
 type Change = UpdateTiersRequest['changes'][number]
 
-function ownerRecords(ownerId: string | null): MetadataRecord[] {
+export function ownerRecords(ownerId: string | null): MetadataRecord[] {
   const featureLevel = ownerId === null ? 0 : TIERING_FEATURE.max
   return [
     { type: 'FeatureLevelRecord', value: { name: TIERING_FEATURE.name, featureLevel } },
@@ -51,10 +53,19 @@ function changeError(image: MetadataImage, brokerId: number, change: Change): nu
   return isLeader ? errorCode.NONE : errorCode.FENCED_LEADER_EPOCH
 }
 
-function changeRecord({ topicId, partition, before, after }: Change, nextOffset: number): MetadataRecord {
-  const state: TierState | null = after === null ? null : JSON.parse(after)
-  const isNew = before === null && state !== null
-  return tierStateRecord(topicId, partition, isNew ? { ...state, generation: nextOffset } : state)
+/** A removed state leaves a record of the deletion, without which no sweep deletes its objects. */
+function changeRecords({ topicId, partition, before, after }: Change, nextOffset: number): MetadataRecord[] {
+  if (after !== null) {
+    const state: TierState = JSON.parse(after)
+    return [
+      tierStateRecord(topicId, partition, before === null ? { ...state, generation: nextOffset } : state),
+    ]
+  }
+  if (before === null) return []
+
+  const { generation, revision }: TierState = JSON.parse(before)
+  const name = generationName({ topicId, partition, generation })
+  return [tierStateRecord(topicId, partition, null), deletionRecord(name, revision)]
 }
 
 export function decideUpdateTiers(
@@ -94,6 +105,6 @@ export function decideUpdateTiers(
 
   const errorCodes = changes.map((change) => changeError(image, brokerId, change))
   for (const [index, change] of changes.entries())
-    if (errorCodes[index] === errorCode.NONE) records.push(changeRecord(change, nextOffset))
+    if (errorCodes[index] === errorCode.NONE) records.push(...changeRecords(change, nextOffset))
   return { records, reply: { errorCode: errorCode.NONE, errorMessage: null, errorCodes } }
 }

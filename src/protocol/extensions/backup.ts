@@ -79,6 +79,8 @@ export const backup = api({
         isRequested: bool(),
         topicCount: int32(),
         sizeBytes: float64(),
+        // The cluster knows that it does not restore completely.
+        isDamaged: bool({ tag: 0, default: false }),
       }),
       { default: [] },
     ),

@@ -7,6 +7,7 @@ import type { UnknownTaggedField } from '../schema/field.ts'
 import type { Api } from '../schema/message.ts'
 import { backup, backupStep, updateBackup } from './backup.ts'
 import { balance } from './balance.ts'
+import { manageBucket, updateBucket } from './bucket.ts'
 import { describeHealth } from './describe-health.ts'
 import { drainProducers } from './drain-producers.ts'
 import { explain } from './explain.ts'
@@ -31,6 +32,8 @@ export const extensionApis = [
   verifyReplica,
   digestReplica,
   discardCorrupt,
+  updateBucket,
+  manageBucket,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'

@@ -1,5 +1,16 @@
-/** ReadReplica (1010): a replica with a corrupt log reads verified batches from any other replica. */
-import { bool, bytes, int16, int32, int64, uuid, type Value } from '../schema/field.ts'
+/** ReadReplica (1010): reads verified batches from any replica, to repair a log or an object. */
+import {
+  array,
+  bool,
+  bytes,
+  float64,
+  int16,
+  int32,
+  int64,
+  struct,
+  uuid,
+  type Value,
+} from '../schema/field.ts'
 import { api } from '../schema/message.ts'
 
 export const readReplica = api({
@@ -16,6 +27,7 @@ export const readReplica = api({
     toOffset: int64(),
     // False only verifies them.
     includeRecords: bool(),
+    includeAborts: bool({ tag: 0, default: false }),
   },
   response: {
     errorCode: int16(),
@@ -28,6 +40,11 @@ export const readReplica = api({
     // Of the part's last offset.
     leaderEpoch: int32(),
     records: bytes(),
+    // The aborted transactions that overlap the requested offsets, for the index of a tiered segment.
+    aborts: array(struct({ producerId: int64(), firstOffset: float64(), lastOffset: float64() }), {
+      tag: 0,
+      default: [],
+    }),
   },
 })
 

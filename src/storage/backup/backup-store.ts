@@ -26,8 +26,6 @@ const CATALOG_KEY = /^backups\/catalogs\/([\w-]{22})\/\d{10}-\d{12}$/
 export const backupKeys = {
   catalogs: (backupId: string) => `${CATALOGS}${backupId}/`,
   data: (backupId: string) => `backups/data/${backupId}/`,
-  catalog: (backupId: string, epoch: number, sequence: number) =>
-    `${CATALOGS}${backupId}/${String(epoch).padStart(10, '0')}-${String(sequence).padStart(12, '0')}`,
   manifest: (backupId: string, id: string) => `backups/data/${backupId}/manifests/${id}`,
   pack: (backupId: string, id: string) => `backups/data/${backupId}/packs/${id}`,
 }

@@ -139,7 +139,8 @@ function chain(
   return segments
 }
 
-function agreesWith(state: ManifestSummary, all: readonly RemoteSegment[]): boolean {
+/** Whether the segments can be those of the state's manifest, or some of them. */
+export function agreesWith(state: ManifestSummary, all: readonly RemoteSegment[]): boolean {
   const segments = all.filter((segment) => !isPlaceholder(segment))
   const sizeBytes = segments.reduce((sum, { recordBytes }) => sum + recordBytes, 0)
   const newestMs = segments.reduce((max, { maxTimestampMs }) => Math.max(max, maxTimestampMs), -1)

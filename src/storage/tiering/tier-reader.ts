@@ -31,6 +31,7 @@ export interface TierReaderOptions {
   readonly clock: Clock
   readonly store: TierStore
   readonly cacheBytes: () => number
+  readManifest(key: string): Promise<readonly RemoteSegment[]>
   /** Wraps each request to the store, for throttles and metrics. */
   load<T>(sizeBytes: number, request: () => Promise<T>): Promise<T>
 }
@@ -203,8 +204,8 @@ export class TierReader {
   }
 
   #manifest(key: string): Lookup<readonly RemoteSegment[]> {
-    const { store, load } = this.#options
-    return this.#manifests.get(key, 0, () => load(0, () => store.readManifest(key)))
+    const { readManifest, load } = this.#options
+    return this.#manifests.get(key, 0, () => load(0, () => readManifest(key)))
   }
 
   #index(segment: RemoteSegment): Lookup<SegmentIndex> {

@@ -8,6 +8,7 @@ import { encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
 import { consumerProtocolSubscription } from '../../../src/protocol/consumer-protocol.ts'
 import { backup, backupAction, backupStep, stepAction } from '../../../src/protocol/extensions/backup.ts'
 import { balance, balanceAction } from '../../../src/protocol/extensions/balance.ts'
+import { bucketAction, manageBucket } from '../../../src/protocol/extensions/bucket.ts'
 import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'
 import { drainProducers } from '../../../src/protocol/extensions/drain-producers.ts'
 import { explain } from '../../../src/protocol/extensions/explain.ts'
@@ -237,6 +238,7 @@ const adminRequests: readonly TypicalRequest[] = [
     toOffset: 1n,
     includeRecords: true,
   })),
+  typical(manageBucket, () => ({ action: bucketAction.status })),
   typical(backupStep, () => ({ action: stepAction.finish })),
   typical(explain, (_version, { topic }) => ({ groupId: 'g', topics: [{ name: topic, partitions: [0] }] })),
   typical(verifyReplica, (_, { topic }) => ({ topic, partition: 0, offset: 0 })),

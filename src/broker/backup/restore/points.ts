@@ -22,6 +22,8 @@ const STEP_EXTENTS_MAX = 1_000
 
 export interface ListedPoint extends RestorePoint, Pick<Catalog, 'clusterId' | 'startedMs'> {
   readonly backupId: string
+  /** Only a cluster knows of damage without reading the point. */
+  readonly isDamaged: boolean
 }
 
 export interface PointListing {
@@ -46,7 +48,7 @@ export interface OpenedPoint {
 const notFound = (message: string): Error => new BackupError(errorCode.RESOURCE_NOT_FOUND, message)
 
 /** Falls back on the previous catalog, with a warning. */
-async function readNewest(
+export async function readNewest(
   store: BackupStore,
   keys: readonly string[],
   warnings: string[],
@@ -71,7 +73,9 @@ export async function listPoints(store: BackupStore, backupIds?: readonly string
       const catalog = backupIds?.includes(backupId) === false ? null : await readNewest(store, keys, warnings)
       if (catalog === null) continue
       const { clusterId, startedMs } = catalog
-      points.push(...catalog.points.map((point) => ({ ...point, backupId, clusterId, startedMs })))
+      points.push(
+        ...catalog.points.map((point) => ({ ...point, backupId, clusterId, startedMs, isDamaged: false })),
+      )
     }
     // A clock may have been set back, so the sequence decides within a backup.
     points.sort((a, b) => a.startedMs - b.startedMs || a.sequence - b.sequence)

@@ -6,6 +6,7 @@ import type { World } from '../../../runtime/world.ts'
 import type { LogManager } from '../../../storage/directories/log-manager.ts'
 import type { Semaphore } from '../../../storage/semaphore.ts'
 import type { Backups } from '../../backup/backups.ts'
+import type { BucketAdmin } from '../../bucket/bucket-admin.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Settings } from '../../config/settings.ts'
 import type { ClusterHealth } from '../../controller/cluster-health.ts'
@@ -66,6 +67,7 @@ export interface BrokerServices {
   readonly usage: UsageMetering
   /** Null without an object store. Set before the listeners open. */
   backups: Backups | null
+  bucketAdmin: BucketAdmin | null
   readonly traffic: TopicTraffic
   readonly rejectedBatches: RateLimitedWarning
   readonly verificationSlots: Semaphore
