@@ -97,6 +97,18 @@ groups:
         labels: { severity: warning }
         annotations:
           summary: "There is no recent restore point. `sluice backup status` says why."
+      - alert: SluiceBackupDamaged
+        expr: max by (job) (sluice_backup_damaged_points) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "Restore points need objects that are missing or corrupt. `sluice bucket status` lists them."
+      - alert: SluiceBucketConflict
+        expr: max by (job) (sluice_bucket_conflict) > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: "The bucket has another writer or a newer history, so nothing is deleted. See `sluice bucket status`."
       - alert: SluiceTieredStorageFailing
         expr: sluice_tiered_failing > 0
         for: 5m

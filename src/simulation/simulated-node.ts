@@ -99,6 +99,8 @@ export class SimulatedNode {
   readonly alterations: AlteredBatch[] = []
   /** The latest metadata that any incarnation has applied. */
   image: MetadataImage = emptyImage
+  /** Replace the cluster's static configs from the next start on. Null removes one. */
+  ownSettings: Readonly<Record<string, string | null>> = {}
   /** The maximum extra latency of a disk operation. */
   slowDiskMs = 0
   /** The operations that hang, and their withheld completions. */
@@ -223,9 +225,9 @@ export class SimulatedNode {
     this.disk = this.#newDisk()
   }
 
-  /** Takes a snapshot of the volume, which holds what a power loss would leave. */
-  copyDisk(): MemoryDisk {
-    const copy = this.disk.copy(this.#diskOptions())
+  /** Takes a snapshot of a volume for this node. It holds what a power loss would leave. */
+  copyDisk(source = this.disk): MemoryDisk {
+    const copy = source.copy(this.#diskOptions())
     copy.crash((limit) => this.#random.below(limit))
     copy.remove(FOREIGN_FILE)
     return copy
@@ -322,7 +324,8 @@ export class SimulatedNode {
         listeners: `PLAINTEXT://${this.host}:${CLIENT_PORT},CONTROLLER://${this.host}:${CONTROLLER_PORT}`,
         'controller.quorum.voters': listed,
         ...settings,
-      }),
+        ...this.ownSettings,
+      }).filter(([, value]) => value !== null),
     })
     if (!loaded.ok) throw new Error(loaded.problems.join('; '))
     return loaded.config

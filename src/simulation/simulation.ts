@@ -30,6 +30,8 @@ export interface SimulationOptions {
   /** Keeps the transcript's lines. Otherwise only their hash is kept. */
   readonly keepsLines?: boolean
   readonly hooks?: SimulationHooks
+  /** That of another simulation, for a cluster that runs at the same time on a network of its own. */
+  readonly queue?: EventQueue
   /** See `EventQueue`. */
   readonly hostTurn: () => Promise<void>
 }
@@ -61,7 +63,7 @@ export class Simulation {
   constructor(options: SimulationOptions) {
     const { seed, nodes, settings = {}, keepsLines = false, hooks = {}, hostTurn } = options
     this.random = new SeededRandom(seed)
-    this.queue = new EventQueue(this.random.stream('order'), hostTurn)
+    this.queue = options.queue ?? new EventQueue(this.random.stream('order'), hostTurn)
     this.transcript = new Transcript(() => this.queue.nowMs, keepsLines)
     this.links = new VirtualLinks(this.queue, this.random.stream('links'))
     this.network = new VirtualNetwork(this.links, this.random.stream('network'))

@@ -21,6 +21,9 @@ it('needs the documented rights for each command', async () => {
   const COMMANDS = [
     'backup status',
     'backup list',
+    'bucket status',
+    'bucket discard',
+    'bucket accept-loss',
     'backup create',
     'backup verify',
     'topic restore orders --as copy',
@@ -37,11 +40,11 @@ it('needs the documented rights for each command', async () => {
 
   expect(await allowed()).toEqual([])
   await grant('*', onCluster('DESCRIBE'))
-  expect(await allowed()).toEqual(COMMANDS.slice(0, 2))
+  expect(await allowed()).toEqual(COMMANDS.slice(0, 3))
   await grant('*', onCluster('ALTER'), onTopic('DESCRIBE', '', '*'))
-  expect(await allowed()).toEqual(COMMANDS.slice(0, 4))
+  expect(await allowed()).toEqual(COMMANDS.slice(0, 7))
   await grant('*', onTopic('READ', '', 'orders'))
-  expect(await allowed()).toEqual(COMMANDS.slice(0, 4))
+  expect(await allowed()).toEqual(COMMANDS.slice(0, 7))
   await grant('*', onTopic('CREATE', '', 'copy'))
   expect(await allowed()).toEqual(COMMANDS)
 

@@ -233,12 +233,16 @@ export class BucketAdmin {
   async #acceptLoss(validateOnly: boolean): Promise<Result> {
     const { services, backups, tiering } = this.#env
     const { tracker } = this.#verifier
-    const found = await this.#findDamage()
+    const references = await tracker.findMissing()
+    if (!validateOnly) {
+      // The operator confirms that this is the right bucket, even if it is empty.
+      await tiering?.owner.restoreMarker()
+      await tracker.repairSegments(references)
+    }
+    const found = await tracker.publish()
     const unreadable = found.unreadable.filter(({ isSegment }) => isSegment)
     if (validateOnly) return describeDamage({ ...found, unreadable })
 
-    // The operator has thereby confirmed that this is the right bucket, even if it is empty.
-    if (unreadable.length > 0) await tiering?.owner.restoreMarker()
     const tiers = Array.from(Map.groupBy(unreadable, partitionKey).values(), (ranges) => {
       const { topicId, partition, state } = ranges[0] as UnreadableRange
       const lostRanges = withLostRanges(

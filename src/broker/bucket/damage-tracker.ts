@@ -72,7 +72,7 @@ export class DamageTracker {
 
   /** Reads the object. Returns whether it is valid. */
   async check(key: string, reference: Reference): Promise<boolean> {
-    await this.#pace(1, sizeBytesMinOf(reference))
+    await this.#pace(1, this.#findings.get(key)?.fault === 'missing' ? 0 : sizeBytesMinOf(reference))
     const fault = await checkObject(this.#env.backups.store, key).then(
       (sizeBytes): Fault | null => (sizeBytes < sizeBytesMinOf(reference) ? 'corrupt' : null),
       (error: unknown): Fault => {
@@ -135,14 +135,27 @@ export class DamageTracker {
     if ((await this.publish()).needsNewPoint) backups.leader.renewPoint()
   }
 
+  /** Before an operator gives them up. Rejects if the store fails. */
+  async repairSegments({ byKey }: References): Promise<void> {
+    for (const [key, { fault }] of [...this.#findings]) {
+      const reference = byKey.get(key)
+      if (reference?.kind === 'segment') await this.#rewrite(key, reference, fault)
+    }
+  }
+
+  async #rewrite(key: string, reference: Reference, fault: Fault): Promise<boolean> {
+    const isLost = fault !== 'incompatible' && fault !== 'refused'
+    if (!isLost || !(await this.#repair.repair(key, reference))) return false
+    this.#findings.delete(key)
+    this.#env.services.world.log.warn(`${faultText(key, fault)}, and was written again`)
+    return true
+  }
+
   async #repairOne(key: string, reference: Reference, finding: Finding): Promise<void> {
     // The operator may have put it back, or the first read was at fault.
     if (await this.check(key, reference)) return
-    const isLost = finding.fault !== 'incompatible' && finding.fault !== 'refused'
-    if (isLost && (await this.#repair.repair(key, reference))) {
-      this.#findings.delete(key)
-      this.#env.services.world.log.warn(`${faultText(key, finding.fault)}, and was written again`)
-    } else finding.roundsLeft = Math.min(RETRY_ROUNDS_MAX, 2 ** finding.attempts++)
+    if (!(await this.#rewrite(key, reference, finding.fault)))
+      finding.roundsLeft = Math.min(RETRY_ROUNDS_MAX, 2 ** finding.attempts++)
   }
 
   /** Readers rebuild the manifest of a tiered partition. */

@@ -3,32 +3,22 @@
  *
  * It overwrites only with a complete replacement, and only this cluster's own objects.
  */
+
 import type { TierState } from '../../coordination/tiering/tier-state.ts'
-import { baseOffset, lastOffset, lastOffsetDelta, recordCount } from '../../protocol/records/batch.ts'
 import type { Extent, PartitionCopy } from '../../protocol/stored/backup.ts'
-import { type RemoteSegment, type SegmentIndex, tierKeys } from '../../protocol/stored/tier.ts'
-import { batchesIn } from '../../storage/backup/extent-reader.ts'
+import { tierKeys } from '../../protocol/stored/tier.ts'
 import { nullIfLost, openBlocks, readRange } from '../../storage/object-store/blocks.ts'
-import { joinPack, rebuildSegment, sealRange } from '../../storage/object-store/object-rewrite.ts'
+import { joinPack, sealRange } from '../../storage/object-store/object-rewrite.ts'
 import { isPlaceholder } from '../../storage/tiering/manifest-rebuild.ts'
 import { TierStore } from '../../storage/tiering/tier-store.ts'
-import { ReplicaSources } from '../repair/replica-sources.ts'
+import {
+  type Build,
+  buildFromReplicas,
+  type PartitionId,
+  rewriteSegment,
+} from '../object-store/replica-copies.ts'
 import type { BucketEnvironment, Pace } from './environment.ts'
 import { pointsOf, type Reference, type ReferenceFinder, type TierUser } from './references.ts'
-
-type PartitionId = Pick<PartitionCopy, 'topicId' | 'partition'>
-type Offsets = Pick<Extent, 'baseOffset' | 'endOffset' | 'leaderEpoch'>
-type Build = (batches: readonly Buffer[], aborts: SegmentIndex['aborts']) => Buffer | null
-
-/** Whether the batches have a record at every offset. Otherwise compaction may have removed some that the object had. */
-function isDense(batches: readonly Buffer[], offsets: Offsets): boolean {
-  let nextOffset = offsets.baseOffset
-  for (const batch of batches) {
-    if (baseOffset(batch, 0) > nextOffset || recordCount(batch, 0) <= lastOffsetDelta(batch, 0)) return false
-    nextOffset = lastOffset(batch, 0) + 1
-  }
-  return nextOffset === offsets.endOffset
-}
 
 /** The state among those of one manifest that needs the most of it. */
 export function earliestState(users: readonly TierUser[]): TierState {
@@ -48,9 +38,10 @@ export class ObjectRepair {
 
   /** Returns whether the object was replaced. */
   async repair(key: string, reference: Reference): Promise<boolean> {
+    const { services, backups } = this.#env
     switch (reference.kind) {
       case 'catalog':
-        await this.#env.backups.leader.submit(async ({ ledger }) => await ledger?.write(null))
+        await backups.leader.submit(async ({ ledger }) => await ledger?.write(null))
         return true
       case 'point':
         return false
@@ -62,7 +53,10 @@ export class ObjectRepair {
       case 'manifest':
         return (await this.#isOwn(key)) && (await this.#repairManifest(key, earliestState(reference.users)))
       case 'segment':
-        return (await this.#isOwn(key)) && (await this.#repairSegment(reference.segment, reference.users))
+        return (
+          (await this.#isOwn(key)) &&
+          (await rewriteSegment(services, backups.store, reference.users[0] as TierUser, reference.segment))
+        )
     }
   }
 
@@ -85,15 +79,6 @@ export class ObjectRepair {
     return true
   }
 
-  async #repairSegment(segment: RemoteSegment, [user]: readonly TierUser[]): Promise<boolean> {
-    const { cipher } = this.#env.backups.store
-    const build: Build = (batches, aborts) => rebuildSegment(cipher, segment, batches, aborts)
-    return await this.#put(
-      tierKeys.segment(segment),
-      await this.#buildFromReplicas(user as TierUser, segment, build),
-    )
-  }
-
   async #buildPack(key: string, reference: Reference & { kind: 'pack' }): Promise<Buffer | null> {
     const { objects, cipher } = this.#env.backups.store
     const extents = await this.#findExtents(reference)
@@ -111,7 +96,8 @@ export class ObjectRepair {
         return blocks && Buffer.concat(blocks.map(({ bytes }) => bytes))
       }
       const bytes =
-        (await salvage(extent).catch(nullIfLost)) ?? (await this.#buildFromReplicas(extent, extent, build))
+        (await salvage(extent).catch(nullIfLost)) ??
+        (await buildFromReplicas(this.#env.services, extent, extent, build))
       if (bytes === null) return null
       parts.push({ position: extent.position, bytes })
     }
@@ -143,33 +129,5 @@ export class ObjectRepair {
       add((await store.readManifest(backupId, manifestId).catch(nullIfLost))?.partitions)
     }
     return [...byPosition.values()]
-  }
-
-  /** Tries each replica that has the same leader epoch at the last offset, and so the same records (KIP-101). */
-  async #buildFromReplicas(
-    { topicId, partition: index }: PartitionId,
-    offsets: Offsets,
-    build: Build,
-  ): Promise<Buffer | null> {
-    const { services } = this.#env
-    const topic = services.quorum.image.topics.get(topicId)
-    const assigned = topic?.partitions.get(index)
-    if (topic === undefined || assigned === undefined) return null
-
-    const sources = new ReplicaSources(services, { topic: topic.name, topicId, index, assigned })
-    const wanted = { fromOffset: offsets.baseOffset, toOffset: offsets.endOffset }
-    try {
-      for (const brokerId of new Set([...assigned.isr, ...assigned.replicas])) {
-        const { copies } = await sources.fetchCopies(brokerId, wanted)
-        const batches = copies.flatMap(({ records }) => [...batchesIn(records)])
-        const isSameEpoch = offsets.leaderEpoch < 0 || copies.at(-1)?.leaderEpoch === offsets.leaderEpoch
-        if (!isSameEpoch || !isDense(batches, offsets)) continue
-        const body = build(batches, await sources.fetchAborts(brokerId, wanted))
-        if (body !== null) return body
-      }
-      return null
-    } finally {
-      sources.close()
-    }
   }
 }

@@ -29,6 +29,10 @@ export class Verifier {
   #tracker: DamageTracker | null = null
   /** The references of the previous round. */
   #previous: ReadonlyMap<string, Reference> | null = null
+  /** The new objects that are still to be read, oldest first. */
+  #unread: string[] = []
+  /** What the current pass need not read again. */
+  readonly #readInPass = new Set<string>()
   #roundStartMs = Number.NEGATIVE_INFINITY
   /** Damage was found, or the round has failed, so the next one begins early. */
   #isUrgent = false
@@ -101,11 +105,17 @@ export class Verifier {
     }
 
     const references = await tracker.findMissing()
+    this.#queueNew(references)
     await tracker.publish()
     await tracker.repairAll(references, timeBox())
     if (references.byKey.size > 0) await this.#read(tracker, references, timeBox())
-    this.#previous = references.byKey
     this.#problem = null
+  }
+
+  #queueNew({ byKey }: References): void {
+    const added = [...byKey.keys()].filter((key) => this.#previous?.has(key) === false)
+    this.#unread = [...this.#unread.filter((key) => byKey.has(key)), ...added]
+    this.#previous = byKey
   }
 
   async #read(tracker: DamageTracker, { byKey }: References, mayContinue: () => boolean): Promise<void> {
@@ -118,19 +128,20 @@ export class Verifier {
       .filter((key) => cursor !== null && key > cursor)
       .sort()
       .reverse()
-    const added = keys.filter((key) => this.#previous?.has(key) === false)
-    const checked = new Set<string>()
+    if (cursor === '') this.#readInPass.clear()
+    const added = this.#unread
     const check = async (key: string | undefined): Promise<void> => {
-      if (key === undefined || checked.has(key) || tracker.has(key)) return
+      if (key === undefined || this.#readInPass.has(key) || tracker.has(key)) return
       if (!(await tracker.check(key, byKey.get(key) as Reference))) this.#isUrgent = true
-      checked.add(key)
+      if (cursor !== null) this.#readInPass.add(key)
     }
 
     try {
       while (ahead.length + added.length > 0 && mayContinue()) {
         await check(ahead.at(-1))
         cursor = ahead.pop() ?? cursor
-        await check(added.pop())
+        await check(added.at(-1))
+        added.pop()
       }
     } finally {
       if (cursor !== null && ahead.length === 0) {

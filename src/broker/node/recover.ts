@@ -19,6 +19,7 @@ import {
   recoveryRecords,
 } from '../../coordination/metadata/recovery-plan.ts'
 import type { Voter } from '../../coordination/raft/message.ts'
+import { supportsTiering } from '../../coordination/tiering/tier-records.ts'
 import { baseOffset, lastOffset, leaderEpoch, maxTimestamp } from '../../protocol/records/batch.ts'
 import { type DirectoryLock, type Disk, joinPath } from '../../runtime/disk.ts'
 import { randomUuid } from '../../runtime/random.ts'
@@ -67,6 +68,8 @@ export interface RecoveryReport {
   /** The records from the first corrupt batch on, which the recovery gives up. */
   readonly lostMetadataRecords: number
   readonly partitions: readonly RecoveredPartition[]
+  /** The bucket may have records that the listed logs lack. */
+  readonly usesTiering: boolean
   /** A recovery was executed, now or earlier, and the node has not started since. */
   readonly isRecovered: boolean
 }
@@ -182,6 +185,7 @@ async function recoverNode(
     lastMetadataMs: stored.lastRecordMs,
     lostMetadataRecords: knownEndOffset - stored.endOffset,
     partitions,
+    usesTiering: supportsTiering(stored.image),
     isRecovered: execute || pending !== null,
   }
 }

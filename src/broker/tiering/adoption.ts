@@ -3,18 +3,23 @@
  *
  * The newest upload need not have been committed. It still has only records that were below a last stable offset.
  */
+
 import { assert } from '../../common/assert.ts'
 import { deletedGenerations, generationName } from '../../coordination/object-store/bucket-state.ts'
 import { emptyTier, type TierState, withManifest, withStart } from '../../coordination/tiering/tier-state.ts'
 import { leaderEpoch } from '../../protocol/records/batch.ts'
 import { parseTierKeys, type RemoteSegment, type TierObject, tierKeys } from '../../protocol/stored/tier.ts'
 import { randomUuid } from '../../runtime/random.ts'
-import { nullIfLost } from '../../storage/object-store/blocks.ts'
+import { checkObject, nullIfLost } from '../../storage/object-store/blocks.ts'
 import { agreesWith, describeSegment, fetchSegments } from '../../storage/tiering/manifest-rebuild.ts'
 import { readBatchesFrom } from '../../storage/tiering/segment-comparison.ts'
 import { readIntactCopy } from '../../storage/verification/intact-copy.ts'
+import { rewriteSegment } from '../object-store/replica-copies.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { TierEnvironment } from './environment.ts'
+
+/** The partition has no leader meanwhile. Older segments are the likeliest to have been verified. */
+const READ_SEGMENTS_MAX = 16
 
 /** A state to continue with, and the segments of its manifest. */
 interface Candidate {
@@ -78,9 +83,28 @@ export class Adoption {
       const adopted = (await this.#extend(found?.state ?? base, listed)) ?? found
       if (adopted === null) continue
       assert(adopted.state.endOffset >= base.endOffset, 'an adoption keeps every committed upload')
+      await this.#saveLocalCopies(adopted, listed)
       return adopted.state
     }
     return unchanged
+  }
+
+  /** A log that ends below the uploads is about to be emptied, and may have the last good copy of a segment. */
+  async #saveLocalCopies({ state, segments }: Candidate, listed: readonly TierObject[]): Promise<void> {
+    const { services, store } = this.#env
+    const { topicId, index: partition, log } = this.#partition
+    if (log.logEndOffset >= state.endOffset) return
+    const present = new Set(listed.map(({ key }) => key))
+    const local = segments.filter(
+      ({ baseOffset, endOffset }) => baseOffset >= log.logStartOffset && endOffset <= log.logEndOffset,
+    )
+    for (const [index, segment] of local.reverse().entries()) {
+      const key = tierKeys.segment(segment)
+      const isValid =
+        present.has(key) &&
+        (index >= READ_SEGMENTS_MAX || (await checkObject(store, key).catch(nullIfLost)) !== null)
+      if (!isValid) await rewriteSegment(services, store, { topicId, partition }, segment)
+    }
   }
 
   /** Any attempt at the newest revision may be the committed one, and the longest has all of its offsets. */

@@ -15,6 +15,7 @@ interface Report {
   readonly lostNodes: readonly number[]
   readonly lastMetadataMs: number | null
   readonly lostMetadataRecords: number
+  readonly usesTiering: boolean
   readonly isRecovered: boolean
   readonly partitions: readonly {
     readonly topic: string
@@ -33,6 +34,9 @@ interface Flags {
   readonly output: OutputFormat
 }
 
+const TIERING_ADVICE =
+  'The bucket of tiered storage must be reachable at the start, when partitions adopt the uploads that this node has missed. Other objects are kept: run `sluice bucket status` afterwards.'
+
 function summaryOf({
   nodeId,
   clusterId,
@@ -40,6 +44,7 @@ function summaryOf({
   lastMetadataMs,
   lostMetadataRecords,
   partitions,
+  usesTiering,
   isRecovered,
 }: Report): string {
   const count = (outcome: string): number =>
@@ -56,6 +61,7 @@ function summaryOf({
     'If the other nodes ran on after this one stopped, everything they accepted since then is missing too.',
     'New records will reuse the offsets of the missing ones, and a consumer that keeps running can skip them without an error.',
     'Stop all consumers before you start the nodes. Before producers resume, reset any group whose committed offset is above an end offset listed here (`sluice group reset`).',
+    ...(usesTiering ? [TIERING_ADVICE] : []),
     isRecovered
       ? `Recovered. Start all nodes with their usual options; the others copy from node ${nodeId}.`
       : 'Nothing was changed. To continue the cluster from this node, repeat the command with --execute.',

@@ -31,14 +31,22 @@ export async function describeFeatures(cluster: Cluster): Promise<FeatureDescrip
     )
   })
   const [newest] = [...brokers].sort((a, b) => Number(b.finalizedFeaturesEpoch - a.finalizedFeaturesEpoch))
-  const names = new Set(brokers.flatMap(({ supportedFeatures }) => supportedFeatures.map(({ name }) => name)))
-  return [...names].sort().map((name) => ({
+  const offered = new Set(
+    brokers.flatMap(({ supportedFeatures }) => supportedFeatures.map(({ name }) => name)),
+  )
+  // Sluice's controller finalizes some levels by itself. Brokers do not offer those, and cannot register without them.
+  const levels = new Map(
+    newest?.finalizedFeatures.map(({ name, maxVersionLevel }) => [name, maxVersionLevel]),
+  )
+  return [...new Set([...offered, ...levels.keys()])].sort().map((name) => ({
     name,
-    finalizedLevel: newest?.finalizedFeatures.find((feature) => feature.name === name)?.maxVersionLevel ?? 0,
+    finalizedLevel: levels.get(name) ?? 0,
     maxLevels: new Map(
       brokers.map(({ nodeId, supportedFeatures }) => [
         nodeId,
-        supportedFeatures.find((feature) => feature.name === name)?.maxVersion ?? 0,
+        (offered.has(name)
+          ? supportedFeatures.find((feature) => feature.name === name)?.maxVersion
+          : levels.get(name)) ?? 0,
       ]),
     ),
   }))

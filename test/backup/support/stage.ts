@@ -24,7 +24,7 @@ const SETTINGS = {
   'usage.metering.enable': 'false',
 }
 
-/** Its nodes are stopped. `objects` is what the store holds at first. */
+/** Its nodes are stopped. `objects` is what the store holds at first. With `beside`, it shares that stage's time and store. */
 export function createStage({
   seed = 1,
   nodes = 3,
@@ -32,14 +32,17 @@ export function createStage({
   objects = new Map(),
   keepsLines = true,
   handlers = undefined,
+  beside = undefined,
+  wrapStore = (connected) => connected,
 } = {}) {
   const images = new Map()
-  const stores = (clock) => ({ open: ({ url }) => store.connect(clock, url) })
+  const stores = (clock) => ({ open: ({ url }) => wrapStore(store.connect(clock, url)) })
   const simulation = new Simulation({
     seed,
     nodes,
     settings: { ...SETTINGS, ...settings },
     keepsLines,
+    queue: beside?.simulation.queue,
     hostTurn: promiseTurn,
     hooks: {
       objects: stores,
@@ -48,7 +51,7 @@ export function createStage({
     },
   })
   const clock = simulation.clientClock()
-  const store = new MemoryStore(clock, simulation.random.stream('store'))
+  const store = beside?.store ?? new MemoryStore(clock, simulation.random.stream('store'))
   for (const [key, body] of objects) store.objects.set(key, body)
   const cluster = simulation.client('admin')
   const client = new Client(cluster)

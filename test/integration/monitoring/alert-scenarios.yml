@@ -25,6 +25,8 @@ tests:
       - { series: 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{job="s",instance="a"}', values: 0.05x60 }
       - { series: 'sluice_usage_unwritten_pages{job="s",instance="a"}', values: 2x60 }
       - { series: 'sluice_backup_overdue{job="s",instance="a"}', values: 1x60 }
+      - { series: 'sluice_backup_damaged_points{job="s",instance="a"}', values: 1x60 }
+      - { series: 'sluice_bucket_conflict{job="s",instance="a"}', values: 1x60 }
       - { series: 'sluice_tiered_failing{job="s",instance="a"}', values: 1x60 }
       - { series: 'sluice_metrics_dropped_series{job="s",instance="a"}', values: 2x60 }
       - { series: 'kafka_consumergroup_lag_sum{job="s",instance="a",consumergroup="stuck",topic="t"}', values: 5x60 }
@@ -48,6 +50,8 @@ tests:
           - { labels: '{alertname="SluiceConsumerStalled"}', value: 1 }
           - { labels: '{alertname="SluiceEventLoopSaturated"}', value: 1 }
           - { labels: '{alertname="SluiceBackupOverdue"}', value: 1 }
+          - { labels: '{alertname="SluiceBackupDamaged"}', value: 1 }
+          - { labels: '{alertname="SluiceBucketConflict"}', value: 1 }
           - { labels: '{alertname="SluiceTieredStorageFailing"}', value: 1 }
           - { labels: '{alertname="SluiceUsageNotWritten"}', value: 1 }
           - { labels: '{alertname="SluiceSeriesDropped"}', value: 1 }
@@ -70,6 +74,8 @@ tests:
       - { series: 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent{job="s",instance="a"}', values: 0.5x60 }
       - { series: 'sluice_usage_unwritten_pages{job="s",instance="a"}', values: 0x60 }
       - { series: 'sluice_backup_overdue{job="s",instance="a"}', values: 0x60 }
+      - { series: 'sluice_backup_damaged_points{job="s",instance="a"}', values: 0x60 }
+      - { series: 'sluice_bucket_conflict{job="s",instance="a"}', values: 0x60 }
       - { series: 'sluice_tiered_failing{job="s",instance="a"}', values: 0x60 }
       - { series: 'sluice_metrics_dropped_series{job="s",instance="a"}', values: 0x60 }
       - { series: 'kafka_consumergroup_lag_sum{job="s",instance="a",consumergroup="busy",topic="t"}', values: 5x60 }

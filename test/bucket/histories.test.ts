@@ -1,0 +1,374 @@
+/** A bucket that knows more than the metadata: after a recovery, on rolled-back disks, and beside a copy of the cluster. */
+import { describe, expect, it } from 'vitest'
+import {
+  createArchive,
+  range,
+  SWEPT_MS,
+  startArchive,
+  startEmpty,
+  TIERED,
+} from '../tiering/support/archive.ts'
+import {
+  BACKED_UP,
+  bucketStatus,
+  copyOf,
+  fill,
+  flipBit,
+  logOf,
+  recoverFromThird,
+  restart,
+  snapshotOf,
+  untilQuiet,
+  untilWarning,
+  watchDeletions,
+} from './support.ts'
+
+const untilUploaded = (archive, offset: number) =>
+  archive.until(() => archive.stateOf()?.endOffset === offset)
+
+describe('a recovery from a node that has missed the tiering of two topics', () => {
+  it.each([
+    ['with', true],
+    ['without', false],
+  ])('adopts one and keeps the other, %s an earlier tiered topic', async (_, hasOwner) => {
+    using archive = createArchive({ nodes: 3 })
+    const { simulation, admin, run } = archive
+    await simulation.start()
+    await run(
+      admin.createTopics([{ name: 't', replicas: [[1, 2, 3]], configs: { 'segment.bytes': '1048576' } }]),
+    )
+    if (hasOwner) await run(admin.createTopics([{ name: 'old', replicas: [[3]], configs: TIERED }]))
+    await archive.write(0, 15)
+    await simulation.pass(2_000)
+    await run(simulation.node(3).stop())
+
+    await archive.alter(TIERED)
+    await run(admin.createTopics([{ name: 'new', replicas: [[1], [2]], configs: TIERED }]))
+    await archive.write(15, 35)
+    await fill(archive, 'new', 0, 25, 1)
+    await simulation.pass(2_000)
+    const topicId = archive.imageOf().topicIds.get('new')
+    const deleted = watchDeletions(archive)
+
+    expect((await recoverFromThird(archive)).usesTiering).toBe(true)
+    await fill(archive, 't', 100, 101)
+    await simulation.pass(SWEPT_MS)
+    expect(await archive.numbers()).toEqual([...range(0, 30), 100])
+    expect(deleted).toEqual([])
+    await untilWarning(archive, 'newer history')
+    await untilWarning(archive, 'cannot account for')
+    expect(logOf(archive)).toContain('Adopted uploads of t-0')
+    expect((await bucketStatus(archive)).unknown).toMatchObject([
+      { topic: null, topicId, partition: 1, fromOffset: 0, toOffset: 20 },
+    ])
+
+    expect((await archive.sluice(`bucket adopt --as t -- ${topicId}`)).errors).toContain('already exists')
+    expect((await archive.sluice('bucket adopt nothing --as saved')).errors).toContain('No unknown object')
+    expect((await archive.sluice(`bucket adopt --as saved -- ${topicId}`)).output).toMatch(
+      /Created saved.*1 +0 to 19/s,
+    )
+    expect((await archive.sluice(`bucket adopt --as twice -- ${topicId}`)).errors).toContain(
+      'has a topic with that id',
+    )
+    await archive.json('bucket discard --execute')
+    await simulation.pass(SWEPT_MS)
+    expect(await archive.numbers('saved', 1)).toEqual(range(0, 20))
+    expect((await archive.sluice('bucket status')).exitCode).toBe(0)
+  })
+})
+
+describe('a recovery', () => {
+  async function startBehind() {
+    const archive = await startEmpty({ nodes: 3, replicas: [[1, 2, 3]] })
+    await archive.write(0, 15)
+    await archive.until(() => archive.stateOf(3)?.endOffset === 10)
+    await archive.run(archive.simulation.node(3).stop())
+    await archive.write(15, 35)
+    await untilUploaded(archive, 30)
+    return archive
+  }
+
+  it('adopts the segments when every manifest and the marker are lost', async () => {
+    using archive = await startBehind()
+    for (const key of [...archive.keys('.manifest'), ...archive.keys('/owner')])
+      archive.store.objects.delete(key)
+    await recoverFromThird(archive)
+    await fill(archive, 't', 100, 101)
+    expect(await archive.numbers()).toEqual([...range(0, 30), 100])
+  })
+
+  it.each([
+    ['missing', ({ store }, key) => store.objects.delete(key)],
+    ['corrupt', flipBit],
+  ])('saves a %s segment from the log that it is about to empty', async (_, damage) => {
+    using archive = await startBehind()
+    damage(archive, archive.keys('.0-10.segment')[0])
+    await recoverFromThird(archive)
+    expect(await archive.numbers()).toEqual(range(0, 30))
+  })
+
+  it('follows the deletions that a manifest records', async () => {
+    using archive = await startBehind()
+    await archive.deleteBefore(20)
+    await archive.simulation.pass(SWEPT_MS)
+    await recoverFromThird(archive)
+    expect(await archive.numbers()).toEqual(range(20, 30))
+  })
+
+  it('adopts the newest generation, after tiering was disabled and enabled', async () => {
+    using archive = await startBehind()
+    await archive.untilLocalStart(20)
+    archive.store.faults = { refuses: ['delete'] }
+    await archive.alter({ 'remote.storage.enable': 'false', 'remote.log.delete.on.disable': 'true' })
+    await archive.until(() => archive.stateOf() === null)
+    await archive.alter({ 'remote.storage.enable': 'true' })
+    await archive.write(35, 45)
+    await untilUploaded(archive, 40)
+    await recoverFromThird(archive)
+    expect(await archive.numbers()).toEqual(range(20, 40))
+  })
+})
+
+describe('disks that were rolled back', () => {
+  it('continue after the uploads, and delete nothing until an operator agrees', async () => {
+    using archive = await startArchive()
+    const rollBack = snapshotOf(archive)
+    await archive.write(55, 85)
+    await archive.simulation.pass(SWEPT_MS)
+    const deleted = watchDeletions(archive)
+    await rollBack()
+    await fill(archive, 't', 100, 101)
+    expect(await archive.numbers()).toEqual([...range(0, 80), 100])
+
+    await archive.deleteBefore(20)
+    await restart(archive)
+    await archive.simulation.pass(SWEPT_MS)
+    await untilWarning(archive, 'newer history')
+    expect((await archive.sluice('bucket discard')).output).toMatch(
+      /delete 3 tiered objects.*Nothing was changed/s,
+    )
+    expect(deleted).toEqual([])
+
+    await archive.json('bucket discard --execute')
+    await archive.simulation.pass(SWEPT_MS)
+    expect(archive.storedRanges()[0]).toBe('20-30')
+    expect(await archive.warnings()).toEqual([])
+  })
+
+  it('keep the uploads that new records have displaced, even without a mark', async () => {
+    using archive = await startArchive()
+    const rollBack = snapshotOf(archive)
+    await archive.write(55, 65)
+    await untilUploaded(archive, 60)
+    const [displaced] = archive.keys('.50-60.segment')
+    for (const key of archive.keys('writers/')) archive.store.objects.delete(key)
+    await rollBack()
+    await fill(archive, 't', 155, 165)
+    await untilWarning(archive, displaced)
+
+    await archive.deleteBefore(60)
+    await archive.simulation.pass(SWEPT_MS)
+    expect(archive.keys('.segment')).toContain(displaced)
+  })
+
+  it('start while the bucket is down, and say that they have not looked', async () => {
+    using archive = await startArchive()
+    archive.store.faults = { isDown: true }
+    await restart(archive)
+    await fill(archive, 't', 55, 56)
+    expect(logOf(archive)).toContain('Starting without looking for a newer history')
+  })
+
+  it('leave the points of their lost future as they are', async () => {
+    using archive = await startArchive({ settings: BACKED_UP })
+    await archive.json('backup create')
+    const rollBack = snapshotOf(archive)
+    await archive.run(archive.admin.createTopics([{ name: 'later', partitions: 1, configs: TIERED }]))
+    await fill(archive, 'later', 0, 15)
+    await archive.simulation.pass(2_000)
+    const lost = await archive.json('backup create')
+    await rollBack()
+    expect((await archive.json('backup create')).backupId).not.toBe(lost.backupId)
+
+    await archive.simulation.pass(SWEPT_MS)
+    await archive.json('bucket discard --execute')
+    await archive.simulation.pass(SWEPT_MS)
+    await archive.json('topic restore later')
+    expect(await archive.numbers('later')).toEqual(range(0, 15))
+  })
+})
+
+describe('a copy that runs beside its original', () => {
+  it.each([
+    ['deletes the topic', (copy) => copy.run(copy.admin.deleteTopics(['t']))],
+    ['deletes records', (copy) => copy.deleteBefore(55)],
+    ['writes other records', (copy) => copy.write(155, 195)],
+  ])('costs it nothing when it %s', async (_, act) => {
+    const settings = { ...BACKED_UP, 'backup.retention.ms': '4000' }
+    using original = await startArchive({ settings })
+    await original.json('backup create')
+    using copy = copyOf(original, settings)
+    await copy.simulation.start()
+    await act(copy)
+    await original.write(55, 75)
+    for (const one of [original, copy]) await untilWarning(one, 'Another writer uses the bucket')
+
+    const deleted = watchDeletions(original)
+    await original.simulation.pass(2 * SWEPT_MS)
+    await restart(original)
+    expect(await original.numbers()).toEqual(range(0, 75))
+    const [own, other] = [await original.json('backup create'), await copy.json('backup create')]
+    expect(own.backupId).not.toBe(other.backupId)
+    await original.json(`backup verify --point ${own.id}`)
+    expect((await copy.sluice('bucket discard --execute')).errors).toContain('Another writer may still use')
+    expect(
+      (await original.sluice(`bucket discard --execute --prefix backups/data/${other.backupId}`)).errors,
+    ).toContain('Another cluster writes there')
+    expect(deleted).toEqual([])
+  })
+
+  it('leaves objects that the original lists, and deletes on request', async () => {
+    using original = await startArchive()
+    using copy = copyOf(original)
+    await copy.simulation.start()
+    await original.write(55, 65)
+    for (const from of [155, 165, 175]) {
+      await copy.write(from, from + 10)
+      await untilUploaded(copy, from - 95)
+    }
+    copy.simulation.node(1).kill()
+    await original.simulation.pass(SWEPT_MS)
+
+    const status = await original.sluice('bucket status')
+    expect(status.output).toMatch(/cannot account for:.*\nt +\S+ +0 +50 to 79 +5\n.*Another writer/s)
+    expect(status.exitCode).toBe(1)
+    expect((await original.sluice('bucket discard --execute')).output).toMatch(/50 to 79.*Deleted 5 objects/s)
+    await original.write(65, 85)
+    await original.simulation.pass(SWEPT_MS)
+    expect(original.storedRanges()).toEqual(range(0, 8).map((index) => `${10 * index}-${10 * index + 10}`))
+    expect(await original.numbers()).toEqual(range(0, 85))
+    expect(await original.warnings()).toEqual([])
+  })
+
+  it.each([
+    ['is still running', async () => {}, () => {}, 55],
+    [
+      'has replaced records of the log',
+      (original) => original.write(55, 57),
+      (copy) => copy.simulation.node(1).kill(),
+      57,
+    ],
+  ])('is not adopted by the original if it %s', async (_, before, after, count) => {
+    const settings = { 'remote.log.manager.task.interval.ms': '5000' }
+    using original = await startArchive({ settings })
+    using copy = copyOf(original, settings)
+    await before(original)
+    original.simulation.node(1).kill()
+    await copy.simulation.start()
+    await copy.write(155, 175)
+    await untilUploaded(copy, 70)
+    after(copy)
+    await original.simulation.start()
+    expect(await original.numbers()).toEqual(range(0, count))
+    await untilWarning(original, 'stopped deleting')
+  })
+
+  it('does not pass its deletions on to the log of the original', async () => {
+    using original = await startArchive()
+    using copy = copyOf(original)
+    original.simulation.node(1).kill()
+    await copy.simulation.start()
+    await copy.write(155, 175)
+    await untilUploaded(copy, 70)
+    await copy.deleteBefore(60)
+    await copy.until(() => copy.stateOf().segmentCount === 1)
+    copy.simulation.node(1).kill()
+    await original.simulation.start()
+    expect((await original.numbers()).slice(0, 55)).toEqual(range(0, 55))
+  })
+
+  it('has the time to find the next mark before it deletes', async () => {
+    const settings = {
+      'backup.enable': 'true',
+      'backup.retention.ms': '1000',
+      'remote.log.manager.task.interval.ms': '30000',
+    }
+    using original = await startEmpty({ settings })
+    await original.json('backup create')
+    await original.simulation.pass(2_000)
+    using copy = copyOf(original, settings)
+    const deleted = watchDeletions(original)
+    await copy.simulation.start()
+    await copy.json('backup create')
+    await untilWarning(copy, 'stopped deleting')
+    expect(deleted).toEqual([])
+  })
+})
+
+describe('a sweep', () => {
+  it('keeps and reports a directory without a record, and goes on deleting elsewhere', async () => {
+    using archive = await startArchive()
+    const [key] = archive.keys('.0-10.segment')
+    const stray = key.replace(/\/0\/\d+\//, '/0/1/')
+    archive.store.objects.set(stray, archive.store.objects.get(key))
+    await archive.run(archive.admin.deleteTopics(['t']))
+    await archive.simulation.pass(2 * SWEPT_MS)
+    expect(archive.keys('.segment')).toEqual([stray])
+    await untilWarning(archive, `keeps: 1, such as ${stray}`)
+
+    await archive.json('bucket discard --execute')
+    expect(archive.keys('.segment')).toEqual([])
+    await untilQuiet(archive)
+    expect((await archive.sluice('bucket discard --execute')).output).toContain('nothing to discard')
+  })
+
+  it('deletes in its second look, the manifests first and then the oldest segments', async () => {
+    using archive = await startArchive()
+    await archive.simulation.pass(SWEPT_MS)
+    archive.store.faults = { latencyMsMax: 0 }
+    const deleted = watchDeletions(archive)
+    await archive.run(archive.admin.deleteTopics(['t']))
+    await archive.simulation.pass(4_900)
+    expect(deleted).toEqual([])
+    await archive.until(() => deleted.length === 6)
+    expect(deleted.map((key) => /(\d+)-\d+\.segment$/.exec(key)?.[1] ?? 'manifest')).toEqual([
+      'manifest',
+      '0',
+      '10',
+      '20',
+      '30',
+      '40',
+    ])
+  })
+
+  it('deletes an upload that takes effect after its topic was swept', async () => {
+    using archive = await startArchive()
+    const [key] = archive.keys('.40-50.segment')
+    const body = archive.store.objects.get(key)
+    await archive.run(archive.admin.deleteTopics(['t']))
+    await archive.simulation.pass(2 * SWEPT_MS)
+    archive.store.objects.set(key, body)
+    await archive.until(() => !archive.store.objects.has(key))
+    expect(await archive.warnings()).toEqual([])
+  })
+
+  it('keeps a failed upload while the committed copy of its records is corrupt', async () => {
+    using archive = await startEmpty({ settings: { 'object.store.verify.interval.ms': '-1' } })
+    const { store, simulation } = archive
+    store.onChanged = (key) => {
+      if (key.endsWith('.segment')) store.faults = { refuses: ['put'] }
+    }
+    await archive.write(0, 15)
+    await untilWarning(archive, 'refuses')
+    store.onChanged = () => {}
+    store.faults = {}
+    await untilUploaded(archive, 10)
+
+    const [failed, committed] = archive.keys('.segment')
+    flipBit(archive, committed)
+    await simulation.pass(2 * SWEPT_MS)
+    expect(archive.keys('.segment')).toContain(failed)
+    flipBit(archive, committed)
+    await archive.until(() => expect(archive.keys('.segment')).toEqual([committed]))
+  })
+})
