@@ -136,14 +136,14 @@ describe('a listed object', () => {
 })
 
 describe('writer marks', () => {
-  const after = (writers, terms, stored = []) =>
+  const advance = (writers, terms, stored = []) =>
     terms.reduce((last, term) => withNextMark(last, idOf(term), stored), writers)
   const marksOf = (...all) => parseMarks([...all.map(newestMarkKey), 'writers/notes.txt'])
-  const first = after({ lineage: idOf('L'), terms: [] }, ['a'])
-  const own = after(first, ['a', 'b'])
+  const first = advance({ lineage: idOf('L'), terms: [] }, ['a'])
+  const own = advance(first, ['a', 'b'])
 
   it('are foreign beyond what the metadata knows of their term, and only within the lineage', () => {
-    const [original, copy] = [after(own, ['b', 'b']), after(own, ['c'])]
+    const [original, copy] = [advance(own, ['b', 'b']), advance(own, ['c'])]
     const stranger = { ...copy, lineage: idOf('M') }
     expect(classifyMarks(own, marksOf(first, copy, own, original, stranger))).toEqual({
       own: [...marksOf(own), ...marksOf(first)],
@@ -152,15 +152,15 @@ describe('writer marks', () => {
   })
 
   it('remember 32 terms, and those whose marks are stored', () => {
-    expect(after(own, range(0, 40)).terms).toHaveLength(32)
-    expect(classifyMarks(after(own, range(0, 40), marksOf(first)), marksOf(first)).foreign).toEqual([])
+    expect(advance(own, range(0, 40)).terms).toHaveLength(32)
+    expect(classifyMarks(advance(own, range(0, 40), marksOf(first)), marksOf(first)).foreign).toEqual([])
   })
 
   it('continue a history only if they know its last mark', () => {
-    const later = [after(own, ['c']), after(own, ['b']), after(own, range(0, 32))]
+    const later = [advance(own, ['c']), advance(own, ['b']), advance(own, range(0, 32))]
     expect(later.map((other) => continuesFrom(own, other))).toEqual([true, true, true])
-    expect(continuesFrom(own, after(first, range(0, 32)))).toBe(false)
-    expect(continuesFrom(after(own, ['b']), after(own, ['c']))).toBe(false)
+    expect(continuesFrom(own, advance(first, range(0, 32)))).toBe(false)
+    expect(continuesFrom(advance(own, ['b']), advance(own, ['c']))).toBe(false)
     expect(continuesFrom({ terms: [] }, own)).toBe(true)
   })
 
