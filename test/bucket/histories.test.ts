@@ -63,12 +63,12 @@ describe('a recovery from a node that has missed the tiering of two topics', () 
     ])
 
     expect((await archive.sluice(`bucket adopt --as t -- ${topicId}`)).errors).toContain('already exists')
-    expect((await archive.sluice('bucket adopt nothing --as saved')).errors).toContain('No unknown object')
+    expect((await archive.sluice('bucket adopt nothing --as saved')).errors).toContain('No unknown segment')
     expect((await archive.sluice(`bucket adopt --as saved -- ${topicId}`)).output).toMatch(
       /Created saved.*1 +0 to 19/s,
     )
     expect((await archive.sluice(`bucket adopt --as twice -- ${topicId}`)).errors).toContain(
-      'has a topic with that id',
+      'No unknown segment',
     )
     await archive.json('bucket discard --execute')
     await simulation.pass(SWEPT_MS)
@@ -165,6 +165,8 @@ describe('disks that were rolled back', () => {
     await rollBack()
     await fill(archive, 't', 155, 165)
     await untilWarning(archive, displaced)
+    await archive.sluice(`bucket adopt --as saved -- ${archive.imageOf().topicIds.get('t')}`)
+    expect(await archive.numbers('saved')).toEqual(range(50, 60))
 
     await archive.deleteBefore(60)
     await archive.simulation.pass(SWEPT_MS)

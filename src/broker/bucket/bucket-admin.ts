@@ -1,4 +1,5 @@
 /** Executes `sluice bucket` on the backup leader: the decisions about objects that the cluster does not take by itself. */
+
 import { assert } from '../../common/assert.ts'
 import { partitionKey } from '../../coordination/backup/cut.ts'
 import { bucketEntry } from '../../coordination/object-store/bucket-state.ts'
@@ -19,6 +20,7 @@ import { deleteWhile } from '../object-store/writer-guard.ts'
 import type { DamageReport, UnreadableRange } from './damage-report.ts'
 import type { BucketEnvironment } from './environment.ts'
 import { findPrefixes, type Prefix, type Role } from './prefixes.ts'
+import { adoptAsTopic } from './topic-adoption.ts'
 import type { Verifier } from './verifier.ts'
 
 type Result = Partial<ManageBucketResponse>
@@ -205,28 +207,10 @@ export class BucketAdmin {
     return await deleteWhile(keys, remove, () => mayContinue() && clock.monotonicMs() < deadlineMs)
   }
 
-  /** Creates a topic with the id of the objects, whose partitions then adopt them as after a recovery. */
-  async #adopt({ topicId, newName: name }: ManageBucketRequest): Promise<Result> {
-    const { services } = this.#env
+  async #adopt(request: ManageBucketRequest): Promise<Result> {
     const { listed, unknown } = await this.#findUnknown()
-    if (services.quorum.image.topics.has(topicId))
-      throw invalid(
-        'The cluster has a topic with that id. Only the objects of an unknown topic can be adopted',
-      )
-    if (!unknown.some((object) => object.topicId === topicId))
-      throw new BackupError(
-        errorCode.RESOURCE_NOT_FOUND,
-        'No unknown object has that topic id. `sluice bucket status` lists them',
-      )
-
-    const objects = listed.filter((object) => object.topicId === topicId)
-    const partitions = [...new Set(objects.map(({ partition }) => partition))].sort((a, b) => a - b)
-    const fields = JSON.stringify({ isUnsure: true })
-    await commitBucket(services, {
-      topics: [{ id: topicId, name, numPartitions: (partitions.at(-1) as number) + 1 }],
-      tiers: partitions.map((partition) => ({ topicId, partition, generation: -1, fields })),
-    })
-    return { unknown: describeDirectories(objects) }
+    const { objects, isComplete } = await adoptAsTopic(this.#env, request, listed, unknown)
+    return { unknown: describeDirectories(objects), isComplete }
   }
 
   /** Deletes nothing. Consumers skip the unreadable segments, and the damaged points no longer fail the status. */

@@ -27,8 +27,17 @@ async function execute(
       ...backupError(null, errorCode.NOT_LEADER_OR_FOLLOWER, 'Another broker leads backups'),
       leaderId,
     }
-  if (request.action === bucketAction.adopt && !authorizeCreation(permissions, request.newName))
-    return backupError(null, errorCode.TOPIC_AUTHORIZATION_FAILED, 'It needs CREATE on the new topic')
+  // A copy would otherwise be a way around the ACLs of its source.
+  const source = quorum.image.topics.get(request.topicId)?.name
+  const mayAdopt = (): boolean =>
+    (source === undefined || permissions.authorize('READ', 'Topic', source)) &&
+    authorizeCreation(permissions, request.newName)
+  if (request.action === bucketAction.adopt && !mayAdopt())
+    return backupError(
+      null,
+      errorCode.TOPIC_AUTHORIZATION_FAILED,
+      'It needs CREATE on the new topic, and READ on a topic with that id',
+    )
 
   const { unknown = [], unreadable = [], ...result } = await bucketAdmin.serve(request)
   const withName = <Row extends { readonly topicId: string }>(row: Row): Row => {

@@ -1,7 +1,9 @@
 /** `sluice bucket`: shows what the cluster cannot account for or read in its object store, and lets the operator decide. */
+
 import type { Command } from 'commander'
 import { type Cluster, requestBucket } from '../../client/internal.ts'
 import type { ManageBucketResponse } from '../../protocol/extensions/bucket.ts'
+import { randomUuid } from '../../runtime/random.ts'
 import {
   type CliContext,
   type ClusterFlags,
@@ -67,8 +69,7 @@ async function status({ terminal }: CliContext, cluster: Cluster, { output }: Fl
   const verifiedTime = verifiedMs < 0 ? null : new Date(verifiedMs).toISOString()
   const advice = [
     conflict !== null && `${conflict}.`,
-    unknown.some(({ topic }) => topic === null) &&
-      'To read an unknown topic, run `sluice bucket adopt TOPIC_ID --as NAME`.',
+    unknown.length > 0 && 'To read the unknown objects, run `sluice bucket adopt TOPIC_ID --as NAME`.',
     (conflict !== null || unknown.length > 0) &&
       'When no other cluster uses these objects, `sluice bucket discard` gives up the unknown ones and resumes deleting.',
     unreadable.length + damagedPointIds.length > 0 &&
@@ -148,7 +149,11 @@ async function adopt(
   topicId: string,
   flags: Flags & { as: string },
 ): Promise<void> {
-  const { unknown } = await requestBucket(cluster, 'adopt', { topicId, newName: flags.as })
+  const request = { topicId, newName: flags.as, copyId: randomUuid(cluster.world.random) }
+  let response = await requestBucket(cluster, 'adopt', request)
+  while (!response.isComplete) response = await requestBucket(cluster, 'adopt', request)
+
+  const { unknown } = response
   const lines = [
     ...section(`Created ${flags.as} from these objects:`, unknown.map(withOffsets), [
       'partition',
@@ -157,7 +162,11 @@ async function adopt(
     ]),
     'Its retention is unlimited. Set its configs, and add any later partitions that had uploaded nothing.',
   ]
-  await printResult(terminal, flags.output, lines, { topic: flags.as, topicId, partitions: unknown })
+  await printResult(terminal, flags.output, lines, {
+    topic: flags.as,
+    sourceId: topicId,
+    partitions: unknown,
+  })
 }
 
 export function addBucketCommands(program: Command, context: CliContext): void {
@@ -172,7 +181,7 @@ export function addBucketCommands(program: Command, context: CliContext): void {
   add('status', 'list prefixes, unknown and damaged objects; exits with 1 if any need a decision').action(
     run(status),
   )
-  add('adopt <topic-id>', 'create a topic from the tiered objects of one that the metadata has lost')
+  add('adopt <topic-id>', 'create a topic from the unknown tiered objects with that topic id')
     .requiredOption('--as <name>', 'the name of the topic')
     .action((topicId: string, flags) =>
       withCluster(context, flags, (cluster) => adopt(context, cluster, topicId, flags)),

@@ -1,4 +1,5 @@
 /** The APIs of the bucket that backups and tiered storage share: one to the controller, and one for `sluice bucket`. */
+
 import {
   array,
   bool,
@@ -12,6 +13,7 @@ import {
   type Value,
 } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
+import { ZERO_UUID } from '../uuid.ts'
 
 const optionalText = string({ nullable: true, default: null })
 
@@ -68,6 +70,8 @@ export const manageBucket = api({
     // Without it, the unknown objects are discarded.
     prefix: optionalText,
     topicId: string({ default: '' }),
+    // For the new topic, if another one has `topicId`.
+    copyId: uuid({ default: ZERO_UUID }),
     newName: string({ default: '' }),
     validateOnly: bool({ default: false }),
   },

@@ -14,7 +14,7 @@ import {
   tierKeys,
 } from '../../protocol/stored/tier.ts'
 import type { ByteRange } from '../../runtime/objects/object-store.ts'
-import { type BlockCipher, sealBlock } from './blocks.ts'
+import { type BlockCipher, type BlockStore, readBlocks, sealBlock } from './blocks.ts'
 
 interface SealedBlock {
   readonly position: number
@@ -91,4 +91,15 @@ export function rebuildSegment(
   return index.length === segment.indexBytes
     ? Buffer.concat([...sealed.map(({ bytes }) => bytes), index])
     : null
+}
+
+/** A block is bound to its object's key, so each is sealed again. */
+export async function copyObject(store: BlockStore, key: string, copyKey: string): Promise<void> {
+  let position = 0
+  const blocks = (await readBlocks(store, key)).map((content) => {
+    const block = sealBlock(store.cipher, copyKey, position, [content])
+    position += block.length
+    return block
+  })
+  await store.objects.put(copyKey, Buffer.concat(blocks))
 }
