@@ -107,6 +107,18 @@ describe('a recovery', () => {
     expect(await archive.numbers()).toEqual(range(0, 30))
   })
 
+  it('adopts the segments behind a lost one, and reports the gap', async () => {
+    using archive = await startBehind()
+    await archive.write(35, 45)
+    await untilUploaded(archive, 40)
+    for (const key of [...archive.keys('.manifest'), ...archive.keys('.20-30.')])
+      archive.store.objects.delete(key)
+    await recoverFromThird(archive)
+    await untilUploaded(archive, 40)
+    await untilWarning(archive, 'unreadable records')
+    expect((await bucketStatus(archive)).unreadable).toMatchObject([{ fromOffset: 20, toOffset: 30 }])
+  })
+
   it('follows the deletions that a manifest records', async () => {
     using archive = await startBehind()
     await archive.deleteBefore(20)

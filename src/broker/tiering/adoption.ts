@@ -11,7 +11,12 @@ import { leaderEpoch } from '../../protocol/records/batch.ts'
 import { parseTierKeys, type RemoteSegment, type TierObject, tierKeys } from '../../protocol/stored/tier.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import { checkObject, nullIfLost } from '../../storage/object-store/blocks.ts'
-import { agreesWith, describeSegment, fetchSegments } from '../../storage/tiering/manifest-rebuild.ts'
+import {
+  agreesWith,
+  describeSegment,
+  fetchSegments,
+  placeholderFor,
+} from '../../storage/tiering/manifest-rebuild.ts'
 import { readBatchesFrom } from '../../storage/tiering/segment-comparison.ts'
 import { readIntactCopy } from '../../storage/verification/intact-copy.ts'
 import { rewriteSegment } from '../object-store/replica-copies.ts'
@@ -132,19 +137,7 @@ export class Adoption {
   async #extend(base: TierState, listed: readonly TierObject[]): Promise<Candidate | null> {
     const { store, services } = this.#env
     const nowMs = services.world.calendar.wallMs()
-    const later = listed
-      .filter(({ revision, endOffset }) => revision > base.revision && endOffset > base.endOffset)
-      .sort((a, b) => a.baseOffset - b.baseOffset || b.endOffset - a.endOffset)
-    const isFirstUpload = base.revision === 0
-    const added: RemoteSegment[] = []
-    for (const object of later) {
-      const nextOffset =
-        added.at(-1)?.endOffset ??
-        (isFirstUpload && base.endOffset === 0 ? this.#firstOffset(later) : base.endOffset)
-      const segment =
-        object.baseOffset === nextOffset && (await describeSegment(store, object, nowMs).catch(nullIfLost))
-      if (segment) added.push(segment)
-    }
+    const added = await this.#findLaterSegments(base, listed, nowMs)
     const last = added.pop()
     const lastBatch = last && (await this.#readBatch([last], last.endOffset - 1))
     const before = lastBatch && (await fetchSegments(store, base, nowMs).catch(nullIfLost))
@@ -161,11 +154,32 @@ export class Adoption {
     )
   }
 
-  /** Without a manifest, nothing records that the log's records below the first object were deleted. */
-  #firstOffset([first]: readonly TierObject[]): number {
+  async #findLaterSegments(
+    base: TierState,
+    listed: readonly TierObject[],
+    nowMs: number,
+  ): Promise<RemoteSegment[]> {
     const { logStartOffset, logEndOffset } = this.#partition.log
-    const { baseOffset } = first as TierObject
-    return logStartOffset === logEndOffset ? baseOffset : Math.min(baseOffset, logStartOffset)
+    const later = listed
+      .filter(({ revision, endOffset }) => revision > base.revision && endOffset > base.endOffset)
+      .sort((a, b) => a.baseOffset - b.baseOffset || b.endOffset - a.endOffset)
+    // Tiering may have begun at any offset, but nothing records that the log's records were deleted.
+    const firstOffset = later[0]?.baseOffset ?? 0
+    let nextOffset =
+      base.endOffset || (logEndOffset === 0 ? firstOffset : Math.min(firstOffset, logStartOffset))
+
+    const segments: RemoteSegment[] = []
+    for (const object of later) {
+      // A lost segment must not cost the later ones, unless the log has records of its own for the gap.
+      const followsGap = object.baseOffset > nextOffset && nextOffset >= logEndOffset
+      if (object.baseOffset !== nextOffset && !followsGap) continue
+      const segment = await describeSegment(this.#env.store, object, nowMs).catch(nullIfLost)
+      if (segment === null) continue
+      if (followsGap) segments.push(placeholderFor(nextOffset, object.baseOffset, segment))
+      segments.push(segment)
+      nextOffset = segment.endOffset
+    }
+    return segments
   }
 
   async #continues(base: TierState, { state, segments }: Candidate): Promise<boolean> {

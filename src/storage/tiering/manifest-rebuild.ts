@@ -23,6 +23,15 @@ export interface ManifestSummary {
 }
 
 /** A placeholder stands for offsets without an object. Reading it fails, so that no consumer skips them unnoticed. */
+export function placeholderFor(
+  baseOffset: number,
+  endOffset: number,
+  like: Pick<RemoteSegment, 'directory' | 'revision' | 'maxTimestampMs' | 'uploadedMs'>,
+): RemoteSegment {
+  const sizes = { indexPosition: 1, indexBytes: 1, recordBytes: 0 }
+  return { ...like, ...sizes, id: ZERO_UUID, baseOffset, endOffset, leaderEpoch: -1 }
+}
+
 export function isPlaceholder({ id }: RemoteSegment): boolean {
   return id === ZERO_UUID
 }
@@ -119,10 +128,8 @@ function chain(
   const segments: RemoteSegment[] = []
   const fillUpTo = (offset: number): void => {
     const baseOffset = segments.at(-1)?.endOffset ?? startOffset
-    if (baseOffset >= offset) return
-    const name = { directory, revision, id: ZERO_UUID, baseOffset, endOffset: offset }
-    const sizes = { indexPosition: 1, indexBytes: 1, recordBytes: 0 }
-    segments.push({ ...name, ...sizes, maxTimestampMs, uploadedMs: oldestMs, leaderEpoch: -1 })
+    const like = { directory, revision, maxTimestampMs, uploadedMs: oldestMs }
+    if (baseOffset < offset) segments.push(placeholderFor(baseOffset, offset, like))
   }
 
   for (const segment of found.toSorted((a, b) => a.baseOffset - b.baseOffset)) {
