@@ -114,7 +114,8 @@ it('cuts positions before records, and schemas after them', () => {
     ['orders', true],
     ['_schemas', true],
   ]
-  expect(phases.map(([topic, compacts]) => phaseOf(topic, compacts, '_schemas'))).toEqual([0, 0, 1, 1, 2])
+  const configs = { holdsPositions: (topic) => topic.includes('offset'), schemasTopic: '_schemas' }
+  expect(phases.map(([topic, compacts]) => phaseOf(topic, compacts, configs))).toEqual([0, 0, 1, 1, 2])
   expect(Object.keys(cutPhase)).toEqual(['positions', 'records', 'schemas'])
 })
 

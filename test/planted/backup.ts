@@ -6,7 +6,7 @@ export const bugs = [
   {
     name: 'whole transactions: a cut does not wait for the markers of commits in flight',
     file: 'src/broker/backup/local-cut.ts',
-    from: 'while (!commitHold.isQuiet) {',
+    from: 'while (!commitHold.isQuiet(isOffline)) {',
     to: 'while (false) {',
     tests: seeds,
   },

@@ -2,6 +2,7 @@
 
 import { backupStateOf } from '../../coordination/backup/backup-state.ts'
 import { isExpired } from '../../coordination/backup/point-retention.ts'
+import { stalenessOf } from '../../coordination/backup/stale-copies.ts'
 import { topicByName } from '../../coordination/metadata/image/image.ts'
 import { bucketEntry } from '../../coordination/object-store/bucket-state.ts'
 import { includesPoint } from '../../coordination/object-store/point-runs.ts'
@@ -153,7 +154,8 @@ export class Backups {
 
       const groupOffsets = await readSavedOffsets(this.store, this.#services.world.clock, opened, source)
       await this.leader.submit((session) => beginRestore(session, opened, source, request))
-      return { points: [point], groupOffsets, warnings }
+      const staleness = stalenessOf(opened.manifest.partitions.filter(({ topicId }) => topicId === source.id))
+      return { points: [{ ...point, ...staleness }], groupOffsets, warnings }
     }
     if (warnings[0] !== undefined) throw new BackupError(errorCode.CORRUPT_MESSAGE, warnings[0])
     const scope = request.pointId !== null || request.atMs >= 0 ? 'No such restore point' : 'No restore point'

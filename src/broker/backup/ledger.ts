@@ -10,6 +10,7 @@
  */
 import { assert } from '../../common/assert.ts'
 import type { Expiry } from '../../coordination/backup/backup-state.ts'
+import { partialPointOf } from '../../coordination/backup/backup-status.ts'
 import { partitionKey } from '../../coordination/backup/cut.ts'
 import {
   catalogName,
@@ -27,7 +28,13 @@ import {
 } from '../../coordination/backup/point-retention.ts'
 import { extentsAfter, mergeOffset, sizeOf } from '../../coordination/backup/upload-plan.ts'
 import type { PartitionReport, UploadRequest } from '../../protocol/extensions/backup.ts'
-import type { Catalog, Manifest, PartitionCopy, RestorePoint } from '../../protocol/stored/backup.ts'
+import {
+  AS_OF_POINT,
+  type Catalog,
+  type Manifest,
+  type PartitionCopy,
+  type RestorePoint,
+} from '../../protocol/stored/backup.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import { type BackupStore, backupKeys } from '../../storage/backup/backup-store.ts'
 import type { StoreServices } from '../object-store/services.ts'
@@ -39,7 +46,8 @@ export interface LedgerEnvironment {
   readonly term: LeaderTerm
 }
 
-export interface NewPoint extends Pick<RestorePoint, 'id' | 'timeMs' | 'isRequested'> {
+export interface NewPoint
+  extends Pick<RestorePoint, 'id' | 'timeMs' | 'isRequested' | 'staleCount' | 'staleAsOfMs'> {
   readonly manifest: Manifest
 }
 
@@ -168,6 +176,7 @@ export class Ledger {
       endOffset,
       isExcluded: false,
       tier: null,
+      asOfMs: AS_OF_POINT,
       extents,
     })
     this.#purgeStamps.set(key, report.purgeStamp)
@@ -235,6 +244,7 @@ export class Ledger {
       hasCatalog: true,
       catalogs: withConfirmed(ownCatalogsOf(term.state), name),
       newestPointMs: points.at(-1)?.timeMs ?? null,
+      partialPoint: partialPointOf(points.at(-1)),
       storedBytes: sizeOf(packs),
       ...(point !== null && { problem: null, pendingBytes: 0 }),
     })

@@ -1,7 +1,8 @@
 /** One broker's part of a cut (`coordination/backup/cut.ts`), from the hold until the last upload. */
-import { partitionKey, phaseOf } from '../../coordination/backup/cut.ts'
+import { nameMatcher } from '../../common/name-patterns.ts'
+import { type PhaseConfigs, partitionKey, phaseOf } from '../../coordination/backup/cut.ts'
 import { encodeTierState } from '../../coordination/tiering/tier-state.ts'
-import type { PartitionReport } from '../../protocol/extensions/backup.ts'
+import type { PartitionReport, StepRequest } from '../../protocol/extensions/backup.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { pause } from '../../runtime/waiting.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
@@ -34,6 +35,8 @@ export class LocalCut {
   readonly id: string
   readonly #services: StoreServices
   readonly #onReleased: (heldMs: number) => void
+  /** Read once, so that each partition is in exactly one phase. */
+  readonly #phaseConfigs: PhaseConfigs
   readonly #partitions = new Map<string, CutPartition>()
   /** What the led partitions began with at the hold. */
   readonly #starts = new Map<Partition, Omit<CutPartition, 'endOffset'>>()
@@ -50,6 +53,10 @@ export class LocalCut {
     this.id = id
     this.#services = services
     this.#onReleased = onReleased
+    this.#phaseConfigs = {
+      holdsPositions: nameMatcher(services.settings.list('backup.position.topics')),
+      schemasTopic: services.settings.text('schema.registry.topic'),
+    }
     this.#heldSinceMs = clock.monotonicMs()
     this.#timer = clock.schedule(HOLD_MS_MAX, () => this.finish())
     services.transactions.commitHold.hold()
@@ -64,11 +71,17 @@ export class LocalCut {
     }
   }
 
-  async awaitQuiet(): Promise<void> {
+  /** Waits for the markers of the commits in flight, except for those of the offline partitions. */
+  async awaitQuiet(offline: StepRequest['offline']): Promise<void> {
     const { clock } = this.#services.world
     const { commitHold } = this.#services.transactions
+    const { topics } = this.#services.quorum.image
+    const byName = new Map(offline.map(({ topicId, partitions }) => [topics.get(topicId)?.name, partitions]))
+    const isOffline = (topic: string, partition: number): boolean =>
+      byName.get(topic)?.includes(partition) === true
+
     const deadlineMs = clock.monotonicMs() + QUIET_WAIT_MS_MAX
-    while (!commitHold.isQuiet) {
+    while (!commitHold.isQuiet(isOffline)) {
       if (clock.monotonicMs() >= deadlineMs) {
         this.finish()
         throw retryable('A transaction coordinator is loading, or cannot write the markers of a commit')
@@ -81,10 +94,9 @@ export class LocalCut {
   /** Reports the high watermarks of the led partitions of that phase. */
   take(phase: number): PartitionReport[] {
     const { quorum, settings, config } = this.#services
-    const schemasTopic = settings.text('schema.registry.topic')
     const reports: PartitionReport[] = []
     for (const { id: topicId, name, partitions } of quorum.image.topics.values()) {
-      if (phaseOf(name, settings.logConfig(name).compacts, schemasTopic) !== phase) continue
+      if (phaseOf(name, settings.logConfig(name).compacts, this.#phaseConfigs) !== phase) continue
       for (const [partition, { leader }] of partitions) {
         const led = leader === config.nodeId ? readyLeader(this.#services, topicId, partition) : null
         const start = led === null ? undefined : this.#starts.get(led)
@@ -154,6 +166,7 @@ export function emptyReport(
     fromOffset: offset,
     extents: [],
     isDone: true,
+    isUnreadable: false,
     purgeStamp: '',
     tier: null,
   }

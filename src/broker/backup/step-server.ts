@@ -42,7 +42,7 @@ export class StepServer {
       case stepAction.hold:
         this.close()
         this.#cut = new LocalCut(request.cutId, this.#env.services, (ms) => this.#holdTime.observe(ms))
-        await this.#cut.awaitQuiet()
+        await this.#cut.awaitQuiet(request.offline)
         return NOTHING
       case stepAction.cut:
         return { ...NOTHING, partitions: this.#cutOf(request).take(request.phase) }

@@ -14,7 +14,7 @@ import { batchesIn } from '../../storage/backup/extent-reader.ts'
 import { PackWriter } from '../../storage/backup/pack-writer.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type { ReadOutcome } from '../../storage/log/read-outcome.ts'
-import { retryable, unreadableLog } from '../object-store/errors.ts'
+import { retryable, UnreadableLog, unreadableLog } from '../object-store/errors.ts'
 import { readyLeader, type StoreServices } from '../object-store/services.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { backupStartOf, type LocalCut } from './local-cut.ts'
@@ -34,6 +34,7 @@ interface Upload {
   readonly boundOffset: number
   readonly extents: Extent[]
   nextOffset: number
+  isUnreadable?: boolean
 }
 
 export interface UploadEnvironment {
@@ -74,7 +75,11 @@ export class UploadStep {
     if (this.#cut === null && pendingBytes() < PACK_BYTES)
       return { partitions: [], pendingBytes: pendingBytes() }
 
-    for (const upload of uploads) await this.#copy(upload)
+    for (const upload of uploads)
+      await this.#copy(upload).catch((error: unknown) => {
+        if (!(error instanceof UnreadableLog)) throw error
+        upload.isUnreadable = true
+      })
     await this.#send()
     await Promise.all(this.#puts)
 
@@ -194,7 +199,8 @@ export class UploadStep {
       fromOffset,
       endOffset: nextOffset,
       extents,
-      isDone: nextOffset === upload.boundOffset,
+      isDone: nextOffset === upload.boundOffset || upload.isUnreadable === true,
+      isUnreadable: upload.isUnreadable === true,
       purgeStamp: this.#purgeStamp(log, upload.purgeCount),
       tier: null,
     }

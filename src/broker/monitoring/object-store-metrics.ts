@@ -25,8 +25,10 @@ export function registerObjectStoreMetrics(
       return ageMs === null ? -1 : ageMs / 1_000
     },
   )
-  metrics.gauge('sluice_backup_overdue', '1 if backups are enabled and no recent restore point exists.', () =>
-    Number(status().isOverdue),
+  metrics.gauge(
+    'sluice_backup_overdue',
+    '1 if a partition has no recent backup, unless backups are off.',
+    () => Number(status().isOverdue),
   )
   metrics.gauge(
     'sluice_backup_stored_bytes',

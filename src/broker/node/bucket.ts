@@ -6,6 +6,7 @@ import { savedTierOf } from '../../coordination/tiering/tier-records.ts'
 import type { ObjectStoreOptions } from '../../runtime/objects/object-store.ts'
 import type { World } from '../../runtime/world.ts'
 import { openBackupStore } from '../backup/restore/open-store.ts'
+import { type StalePartition, stalePartitionsOf } from '../backup/restore/partial-points.ts'
 import {
   choosePoint,
   type ListedPoint,
@@ -32,6 +33,7 @@ interface SavedTopic {
 interface RestorePlan {
   readonly point: ListedPoint
   readonly omitsCredentials: boolean
+  readonly stalePartitions: readonly StalePartition[]
   readonly topics: readonly SavedTopic[]
   execute(onProgress: (addedBytes: number) => void): Promise<void>
 }
@@ -85,6 +87,7 @@ export function openBucket(
       return {
         point: opened.point,
         omitsCredentials: opened.manifest.omitsCredentials,
+        stalePartitions: stalePartitionsOf(opened),
         topics: savedTopics(opened),
         execute: (onProgress) => restoreNode(world, store, opened, { ...target, onProgress }),
       }

@@ -4,6 +4,7 @@ import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
 import type { Scrape } from '../../runtime/metrics.ts'
 import { runInSlices } from '../../runtime/slices.ts'
 import type { World } from '../../runtime/world.ts'
+import { BackupWatch } from '../backup/backup-watch.ts'
 import type { BrokerServices } from '../handlers/common/services.ts'
 import { collectLag } from '../monitoring/consumer-lag.ts'
 import { collectCorruptRanges, registerCorruptionMetrics } from '../monitoring/corruption-metrics.ts'
@@ -79,4 +80,7 @@ export function startMonitoring(services: BrokerServices, quorum: ClusterQuorum)
     for (const { name } of topicsDeleted) traffic.onTopicDeleted(name)
   })
   logChanges(quorum, world)
+
+  const backups = new BackupWatch(services)
+  quorum.listen(async () => backups.onMetadataChanged())
 }

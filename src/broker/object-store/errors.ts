@@ -24,6 +24,10 @@ export function isRetryable(error: unknown): boolean {
   return codeOf(error) === errorCode.CONCURRENT_TRANSACTIONS
 }
 
+export class UnreadableLog extends Error {
+  override readonly name = 'UnreadableLog'
+}
+
 /** Logs the failure. The returned error names no topic, because health reports show it. */
 export function unreadableLog(
   { world, config }: Pick<StoreServices, 'world' | 'config'>,
@@ -35,7 +39,7 @@ export function unreadableLog(
     topic,
     partition,
   })
-  return new Error(`A partition cannot be read. The log of broker ${config.nodeId} names it`)
+  return new UnreadableLog(`A partition cannot be read. The log of broker ${config.nodeId} names it`)
 }
 
 export function codeOf(error: unknown): number {

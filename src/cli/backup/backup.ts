@@ -1,4 +1,5 @@
 /** `sluice backup`: creates, lists and verifies restore points, and shows whether backups keep up. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import {
   type Cluster,
@@ -24,6 +25,7 @@ import {
   withJsonFlag,
   withPointFlags,
 } from './bucket.ts'
+import { partialPointWarning, stalenessText } from './partial-points.ts'
 
 type Points = Pick<Bucket, 'list' | 'verify'>
 
@@ -48,7 +50,7 @@ function pointsOf(cluster: Cluster): Points {
 
 function statusLines(status: BackupResponse): string[] {
   const { url, isEncrypted, intervalMs, newestPointMs, newestPointAgeMs, pendingBytes, problem } = status
-  if (!status.isEnabled)
+  if (!status.isEnabled && problem === null)
     return ['Backups are off. To start them, set object.store.url and backup.enable=true on every broker.']
   const newest = `${new Date(newestPointMs).toISOString()}, ${Math.round(newestPointAgeMs / 1_000)} s ago`
   return [
@@ -116,6 +118,11 @@ async function create(
     `Created the restore point ${describePoint(point)}`,
     pointRow(point),
   )
+  if (point.staleCount === 0) return
+
+  // A script that goes on to destroy the cluster relies on a point with every record.
+  warn(terminal, partialPointWarning(point))
+  terminal.setExitCode(1)
 }
 
 async function list({ terminal }: CliContext, source: Points, { output }: ClusterFlags): Promise<void> {
@@ -125,7 +132,11 @@ async function list({ terminal }: CliContext, source: Points, { output }: Cluste
 
   const rows = points.map((point) => ({
     ...pointRow(point),
-    ...(output === 'table' && { topics: point.topicCount, size: sizeText(point.sizeBytes) }),
+    ...(output === 'table' && {
+      topics: point.topicCount,
+      size: sizeText(point.sizeBytes),
+      stale: stalenessText(point),
+    }),
   }))
   const hasSeveralBackups = points.some(({ backupId }) => backupId !== points[0]?.backupId)
   await printRows(terminal, output, rows, [
@@ -133,6 +144,7 @@ async function list({ terminal }: CliContext, source: Points, { output }: Cluste
     'time',
     'topics',
     'size',
+    ...(points.some(({ staleCount }) => staleCount > 0) ? ['stale'] : []),
     ...(hasSeveralBackups ? ['backupId'] : []),
   ])
 }

@@ -1,9 +1,11 @@
 /** The flags and the host of the commands that read a bucket without a cluster. */
+
 import { type Command, Option } from 'commander'
 import type { PointChoice, RestorePointListing } from '../../client/internal.ts'
 import type { ObjectStoreOptions } from '../../runtime/objects/object-store.ts'
 import { type CliContext, parseTime } from '../context.ts'
 import type { OutputFormat, Row } from '../output.ts'
+import { copyTime, type StalePartition } from './partial-points.ts'
 
 export interface BucketFlags {
   readonly from?: string
@@ -26,6 +28,7 @@ export interface RestoreTarget {
 export interface RestorePlan {
   readonly point: RestorePointListing
   readonly omitsCredentials: boolean
+  readonly stalePartitions: readonly StalePartition[]
   readonly topics: readonly {
     readonly topic: string
     readonly partitions: number
@@ -111,6 +114,8 @@ export function pointRow({
   topicCount,
   sizeBytes,
   isDamaged,
+  staleCount,
+  staleAsOfMs,
 }: RestorePointListing): Row {
   return {
     id,
@@ -121,5 +126,7 @@ export function pointRow({
     topicCount,
     sizeBytes,
     isDamaged,
+    staleCount,
+    staleAsOf: copyTime(staleAsOfMs),
   }
 }

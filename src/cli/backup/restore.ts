@@ -1,4 +1,5 @@
 /** `sluice restore`: writes a restore point to an empty data directory. It needs only the bucket. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { type CliContext, outputOption, parseWholeNumber, withPlanFlags } from '../context.ts'
 import { countOf, type OutputFormat, printResult, sizeText, table, warn } from '../output.ts'
@@ -15,6 +16,7 @@ import {
   withJsonFlag,
   withPointFlags,
 } from './bucket.ts'
+import { copyTime, restoreWarnings } from './partial-points.ts'
 
 interface Flags extends BucketFlags, PointFlags {
   readonly from: string
@@ -60,6 +62,7 @@ async function restore(context: CliContext, open: OpenBucket, flags: Flags): Pro
   const plan = await bucket.plan(choiceOf(context, flags), { directory, nodeId, clusterId })
   const { point, topics, omitsCredentials } = plan
   if (output === 'table') await terminal.write(planText(plan))
+  for (const warning of restoreWarnings(plan.stalePartitions)) warn(terminal, warning)
   if (omitsCredentials)
     warn(
       terminal,
@@ -91,6 +94,7 @@ async function restore(context: CliContext, open: OpenBucket, flags: Flags): Pro
     point: pointRow(point),
     topics,
     omitsCredentials,
+    stalePartitions: plan.stalePartitions.map(({ asOfMs, ...rest }) => ({ ...rest, asOf: copyTime(asOfMs) })),
     dataDir: directory,
     nodeId,
     isRestored: execute,

@@ -1,4 +1,5 @@
 /** `sluice topic restore`: brings one topic of a restore point back into the running cluster. */
+
 import type { Command } from 'commander'
 import {
   alterGroupOffsets,
@@ -20,6 +21,7 @@ import {
 import { countOf, printResult, sizeText, warn } from '../output.ts'
 import { withProgress } from '../progress.ts'
 import { choiceOf, type PointFlags, pointRow, withJsonFlag, withPointFlags } from './bucket.ts'
+import { partialPointWarning } from './partial-points.ts'
 
 interface Flags extends ClusterFlags, PointFlags {
   readonly as?: string
@@ -86,6 +88,8 @@ async function restoreTopic(
   const described = (await cluster.refresh([newName])).topics.find(({ name }) => name === newName)
   if (described === undefined || described.errorCode !== 0)
     throw new Error(`The topic ${newName} was deleted during its restore`)
+  if (point.staleCount > 0)
+    warn(context.terminal, `${partialPointWarning(point)} Transactions may not be whole.`)
   const restoredCount = groups.filter(({ isRestored }) => isRestored).length
   const name = newName === topic ? topic : `${topic} as ${newName}`
   const sentence = `Restored ${name} as of ${new Date(point.timeMs).toISOString()}, with the offsets of ${countOf(restoredCount, 'group')}.`

@@ -5,8 +5,10 @@
  * Only the backup leader changes the state, and each change names the revision that it replaces. That fences a deposed
  * leader, so the object store needs no conditional writes.
  */
+
 import { errorCode } from '../../protocol/errors.ts'
 import type { UpdateBackupRequest } from '../../protocol/extensions/backup.ts'
+import type { RestorePoint } from '../../protocol/stored/backup.ts'
 import { type CreateTopicsContext, decideCreateTopics } from '../metadata/decide/create-topics.ts'
 import type { MetadataDecision } from '../metadata/decision.ts'
 import { BACKUP_LEVEL, rangeOf, registeredRanges, SLUICE_BROKER_MARKER } from '../metadata/feature-support.ts'
@@ -68,6 +70,10 @@ export interface BackupState {
   /** Why the last attempt failed. It names no topic, because health reports show it. */
   readonly problem: string | null
   readonly restores: readonly TopicRestore[]
+  /** The newest point, if it has stale copies. */
+  readonly partialPoint?: Pick<RestorePoint, 'timeMs' | 'staleCount' | 'staleAsOfMs'> | undefined
+  /** Set while the configs of the backup leader do not continue the backups that the cluster had. */
+  readonly stop?: { readonly brokerId: number; readonly isIntended: boolean } | undefined
 }
 
 export const NO_BACKUP: BackupState = {

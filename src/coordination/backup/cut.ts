@@ -8,8 +8,10 @@
  * 3. Every broker releases the hold, and confirms that it has sent no commit marker since step 1.
  * 4. The backup leader commits a metadata record. If the image then has the leader epochs that were reported, no report came
  *    from a deposed leader, and no other broker can have coordinated a commit.
+ *
+ * A partition that has no leader from before step 1 until step 4 is left out (`stale-copies.ts`).
  */
-import type { PartitionReport } from '../../protocol/extensions/backup.ts'
+import type { PartitionReport, StepRequest } from '../../protocol/extensions/backup.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'
 import { isInternalTopic } from '../metadata/topic-name.ts'
 import { savedTierOf } from '../tiering/tier-records.ts'
@@ -19,9 +21,18 @@ export const cutPhase = { positions: 0, records: 1, schemas: 2 } as const
 
 const TRANSACTIONS_TOPIC = '__transaction_state'
 
-export function phaseOf(topic: string, compacts: boolean, schemasTopic: string | null): number {
-  // Connect and the mirror store how far their sources have written in topics with such names.
-  if (isInternalTopic(topic) || (compacts && /offset|checkpoint/.test(topic))) return cutPhase.positions
+export interface PhaseConfigs {
+  /** Matches `backup.position.topics`. Connect and the mirror store there how far their sources have written. */
+  readonly holdsPositions: (topic: string) => boolean
+  readonly schemasTopic: string | null
+}
+
+export function phaseOf(
+  topic: string,
+  compacts: boolean,
+  { holdsPositions, schemasTopic }: PhaseConfigs,
+): number {
+  if (isInternalTopic(topic) || (compacts && holdsPositions(topic))) return cutPhase.positions
   return topic === schemasTopic ? cutPhase.schemas : cutPhase.records
 }
 
@@ -37,18 +48,27 @@ export function partitionKey({ topicId, partition }: { topicId: string; partitio
   return `${topicId}-${partition}`
 }
 
-export function leaderlessCount(image: MetadataImage): number {
-  let count = 0
-  for (const { partitions } of image.topics.values())
-    for (const { leader } of partitions.values()) if (leader < 0) count++
-  return count
+export function offlinePartitions(image: MetadataImage): StepRequest['offline'] {
+  return [...image.topics.values()].flatMap(({ id: topicId, partitions: all }) => {
+    const partitions = [...all].filter(([, { leader }]) => leader < 0).map(([index]) => index)
+    return partitions.length === 0 ? [] : { topicId, partitions }
+  })
 }
 
-/** Step 4. `reports` are by `partitionKey`. */
-export function isCutValid(image: MetadataImage, reports: ReadonlyMap<string, PartitionReport>): boolean {
+/** Step 4. `before` is the image of step 1, and `reports` are by `partitionKey`. */
+export function isCutValid(
+  before: MetadataImage,
+  image: MetadataImage,
+  reports: ReadonlyMap<string, PartitionReport>,
+): boolean {
   for (const { id: topicId, partitions } of image.topics.values())
-    for (const [partition, { leaderEpoch }] of partitions)
-      if (reports.get(partitionKey({ topicId, partition }))?.leaderEpoch !== leaderEpoch) return false
+    for (const [partition, { leaderEpoch }] of partitions) {
+      const earlier = before.topics.get(topicId)?.partitions.get(partition)
+      // Step 1 did not wait for the markers of an offline partition, so the report of a new leader does not count.
+      const wasOffline = earlier !== undefined && earlier.leader < 0
+      const expected = wasOffline ? earlier : reports.get(partitionKey({ topicId, partition }))
+      if (expected?.leaderEpoch !== leaderEpoch) return false
+    }
   return true
 }
 

@@ -24,9 +24,12 @@ export function retainedPoints(
   points: readonly RestorePoint[],
   { nowMs, retentionMs, pinnedIds }: RetentionFacts,
 ): RestorePoint[] {
+  // A partial point cannot replace it as a consistent state.
+  const lastComplete = points.findLastIndex(({ staleCount }) => staleCount === 0)
   return points.filter(({ id, timeMs, isRequested, isLastOfTopic }, index) => {
     const ageMs = nowMs - timeMs
     if (index === points.length - 1 || pinnedIds.includes(id)) return true
+    if (index === lastComplete) return true
     if (ageMs > retentionMs) return false
     if (isRequested || isLastOfTopic || ageMs <= HOUR_MS) return true
 

@@ -183,6 +183,7 @@ const ownConfigs: Readonly<Record<string, RawDefinition>> = {
   'backup.exclude.topics': { type: 'LIST', default: '' },
   'backup.interval.ms': { type: 'INT', default: '60000', valid: '[1000,...]' },
   'backup.key.file': { type: 'STRING', update: 'read-only' },
+  'backup.position.topics': { type: 'LIST', default: '*offset*,*checkpoint*' },
   'backup.retention.ms': { type: 'LONG', default: '604800000', valid: '[1000,...]' },
   'backup.throttle.bytes.per.second': { type: 'LONG', default: '104857600', valid: '[131072,...]' },
   'balancer.broker.lost.ms': { type: 'LONG', default: '1800000', valid: '[-1,...]' },

@@ -17,6 +17,8 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'backup.interval.ms': 'Time between restore points, and thus what the loss of all disks can lose.',
   'backup.key.file':
     'File with 32 bytes in base64 that encrypt the backup. Without it, users and tokens are left out.',
+  'backup.position.topics':
+    'Compacted topics with the offsets of sources, which a restore point never has ahead of the records. Names may have `*` and `?`.',
   'backup.retention.ms': 'Age at which a restore point is deleted. The newest one is always kept.',
   'backup.throttle.bytes.per.second': 'Rate at which a broker uploads.',
   'balancer.broker.lost.ms':

@@ -13,7 +13,7 @@ import {
   type Value,
 } from '../schema/field.ts'
 import { api } from '../schema/message.ts'
-import { extentFields } from '../stored/backup.ts'
+import { extentFields, stalenessFields } from '../stored/backup.ts'
 
 const outcome = {
   throttleTimeMs: int32(),
@@ -81,6 +81,7 @@ export const backup = api({
         sizeBytes: float64(),
         // The cluster knows that it does not restore completely.
         isDamaged: bool({ tag: 0, default: false }),
+        ...stalenessFields,
       }),
       { default: [] },
     ),
@@ -130,6 +131,8 @@ export const backupStep = api({
     ),
     // The topic to import into.
     topicId: string({ default: '' }),
+    // In a hold: the partitions without a leader, which the cut leaves out.
+    offline: array(struct({ topicId: uuid(), partitions: array(int32()) }), { tag: 30, default: [] }),
   },
   response: {
     ...outcome,
@@ -147,6 +150,8 @@ export const backupStep = api({
         purgeStamp: string({ default: '' }),
         // In a cut: the partition's state of tiered storage.
         tier: string({ nullable: true, default: null }),
+        // The upload ended early, because the log cannot be read at `endOffset`.
+        isUnreadable: bool({ tag: 30, default: false }),
       }),
       { default: [] },
     ),

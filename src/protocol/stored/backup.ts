@@ -13,6 +13,18 @@ export const extentFields = {
   leaderEpoch: int32(),
 }
 
+/** The `asOfMs` of a copy that was cut with its point. */
+export const AS_OF_POINT = -1
+/** The `asOfMs` of a stale copy that is not known to have been complete at any time. */
+export const AS_OF_UNKNOWN = 0
+
+export const stalenessFields = {
+  // The partitions of which the point has only an older copy.
+  staleCount: int32({ tag: 30, default: 0 }),
+  // The lowest `asOfMs` of those copies.
+  staleAsOfMs: float64({ tag: 31, default: AS_OF_POINT }),
+}
+
 export const restorePointFields = {
   id: string(),
   timeMs: float64(),
@@ -24,6 +36,7 @@ export const restorePointFields = {
   isLastOfTopic: bool(),
   topicCount: int32(),
   sizeBytes: float64(),
+  ...stalenessFields,
 }
 
 export const backupCatalog = message({
@@ -69,6 +82,8 @@ export const backupManifest = message({
         // The partition's state of tiered storage, which has the records below `startOffset`.
         tier: string({ nullable: true }),
         extents: array(struct(extentFields)),
+        // A stale copy has every record that was committed by this time.
+        asOfMs: float64({ tag: 30, default: AS_OF_POINT }),
       }),
     ),
   },

@@ -13,6 +13,7 @@ import type { PartitionLog } from '../../../storage/log/partition-log.ts'
 import { encodeStoredRecord, groupReplayer } from '../../coordinators/groups/group-state-machine.ts'
 import { type LoadResult, loadState } from '../../coordinators/runtime/loader.ts'
 import { buildBatches } from '../../coordinators/runtime/record-batches.ts'
+import { rewindPositions } from './partial-points.ts'
 import type { OpenedPoint } from './points.ts'
 
 export interface LogWriterEnvironment {
@@ -47,6 +48,7 @@ export async function writeLogs(
     await writeRecords(env, reader, log, copy, epoch)
     await appendCopied(log, abortBatches(log, epoch, clock.wallMs()), epoch, clock.wallMs())
     if (topic.name === '__consumer_offsets') await removeMembers(env, log, epoch)
+    await rewindPositions(log, clock, { manifest, image }, epoch)
 
     log.setHighWatermark(log.logEndOffset)
     log.deleteRecordsBefore(copy.startOffset)

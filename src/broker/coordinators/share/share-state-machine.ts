@@ -18,7 +18,13 @@ import {
   encodeShareStateRecord,
   type ShareStateRecord,
 } from '../../../protocol/stored/share-state.ts'
-import type { Decision, LoadedRecord, ReplayResult, StateMachine } from '../runtime/state-machine.ts'
+import type {
+  Decision,
+  LoadedRecord,
+  Replayer,
+  ReplayResult,
+  StateMachine,
+} from '../runtime/state-machine.ts'
 
 export interface ShareTypes {
   readonly state: ShareStates
@@ -37,10 +43,16 @@ function replay(state: ShareStates, { key, value, offset }: LoadedRecord): Repla
   return reason === 'unknown-type' ? { ok: true, state, skipped: message } : { ok: false, reason: message }
 }
 
+export const shareReplayer: Replayer<ShareStates> = {
+  emptyState: emptyShareStates,
+  replay,
+  replayTransactionEnd: (state) => state,
+}
+
 export function shareStateMachine(context: () => ShareCoordinatorContext): StateMachine<ShareTypes> {
   return {
     name: 'share',
-    emptyState: emptyShareStates,
+    ...shareReplayer,
     decide(state, input) {
       if (!('token' in input)) return { records: cleanUp(state, input, context()), replies: [], timers: [] }
       const { records, result } = decide(state, input.command, context())
@@ -49,8 +61,6 @@ export function shareStateMachine(context: () => ShareCoordinatorContext): State
     apply: (state, { records }, baseOffset) =>
       records.reduce((next, record, index) => applyRecord(next, record, Number(baseOffset) + index), state),
     encode: (record) => encodeShareStateRecord(record),
-    replay,
-    replayTransactionEnd: (state) => state,
     timersAfterLoad: () => [],
     errorReply: ({ token }, code) => ({ token, result: errorResult(code) }),
   }

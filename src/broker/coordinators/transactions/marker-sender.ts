@@ -25,8 +25,8 @@ export type MarkerSenderServices = ChannelServices & MarkerWriterServices
 interface Delivery {
   readonly markers: WriteMarkers
   readonly host: EffectHost<TransactionEvent>
-  /** Requests and back-offs in progress. */
-  pending: number
+  /** The partitions of each request and back-off in progress. */
+  readonly pending: Set<PartitionSet>
   hasWarned: boolean
 }
 
@@ -38,6 +38,8 @@ export class MarkerSender {
   /** Transactions that wait for a partition to get a leader. */
   leaderlessCount = 0
   readonly #services: () => MarkerSenderServices
+  /** By transactional id. */
+  readonly #deliveries = new Map<string, Delivery>()
 
   constructor(services: () => MarkerSenderServices) {
     this.#services = services
@@ -51,25 +53,46 @@ export class MarkerSender {
   }
 
   send(markers: WriteMarkers, host: EffectHost<TransactionEvent>): void {
-    this.#route({ markers, host, pending: 1, hasWarned: false }, markers.partitions, 0)
+    const delivery = { markers, host, pending: new Set([markers.partitions]), hasWarned: false }
+    this.#deliveries.set(markers.transactionalId, delivery)
+    this.#route(delivery, markers.partitions, 0)
+  }
+
+  /** The partitions whose marker has not committed. Null unless the markers of that id are being delivered. */
+  unmarkedPartitions(transactionalId: string): PartitionSet | null {
+    const delivery = this.#deliveries.get(transactionalId)
+    return delivery?.host.isActive() ? union([...delivery.pending].flat()) : null
   }
 
   /** Replaces one pending step of the delivery with a request to each leader. */
   #route(delivery: Delivery, partitions: PartitionSet, attempt: number): void {
-    if (!delivery.host.isActive()) return
+    if (!delivery.host.isActive()) {
+      this.#forget(delivery)
+      return
+    }
+
     for (const [leader, led] of this.#byLeader(partitions)) {
-      delivery.pending++
+      delivery.pending.add(led)
       if (leader < 0) this.leaderlessCount++
       void this.#write(delivery, leader, led).then((failed) => {
-        if (failed.length === 0) this.#finishStep(delivery)
-        else this.#retry(delivery, leader, failed, attempt + 1)
+        if (failed.length === 0) return this.#finishStep(delivery, led)
+        delivery.pending.delete(led)
+        delivery.pending.add(failed)
+        this.#retry(delivery, leader, failed, attempt + 1)
       })
     }
-    this.#finishStep(delivery)
+    this.#finishStep(delivery, partitions)
   }
 
-  #finishStep(delivery: Delivery): void {
-    if (--delivery.pending > 0) return
+  #forget(delivery: Delivery): void {
+    const { transactionalId } = delivery.markers
+    if (this.#deliveries.get(transactionalId) === delivery) this.#deliveries.delete(transactionalId)
+  }
+
+  #finishStep(delivery: Delivery, partitions: PartitionSet): void {
+    delivery.pending.delete(partitions)
+    if (delivery.pending.size > 0) return
+    this.#forget(delivery)
     delivery.host.submit({ type: 'markers-written', transactionalId: delivery.markers.transactionalId })
   }
 

@@ -53,7 +53,10 @@ type ClientFields<Command> = Omit<Command, 'token' | 'newProducerId'>
 
 export class TransactionCoordinators extends CoordinatorRegistry<TransactionTypes> {
   readonly verifier: PartitionVerifier
-  readonly commitHold = new CommitHold(() => this.all())
+  readonly commitHold = new CommitHold(
+    () => this.all(),
+    (id) => this.#markers.unmarkedPartitions(id),
+  )
   readonly #services: () => Services
   readonly #markers: MarkerSender
   #disabledWarningMs = Number.NEGATIVE_INFINITY

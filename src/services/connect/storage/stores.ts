@@ -8,6 +8,7 @@ import type { Log } from '../../../runtime/log.ts'
 import { timeoutSignal } from '../../../runtime/waiting.ts'
 import { type CompactedTopic, whenReachable } from '../../common/compacted-topic.ts'
 import { FencedWriter } from '../../common/fenced-writer.ts'
+import { checkPositionTopic } from '../../common/position-topic.ts'
 import type { TopicReader } from '../../common/topic-reader.ts'
 import type { WorkerConfig } from '../config/worker-config.ts'
 import type { Stores } from '../runtime/worker-context.ts'
@@ -64,6 +65,7 @@ export async function openDistributedStores(
   const statusReader = await read(config.statusTopic, statuses.apply)
   const readers = [configReader, offsetReader, statusReader]
   await Promise.all(readers.map((reader) => reader.catchUp(timeoutSignal(clock, START_TIMEOUT_MS))))
+  await checkPositionTopic(client, config.offsetTopic.name, log)
 
   const target = { topic: config.configTopic.name, transactionalId: `connect-cluster-${config.groupId}` }
   const writer = resources.add(new FencedWriter(client, configReader, target))

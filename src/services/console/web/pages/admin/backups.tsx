@@ -54,14 +54,14 @@ function Status({ backup }: { readonly backup: BackupView }) {
   const { newestPointAgeMs, problem } = backup
   return (
     <>
-      {!backup.isEnabled && (
+      {!backup.isEnabled && problem === null && (
         <Notice tone="info">
           Backups are off. To start them, set the broker configs object.store.url and backup.enable=true.
         </Notice>
       )}
       {(backup.isOverdue || problem !== null) && (
         <Notice tone={backup.isOverdue ? 'bad' : 'warning'}>
-          {backup.isOverdue ? 'A restore point is overdue.' : 'The last attempt failed.'}{' '}
+          {backup.isOverdue ? 'A restore point is overdue.' : 'Backups need attention.'}{' '}
           {problem ?? `About ${bytes(backup.pendingBytes)} wait to be uploaded.`}
         </Notice>
       )}
