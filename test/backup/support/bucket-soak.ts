@@ -1,0 +1,364 @@
+/**
+ * One seeded run of a cluster that trusts its bucket with the only copy. The invariants:
+ *
+ * - **Only copy:** no deletion takes the last copy of a record that a timeline retains (`bucket-watch.ts`).
+ * - **Good point:** a point that is listed without damage, after a full pass of the verification, restores exactly.
+ * - **Served records:** each timeline serves what it retains, including the uploads that continue its logs.
+ * - **Progress:** deleted data leaves the bucket, and health warns of conflicts and losses, and of nothing else.
+ */
+import assert from 'node:assert/strict'
+import { recover } from '../../../src/broker/node/recover.ts'
+import { createRestorePoint, listRestorePoints } from '../../../src/client/admin/backups.ts'
+import { clusterHealth } from '../../../src/client/admin/health.ts'
+import { lookUpOffset } from '../../../src/client/internal.ts'
+import { DATA } from '../../../src/simulation/simulated-node.ts'
+import { backupKeys } from '../../../src/storage/backup/backup-store.ts'
+import { BucketWatch } from './bucket-watch.ts'
+import { createStage } from './stage.ts'
+import { NEVER, readFrom, Timeline, valuesOnDisk } from './timeline.ts'
+
+const SETTINGS = {
+  'remote.log.storage.system.enable': 'true',
+  'remote.log.manager.task.interval.ms': '300',
+  'backup.interval.ms': '1000',
+  'log.retention.check.interval.ms': '500',
+  'balancer.enable': 'false',
+  'auto.leader.rebalance.enable': 'false',
+}
+/** Longer than `segment.ms`, so that each step closes a segment. */
+const STEP_MS = 450
+/** Two sweeps and two passes of the verification. */
+const SETTLE_MS = 8_000
+const PROGRESS_MS = 90_000
+/** The clocks of the nodes drift. */
+const CLOCK_SLACK_MS = 200
+const EARLIEST_PENDING_UPLOAD = -6n
+const CONFLICT = /has stopped deleting objects/
+
+const SCENARIOS = { crashes, damage, fullBucket, recovery, rollback, copy }
+
+export function variantOf(seed: number) {
+  const names = Object.keys(SCENARIOS)
+  const scenario = names[seed % names.length]
+  const round = Math.floor(seed / names.length)
+  return {
+    scenario,
+    hasBackups: round % 2 === 0,
+    nodes: scenario === 'recovery' || round % 11 === 10 ? 3 : 1,
+    losesObjects: scenario === 'damage' || round % 5 === 4,
+  }
+}
+
+class Run {
+  watch = new BucketWatch()
+  stages = []
+  restoreCount = 0
+
+  constructor(seed: number, keepsLines: boolean) {
+    Object.assign(this, variantOf(seed), { seed, keepsLines })
+    this.stage = this.addStage()
+    this.simulation = this.stage.simulation
+    this.random = this.simulation.random.stream('faults')
+    this.watch.attach(this.stage.store)
+    this.watch.timelines = [new Timeline('original', this.stage)]
+  }
+
+  /** The timeline of the original machines. */
+  get main() {
+    return this.watch.timelines[0]
+  }
+
+  addStage() {
+    const { seed, nodes, keepsLines, watch } = this
+    const index = this.stages.length
+    const settings = {
+      ...SETTINGS,
+      'backup.enable': String(this.hasBackups),
+      'backup.retention.ms': String(2_000 + (seed % 7) * 2_000),
+    }
+    const wrapStore = (connected) => watch.wrap(connected, () => watch.timelines[index])
+    this.stages.push(
+      createStage({ seed: seed + index * 1e9, nodes, settings, keepsLines, wrapStore, beside: this.stage }),
+    )
+    return this.stages[index]
+  }
+
+  async pass(ms: number) {
+    await this.simulation.pass(ms)
+    this.watch.check()
+  }
+
+  async until(what: string, findObstacle) {
+    for (let waitedMs = 0; ; waitedMs += 1_000) {
+      const obstacle = await findObstacle()
+      if (!obstacle) return
+      assert.ok(waitedMs < PROGRESS_MS, `progress: ${what}: ${obstacle}`)
+      await this.pass(1_000)
+    }
+  }
+
+  async work(steps: number, timelines = [this.main]) {
+    for (let step = 0; step < steps; step++) {
+      for (const timeline of timelines) await timeline.step()
+      await this.pass(STEP_MS)
+    }
+  }
+
+  async workUnderFaults(steps: number, timelines = [this.main]) {
+    const { random, stage } = this
+    stage.store.faults = random.chance(0.5)
+      ? {}
+      : { latencyMsMax: random.chance(0.5) ? 10 : 80, lostResponseChance: 0.01, lateChance: 0.02 }
+    for (let step = 0; step < steps; step++) {
+      await this.work(1, timelines)
+      if (this.losesObjects && random.chance(0.3)) this.watch.damage(this.main)
+      if (random.chance(0.1)) await this.crash(this.main.pick(timelines))
+    }
+    stage.store.faults = {}
+  }
+
+  async crash(timeline) {
+    const { simulation } = timeline.stage
+    const node = timeline.pick(simulation.nodes)
+    await this.pass(this.random.below(300))
+    timeline.note(`Crashing ${node.host}`)
+    if (this.random.chance(0.5)) node.kill()
+    else node.losePower()
+    await this.pass(this.random.below(3_000))
+    await simulation.start()
+  }
+
+  async warningsOf({ cluster }): Promise<string> {
+    return (await this.stage.run(cluster.retrying(() => clusterHealth(cluster, 4_000)))).warnings.join(' ')
+  }
+
+  untilWarned(timeline, pattern: RegExp) {
+    return this.until(`${timeline.name} does not warn of ${pattern}`, async () => {
+      const warnings = await this.warningsOf(timeline)
+      return !pattern.test(warnings) && `its warnings are "${warnings}"`
+    })
+  }
+
+  untilSwept() {
+    const deleted = new Set(
+      this.main.records.filter(({ deletedMs }) => deletedMs !== NEVER).map(({ value }) => value),
+    )
+    return this.until('deleted records stay in the bucket', () => this.watch.keysWithOnly(deleted)[0])
+  }
+
+  /** Ends the main timeline. `replaceDisks` leaves the stopped nodes with older data, which knows `topics`. */
+  async loseHistory(name: string, topics, replaceDisks) {
+    const { main, stage, simulation } = this
+    const uploadedEnds = new Map()
+    for (const topic of main.topics.keys())
+      uploadedEnds.set(topic, await stage.run(lookUpOffset(main.cluster, topic, 0, EARLIEST_PENDING_UPLOAD)))
+    const { newestPointMs } = await stage.run(listRestorePoints(main.cluster))
+    await this.pass(this.random.below(300))
+    for (const node of simulation.nodes) node.losePower()
+    main.note('Lost the cluster')
+
+    const survivors = await replaceDisks()
+    const next = main.fork(
+      name,
+      stage,
+      topics,
+      ({ topic, offset, value }) =>
+        offset < uploadedEnds.get(topic) ||
+        survivors.every((node) => valuesOnDisk(node, topic).includes(value)),
+    )
+    for (const record of next.records)
+      record.isAfterLastPoint = record.isStranded && record.ackedMs > newestPointMs - CLOCK_SLACK_MS
+    this.watch.timelines = [next]
+    await simulation.start()
+  }
+
+  /** What stale disks miss: the enabling of tiering, a new topic, and uploads. */
+  async advanceUnseen() {
+    const { main, random } = this
+    if (random.chance(0.6))
+      for (const [topic, isTiered] of main.topics) if (!isTiered) await main.enableTiering(topic)
+    if (random.chance(0.6)) await main.createTopic(true)
+    await this.work(3 + random.below(5))
+  }
+
+  /** The topics of a snapshot are known only when every node has the last change on its disk. */
+  async settledTopics() {
+    await this.pass(600)
+    return new Map(this.main.topics)
+  }
+}
+
+async function checkUndisturbed(run: Run) {
+  if (run.losesObjects) return
+  await run.untilSwept()
+  await run.until('a false alarm', () => run.warningsOf(run.main))
+}
+
+async function crashes(run: Run) {
+  await run.workUnderFaults(8)
+  await run.crash(run.main)
+  await run.workUnderFaults(4)
+  await checkUndisturbed(run)
+}
+
+async function damage(run: Run) {
+  await run.workUnderFaults(8)
+  run.watch.damage(run.main)
+}
+
+async function fullBucket(run: Run) {
+  const { main, watch } = run
+  watch.isFull = true
+  main.note('The bucket is full')
+  await run.workUnderFaults(4)
+  await main.deleteTopic([...main.topics.keys()][0])
+  // With backups, the newest point still needs the records.
+  if (run.hasBackups || run.losesObjects) await run.pass(SETTLE_MS)
+  else await run.untilSwept()
+
+  watch.isFull = false
+  main.note('The bucket has space')
+  await run.work(2)
+  await checkUndisturbed(run)
+}
+
+async function recovery(run: Run) {
+  const { simulation, stage, watch } = run
+  const survivor = run.main.pick(simulation.nodes)
+  const topics = await run.settledTopics()
+  await stage.run(survivor.stop())
+  await run.advanceUnseen()
+  await run.loseHistory('recovered', topics, async () => {
+    for (const node of simulation.nodes) if (node !== survivor) node.wipe()
+    await stage.run(
+      survivor.offline((world) => recover(world, { directories: [DATA], keep: [], execute: true })),
+    )
+    return [survivor]
+  })
+
+  await run.workUnderFaults(4)
+  if (
+    run.main.retained.some(
+      ({ topic, value, isStranded }) => isStranded && !topics.has(topic) && watch.isInSegment(value),
+    )
+  )
+    await run.untilWarned(run.main, /cannot account for/)
+}
+
+async function rollback(run: Run) {
+  const { nodes } = run.simulation
+  const topics = await run.settledTopics()
+  const disks = nodes.map((node) => node.copyDisk())
+  await run.advanceUnseen()
+  await run.loseHistory('rolledBack', topics, () => {
+    for (const [index, node] of nodes.entries()) node.disk = disks[index]
+    return nodes
+  })
+
+  await run.untilWarned(run.main, CONFLICT)
+  await run.workUnderFaults(6)
+}
+
+async function copy(run: Run) {
+  const { main, watch } = run
+  const topics = await run.settledTopics()
+  const stage = run.addStage()
+  for (const node of stage.simulation.nodes) node.disk = node.copyDisk(run.simulation.node(node.id).disk)
+  const staging = main.fork('staging', stage, topics, () => true)
+  watch.timelines.push(staging)
+  main.unnoticedCopy = staging
+
+  const snapshotCount = main.records.length
+  if (run.random.chance(0.6)) await run.advanceUnseen()
+  await stage.simulation.start()
+  // The copy may adopt what the original has uploaded since the snapshot.
+  for (const record of main.records.slice(snapshotCount))
+    staging.records.push({ ...record, isStranded: true, releasedMs: 0, deletedMs: NEVER })
+
+  await staging.deleteRecords(staging.pick([...topics.keys()]))
+  if (run.random.chance(0.5)) await staging.deleteTopic(staging.pick([...topics.keys()]))
+  await run.work(2, [staging])
+  for (const timeline of watch.timelines) await run.untilWarned(timeline, CONFLICT)
+  main.unnoticedCopy = null
+  await run.workUnderFaults(5, watch.timelines)
+}
+
+async function checkPoint(run: Run, objects, { id: pointId, timeMs }) {
+  const settings = { ...SETTINGS, 'backup.enable': 'false' }
+  using restored = createStage({ seed: run.seed + 2e9, nodes: 1, objects, settings, keepsLines: false })
+  const bucket = await restored.run(restored.bucketOn(1))
+  const plan = await restored.run(bucket.plan({ pointId }, { directory: DATA, nodeId: 1 }))
+  await restored.run(plan.execute(() => {}))
+  await restored.simulation.start()
+
+  const { timeline, sentMs } = run.watch.origins.get(
+    backupKeys.manifest(plan.point.backupId, plan.point.manifestId),
+  )
+  for (const topic of new Set(timeline.records.map((record) => record.topic))) {
+    const exists = plan.topics.some((saved) => saved.topic === topic)
+    const found = exists ? await restored.run(readFrom(restored.client, topic), 30_000) : new Map()
+    const asOfMs = plan.stalePartitions.find((stale) => stale.topic === topic)?.asOfMs ?? timeMs
+    timeline.checkRestored(topic, found, asOfMs - CLOCK_SLACK_MS, sentMs)
+  }
+  run.restoreCount++
+}
+
+/** Restores the newest good point and another one. */
+async function checkPoints(run: Run, timeline) {
+  const { stage } = timeline
+  const created = await stage
+    .run(createRestorePoint(timeline.cluster, () => {}))
+    .catch(async () =>
+      assert.fail(`progress: ${timeline.name} writes no point: ${await run.warningsOf(timeline)}`),
+    )
+  // A point may expire while the response is on its way.
+  const before = new Map(stage.store.objects)
+  const { points } = await stage.run(listRestorePoints(timeline.cluster))
+  const good = points.filter(({ isDamaged, timeMs }) => !isDamaged && timeMs <= created.timeMs)
+  if (good.length === 0) return
+
+  for (const point of new Set([good.at(-1), timeline.pick(good)]))
+    await checkPoint(run, before, point).catch((error) =>
+      assert.fail(
+        `good point: ${point.id} of backup ${point.backupId}, listed by ${timeline.name}: ${error.message}`,
+      ),
+    )
+}
+
+async function checkServed(run: Run, timeline) {
+  const { watch } = run
+  for (const topic of timeline.topics.keys()) {
+    const isLost = ({ value }) => watch.lostValues.has(value) && !watch.isInSegment(value)
+    const lost = timeline.servedIn(topic).filter(isLost)
+    if (lost.length === 0) await timeline.checkServed(topic)
+    else if (
+      lost.some(({ value }) => !valuesOnDisk(timeline.stage.simulation.node(1), topic).includes(value))
+    )
+      await run.untilWarned(timeline, /./)
+  }
+}
+
+/** Throws at the first violated invariant, after passing the logs to `print`. Returns how much it has checked. */
+export async function bucketSoak(seed: number, print = null) {
+  const run = new Run(seed, print !== null)
+  const { watch } = run
+  try {
+    await run.simulation.start()
+    for (const isTiered of [true, false]) await run.main.createTopic(isTiered)
+    await run.work(3 + run.random.below(4))
+    await SCENARIOS[run.scenario](run)
+
+    const isSettled = !run.losesObjects && ['crashes', 'fullBucket'].includes(run.scenario)
+    if (!isSettled) await run.pass(SETTLE_MS)
+    if (run.hasBackups) await checkPoints(run, run.main.pick(watch.timelines))
+    for (const timeline of watch.timelines) await checkServed(run, timeline)
+    watch.check()
+    return { records: run.main.records.length, deletions: watch.deletionCount, restores: run.restoreCount }
+  } catch (error) {
+    for (const { simulation } of run.stages) print?.(simulation.transcript.lines.join('\n'))
+    watch.check()
+    throw error
+  } finally {
+    for (const stage of run.stages) stage[Symbol.dispose]()
+  }
+}
