@@ -97,7 +97,7 @@ async function restoreAndCheck(seed: number, bank, objects, keyFile, choose) {
     keepsLines: false,
   })
   const bucket = await restored.run(restored.bucketOn(1, keyFile))
-  const { points } = await restored.run(bucket.list())
+  const points = (await restored.run(bucket.list())).points.filter(({ staleCount }) => staleCount === 0)
   if (points.length === 0) return 0
   const { id: pointId, timeMs } = choose(points)
   await restored.run(bucket.verify({ pointId }, () => {}))
