@@ -22,6 +22,8 @@ const SETTINGS = {
   'remote.log.manager.task.interval.ms': '300',
   'backup.interval.ms': '1000',
   'log.retention.check.interval.ms': '500',
+  'object.store.verify.interval.ms': '3000',
+  'object.store.verify.requests.per.second': '1000',
   'balancer.enable': 'false',
   'auto.leader.rebalance.enable': 'false',
 }
