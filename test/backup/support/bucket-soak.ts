@@ -149,7 +149,7 @@ class Run {
   }
 
   /** Ends the main timeline. `replaceDisks` leaves the stopped nodes with older data, which knows `topics`. */
-  async loseHistory(name: string, topics, replaceDisks) {
+  async loseHistory(name: string, topics, replaceDisks, mustAdopt = (_topic: string) => true) {
     const { main, stage, simulation } = this
     const uploadedEnds = new Map()
     for (const topic of main.topics.keys())
@@ -165,7 +165,7 @@ class Run {
       stage,
       topics,
       ({ topic, offset, value }) =>
-        offset < uploadedEnds.get(topic) ||
+        (mustAdopt(topic) && offset < uploadedEnds.get(topic)) ||
         survivors.every((node) => valuesOnDisk(node, topic).includes(value)),
     )
     for (const record of next.records)
@@ -251,11 +251,17 @@ async function rollback(run: Run) {
   const { nodes } = run.simulation
   const topics = await run.settledTopics()
   const disks = nodes.map((node) => node.copyDisk())
+  const { records, nowMs: snapshotMs } = run.main
   await run.advanceUnseen()
-  await run.loseHistory('rolledBack', topics, () => {
+
+  const replaceDisks = () => {
     for (const [index, node] of nodes.entries()) node.disk = disks[index]
     return nodes
-  })
+  }
+  // The uploads could be those of a copy, so the cluster declines the ones that would delete records which it retains.
+  const mustAdopt = (topic: string) =>
+    !records.some((one) => one.topic === topic && one.deletedMs >= snapshotMs && one.deletedMs !== NEVER)
+  await run.loseHistory('rolledBack', topics, replaceDisks, mustAdopt)
 
   await run.untilWarned(run.main, CONFLICT)
   await run.workUnderFaults(6)
