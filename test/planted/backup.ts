@@ -1,5 +1,6 @@
 /** One-line bugs that each break one invariant of restore points. */
 const seeds = ['test/backup/seeds.long.test.ts']
+const bucket = ['test/backup/bucket-seeds.long.test.ts']
 const commands = ['test/backup/restores.test.ts']
 
 export const bugs = [
@@ -37,5 +38,47 @@ export const bugs = [
     from: "if (topic.name === '__consumer_offsets') await removeMembers(env, log, epoch)",
     to: '',
     tests: commands,
+  },
+  {
+    name: 'bucket, only copy: a cluster goes on deleting beside another writer',
+    file: 'src/broker/object-store/writer-guard.ts',
+    from: "return this.isAlone && bucketEntry(this.#services.quorum.image, 'conflict') === null",
+    to: 'return true',
+    tests: bucket,
+  },
+  {
+    name: 'bucket, only copy: a committed segment counts as its own duplicate',
+    file: 'src/broker/tiering/object-accounts.ts',
+    from: 'if (!object.isManifest) segments.push(object)',
+    to: 'if (!object.isManifest) found.duplicates.push(object)',
+    tests: bucket,
+  },
+  {
+    name: 'bucket, good point: the loss of a segment marks no point',
+    file: 'src/broker/bucket/references.ts',
+    from: 'return tierUsersOf(reference).flatMap(({ point }) => point ?? [])',
+    to: 'return []',
+    tests: bucket,
+  },
+  {
+    name: 'bucket, good point: the verification only lists',
+    file: 'src/broker/bucket/verifier.ts',
+    from: 'if (passMs < 0) return\n',
+    to: 'return\n',
+    tests: bucket,
+  },
+  {
+    name: 'bucket, served records: a recovery adopts nothing',
+    file: 'src/broker/tiering/adoption.ts',
+    from: 'return adopted.state',
+    to: 'return unchanged',
+    tests: bucket,
+  },
+  {
+    name: 'bucket, progress: the objects of a deleted topic stay',
+    file: 'src/coordination/tiering/sweep-plan.ts',
+    from: "? 'foreign' : 'expired'",
+    to: "? 'foreign' : 'pending'",
+    tests: bucket,
   },
 ]

@@ -174,13 +174,14 @@ class Run {
     await simulation.start()
   }
 
-  /** What stale disks miss: the enabling of tiering, a new topic, and uploads. */
+  /** What stale disks miss: the enabling of tiering, a new topic, uploads, and sweeps. */
   async advanceUnseen() {
     const { main, random } = this
     if (random.chance(0.6))
       for (const [topic, isTiered] of main.topics) if (!isTiered) await main.enableTiering(topic)
     if (random.chance(0.6)) await main.createTopic(true)
     await this.work(3 + random.below(5))
+    if (random.chance(0.35)) await this.pass(SETTLE_MS)
   }
 
   /** The topics of a snapshot are known only when every node has the last change on its disk. */
