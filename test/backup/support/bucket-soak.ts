@@ -131,7 +131,8 @@ class Run {
   }
 
   async warningsOf({ cluster }): Promise<string> {
-    return (await this.stage.run(cluster.retrying(() => clusterHealth(cluster, 4_000)))).warnings.join(' ')
+    const { warnings } = await this.stage.run(cluster.retrying(() => clusterHealth(cluster, 4_000)))
+    return warnings.filter((warning) => !warning.includes('elect-leader')).join(' ')
   }
 
   untilWarned(timeline, pattern: RegExp) {
@@ -245,7 +246,7 @@ async function recovery(run: Run) {
       ({ topic, value, isStranded }) => isStranded && !topics.has(topic) && watch.isInSegment(value),
     )
   )
-    await run.untilWarned(run.main, /cannot account for/)
+    await run.untilWarned(run.main, run.hasBackups ? CONFLICT : /cannot account for/)
 }
 
 async function rollback(run: Run) {
