@@ -76,7 +76,7 @@ class Run {
     const settings = {
       ...SETTINGS,
       'backup.enable': String(this.hasBackups),
-      'backup.retention.ms': String(2_000 + (seed % 7) * 2_000),
+      'backup.retention.ms': String(this.losesObjects && seed % 7 > 1 ? 60_000 : 2_000 + (seed % 7) * 2_000),
     }
     const wrapStore = (connected) => watch.wrap(connected, () => watch.timelines[index])
     this.stages.push(
@@ -159,6 +159,8 @@ class Run {
     await this.pass(this.random.below(300))
     for (const node of simulation.nodes) node.losePower()
     main.note('Lost the cluster')
+    const isIntact = !(this.losesObjects && this.random.chance(0.5))
+    if (!isIntact) this.watch.damage(main)
 
     const survivors = await replaceDisks()
     const next = main.fork(
@@ -166,7 +168,7 @@ class Run {
       stage,
       topics,
       ({ topic, offset, value }) =>
-        (mustAdopt(topic) && offset < uploadedEnds.get(topic)) ||
+        (isIntact && mustAdopt(topic) && offset < uploadedEnds.get(topic)) ||
         survivors.every((node) => valuesOnDisk(node, topic).includes(value)),
     )
     for (const record of next.records)
@@ -207,7 +209,7 @@ async function crashes(run: Run) {
 
 async function damage(run: Run) {
   await run.workUnderFaults(8)
-  run.watch.damage(run.main)
+  for (let count = 1 + run.random.below(8); count > 0; count--) run.watch.damage(run.main)
 }
 
 async function fullBucket(run: Run) {
@@ -313,6 +315,17 @@ async function checkPoint(run: Run, objects, { id: pointId, timeMs }) {
   run.restoreCount++
 }
 
+/** A verification costs much less than a restore, so it chooses the point that is most worth restoring. */
+async function findSuspect(objects, points) {
+  using stage = createStage({ nodes: 1, objects, keepsLines: false })
+  const bucket = await stage.run(stage.bucketOn(1))
+  for (const point of points) {
+    const [{ status }] = await stage.run(Promise.allSettled([bucket.verify({ pointId: point.id }, () => {})]))
+    if (status === 'rejected') return point
+  }
+  return null
+}
+
 /** Restores the newest good point and another one. */
 async function checkPoints(run: Run, timeline) {
   const { stage } = timeline
@@ -327,7 +340,8 @@ async function checkPoints(run: Run, timeline) {
   const good = points.filter(({ isDamaged, timeMs }) => !isDamaged && timeMs <= created.timeMs)
   if (good.length === 0) return
 
-  for (const point of new Set([good.at(-1), timeline.pick(good)]))
+  const suspect = await findSuspect(before, good)
+  for (const point of new Set([good.at(-1), suspect ?? timeline.pick(good)]))
     await checkPoint(run, before, point).catch((error) =>
       assert.fail(
         `good point: ${point.id} of backup ${point.backupId}, listed by ${timeline.name}: ${error.message}`,

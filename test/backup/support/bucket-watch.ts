@@ -88,7 +88,7 @@ export class BucketWatch {
     return this.keysWith(value).length > 0 || isAfterLastPoint || this.lostValues.has(value)
   }
 
-  /** Deletes, truncates or alters one object. Each kind of object is equally likely. */
+  /** Deletes, truncates or alters one object. */
   damage(timeline) {
     const { objects } = this.#store
     const { random } = timeline
@@ -96,7 +96,12 @@ export class BucketWatch {
       (keys) => keys.length > 0,
     )
     if (byKind.length === 0) return
-    const keys = timeline.pick(byKind)
+    // Some faults take records that only the bucket has.
+    const retained = timeline.retained.filter(
+      ({ topic, value }) => !valuesOnDisk(timeline.stage.simulation.node(1), topic).includes(value),
+    )
+    const needed = retained.flatMap(({ value }) => this.keysWith(value))
+    const keys = needed.length > 0 && random.chance(0.3) ? needed : timeline.pick(byKind)
     const key = random.chance(0.4) ? keys.at(-1) : timeline.pick(keys)
     if (isSegment(key)) for (const value of this.#contents.get(key) ?? []) this.lostValues.add(value)
     this.#contents.delete(key)
