@@ -36,6 +36,7 @@ const PROGRESS_MS = 90_000
 const CLOCK_SLACK_MS = 200
 const EARLIEST_PENDING_UPLOAD = -6n
 const CONFLICT = /has stopped deleting objects/
+const UNREADABLE = /Tiered partitions with unreadable records/
 
 const SCENARIOS = { crashes, damage, fullBucket, recovery, rollback, copy }
 
@@ -351,14 +352,19 @@ async function checkPoints(run: Run, timeline) {
 
 async function checkServed(run: Run, timeline) {
   const { watch } = run
+  const hasTwoHistories = ['recovery', 'rollback', 'copy'].includes(run.scenario)
   for (const topic of timeline.topics.keys()) {
+    // Where two histories have uploaded the same offsets, only the manifest says which segments are whose.
+    const isAmbiguous = hasTwoHistories && watch.hasLostManifest(timeline, topic)
+    if (isAmbiguous && UNREADABLE.test(await run.warningsOf(timeline))) continue
+
     const isLost = ({ value }) => watch.lostValues.has(value) && !watch.isInSegment(value)
     const lost = timeline.servedIn(topic).filter(isLost)
     if (lost.length === 0) await timeline.checkServed(topic)
     else if (
       lost.some(({ value }) => !valuesOnDisk(timeline.stage.simulation.node(1), topic).includes(value))
     )
-      await run.untilWarned(timeline, /./)
+      await run.untilWarned(timeline, UNREADABLE)
   }
 }
 

@@ -24,6 +24,7 @@ export class BucketWatch {
   isFull = false
   /** The values in each intact object that has any. */
   #contents = new Map()
+  #damagedKeys = []
   #violation = null
   #store
 
@@ -61,6 +62,11 @@ export class BucketWatch {
 
   isInSegment(value: string): boolean {
     return this.keysWith(value).some(isSegment)
+  }
+
+  hasLostManifest({ stage }, topic: string): boolean {
+    const topicId = stage.imageOf().topicIds.get(topic)
+    return this.#damagedKeys.some((key) => key.includes(topicId) && key.endsWith('.manifest'))
   }
 
   /** The objects that hold only such values. */
@@ -104,6 +110,7 @@ export class BucketWatch {
     const keys = needed.length > 0 && random.chance(0.3) ? needed : timeline.pick(byKind)
     const key = random.chance(0.4) ? keys.at(-1) : timeline.pick(keys)
     if (isSegment(key)) for (const value of this.#contents.get(key) ?? []) this.lostValues.add(value)
+    this.#damagedKeys.push(key)
     this.#contents.delete(key)
 
     const body = Buffer.from(objects.get(key))
