@@ -22,6 +22,19 @@ export function positionLimitOf(copies: readonly PartitionCopy[]): PositionLimit
   return (topicId, partition) => ends.get(partitionKey({ topicId, partition })) ?? Number.POSITIVE_INFINITY
 }
 
+/** For the restore of one topic, which commits the saved positions anew. */
+export function rewoundOffsets<Position extends { readonly partition: number; readonly offset: bigint }>(
+  positions: readonly Position[],
+  copies: readonly PartitionCopy[],
+  topicId: string,
+): Position[] {
+  const limitOf = positionLimitOf(copies)
+  return positions.map((one) => {
+    const limit = limitOf(topicId, one.partition)
+    return one.offset > limit ? { ...one, offset: BigInt(limit) } : one
+  })
+}
+
 export function* groupRewinds(
   state: GroupsState,
   image: MetadataImage,

@@ -1,5 +1,5 @@
 /** Reads from a restore point what the groups had committed for one topic. */
-import { positionLimitOf } from '../../../coordination/backup/stale-positions.ts'
+import { rewoundOffsets } from '../../../coordination/backup/stale-positions.ts'
 import { isOfDeletedTopic } from '../../../coordination/groups/state.ts'
 import type { TopicImage } from '../../../coordination/metadata/image/image.ts'
 import type { BackupResponse } from '../../../protocol/extensions/backup.ts'
@@ -41,10 +41,5 @@ export async function readSavedOffsets(
         if (!isOfDeletedTopic(committed, topic.id))
           saved.push({ groupId, partition, offset: committed.offset, metadata: committed.metadata })
   }
-
-  const limitOf = positionLimitOf(manifest.partitions)
-  return saved.map((one) => {
-    const limit = limitOf(topic.id, one.partition)
-    return one.offset > limit ? { ...one, offset: BigInt(limit) } : one
-  })
+  return rewoundOffsets(saved, manifest.partitions, topic.id)
 }
