@@ -167,6 +167,22 @@ describe('disks that were rolled back', () => {
     expect(await archive.warnings()).toEqual([])
   })
 
+  it.each([
+    ['retention.ms', '60000'],
+    ['retention.bytes', '2000000'],
+  ])('continue after the uploads when %s has passed their whole log', async (name, value) => {
+    using archive = await startEmpty({ configs: { [name]: value } })
+    await archive.write(0, 15)
+    await untilUploaded(archive, 10)
+    const rollBack = snapshotOf(archive)
+    await archive.write(15, 30)
+    await archive.simulation.pass(50_000)
+    await archive.write(30, 55)
+    await archive.until(() => archive.stateOf().startOffset === 30 && archive.stateOf().segmentCount === 2)
+    await rollBack()
+    expect(await archive.numbers()).toEqual(range(30, 50))
+  })
+
   it('keep the uploads that new records have displaced, even without a mark', async () => {
     using archive = await startArchive()
     const rollBack = snapshotOf(archive)

@@ -10,6 +10,7 @@ import { emptyTier, type TierState, withManifest, withStart } from '../../coordi
 import { leaderEpoch } from '../../protocol/records/batch.ts'
 import { parseTierKeys, type RemoteSegment, type TierObject, tierKeys } from '../../protocol/stored/tier.ts'
 import { randomUuid } from '../../runtime/random.ts'
+import type { RetainedSegment } from '../../storage/cleanup/retention-plan.ts'
 import { checkObject, nullIfLost } from '../../storage/object-store/blocks.ts'
 import {
   agreesWith,
@@ -191,10 +192,24 @@ export class Adoption {
     // Logs that have the same batch at an offset are equal up to there.
     const { log } = this.#partition
     const toOffset = Math.min(log.logEndOffset, state.endOffset)
-    if (state.startOffset > Math.max(base.startOffset, log.logStartOffset)) return false
-    if (toOffset <= Math.max(log.logStartOffset, base.endOffset)) return true
+    if (state.startOffset > Math.max(base.startOffset, log.logStartOffset) && !this.#hasExpiredBelow(state))
+      return false
+    if (toOffset <= Math.max(log.logStartOffset, base.endOffset, state.startOffset)) return true
     const own = await readIntactCopy(log, { fromOffset: toOffset - 1, toOffset }, 1)
     return own !== null && (await this.#readBatch(segments, toOffset - 1))?.equals(own.records) === true
+  }
+
+  /** Whether this cluster's own retention explains the start offset. A copy's DeleteRecords must not reach the log. */
+  #hasExpiredBelow({ startOffset, sizeBytes }: TierState): boolean {
+    const { log } = this.#partition
+    const { nowMs, config, segments } = log.retentionInput(this.#env.services.world.calendar.wallMs(), true)
+    const isOld = ({ maxTimestampMs, modifiedMs }: RetainedSegment): boolean =>
+      nowMs - (maxTimestampMs >= 0 ? maxTimestampMs : modifiedMs) > config.retentionMs
+    const passed = segments.filter((segment) => segment.baseOffset < startOffset && segment.sizeBytes > 0)
+    // The lost history had an active segment as well.
+    const isTooLarge =
+      config.retentionBytes >= 0 && sizeBytes + log.config.segmentBytes >= config.retentionBytes
+    return isTooLarge || (config.retentionMs >= 0 && passed.every(isOld))
   }
 
   async #readBatch(segments: readonly RemoteSegment[], offset: number): Promise<Buffer | undefined> {
