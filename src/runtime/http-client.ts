@@ -24,6 +24,8 @@ export interface HttpRequest extends HttpMessage {
   /** For the whole exchange. */
   readonly timeoutMs: number
   readonly responseBytesMax: number
+  /** Receives the response's body if it fits. */
+  readonly scratch?: Buffer | undefined
 }
 
 export interface StreamRequest extends HttpMessage {

@@ -1,6 +1,7 @@
 /** The object store of a node, and the key of its backups. */
 import { messageOf } from '../../common/errors.ts'
-import { type ObjectStoreOptions, parseStoreUrl } from '../../runtime/objects/object-store.ts'
+import { parseStoreUrl } from '../../runtime/objects/object-store.ts'
+import { parseStoreOptions } from '../../runtime/objects/store-options.ts'
 import type { BrokerConfig } from './broker-config.ts'
 
 type ReadFile = (path: string) => Buffer | null
@@ -40,24 +41,12 @@ export function objectStoreConfig(
   const backupKey = checked('backup.key.file', (path) => readBackupKey(path, readFile))
 
   const url = text('object.store.url')
-  const accessKeyId = text('object.store.access.key.id')
-  const secretAccessKey = text('object.store.secret.access.key')
   const isOn = (name: string): boolean => text(name)?.toLowerCase() === 'true'
   const tiersLogs = isOn('remote.log.storage.system.enable')
   for (const name of ['backup.enable', 'remote.log.storage.system.enable'])
     if (url === undefined && isOn(name))
       problems.push(`${name}=true needs object.store.url, such as s3://BUCKET/PREFIX`)
-  if ((accessKeyId === undefined) !== (secretAccessKey === undefined))
-    problems.push('object.store.access.key.id and object.store.secret.access.key must be set together')
-  if (url === undefined) return { objectStore: null, backupKey, tiersLogs }
 
-  const pathStyle = text('object.store.path.style.access')
-  const objectStore: ObjectStoreOptions = {
-    url,
-    endpoint: text('object.store.endpoint'),
-    region: text('object.store.region'),
-    usesPathStyle: pathStyle === undefined ? undefined : pathStyle.toLowerCase() === 'true',
-    keys: accessKeyId && secretAccessKey ? { accessKeyId, secretAccessKey } : undefined,
-  }
-  return { objectStore, backupKey, tiersLogs }
+  const options = parseStoreOptions(text, problems)
+  return { objectStore: url === undefined ? null : { ...options, url }, backupKey, tiersLogs }
 }

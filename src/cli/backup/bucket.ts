@@ -3,6 +3,7 @@
 import { type Command, Option } from 'commander'
 import type { PointChoice, RestorePointListing } from '../../client/internal.ts'
 import type { ObjectStoreOptions } from '../../runtime/objects/object-store.ts'
+import { parseStoreOptions } from '../../runtime/objects/store-options.ts'
 import { type CliContext, parseTime } from '../context.ts'
 import type { OutputFormat, Row } from '../output.ts'
 import { copyTime, type StalePartition } from './partial-points.ts'
@@ -88,20 +89,20 @@ export function bucketOf(
   url: string,
   flags: BucketFlags,
 ): Promise<Bucket> {
-  const variable = (name: string): string | undefined =>
-    terminal.environment[`SLUICE_OBJECT_STORE_${name}`] ||
-    terminal.environment[`KAFKA_OBJECT_STORE_${name}`] ||
-    undefined
-  const accessKeyId = variable('ACCESS_KEY_ID')
-  const secretAccessKey = variable('SECRET_ACCESS_KEY')
-  const pathStyle = variable('PATH_STYLE_ACCESS')
-  const options = {
-    url,
-    endpoint: flags.endpoint ?? variable('ENDPOINT'),
-    region: flags.region ?? variable('REGION'),
-    usesPathStyle: pathStyle === undefined ? undefined : pathStyle === 'true',
-    keys: accessKeyId && secretAccessKey ? { accessKeyId, secretAccessKey } : undefined,
+  const variable = (config: string): string | undefined => {
+    const name = config.toUpperCase().replaceAll('.', '_')
+    return (
+      terminal.environment[`SLUICE_${name}`]?.trim() ||
+      terminal.environment[`KAFKA_${name}`]?.trim() ||
+      undefined
+    )
   }
+  const problems: string[] = []
+  const { endpoint, region, ...others } = parseStoreOptions(variable, problems)
+  if (problems.length > 0)
+    throw new Error(`The SLUICE_OBJECT_STORE_ variables are invalid: ${problems.join('; ')}`)
+
+  const options = { ...others, url, endpoint: flags.endpoint ?? endpoint, region: flags.region ?? region }
   return open(options, flags.keyFile)
 }
 

@@ -106,11 +106,18 @@ export const supportedBrokerConfigs: Readonly<Record<string, string>> = {
   'num.replica.fetchers': 'Parallel fetchers from a follower to each leader.',
   'object.store.access.key.id':
     "Access key for S3. The default is `AWS_ACCESS_KEY_ID`, and then AWS's provider chain.",
+  'object.store.checksum':
+    'Checksum header of uploads: `sha256`, `md5`, `none`, or `auto` for MD5 if the store refuses SHA-256.',
+  'object.store.credentials.path':
+    'File or directory with [keys that can be rotated](../operate/object-store.md#rotate-keys) without a restart.',
   'object.store.endpoint': 'URL of an S3-compatible server. The default is `AWS_ENDPOINT_URL`, and then AWS.',
   'object.store.path.style.access':
     "Puts the bucket's name in the path. That is the default with an endpoint.",
   'object.store.region': 'Region of the bucket. The default is `AWS_REGION`, and then `us-east-1`.',
   'object.store.secret.access.key': 'Secret of `object.store.access.key.id`.',
+  'object.store.session.token': 'Session token of a temporary `object.store.access.key.id`.',
+  'object.store.sse': 'Server-side encryption that uploads request: `AES256`, `aws:kms` or `aws:kms:dsse`.',
+  'object.store.sse.kms.key.id': 'KMS key for `object.store.sse`, as an id or ARN.',
   'object.store.url': '`s3://BUCKET/PREFIX`, or `file:///DIR` for a directory that all brokers share.',
   'object.store.verify.bytes.per.second': 'Rate at which the cluster reads its objects back.',
   'object.store.verify.interval.ms':

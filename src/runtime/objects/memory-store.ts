@@ -3,6 +3,7 @@ import type { Clock } from '../clock.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 import { pause } from '../waiting.ts'
 import type { ObjectStore } from './object-store.ts'
+import { ARCHIVED_CODE, S3Error } from './s3-error.ts'
 
 /** The chances apply to each call. */
 export interface StoreFaults {
@@ -22,6 +23,8 @@ const LATE_MS_MAX = 20_000
 
 export class MemoryStore {
   readonly objects = new Map<string, Buffer>()
+  /** These objects are listed, and cannot be read until they are written again. */
+  readonly archivedKeys = new Set<string>()
   readonly requestCounts = { put: 0, get: 0, list: 0, delete: 0 }
   faults: StoreFaults = {}
   /** Runs after each put and delete. */
@@ -40,12 +43,19 @@ export class MemoryStore {
     const { objects } = this
     return {
       url,
-      put: (key, body) => this.#call(caller, 'put', key, () => void objects.set(key, Buffer.from(body))),
-      get: (key, range) =>
-        this.#call(caller, 'get', key, () => {
-          const body = objects.get(key)?.subarray(range?.position, range && range.position + range.sizeBytes)
-          return body === undefined ? null : Buffer.from(body)
+      put: (key, body) =>
+        this.#call(caller, 'put', key, () => {
+          objects.set(key, Buffer.from(body))
+          this.archivedKeys.delete(key)
         }),
+      get: async (key, range, scratch) => {
+        const found = await this.#call(caller, 'get', key, () => {
+          const body = objects.get(key)?.subarray(range?.position, range && range.position + range.sizeBytes)
+          return body === undefined ? null : (scratch?.subarray(0, body.copy(scratch)) ?? Buffer.from(body))
+        })
+        if (found === null || !this.archivedKeys.has(key)) return found
+        throw new S3Error(`GET ${key} failed: ${ARCHIVED_CODE}`, 'setup', 403, ARCHIVED_CODE)
+      },
       list: (prefix) =>
         this.#call(caller, 'list', prefix, () => [...objects.keys()].filter((key) => key.startsWith(prefix))),
       delete: (key) => this.#call(caller, 'delete', key, () => void objects.delete(key)),

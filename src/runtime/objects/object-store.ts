@@ -8,10 +8,13 @@
 export interface ObjectStore {
   /** For messages. It holds no credentials. */
   readonly url: string
-  /** The object appears whole or not at all. The caller must not modify `body` afterwards. */
+  /** The object appears whole or not at all. The caller may reuse `body` only after a success. */
   put(key: string, body: Buffer): Promise<void>
-  /** Null if the object does not exist. The result is shorter than `range` if the object ends before it. */
-  get(key: string, range?: ByteRange): Promise<Buffer | null>
+  /**
+   * Null if the object does not exist. The result is shorter than `range` if the object ends before it. It may lie in `scratch`,
+   * which has the size of the range, and which the caller may reuse only after a success.
+   */
+  get(key: string, range?: ByteRange, scratch?: Buffer): Promise<Buffer | null>
   /** All keys that start with `prefix`, which ends with a slash, in no particular order. */
   list(prefix: string): Promise<string[]>
   /** A missing object is not an error. */
@@ -27,14 +30,30 @@ export type StoreLocation =
   | { readonly kind: 'directory'; readonly path: string }
   | { readonly kind: 's3'; readonly bucket: string; readonly prefix: string }
 
+export interface Credentials {
+  readonly accessKeyId: string
+  readonly secretAccessKey: string
+  readonly sessionToken?: string
+}
+
+/** `auto` is `sha256`, or `md5` for a store that refuses that. */
+export const CHECKSUMS = ['auto', 'sha256', 'md5', 'none'] as const
+export type Checksum = (typeof CHECKSUMS)[number]
+/** The values of `x-amz-server-side-encryption`. */
+export const ENCRYPTIONS = ['AES256', 'aws:kms', 'aws:kms:dsse'] as const
+
 export interface ObjectStoreOptions {
   readonly url: string
   /** The default is AWS. */
   readonly endpoint?: string | undefined
   readonly region?: string | undefined
   readonly usesPathStyle?: boolean | undefined
-  /** Without them, the keys come from the environment or from AWS's provider chain. */
-  readonly keys?: { readonly accessKeyId: string; readonly secretAccessKey: string } | undefined
+  /** Without them, the keys come from `credentialsPath`, the environment, or AWS's provider chain. */
+  readonly keys?: Credentials | undefined
+  readonly credentialsPath?: string | undefined
+  readonly checksum?: Checksum | undefined
+  readonly encryption?: (typeof ENCRYPTIONS)[number] | undefined
+  readonly kmsKeyId?: string | undefined
 }
 
 export interface ObjectStores {

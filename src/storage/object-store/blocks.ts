@@ -11,6 +11,7 @@ import { crc32c } from '../../protocol/records/crc32c.ts'
 import type { Fields, StructValue } from '../../protocol/schema/field.ts'
 import type { Message } from '../../protocol/schema/message.ts'
 import type { ByteRange, ObjectStore } from '../../runtime/objects/object-store.ts'
+import { ARCHIVED_CODE, S3Error } from '../../runtime/objects/s3-error.ts'
 
 const FORMAT_VERSION = 1
 const MAGIC = 0x534c4f42
@@ -143,8 +144,20 @@ function contentOf(cipher: BlockCipher | null, objectKey: string, position: numb
 }
 
 /** Returns bytes that are not verified yet. */
-export async function readRange(objects: ObjectStore, key: string, range?: ByteRange): Promise<Buffer> {
-  const bytes = await objects.get(key, range)
+export async function readRange(
+  objects: ObjectStore,
+  key: string,
+  range?: ByteRange,
+  scratch?: Buffer,
+): Promise<Buffer> {
+  const bytes = await objects.get(key, range, scratch).catch((error: unknown) => {
+    if (!(error instanceof S3Error && error.code === ARCHIVED_CODE)) throw error
+    throw new UnreadableObject(
+      key,
+      'is archived, and cannot be read until it is restored in the bucket',
+      'archived',
+    )
+  })
   if (bytes === null) throw new UnreadableObject(key, 'is missing', 'missing')
   if (bytes.length < (range?.sizeBytes ?? 0)) throw new UnreadableObject(key, 'is truncated')
   return bytes

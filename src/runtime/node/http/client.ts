@@ -9,6 +9,7 @@ export function createHttpClient(clock: Clock, open: Open): StreamingHttpClient 
   const requestBytes: StreamingHttpClient['requestBytes'] = async ({
     timeoutMs,
     responseBytesMax,
+    scratch,
     ...message
   }) => {
     const deadline = new AbortController()
@@ -16,7 +17,7 @@ export function createHttpClient(clock: Clock, open: Open): StreamingHttpClient 
 
     try {
       const response = await open({ ...message, signal: deadline.signal })
-      return { ...response, body: await readBytes(response.body, responseBytesMax) }
+      return { ...response, body: await readBytes(response.body, responseBytesMax, scratch) }
     } catch (error) {
       throw deadline.signal.aborted ? new Error(`no response within ${timeoutMs} ms`) : error
     } finally {
@@ -38,13 +39,21 @@ export const nodeHttpClient: StreamingHttpClient = createHttpClient(createNodeCl
   (await import('./exchange.ts')).openExchange(request),
 )
 
-async function readBytes(body: AsyncIterable<Uint8Array>, bytesMax: number): Promise<Buffer> {
-  const chunks: Uint8Array[] = []
+async function readBytes(
+  body: AsyncIterable<Buffer>,
+  bytesMax: number,
+  scratch: Buffer = Buffer.alloc(0),
+): Promise<Buffer> {
+  const overflow: Buffer[] = []
+  let copiedBytes = 0
   let sizeBytes = 0
   for await (const chunk of body) {
     sizeBytes += chunk.length
     if (sizeBytes > bytesMax) throw new Error(`the response is larger than ${bytesMax} bytes`)
-    chunks.push(chunk)
+    if (sizeBytes > scratch.length) overflow.push(chunk)
+    else copiedBytes += chunk.copy(scratch, copiedBytes)
   }
-  return Buffer.concat(chunks)
+
+  const copied = scratch.subarray(0, copiedBytes)
+  return overflow.length === 0 ? copied : Buffer.concat([copied, ...overflow])
 }

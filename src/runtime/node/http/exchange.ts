@@ -49,9 +49,11 @@ export function openExchange(
     }
 
     const send = /^https:/i.test(url) ? httpsRequest : httpRequest
-    const outgoing = send(url, options, (response) =>
-      resolve({ status: response.statusCode ?? 0, headers: response.headers, body: response }),
-    )
+    const outgoing = send(url, options, (response) => {
+      // A server may respond before it has read the body, which the caller is then free to reuse.
+      response.once('end', () => outgoing.writableFinished || outgoing.destroy())
+      resolve({ status: response.statusCode ?? 0, headers: response.headers, body: response })
+    })
     // The global agent has a timeout of its own, which is meant for idle connections.
     if (silenceMs !== undefined)
       outgoing.on('timeout', () => outgoing.destroy(new Error(`the server was silent for ${silenceMs} ms`)))

@@ -1,14 +1,17 @@
 /** A client for one bucket of S3 or a compatible store. The object store and the S3 sink share it. */
 
 import { createHash, subtle } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
+import { isMainThread } from 'node:worker_threads'
 import { AwsV4Signer } from 'aws4fetch'
 import { backoffMs } from '../../../common/backoff.ts'
 import { bestEffort, messageOf } from '../../../common/errors.ts'
-import type { Blame } from '../../../common/failures.ts'
 import type { Clock } from '../../clock.ts'
 import type { HttpRequest, HttpResponse, StreamingHttpClient } from '../../http-client.ts'
-import type { ByteRange } from '../../objects/object-store.ts'
+import type { ByteRange, Checksum, Credentials } from '../../objects/object-store.ts'
+import { S3Error } from '../../objects/s3-error.ts'
 import { pause } from '../../waiting.ts'
+import type { CredentialSource } from './credentials.ts'
 
 const RETRIES_MAX = 4
 const BACKOFF = { initialMs: 200, maxMs: 2_000 }
@@ -18,7 +21,15 @@ const TIMEOUT_MS = 60_000
 const BYTES_PER_MS_MIN = 32
 const RESPONSE_BYTES_MAX = 4 * 1024 * 1024
 const OBJECT_BYTES_MAX = 1024 * 1024 * 1024
+/** Stores refuse a signature whose time is off by 5 to 15 minutes. */
+const SKEW_MS_MAX = 240_000
 
+const REFUSED_KEY_CODES = new Set([
+  'ExpiredToken',
+  'InvalidAccessKeyId',
+  'InvalidToken',
+  'SignatureDoesNotMatch',
+])
 const TRANSIENT_CODES = new Set([
   'BadDigest',
   'ConditionalRequestConflict',
@@ -32,12 +43,6 @@ const TRANSIENT_CODES = new Set([
 
 type Headers = Readonly<Record<string, string>>
 
-export interface Credentials {
-  readonly accessKeyId: string
-  readonly secretAccessKey: string
-  readonly sessionToken?: string
-}
-
 export interface BucketOptions {
   readonly name: string
   readonly region: string
@@ -45,8 +50,9 @@ export interface BucketOptions {
   readonly endpoint?: string | undefined
   /** Puts the name in the path. That is the default with an endpoint, and for a name with dots. */
   readonly usesPathStyle?: boolean | undefined
-  /** Called for each request, because the keys of a role expire. */
-  credentials(): Promise<Credentials>
+  readonly credentials: CredentialSource
+  /** For `put`. The default is `auto`. */
+  readonly checksum?: Checksum | undefined
   /** For every new object, such as its encryption or ACL. */
   readonly objectHeaders?: Headers
   /** Ends the retries. */
@@ -59,10 +65,11 @@ interface Call<Result = string> {
   readonly query?: string
   readonly headers?: Headers
   readonly body?: Buffer
-  /** Sends the signature's SHA-256 as the checksum that Object Lock requires, instead of computing an MD5 as well. */
-  readonly skipsMd5?: boolean
-  /** The largest size of the object that the response carries. Its bytes are not searched for an error. */
-  readonly objectBytesMax?: number
+  /** Object Lock refuses data without one. The default is `md5`, whereas `sha256` reuses the hash of the signature. */
+  readonly checksum?: Exclude<Checksum, 'auto'>
+  /** The expected size of the object that the response carries. Its bytes are not searched for an error. */
+  readonly objectBytes?: number
+  readonly scratch?: Buffer | undefined
   /** Returns what only S3 would respond with, such as an ETag. A proxy's page with status 200 lacks it. */
   proof(response: HttpResponse<string>, bytes: Buffer): Result | undefined
 }
@@ -71,22 +78,6 @@ export interface UploadOptions {
   /** An upload holds one part in memory at a time. */
   readonly partBytes: number
   readonly ifAbsent?: boolean
-}
-
-export class S3Error extends Error {
-  override readonly name = 'S3Error'
-  readonly blame: Blame
-  /** Null without a response. */
-  readonly status: number | null
-  /** Such as `AccessDenied`. */
-  readonly code: string | undefined
-
-  constructor(message: string, blame: Blame, status: number | null = null, code?: string) {
-    super(message)
-    this.blame = blame
-    this.status = status
-    this.code = code
-  }
 }
 
 const elementOf = (xml: string, name: string): string | undefined =>
@@ -132,20 +123,55 @@ async function* partsOf(
   yield { body: Buffer.concat(pending), isLast: true }
 }
 
-function proofOf<Result>(call: Call<Result>, response: HttpResponse<Buffer>, failure: string): Result {
-  const { status } = response
-  const body = status < 300 && call.objectBytesMax !== undefined ? '' : response.body.toString()
-  // Completing an upload can fail after the status 200 was sent.
-  if (status < 300 && !body.includes('<Error>')) {
-    const proof = call.proof({ ...response, body }, response.body)
-    if (proof !== undefined) return proof
-    throw new S3Error(`${failure}: the response is not from S3; check the URL and any proxy`, 'setup', status)
-  }
+/** HTTP lets a server ignore a range, and respond with status 200 and the whole object. */
+function rangeOf(
+  { status, headers }: HttpResponse<string>,
+  bytes: Buffer,
+  { position, sizeBytes }: ByteRange,
+): Buffer | undefined {
+  const [, start = status === 206 ? position : 0] =
+    /^bytes (\d+)-/.exec(String(headers['content-range'])) ?? []
+  const skippedBytes = position - Number(start)
+  const isValid = (status === 200 || status === 206) && skippedBytes >= 0
+  return isValid ? bytes.subarray(skippedBytes, skippedBytes + sizeBytes) : undefined
+}
 
+/** A store or a proxy may quote the request in its error. */
+function withoutSecrets(text: string, { secretAccessKey, sessionToken }: Credentials): string {
+  const secrets = [secretAccessKey, sessionToken].flatMap((secret) =>
+    secret ? [secret, encodeURIComponent(secret)] : [],
+  )
+  return secrets.reduce((rest, secret) => rest.replaceAll(secret, '[hidden]'), text)
+}
+
+function refusalOf(
+  { status, headers, body }: HttpResponse<string>,
+  failure: string,
+  region: string,
+  keys: Credentials,
+): S3Error {
   const code = elementOf(body, 'Code')
   const isBusy = status === 408 || status === 429 || (status >= 500 && status !== 501)
-  const message = `${failure}: ${code ?? `HTTP ${status}`} ${elementOf(body, 'Message') ?? ''}`.trim()
-  throw new S3Error(message, isBusy || TRANSIENT_CODES.has(code ?? '') ? 'transient' : 'setup', status, code)
+  const actual = headers['x-amz-bucket-region'] ?? elementOf(body, 'Region') ?? region
+  const isElsewhere = status <= 400 && actual !== region
+  const reason = isElsewhere
+    ? `The bucket is in the region ${actual}, and the configured region is ${region}`
+    : elementOf(body, 'Message')
+  const message = `${failure}: ${code ?? `HTTP ${status}`} ${withoutSecrets(reason ?? '', keys)}`.trim()
+  return new S3Error(message, isBusy || TRANSIENT_CODES.has(code ?? '') ? 'transient' : 'setup', status, code)
+}
+
+async function digestsOf({ body, checksum }: Call<unknown>): Promise<Headers> {
+  const bytes = (body ?? Buffer.alloc(0)) as Uint8Array<ArrayBuffer>
+  // `subtle` hashes a copy off the event loop. A worker thread delays no client, and saves the copy.
+  const sha256 = isMainThread
+    ? Buffer.from(await subtle.digest('SHA-256', bytes))
+    : createHash('sha256').update(bytes).digest()
+  const signed = { 'x-amz-content-sha256': sha256.toString('hex') }
+
+  if (body === undefined || checksum === 'none') return signed
+  if (checksum === 'sha256') return { ...signed, 'x-amz-checksum-sha256': sha256.toString('base64') }
+  return { ...signed, 'content-md5': createHash('md5').update(body).digest('base64') }
 }
 
 export class Bucket {
@@ -154,12 +180,16 @@ export class Bucket {
   readonly #options: BucketOptions
   readonly #url: string
   readonly #signingKeys = new Map<string, ArrayBuffer>()
+  #checksum: Checksum
+  /** How far the store's clock is ahead. */
+  #skewMs = 0
 
   constructor(clock: Clock, http: StreamingHttpClient, options: BucketOptions) {
     this.#clock = clock
     this.#http = http
     this.#options = options
     this.#url = bucketUrl(options)
+    this.#checksum = options.checksum ?? 'auto'
   }
 
   /** Rejects at once if the bucket is missing or the keys are wrong. The right to list it is not required. */
@@ -228,20 +258,39 @@ export class Bucket {
 
   /** Writes a small object in one request. */
   async put(key: string, body: Buffer): Promise<void> {
-    await this.#sendWithRetries({ method: 'PUT', key, body, skipsMd5: true, proof: etagOf })
+    const checksum = this.#checksum
+    const call: Call = {
+      method: 'PUT',
+      key,
+      headers: { ...this.#options.objectHeaders },
+      body,
+      proof: etagOf,
+    }
+    try {
+      await this.#sendWithRetries({ ...call, checksum: checksum === 'auto' ? 'sha256' : checksum })
+    } catch (error) {
+      // Stores have no common code for an unknown header. Only a success without it shows that it was the cause.
+      const isRefused =
+        error instanceof S3Error && error.blame === 'setup' && (error.status === 400 || error.status === 501)
+      if (checksum !== 'auto' || !isRefused) throw error
+      await this.#sendWithRetries({ ...call, checksum: 'md5' })
+      this.#checksum = 'md5'
+    }
   }
 
   /** Null if the object does not exist. The result is shorter than `range` if the object ends before it. */
-  async get(key: string, range?: ByteRange): Promise<Buffer | null> {
+  async get(key: string, range?: ByteRange, scratch?: Buffer): Promise<Buffer | null> {
     const call: Call<Buffer> = {
       method: 'GET',
       key,
       ...(range && { headers: { range: `bytes=${range.position}-${range.position + range.sizeBytes - 1}` } }),
-      objectBytesMax: range === undefined ? OBJECT_BYTES_MAX : Math.max(range.sizeBytes, RESPONSE_BYTES_MAX),
-      proof: (response, bytes) =>
-        etagOf(response) !== undefined && response.status === (range === undefined ? 200 : 206)
-          ? bytes
-          : undefined,
+      objectBytes: range === undefined ? OBJECT_BYTES_MAX : Math.max(range.sizeBytes, RESPONSE_BYTES_MAX),
+      scratch,
+      proof(response, bytes) {
+        if (etagOf(response) === undefined) return undefined
+        if (range !== undefined) return rangeOf(response, bytes, range)
+        return response.status === 200 ? bytes : undefined
+      },
     }
     return await this.#sendWithRetries(call).catch((error: unknown) => {
       if (error instanceof S3Error && error.code === 'NoSuchKey') return null
@@ -304,57 +353,84 @@ export class Bucket {
     }
   }
 
+  /** Repeats the request once if it was signed with the wrong time, or with keys that have been replaced. */
   async #send<Result>(call: Call<Result>): Promise<Result> {
-    const { method, key, body, objectBytesMax } = call
-    const { url, headers } = await this.#sign(call)
-    const failure = `${method} ${this.#url}/${key} failed`
-
-    const response = await this.#http
-      .requestBytes({
-        url: url.href,
-        method,
-        headers: Object.fromEntries(headers),
-        body,
-        silenceMs: SILENCE_MS_MAX,
-        timeoutMs: TIMEOUT_MS + Math.ceil((body?.length ?? objectBytesMax ?? 0) / BYTES_PER_MS_MIN),
-        responseBytesMax: objectBytesMax ?? RESPONSE_BYTES_MAX,
-      })
-      .catch((error: unknown) => {
-        const reason = messageOf(error)
-        throw new S3Error(`${failure}: ${reason}`, /certificate/i.test(reason) ? 'setup' : 'transient')
-      })
-    return proofOf(call, response, failure)
+    const keys = await this.#options.credentials()
+    const skewMs = this.#skewMs
+    try {
+      return await this.#exchange(call, keys)
+    } catch (error) {
+      const wereRefused = error instanceof S3Error && REFUSED_KEY_CODES.has(error.code ?? '')
+      const current = wereRefused ? await this.#options.credentials(true) : keys
+      if (this.#skewMs === skewMs && isDeepStrictEqual(current, keys)) throw error
+      return await this.#exchange(call, current)
+    }
   }
 
-  async #sign({
-    method,
-    key,
-    query,
-    headers,
-    body,
-    skipsMd5,
-  }: Call<unknown>): Promise<{ url: URL; headers: globalThis.Headers }> {
-    const { credentials, region } = this.#options
-    const path = key.split('/').map(encodeURIComponent).join('/')
-    // This hash is computed off the event loop.
-    const sha256 = Buffer.from(
-      await subtle.digest('SHA-256', (body ?? Buffer.alloc(0)) as Uint8Array<ArrayBuffer>),
-    )
-    const digests: Record<string, string> = { 'x-amz-content-sha256': sha256.toString('hex') }
-    // A bucket with Object Lock refuses data without a checksum.
-    if (skipsMd5) digests['x-amz-checksum-sha256'] = sha256.toString('base64')
-    else if (body !== undefined) digests['content-md5'] = createHash('md5').update(body).digest('base64')
+  async #exchange<Result>(call: Call<Result>, keys: Credentials): Promise<Result> {
+    const failure = `${call.method} ${this.#url}/${call.key} failed`
+    const response = await this.#http.requestBytes(await this.#sign(call, keys)).catch((error: unknown) => {
+      const reason = messageOf(error)
+      throw new S3Error(`${failure}: ${reason}`, /certificate/i.test(reason) ? 'setup' : 'transient')
+    })
+
+    const { status, headers } = response
+    const body =
+      status < 300 && call.objectBytes !== undefined
+        ? ''
+        : response.body.toString('utf8', 0, RESPONSE_BYTES_MAX)
+    // Completing an upload can fail after the status 200 was sent.
+    if (status < 300 && !body.includes('<Error>')) {
+      const proof = call.proof({ status, headers, body }, response.body)
+      if (proof !== undefined) return proof
+      throw new S3Error(
+        `${failure}: the response is not from S3; check the URL and any proxy`,
+        'setup',
+        status,
+      )
+    }
+
+    if (status === 400 || status === 403)
+      this.#correctClock(elementOf(body, 'ServerTime') ?? String(headers.date))
+    throw refusalOf({ status, headers, body }, failure, this.#options.region, keys)
+  }
+
+  #correctClock(serverTime: string): void {
+    const skewMs = Date.parse(serverTime) - this.#clock.wallMs()
+    if (Math.abs(skewMs - this.#skewMs) > SKEW_MS_MAX) this.#skewMs = skewMs
+  }
+
+  async #sign(call: Call<unknown>, keys: Credentials): Promise<HttpRequest> {
+    const { method, key, query, body, objectBytes, scratch } = call
+    // The error for an invalid header would quote it.
+    if (/[^ -~]/.test(`${keys.accessKeyId}${keys.sessionToken ?? ''}`))
+      throw new S3Error(
+        'The access key or the session token has a line break or another invalid character',
+        'setup',
+      )
 
     if (this.#signingKeys.size > 16) this.#signingKeys.clear()
-    return await new AwsV4Signer({
-      ...(await credentials()),
+    const path = key.split('/').map(encodeURIComponent).join('/')
+    const { url, headers } = await new AwsV4Signer({
+      ...keys,
       method,
       url: `${this.#url}/${path}${query === undefined ? '' : `?${query}`}`,
-      headers: { ...headers, ...digests },
+      headers: { ...call.headers, ...(await digestsOf(call)) },
       service: 's3',
-      region,
-      datetime: new Date(this.#clock.wallMs()).toISOString().replace(/[:-]|\.\d{3}/g, ''),
+      region: this.#options.region,
+      datetime: new Date(this.#clock.wallMs() + this.#skewMs).toISOString().replace(/[:-]|\.\d{3}/g, ''),
       cache: this.#signingKeys,
     }).sign()
+
+    return {
+      url: url.href,
+      method,
+      headers: Object.fromEntries(headers),
+      body,
+      scratch,
+      silenceMs: SILENCE_MS_MAX,
+      timeoutMs: TIMEOUT_MS + Math.ceil((body?.length ?? objectBytes ?? 0) / BYTES_PER_MS_MIN),
+      responseBytesMax: objectBytes === undefined ? RESPONSE_BYTES_MAX : OBJECT_BYTES_MAX,
+    }
   }
 }

@@ -57,7 +57,7 @@ export class DirectoryStore implements ObjectStore {
     })
   }
 
-  get(key: string, range?: ByteRange): Promise<Buffer | null> {
+  get(key: string, range?: ByteRange, scratch?: Buffer): Promise<Buffer | null> {
     return this.#call(async () => {
       const file = await open(join(this.#root, key), 'r').catch((error) =>
         isMissing(error) ? null : Promise.reject(error),
@@ -65,7 +65,7 @@ export class DirectoryStore implements ObjectStore {
       if (file === null) return null
       try {
         if (range === undefined) return await file.readFile()
-        const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(range.sizeBytes), {
+        const { buffer, bytesRead } = await file.read(scratch ?? Buffer.allocUnsafe(range.sizeBytes), {
           position: range.position,
         })
         return buffer.subarray(0, bytesRead)

@@ -25,7 +25,7 @@ export function nodeObjectStores(clock: Clock): ObjectStores {
       return {
         url: options.url,
         put: async (key, body) => (await store()).put(key, body),
-        get: async (key, range) => (await store()).get(key, range),
+        get: async (key, range, scratch) => (await store()).get(key, range, scratch),
         list: async (prefix) => (await store()).list(prefix),
         delete: async (key) => (await store()).delete(key),
       }

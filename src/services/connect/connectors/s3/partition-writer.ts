@@ -13,7 +13,8 @@
  */
 import { partitionName } from '../../../../client/internal.ts'
 import { toError } from '../../../../common/errors.ts'
-import { type Bucket, S3Error } from '../../../../runtime/node/objects/bucket.ts'
+import type { Bucket } from '../../../../runtime/node/objects/bucket.ts'
+import { S3Error } from '../../../../runtime/objects/s3-error.ts'
 import type { PartitionOffset, SinkRecord, SinkTaskContext, TopicPartition } from '../../api/index.ts'
 import type { S3Config } from './config.ts'
 import type { Format } from './formats/format.ts'
