@@ -32,6 +32,7 @@ export default defineConfig([
     input: {
       main: 'src/main.ts',
       'filter-process': 'src/services/console/records/filter-process.ts',
+      'transfer-thread': 'src/broker/object-store/transfer-thread.ts',
       ...EXPORTS,
     },
     output: {

@@ -9,6 +9,7 @@ const KEY_ID_BYTES = 4
 export class ObjectCipher {
   /** Tells a wrong key from an altered object. It reveals nothing of the key. */
   readonly keyId: Buffer
+  readonly overheadBytes = NONCE_BYTES + TAG_BYTES
   readonly #key: Buffer
   readonly #random: Random
 

@@ -13,12 +13,16 @@ export class Semaphore {
     this.#slotsMax = slotsMax
   }
 
+  get hasWaiters(): boolean {
+    return this.#due.length + this.#waiting.length > 0
+  }
+
   /**
    * Runs `start` when `slots` are free and all earlier callers have started. A caller that needs more than there are runs
    * alone. The caller must call `release` exactly once, with the same number.
    */
   acquire(start: () => void, slots = 1): void {
-    if (this.#due.length + this.#waiting.length > 0 || !this.#fits(slots)) {
+    if (this.hasWaiters || !this.#fits(slots)) {
       this.#waiting.push({ start, slots })
       return
     }

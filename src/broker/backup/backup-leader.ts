@@ -7,6 +7,7 @@ import { backoffMs } from '../../common/backoff.ts'
 import { bestEffort, messageOf } from '../../common/errors.ts'
 import { backupLeaderOf, backupStateOf } from '../../coordination/backup/backup-state.ts'
 import { setupProblem } from '../../coordination/backup/backup-status.ts'
+import { spreadMsOf, UPLOAD_INTERVAL_MS } from '../../coordination/backup/upload-plan.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { RestorePoint } from '../../protocol/stored/backup.ts'
 import { pause } from '../../runtime/waiting.ts'
@@ -24,7 +25,6 @@ import type { StepServer } from './step-server.ts'
 import { advanceRestores } from './topic-restores.ts'
 
 const ROLE_CHECK_MS = 500
-const UPLOAD_INTERVAL_MS = 2_000
 const RESTORE_POLL_MS = 50
 const BACKOFF = { initialMs: 200, maxMs: 10_000 }
 /** A change of leader disturbs a few attempts, which is not worth a warning. */
@@ -199,6 +199,9 @@ export class BackupLeader {
     if (!ledger.hasWritten) await ledger.write(null)
 
     const intervalMs = this.#services.settings.number('backup.interval.ms')
+    const uploadDueMs = clock.monotonicMs() + UPLOAD_INTERVAL_MS
+    const isUrgent = this.#isPointRequested(ledger) || term.state.restores.length > 0
+    taker.spreadMs = isUrgent ? 0 : spreadMsOf(intervalMs)
     if (!(await taker.catchUp())) {
       if (clock.monotonicMs() - session.writtenMs < intervalMs) return 0
       await ledger.write(null)
@@ -207,12 +210,16 @@ export class BackupLeader {
       return 0
     }
 
-    const isRequested = this.#requestedSequence > (ledger.confirmedPoints.at(-1)?.sequence ?? -1)
+    const isRequested = this.#isPointRequested(ledger)
     // The interval may have been shortened.
     session.pointDueMs = Math.min(session.pointDueMs, clock.monotonicMs() + intervalMs)
     if (isRequested || clock.monotonicMs() >= session.pointDueMs)
       await this.#takePoint(session, isRequested, intervalMs)
-    return Math.min(UPLOAD_INTERVAL_MS, session.pointDueMs - clock.monotonicMs())
+    return Math.min(uploadDueMs, session.pointDueMs) - clock.monotonicMs()
+  }
+
+  #isPointRequested({ confirmedPoints }: Ledger): boolean {
+    return this.#requestedSequence > (confirmedPoints.at(-1)?.sequence ?? -1)
   }
 
   async #takePoint(session: Session, isRequested: boolean, intervalMs: number): Promise<void> {
@@ -225,6 +232,7 @@ export class BackupLeader {
       if (ledger.dropPacks((key) => !present.has(key))) return
     }
 
+    if (isRequested) taker.spreadMs = 0
     this.#isTakingPoint = true
     const point = await taker.take(isRequested).finally(() => {
       this.#isTakingPoint = false

@@ -54,6 +54,8 @@ export interface Clients {
 export class PointTaker {
   /** An estimate of what the brokers have not uploaded. */
   pendingBytes = 0
+  /** The time over which the brokers spread each upload. */
+  spreadMs = 0
   readonly #env: LedgerEnvironment
   readonly #ledger: Ledger
   readonly #clients: Clients
@@ -168,7 +170,14 @@ export class PointTaker {
       if (leader < 0) continue
       const uploads = led.map((one) => this.#uploadRequest(one))
       const { backupId, catalogKey } = ledger
-      steps.set(leader, { action: stepAction.upload, cutId, backupId, catalogKey, uploads })
+      steps.set(leader, {
+        action: stepAction.upload,
+        cutId,
+        backupId,
+        catalogKey,
+        uploads,
+        spreadMs: this.spreadMs,
+      })
     }
 
     const unreadable: Led[] = []

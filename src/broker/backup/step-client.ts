@@ -12,7 +12,16 @@ import type { StepResult, StepServer } from './step-server.ts'
 const FENCING_CHECK_MS = 500
 /** Also for a request that may take much longer, because nothing else would end the wait for a broker without power. */
 const CONNECT_TIMEOUT_MS_MAX = 5_000
-const DEFAULTS = { cutId: '', phase: 0, backupId: '', catalogKey: '', uploads: [], topicId: '', offline: [] }
+const DEFAULTS = {
+  cutId: '',
+  phase: 0,
+  backupId: '',
+  catalogKey: '',
+  spreadMs: 0,
+  uploads: [],
+  topicId: '',
+  offline: [],
+}
 
 export type Step = Pick<StepRequest, 'action'> & Partial<StepRequest>
 

@@ -1,19 +1,16 @@
 /** Uploads the committed batches of the partitions that this broker leads, a bounded amount per request. */
 import { reportedElsewhere } from '../../common/errors.ts'
-import { PACK_BYTES, uploadOffset } from '../../coordination/backup/upload-plan.ts'
+import { PACK_BYTES, pacedMs, uploadOffset } from '../../coordination/backup/upload-plan.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { PartitionReport, StepRequest, UploadRequest } from '../../protocol/extensions/backup.ts'
-import { isCrcValid } from '../../protocol/records/batch.ts'
 import type { Extent } from '../../protocol/stored/backup.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Counter } from '../../runtime/metrics.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import { nextTurn, pause } from '../../runtime/waiting.ts'
 import type { BackupStore } from '../../storage/backup/backup-store.ts'
-import { batchesIn } from '../../storage/backup/extent-reader.ts'
 import { PackWriter } from '../../storage/backup/pack-writer.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
-import type { ReadOutcome } from '../../storage/log/read-outcome.ts'
 import { retryable, UnreadableLog, unreadableLog } from '../object-store/errors.ts'
 import { readyLeader, type StoreServices } from '../object-store/services.ts'
 import type { Partition } from '../partitions/partition.ts'
@@ -22,6 +19,7 @@ import { backupStartOf, type LocalCut } from './local-cut.ts'
 /** A request starts no pack after this time, so that the backup leader can record the progress. */
 const STEP_MS = 5_000
 const PUTS_IN_FLIGHT_MAX = 2
+const PAUSE_MS_MIN = 10
 
 /** A partition's upload in one request. */
 interface Upload {
@@ -58,6 +56,7 @@ export class UploadStep {
   readonly #puts: Promise<void>[] = []
   #pack: PackWriter | null = null
   #sentBytes = 0
+  #plannedBytes = 0
 
   /** With a cut, the uploads end at its offsets, and otherwise at the high watermarks. */
   constructor(env: UploadEnvironment, request: StepRequest, cut: LocalCut | null) {
@@ -75,12 +74,17 @@ export class UploadStep {
     if (this.#cut === null && pendingBytes() < PACK_BYTES)
       return { partitions: [], pendingBytes: pendingBytes() }
 
-    for (const upload of uploads)
-      await this.#copy(upload).catch((error: unknown) => {
-        if (!(error instanceof UnreadableLog)) throw error
-        upload.isUnreadable = true
-      })
-    await this.#send()
+    this.#plannedBytes = pendingBytes()
+    try {
+      for (const upload of uploads)
+        await this.#copy(upload).catch((error: unknown) => {
+          if (!(error instanceof UnreadableLog)) throw error
+          upload.isUnreadable = true
+        })
+      await this.#send()
+    } finally {
+      this.#pack?.draft.release()
+    }
     await Promise.all(this.#puts)
 
     if (this.#cut?.isFinished) throw retryable('The cut expired before its upload')
@@ -123,34 +127,40 @@ export class UploadStep {
   }
 
   async #copy(upload: Upload): Promise<void> {
-    while (upload.nextOffset < upload.boundOffset && !this.#isOutOfTime) {
-      const options = {
-        sizeBytesMax: limits.readChunkBytes,
-        upperBoundOffset: upload.boundOffset,
-        atLeastOneBatch: true,
-        skipsEmptyBatches: false,
-        includesDeleted: true,
-      }
-      const outcome = await new Promise<ReadOutcome>((done) =>
-        upload.log.read(upload.nextOffset, options, done),
-      )
+    const { store, services } = this.#env
+    const { log, boundOffset } = upload
+    const bounds = {
+      sizeBytesMax: limits.readChunkBytes,
+      upperBoundOffset: boundOffset,
+      includesDeleted: true,
+    }
+    while (upload.nextOffset < boundOffset && !this.#isOutOfTime) {
+      this.#pack ??= new PackWriter(store, this.#request.backupId, randomUuid(services.world.random))
+      const pack = this.#pack
+      await this.#pace(this.#sentBytes + pack.draft.sizeBytes)
+
+      const outcome = await pack.draft.read(log, upload.nextOffset, bounds)
       if (!outcome.ok && outcome.errorCode === errorCode.OFFSET_OUT_OF_RANGE) {
         if (this.#cut !== null) throw retryable('Records of the cut were deleted to free space')
         // Retention has passed the offset, and the next request starts from the new log start.
         return
       }
       if (!outcome.ok) throw this.#unreadable(upload, outcome.message)
+      if (!this.#isCurrent(upload)) return
 
-      try {
-        if (!this.#isCurrent(upload)) return
-        // Without batches, compaction has removed the rest of the range.
-        this.#add(upload, outcome.buffers, outcome.sizeBytes === 0 ? upload.boundOffset : outcome.nextOffset)
-      } finally {
-        outcome.release()
-      }
-      if ((this.#pack?.sizeBytes ?? 0) >= PACK_BYTES) await this.#send()
-      else await nextTurn(this.#env.services.world.clock)
+      const { content, endOffset } = outcome
+      const leaderEpoch = log.leaderEpochOf(endOffset - 1)
+      pack.add(upload.extents, content, { baseOffset: upload.nextOffset, endOffset, leaderEpoch })
+      upload.nextOffset = endOffset
+      if (pack.draft.sizeBytes >= PACK_BYTES) await this.#send()
     }
+  }
+
+  #pace(copiedBytes: number): Promise<void> {
+    const { clock } = this.#env.services.world
+    const waitMs =
+      this.#startMs + pacedMs(this.#request.spreadMs, copiedBytes, this.#plannedBytes) - clock.monotonicMs()
+    return waitMs >= PAUSE_MS_MIN ? pause(clock, waitMs) : nextTurn(clock)
   }
 
   /** Whether what was just read continues what was read before. */
@@ -159,28 +169,15 @@ export class UploadStep {
     return isSameLog && (log.purgeMark.count === purgeCount || log.purgeMark.offset <= nextOffset)
   }
 
-  #add(upload: Upload, buffers: readonly Buffer[], endOffset: number): void {
-    // The upload may replace an intact copy, so it must not trust the disk.
-    for (const buffer of buffers)
-      for (const batch of batchesIn(buffer))
-        if (!isCrcValid(batch, 0)) throw this.#unreadable(upload, 'the checksum of a batch differs')
-
-    const { store, services } = this.#env
-    this.#pack ??= new PackWriter(store, this.#request.backupId, randomUuid(services.world.random))
-    const leaderEpoch = upload.log.leaderEpochOf(endOffset - 1)
-    this.#pack.add(upload.extents, buffers, { baseOffset: upload.nextOffset, endOffset, leaderEpoch })
-    upload.nextOffset = endOffset
-  }
-
   async #send(): Promise<void> {
     const pack = this.#pack
-    if (pack === null) return
+    if (pack === null || pack.draft.sizeBytes === 0) return
     const { services, uploadedBytes } = this.#env
     const { clock } = services.world
     this.#pack = null
-    this.#sentBytes += pack.sizeBytes
+    this.#sentBytes += pack.draft.sizeBytes
 
-    const put = pack.upload().then(() => uploadedBytes.add(pack.sizeBytes))
+    const put = pack.upload().then(() => uploadedBytes.add(pack.draft.sizeBytes))
     void reportedElsewhere(put)
     this.#puts.push(put)
     if (this.#puts.length >= PUTS_IN_FLIGHT_MAX) await this.#puts.shift()

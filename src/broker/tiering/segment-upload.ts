@@ -2,10 +2,9 @@
 import { reportedElsewhere } from '../../common/errors.ts'
 import { type RemoteSegment, tierKeys } from '../../protocol/stored/tier.ts'
 import { randomUuid } from '../../runtime/random.ts'
-import { runInSlices } from '../../runtime/slices.ts'
-import { nextTurn } from '../../runtime/waiting.ts'
+import { nextTurn, pause } from '../../runtime/waiting.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
-import type { ReadOutcome } from '../../storage/log/read-outcome.ts'
+import { ObjectDraft } from '../../storage/object-store/object-draft.ts'
 import { SegmentBuilder } from '../../storage/tiering/segment-builder.ts'
 import { BLOCK_BYTES } from '../../storage/tiering/tier-reader.ts'
 import { retryable, unreadableLog } from '../object-store/errors.ts'
@@ -16,6 +15,10 @@ import type { TierEnvironment } from './environment.ts'
 const OBJECT_BYTES = 16 * 1024 * 1024
 /** No object is begun after this time, so that the progress is committed and other partitions get their turn. */
 const STEP_MS = 5_000
+/** A paced upload advances this much faster than its log grows, and at least at the minimum rate. */
+const PACE_FACTOR = 1.25
+const PACE_BYTES_PER_MS_MIN = 16 * 1024
+const PACE_CHECK_MS = 10
 
 export interface UploadRange {
   readonly directory: string
@@ -31,76 +34,93 @@ export class SegmentUpload {
   readonly #partition: Partition
   readonly #log: PartitionLog
   readonly #range: UploadRange
+  readonly #startMs: number
+  #logBytes: number
+  #appendedBytes = 0
+  #copiedBytes = 0
 
   constructor(env: TierEnvironment, partition: Partition, range: UploadRange) {
     this.#env = env
     this.#partition = partition
     this.#log = partition.log
     this.#range = range
+    this.#startMs = env.services.world.clock.monotonicMs()
+    this.#logBytes = partition.log.sizeBytes
   }
 
   /** Resolves with consecutive segments from `fromOffset` on, all of which are stored. */
   async run(): Promise<RemoteSegment[]> {
-    const { services, uploadSlots } = this.#env
+    const { services, store, uploadSlots } = this.#env
     const { clock } = services.world
     const puts: Promise<RemoteSegment>[] = []
     let deadlineMs = Number.POSITIVE_INFINITY
     for (let offset = this.#range.fromOffset; offset < this.#range.boundOffset; ) {
       await new Promise<void>((resolve) => uploadSlots.acquire(resolve))
       deadlineMs = Math.min(deadlineMs, clock.monotonicMs() + STEP_MS)
-      const built = this.#build(offset)
-      const put = built.then((object) => this.#put(object)).finally(() => uploadSlots.release())
+      const draft = new ObjectDraft(store)
+      const built = this.#build(draft, offset)
+      const put = built
+        .then((segment) => this.#put(draft, segment))
+        .finally(() => {
+          draft.release()
+          uploadSlots.release()
+        })
       void reportedElsewhere(put)
       puts.push(put)
 
-      offset = (await built).segment.endOffset
+      offset = (await built).endOffset
       if (clock.monotonicMs() >= deadlineMs) break
     }
     return await Promise.all(puts)
   }
 
-  async #build(baseOffset: number): Promise<{ readonly segment: RemoteSegment; readonly body: Buffer }> {
-    const { services, store, copyPacer } = this.#env
+  async #build(draft: ObjectDraft, baseOffset: number): Promise<RemoteSegment> {
+    const { services, copyPacer } = this.#env
     const { clock, calendar, random } = services.world
     const { directory, revision, boundOffset } = this.#range
     const endOffset = Math.min(boundOffset, this.#log.segmentAt(baseOffset).nextOffset)
-    const builder = new SegmentBuilder({ directory, revision, id: randomUuid(random), baseOffset })
+    const builder = new SegmentBuilder({ directory, revision, id: randomUuid(random), baseOffset }, draft)
     while (builder.endOffset < endOffset && builder.recordBytes < OBJECT_BYTES) {
-      await copyPacer.wait(await this.#addBlock(builder, endOffset))
+      await this.#pace(builder.endOffset)
+      const batches = await draft.read(this.#log, builder.endOffset, {
+        sizeBytesMax: BLOCK_BYTES,
+        upperBoundOffset: endOffset,
+      })
+      this.#checkLog(builder.endOffset)
+      if (!batches.ok) throw this.#unreadable(builder.endOffset, batches.message)
+      builder.add(batches)
+
+      this.#copiedBytes += batches.content.length
+      await copyPacer.wait(batches.content.length)
       await nextTurn(clock)
     }
 
     this.#checkLog(baseOffset)
     const aborts = this.#log.abortedRanges(baseOffset, builder.endOffset)
     if (aborts === null) throw this.#unreadable(baseOffset, 'its transaction index cannot be read')
-    return await runInSlices(clock, builder.build(store.cipher, aborts, calendar.wallMs()))
+    return builder.finish(aborts, calendar.wallMs())
   }
 
-  /** Returns the size of the block. */
-  async #addBlock(builder: SegmentBuilder, endOffset: number): Promise<number> {
-    const offset = builder.endOffset
-    const options = {
-      sizeBytesMax: BLOCK_BYTES,
-      upperBoundOffset: endOffset,
-      atLeastOneBatch: true,
-      skipsEmptyBatches: false,
-    }
-    const outcome = await new Promise<ReadOutcome>((done) => this.#log.read(offset, options, done))
-    try {
-      this.#checkLog(offset)
-      if (!outcome.ok) throw this.#unreadable(offset, outcome.message)
-      // Without batches, compaction has once removed the rest of the range.
-      if (!builder.add(outcome.buffers, outcome.sizeBytes === 0 ? endOffset : outcome.nextOffset))
-        throw this.#unreadable(offset, 'the checksum of a batch differs')
-      return outcome.sizeBytes
-    } finally {
-      if (outcome.ok) outcome.release()
+  /** Keeps a closed segment from being uploaded in a burst. A backlog of this or other partitions is not delayed. */
+  async #pace(offset: number): Promise<void> {
+    const { services, uploadSlots } = this.#env
+    const { clock } = services.world
+    const log = this.#log
+    while (
+      !uploadSlots.hasWaiters &&
+      log.segmentAt(offset).nextOffset >= log.segmentAt(log.logEndOffset).baseOffset
+    ) {
+      // Local retention shrinks the log.
+      this.#appendedBytes += Math.max(0, log.sizeBytes - this.#logBytes)
+      this.#logBytes = log.sizeBytes
+      const bytesMin = PACE_BYTES_PER_MS_MIN * (clock.monotonicMs() - this.#startMs)
+      if (this.#copiedBytes <= Math.max(bytesMin, PACE_FACTOR * this.#appendedBytes)) return
+      await pause(clock, PACE_CHECK_MS)
     }
   }
 
-  async #put({ segment, body }: { segment: RemoteSegment; body: Buffer }): Promise<RemoteSegment> {
-    const { store, metrics } = this.#env
-    await metrics.copies.count(segment.recordBytes, store.objects.put(tierKeys.segment(segment), body))
+  async #put(draft: ObjectDraft, segment: RemoteSegment): Promise<RemoteSegment> {
+    await this.#env.metrics.copies.count(segment.recordBytes, draft.upload(tierKeys.segment(segment)))
     return segment
   }
 

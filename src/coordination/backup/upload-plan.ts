@@ -14,6 +14,21 @@ const MERGED_EXTENTS_MIN = 8
 const MERGE_GROWTH_MIN = 5
 /** A compacted log is uploaded again when its copy has twice its size, and this much more. */
 const COMPACTION_SLACK_BYTES = 64 * 1024
+/** The backup leader has the brokers upload this often. */
+export const UPLOAD_INTERVAL_MS = 2_000
+
+/**
+ * The time over which a broker spreads an upload. Four fifths of the interval between uploads make its rate a quarter higher than
+ * the ingest rate. A point waits for two uploads, which get at most half of the time between points.
+ */
+export function spreadMsOf(pointIntervalMs: number): number {
+  return Math.floor(Math.min(0.8 * UPLOAD_INTERVAL_MS, pointIntervalMs / 4))
+}
+
+/** When an upload may continue, from its start. It never waits beyond `spreadMs`, and less than a pack takes only its share. */
+export function pacedMs(spreadMs: number, copiedBytes: number, plannedBytes: number): number {
+  return spreadMs * Math.min(1, copiedBytes / Math.max(plannedBytes, PACK_BYTES))
+}
 
 export function sizeOf(extents: readonly { readonly sizeBytes: number }[]): number {
   return extents.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)

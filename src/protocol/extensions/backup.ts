@@ -116,6 +116,8 @@ export const backupStep = api({
     backupId: string({ default: '' }),
     // A broker that can read this catalog has the same store and key as the leader.
     catalogKey: string({ default: '' }),
+    // The broker paces its upload to take this long.
+    spreadMs: int32({ tag: 10, default: 0 }),
     uploads: array(
       struct({
         topicId: uuid(),

@@ -56,7 +56,14 @@ export interface ObjectStoreOptions {
   readonly kmsKeyId?: string | undefined
 }
 
+export interface Thread {
+  /** Buffers in shared memory are not copied. The thread keeps the process alive only while a call is in flight. */
+  call(body: unknown): Promise<unknown>
+}
+
 export interface ObjectStores {
+  /** The process's one thread for a program, which can open the same stores. The simulator has none. */
+  readonly threadOf?: (program: URL) => Thread
   /** Does no I/O: a store that is unreachable or refuses the keys fails each call. */
   open(options: ObjectStoreOptions): ObjectStore
 }

@@ -18,7 +18,8 @@ import {
   type Manifest,
 } from '../../protocol/stored/backup.ts'
 import type { ObjectStore } from '../../runtime/objects/object-store.ts'
-import { type BlockCipher, decodeObject, readBlocks, sealBlock } from '../object-store/blocks.ts'
+import { type BlockCipher, decodeObject, readBlocks } from '../object-store/blocks.ts'
+import { LocalTransfers, type Transfers } from '../object-store/transfers.ts'
 
 const CATALOGS = 'backups/catalogs/'
 const CATALOG_KEY = /^backups\/catalogs\/([\w-]{22})\/\d{10}-\d{12}$/
@@ -42,10 +43,12 @@ export function keyOfExtent(backupId: string, { objectKey, packId }: StoredExten
 export class BackupStore {
   readonly objects: ObjectStore
   readonly cipher: BlockCipher | null
+  readonly transfers: Transfers
 
-  constructor(objects: ObjectStore, cipher: BlockCipher | null) {
+  constructor(objects: ObjectStore, cipher: BlockCipher | null, transfers?: Transfers) {
     this.objects = objects
     this.cipher = cipher
+    this.transfers = transfers ?? new LocalTransfers({ objects, cipher })
   }
 
   /** The keys of each backup's catalogs, newest first, by backup id. */
@@ -76,7 +79,7 @@ export class BackupStore {
   }
 
   #write(key: string, content: Buffer): Promise<void> {
-    return this.objects.put(key, sealBlock(this.cipher, key, 0, [content]))
+    return this.transfers.writeBlocks(key, [content])
   }
 
   async #read<F extends Fields>(key: string, schema: Message<F>): Promise<StructValue<F>> {

@@ -6,12 +6,14 @@
  * The checksum also covers the object's key and the block's position, so a block that was moved or an object that was renamed
  * is corrupt. Stores do not reliably check the checksums that they are given.
  */
+import { assert } from '../../common/assert.ts'
 import { compile } from '../../protocol/codec/compile.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import type { Fields, StructValue } from '../../protocol/schema/field.ts'
 import type { Message } from '../../protocol/schema/message.ts'
 import type { ByteRange, ObjectStore } from '../../runtime/objects/object-store.ts'
 import { ARCHIVED_CODE, S3Error } from '../../runtime/objects/s3-error.ts'
+import { copyBytes } from './block-pool.ts'
 
 const FORMAT_VERSION = 1
 const MAGIC = 0x534c4f42
@@ -26,6 +28,8 @@ const BLOCK_BYTES_MAX = 256 * 1024 * 1024
 
 export interface BlockCipher {
   readonly keyId: Buffer
+  /** What `encrypt` adds to the size. */
+  readonly overheadBytes: number
   encrypt(objectKey: string, context: Buffer, parts: readonly Buffer[]): Buffer[]
   decrypt(objectKey: string, context: Buffer, sealed: Buffer): Buffer | null
 }
@@ -36,9 +40,16 @@ export interface BlockCipher {
  */
 export type ObjectFault = 'missing' | 'corrupt' | 'archived' | 'incompatible'
 
+export interface BlockReads {
+  readBlocks(key: string, range?: ByteRange): Promise<Buffer[]>
+  checkObject(key: string): Promise<number>
+}
+
 export interface BlockStore {
   readonly objects: ObjectStore
   readonly cipher: BlockCipher | null
+  /** Without it, the caller's thread checks and decrypts the blocks. */
+  readonly transfers?: BlockReads
 }
 
 /** An object is missing, corrupt, or cannot be decrypted. Repeating the read will not help. */
@@ -73,6 +84,11 @@ function checksumOf(block: Buffer, context: Buffer): number {
   return (crc32c(block, 0, block.length - CHECKSUM_BYTES) ^ crc32c(context, 0, context.length)) >>> 0
 }
 
+/** How much larger a block is than its content. */
+export function envelopeBytes(cipher: BlockCipher | null): number {
+  return HEADER_BYTES + (cipher?.overheadBytes ?? 0) + CHECKSUM_BYTES
+}
+
 /** Copies `parts` into the block that will be at `position` of the object. */
 export function sealBlock(
   cipher: BlockCipher | null,
@@ -80,17 +96,30 @@ export function sealBlock(
   position: number,
   parts: readonly Buffer[],
 ): Buffer {
+  const block = Buffer.allocUnsafe(parts.reduce((sum, { length }) => sum + length, envelopeBytes(cipher)))
+  sealInto(block, cipher, objectKey, position, parts)
+  return block
+}
+
+/** Like `sealBlock`. It overwrites all of `block`, which has the size of the result. */
+export function sealInto(
+  block: Buffer,
+  cipher: BlockCipher | null,
+  objectKey: string,
+  position: number,
+  parts: readonly Buffer[],
+): void {
   const context = contextOf(objectKey, position)
-  const payload = cipher?.encrypt(objectKey, context, parts) ?? parts
-  const block = Buffer.concat([Buffer.alloc(HEADER_BYTES), ...payload, Buffer.alloc(CHECKSUM_BYTES)])
+  let at = HEADER_BYTES
+  for (const part of cipher?.encrypt(objectKey, context, parts) ?? parts) at += copyBytes(part, block, at)
+  assert(at + CHECKSUM_BYTES === block.length, 'the payload fills its block')
 
   block.writeUInt32BE(MAGIC, 0)
   block.writeInt8(FORMAT_VERSION, VERSION_AT)
   block.writeInt8(Number(cipher !== null), IS_ENCRYPTED_AT)
-  cipher?.keyId.copy(block, KEY_ID_AT)
+  block.fill(cipher?.keyId ?? 0, KEY_ID_AT, SIZE_AT)
   block.writeUInt32BE(block.length - HEADER_BYTES - CHECKSUM_BYTES, SIZE_AT)
   block.writeUInt32BE(checksumOf(block, context), block.length - CHECKSUM_BYTES)
-  return block
 }
 
 /** Yields the content of each block in `bytes`, which were read from `position` of the object. Throws `UnreadableObject`. */
@@ -165,15 +194,18 @@ export async function readRange(
 
 /** Reads an object, or a range of whole blocks of it. */
 export async function readBlocks(
-  { objects, cipher }: BlockStore,
+  { objects, cipher, transfers }: BlockStore,
   key: string,
   range?: ByteRange,
 ): Promise<Buffer[]> {
+  if (transfers !== undefined)
+    return await transfers.readBlocks(key, range && { position: range.position, sizeBytes: range.sizeBytes })
   return [...openBlocks(cipher, key, range?.position ?? 0, await readRange(objects, key, range))]
 }
 
 /** Verifies every block of an object, and returns the object's size. Throws `UnreadableObject`. */
-export async function checkObject({ objects, cipher }: BlockStore, key: string): Promise<number> {
+export async function checkObject({ objects, cipher, transfers }: BlockStore, key: string): Promise<number> {
+  if (transfers !== undefined) return await transfers.checkObject(key)
   const bytes = await readRange(objects, key)
   Array.from(openBlocks(cipher, key, 0, bytes))
   return bytes.length

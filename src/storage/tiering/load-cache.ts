@@ -10,7 +10,7 @@ import type { PendingRead } from '../log/read-outcome.ts'
 
 const PROTECTED_MS = 5_000
 /** A failed load is not repeated sooner. */
-const FAILURE_MS = 1_000
+export const FAILURE_MS = 1_000
 const REFUSAL_MS = 20
 
 interface Entry<T> {
@@ -28,6 +28,7 @@ export interface CacheOptions<T> {
   /** Exceeds `bytesMax` rather than refuse a load. */
   readonly isSoft: boolean
   sizeOf(value: T): number
+  onEvicted?(value: T): void
 }
 
 export type Lookup<T> = { readonly value: T } | { readonly pending: PendingRead }
@@ -72,6 +73,12 @@ export class LoadCache<T> {
     const sizeBytes = this.#options.sizeOf(value)
     if (this.#entries.has(key) || !this.#makeRoom(sizeBytes, 1)) return
     this.#add(key, { sizeBytes, usedMs: this.#clock.monotonicMs(), isSpent: false, value, pending: null })
+  }
+
+  /** Leaves a load that is in flight or has just failed. */
+  evict(key: string): void {
+    const entry = this.#entries.get(key)
+    if (entry?.pending === null) this.#remove(key, entry)
   }
 
   /** The reader is done with the value, so it may be evicted at once. */
@@ -139,5 +146,6 @@ export class LoadCache<T> {
     this.markSpent(key)
     this.#entries.delete(key)
     this.#sizeBytes -= entry.sizeBytes
+    if (entry.value !== null) this.#options.onEvicted?.(entry.value)
   }
 }

@@ -2,16 +2,24 @@
  * Reads the tiered records of all partitions of a broker, through bounded caches and with read-ahead.
  *
  * A fetch never waits here. It gets no records and a promise instead, so the other partitions of its request are not delayed.
+ *
+ * Blocks are in pooled memory. The cache holds one reference to a block, and each slice or search holds another.
  */
 import type { IndexedBlock, RemoteSegment, SegmentIndex } from '../../protocol/stored/tier.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { selectBatches } from '../log/batch-selection.ts'
 import { emptySlice } from '../log/log-reader.ts'
-import type { ReadOptions, TieredSlice, TimestampedOffset } from '../log/read-outcome.ts'
+import {
+  borrowedSlice,
+  type ReadOptions,
+  type TieredSlice,
+  type TimestampedOffset,
+} from '../log/read-outcome.ts'
 import { findTimestampIn } from '../log/timestamp-lookup.ts'
+import type { PooledBuffer } from '../object-store/block-pool.ts'
 import { UnreadableObject } from '../object-store/blocks.ts'
 import type { PayloadStreams } from '../segment/payload-streams.ts'
-import { LoadCache, type Lookup } from './load-cache.ts'
+import { FAILURE_MS, LoadCache, type Lookup } from './load-cache.ts'
 import type { TierStore } from './tier-store.ts'
 
 /** With a store that responds in 50 ms, this many blocks in flight are enough for 300 MB/s. */
@@ -55,8 +63,13 @@ function firstAbove(items: readonly { readonly endOffset: number }[], offset: nu
   return low
 }
 
-function blockKey(segment: RemoteSegment, { position }: IndexedBlock): string {
-  return `${segment.id}@${position}`
+/** A repair may write a segment again with other blocks, which must not be confused with the cached ones. */
+function blockKey(segment: RemoteSegment, { position, sizeBytes, endOffset }: IndexedBlock): string {
+  return `${segment.id}@${position}+${sizeBytes}:${endOffset}`
+}
+
+function indexKey({ id, indexPosition, indexBytes }: RemoteSegment): string {
+  return `${id}@${indexPosition}+${indexBytes}`
 }
 
 /** Groups the blocks that end above `offset` by the multiple of `SPAN_BYTES` at which they start. */
@@ -82,7 +95,7 @@ export class TierReader {
   readonly #options: TierReaderOptions
   readonly #manifests: LoadCache<readonly RemoteSegment[]>
   readonly #indexes: LoadCache<SegmentIndex>
-  readonly #blocks: LoadCache<Buffer>
+  readonly #blocks: LoadCache<PooledBuffer>
 
   constructor(options: TierReaderOptions) {
     const { clock, cacheBytes } = options
@@ -101,7 +114,8 @@ export class TierReader {
       bytesMax: cacheBytes,
       loadsMax: BLOCK_LOADS_MAX,
       isSoft: false,
-      sizeOf: ({ length }) => length + INDEX_ENTRY_BYTES,
+      sizeOf: ({ bytes }) => bytes.length + INDEX_ENTRY_BYTES,
+      onEvicted: (batches) => batches.release(),
     })
   }
 
@@ -132,6 +146,7 @@ export class TierReader {
     const batches = this.#block(segment, block)
     if ('pending' in batches) return { ...emptySlice(offset), ...batches }
 
+    // The slice takes its reference first, because read-ahead may evict the block.
     const { slice, isAtEnd } = select(batches.value, block, offset, options)
     if (isAtEnd) {
       this.#blocks.markSpent(blockKey(segment, block))
@@ -152,13 +167,22 @@ export class TierReader {
     for (const segment of (await this.fetchManifest(manifestKey)).filter(mayHave)) {
       const { blocks } = await whenLoaded(() => this.#index(segment), signal)
       for (const block of blocks.filter(mayHave)) {
-        const batches = await whenLoaded(() => this.#block(segment, block), signal)
-        this.#blocks.markSpent(blockKey(segment, block))
-        const found = await findTimestampIn(payloads, batches, timestampMs, startOffset)
+        const batches = await whenLoaded(() => this.#retainForSearch(segment, block), signal)
+        const found = await findTimestampIn(payloads, batches.bytes, timestampMs, startOffset).finally(() =>
+          batches.release(),
+        )
         if (found !== null) return found
       }
     }
     return null
+  }
+
+  #retainForSearch(segment: RemoteSegment, block: IndexedBlock): Lookup<PooledBuffer> {
+    const lookup = this.#block(segment, block)
+    if ('pending' in lookup) return lookup
+    lookup.value.retain()
+    this.#blocks.markSpent(blockKey(segment, block))
+    return lookup
   }
 
   #readAhead(segments: readonly RemoteSegment[], firstIndex: number, offset: number): void {
@@ -179,8 +203,8 @@ export class TierReader {
   /** Loads the blocks that the cache lacks with one request. Returns false if there is no room for all of them. */
   #prefetch(segment: RemoteSegment, span: readonly IndexedBlock[]): boolean {
     const admitted: IndexedBlock[] = []
-    let request: Promise<readonly Buffer[] | null> | undefined
-    const load = async (block: IndexedBlock): Promise<Buffer> => {
+    let request: Promise<readonly PooledBuffer[] | null> | undefined
+    const load = async (block: IndexedBlock): Promise<PooledBuffer> => {
       const index = admitted.push(block) - 1
       // The request starts in a later microtask, when the cache has admitted the other blocks.
       request ??= Promise.resolve().then(() => this.#loadSpan(segment, admitted))
@@ -192,11 +216,11 @@ export class TierReader {
   }
 
   /** Returns null if a block is unreadable, because that must not keep the others from being served. */
-  async #loadSpan(segment: RemoteSegment, blocks: readonly IndexedBlock[]): Promise<Buffer[] | null> {
+  async #loadSpan(segment: RemoteSegment, blocks: readonly IndexedBlock[]): Promise<PooledBuffer[] | null> {
     const { store, load } = this.#options
     const sizeBytes = blocks.reduce((sum, block) => sum + block.sizeBytes, 0)
     try {
-      return await load(sizeBytes, () => store.readSpan(segment, blocks))
+      return await load(sizeBytes, () => store.borrowSpan(segment, blocks))
     } catch (error) {
       if (error instanceof UnreadableObject) return null
       throw error
@@ -210,26 +234,37 @@ export class TierReader {
 
   #index(segment: RemoteSegment): Lookup<SegmentIndex> {
     const { store, load } = this.#options
-    return this.#indexes.get(segment.id, segment.indexBytes, () => load(0, () => store.readIndex(segment)))
+    return this.#indexes.get(indexKey(segment), segment.indexBytes, () =>
+      load(0, () => store.readIndex(segment)),
+    )
   }
 
-  #block(segment: RemoteSegment, block: IndexedBlock): Lookup<Buffer> {
+  #block(segment: RemoteSegment, block: IndexedBlock): Lookup<PooledBuffer> {
     return this.#blocks.get(blockKey(segment, block), block.sizeBytes, () => this.#loadBlock(segment, block))
   }
 
-  #loadBlock(segment: RemoteSegment, block: IndexedBlock): Promise<Buffer> {
-    const { store, load } = this.#options
-    return load(block.sizeBytes, () => store.readBlock(segment, block))
+  async #loadBlock(segment: RemoteSegment, block: IndexedBlock): Promise<PooledBuffer> {
+    const { clock, store, load } = this.#options
+    try {
+      const [batches] = await load(block.sizeBytes, () => store.borrowSpan(segment, [block]))
+      return batches as PooledBuffer
+    } catch (error) {
+      // The index may be from before a repair. It stays until the next attempt, because readers need it to find the failure.
+      if (error instanceof UnreadableObject)
+        clock.schedule(FAILURE_MS, () => this.#indexes.evict(indexKey(segment)))
+      throw error
+    }
   }
 }
 
 /** The checksums of the batches were verified before the upload, and the block's own when it was loaded. */
 function select(
-  batches: Buffer,
+  memory: PooledBuffer,
   block: IndexedBlock,
   offset: number,
   { upperBoundOffset, sizeBytesMax, atLeastOneBatch, skipsEmptyBatches, gate }: ReadOptions,
 ): { readonly slice: TieredSlice; readonly isAtEnd: boolean } {
+  const batches = memory.bytes
   const { startPosition, endPosition, sizeBytes, baseOffset, nextOffset } = selectBatches(
     batches,
     batches.length,
@@ -247,6 +282,11 @@ function select(
   const isRefused = sizeBytes > sizeBytesMax && gate?.admitsOversized(sizeBytes) === false
   const isAtEnd = endPosition === batches.length && !isRefused
   if (sizeBytes === 0 || isRefused) return { slice: emptySlice(offset), isAtEnd }
+
+  memory.retain()
   const buffers = [batches.subarray(startPosition, endPosition)]
-  return { slice: { ...emptySlice(offset), buffers, sizeBytes, baseOffset, nextOffset }, isAtEnd }
+  return {
+    slice: borrowedSlice({ buffers, sizeBytes, baseOffset, nextOffset }, () => memory.release()),
+    isAtEnd,
+  }
 }

@@ -9,22 +9,25 @@ import {
   tierManifest,
 } from '../../protocol/stored/tier.ts'
 import type { ObjectStore } from '../../runtime/objects/object-store.ts'
+import type { PooledBuffer } from '../object-store/block-pool.ts'
 import {
   type BlockCipher,
+  type BlockStore,
   decodeObject,
-  openBlocks,
+  envelopeBytes,
   readBlocks,
-  readRange,
-  sealBlock,
 } from '../object-store/blocks.ts'
+import { LocalTransfers, type Transfers } from '../object-store/transfers.ts'
 
 export class TierStore {
   readonly objects: ObjectStore
   readonly cipher: BlockCipher | null
+  readonly transfers: Transfers
 
-  constructor({ objects, cipher }: { readonly objects: ObjectStore; readonly cipher: BlockCipher | null }) {
+  constructor({ objects, cipher, transfers }: BlockStore & { readonly transfers?: Transfers }) {
     this.objects = objects
     this.cipher = cipher
+    this.transfers = transfers ?? new LocalTransfers({ objects, cipher })
   }
 
   writeMarker(ownerId: string): Promise<void> {
@@ -55,27 +58,38 @@ export class TierStore {
 
   /** Returns whole batches. */
   async readBlock(segment: RemoteSegment, block: IndexedBlock): Promise<Buffer> {
-    const [batches] = await readBlocks(this, tierKeys.segment(segment), block)
+    const [batches] = await this.readSpan(segment, [block])
     return batches as Buffer
   }
 
-  /** Like `readBlock` for ascending blocks, with one request. Each result has memory of its own, so that it can be evicted alone. */
+  /** Like `readBlock` for ascending blocks, with one request. */
   async readSpan(segment: RemoteSegment, blocks: readonly IndexedBlock[]): Promise<Buffer[]> {
-    const key = tierKeys.segment(segment)
-    const start = (blocks[0] as IndexedBlock).position
-    const last = blocks.at(-1) as IndexedBlock
-    const bytes = await readRange(this.objects, key, {
-      position: start,
-      sizeBytes: last.position + last.sizeBytes - start,
-    })
-    return blocks.map(({ position, sizeBytes }) => {
-      const block = Buffer.from(bytes.subarray(position - start, position - start + sizeBytes))
-      const [batches] = openBlocks(this.cipher, key, position, block)
-      return batches as Buffer
+    return (await this.borrowSpan(segment, blocks)).map((borrowed) => {
+      const batches = Buffer.from(borrowed.bytes)
+      borrowed.release()
+      return batches
     })
   }
 
+  /** Like `readSpan`, without a copy. The caller releases each result. */
+  async borrowSpan(segment: RemoteSegment, blocks: readonly IndexedBlock[]): Promise<PooledBuffer[]> {
+    const buffers: PooledBuffer[] = []
+    const targets = blocks.map(({ position, sizeBytes }) => {
+      const buffer = this.transfers.pool.acquire(sizeBytes - envelopeBytes(this.cipher))
+      buffers.push(buffer)
+      return { position, content: buffer.bytes }
+    })
+
+    try {
+      await this.transfers.fillBlocks(tierKeys.segment(segment), targets)
+      return buffers
+    } catch (error) {
+      for (const buffer of buffers) buffer.release()
+      throw error
+    }
+  }
+
   #write(key: string, content: Buffer): Promise<void> {
-    return this.objects.put(key, sealBlock(this.cipher, key, 0, [content]))
+    return this.transfers.writeBlocks(key, [content])
   }
 }

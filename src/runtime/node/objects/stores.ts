@@ -6,6 +6,15 @@ import {
   type ObjectStores,
   parseStoreUrl,
 } from '../../objects/object-store.ts'
+import { WorkerThread } from './thread.ts'
+
+const threads = new Map<string, WorkerThread>()
+
+function threadOf(program: URL): WorkerThread {
+  const thread = threads.get(program.href) ?? new WorkerThread(program)
+  threads.set(program.href, thread)
+  return thread
+}
 
 async function load(clock: Clock, options: ObjectStoreOptions): Promise<ObjectStore> {
   const location = parseStoreUrl(options.url)
@@ -16,6 +25,7 @@ async function load(clock: Clock, options: ObjectStoreOptions): Promise<ObjectSt
 
 export function nodeObjectStores(clock: Clock): ObjectStores {
   return {
+    threadOf,
     open(options) {
       let loaded: ObjectStore | null = null
       const store = async (): Promise<ObjectStore> => {
