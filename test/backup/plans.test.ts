@@ -48,13 +48,13 @@ describe('uploadOffset', () => {
 })
 
 it.each([100, 10_000, 300_000])(
-  'keeps few extents of a week at %i bytes a minute, and uploads each byte few times',
+  'among 10,000 partitions, keeps few extents of a week at %i bytes a minute, and uploads each byte few times',
   (bytes) => {
     const rounds = 7 * 24 * 60
     let extents = []
     let uploadedBytes = 0
     for (let offset = 0; offset < rounds; offset++) {
-      const fromOffset = mergeOffset(extents, new Set())
+      const fromOffset = mergeOffset(extents, new Set(), 10_000)
       const sizeBytes = (offset + 1 - fromOffset) * bytes
       const extent = { packId: String(offset), baseOffset: fromOffset, endOffset: offset + 1, sizeBytes }
       extents = extentsAfter(extents, { startOffset: 0, fromOffset, extents: [extent] })

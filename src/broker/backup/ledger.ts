@@ -156,7 +156,7 @@ export class Ledger {
       endOffset,
       leaderEpoch,
       sizeBytes: sizeOf(extents),
-      mergeOffset: mergeOffset(extents, this.#sparsePackIds),
+      mergeOffset: mergeOffset(extents, this.#sparsePackIds, this.#copies.size),
       purgeStamp: this.#purgeStamps.get(key) ?? '',
     }
   }

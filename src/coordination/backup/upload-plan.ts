@@ -9,9 +9,14 @@ import type { Extent } from '../../protocol/stored/backup.ts'
 
 /** A pack is uploaded when it reaches this size. */
 export const PACK_BYTES = 8 * 1024 * 1024
-const MERGED_EXTENTS_MIN = 8
-/** An extent is merged only into one that is this much larger, which bounds how often a byte is uploaded. */
-const MERGE_GROWTH_MIN = 5
+/** The unmerged extents that all partitions together may have in a manifest, within the bounds for one run. */
+const RUN_EXTENTS_BUDGET = 16_384
+const RUN_EXTENTS_MIN = 8
+const RUN_EXTENTS_MAX = 64
+/** An extent is merged only into one that is larger by this share of the run's length, which bounds how often a byte is uploaded. */
+const GROWTH_SHARE_MIN = 5 / 8
+/** A copy with the extents of this many runs also merges those that are too large to form a long run. */
+const CROWDED_RUNS = 3
 /** A compacted log is uploaded again when its copy has twice its size, and this much more. */
 const COMPACTION_SLACK_BYTES = 64 * 1024
 /** The backup leader has the brokers upload this often. */
@@ -37,16 +42,26 @@ export function sizeOf(extents: readonly { readonly sizeBytes: number }[]): numb
 /**
  * Where the extents that are worth uploading again begin: a run of small ones, or one that keeps a mostly unused pack alive.
  * Only the last `PACK_BYTES` are considered. Without such extents, it is the end of the copy.
+ *
+ * A merge uploads records again, and older points keep their first copy. So runs are as long as the manifest's size allows.
  */
-export function mergeOffset(extents: readonly Extent[], sparsePackIds: ReadonlySet<string>): number {
+export function mergeOffset(
+  extents: readonly Extent[],
+  sparsePackIds: ReadonlySet<string>,
+  partitionCount: number,
+): number {
+  const runLength = Math.min(RUN_EXTENTS_MAX, Math.max(RUN_EXTENTS_MIN, RUN_EXTENTS_BUDGET / partitionCount))
+  const isCrowded = extents.length >= CROWDED_RUNS * runLength
+
   let offset = extents.at(-1)?.endOffset ?? 0
   let runBytes = 0
   for (let index = extents.length - 1; index >= 0; index--) {
     const extent = extents[index] as Extent
     runBytes += extent.sizeBytes
     if (runBytes > PACK_BYTES) break
+    const lengthMin = isCrowded && runBytes >= PACK_BYTES / 2 ? RUN_EXTENTS_MIN : runLength
     const isSmall =
-      extents.length - index >= MERGED_EXTENTS_MIN && runBytes >= MERGE_GROWTH_MIN * extent.sizeBytes
+      extents.length - index >= lengthMin && runBytes >= GROWTH_SHARE_MIN * lengthMin * extent.sizeBytes
     if (isSmall || sparsePackIds.has(extent.packId)) offset = extent.baseOffset
   }
   return offset
