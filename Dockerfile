@@ -5,8 +5,13 @@ COPY package.json package-lock.json .npmrc ./
 COPY tools/node ./tools/node
 RUN npm ci --ignore-scripts
 COPY . .
+RUN npm run build
+# IAM roles need this optional peer. As a dependency, it survives the pruning in its locked version.
+RUN sdk=@aws-sdk/credential-provider-node \
+ && npm pkg set "dependencies.$sdk=*" \
+ && npm pkg delete "devDependencies.$sdk" "peerDependencies.$sdk" "peerDependenciesMeta.$sdk"
 # The base image has Node.js, so the checkout's own copy is removed.
-RUN npm run build && npm prune --omit=dev --ignore-scripts && rm -rf node_modules/node-linux-* node_modules/.bin/node
+RUN npm prune --omit=dev --ignore-scripts && rm -rf node_modules/node-linux-* node_modules/.bin/node
 
 FROM node:24-bookworm-slim
 # tini forwards signals. Health checks in many Compose files call nc.

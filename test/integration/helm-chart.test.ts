@@ -43,6 +43,7 @@ const COMBINATIONS = {
     objectStore: { url: 's3://bucket/prefix', region: 'eu-west-1', credentialsSecret: 'd', keySecret: 'e' },
     backup: ON,
     tiering: ON,
+    serviceAccount: { annotations: { 'eks.amazonaws.com/role-arn': 'arn:aws:iam::1:role/sluice' } },
     env: [{ name: 'SLUICE_LOG_LEVEL', value: 'warn' }],
     podAnnotations: { team: 'data' },
     storage: { className: 'fast' },
@@ -119,6 +120,23 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     ])
   })
 
+  it("gives the brokers an annotated service account, and the store's keys as files", async () => {
+    const [{ metadata }] = await objectsOf('supplied', 'ServiceAccount')
+    const pod = (await objectsOf('supplied', 'StatefulSet'))[0].spec.template.spec
+    expect(metadata).toMatchObject({ name: pod.serviceAccountName, ...COMBINATIONS.supplied.serviceAccount })
+
+    const [{ env, volumeMounts }] = pod.containers
+    const { value: mountPath } = env.find(({ name }) => name === 'SLUICE_OBJECT_STORE_CREDENTIALS_PATH')
+    const { name } = pod.volumes.find(({ secret }) => secret?.secretName === 'd')
+    expect(volumeMounts).toContainEqual({ name, mountPath })
+  })
+
+  it('lets an existing service account read the racks', async () => {
+    const text = await helm(['template', 'sluice'], { serviceAccount: { name: 'own' }, racks: ON })
+    expect(text).toContain('serviceAccountName: own')
+    expect(text.match(/kind: ServiceAccount(, name: \w+)?/g)).toEqual(['kind: ServiceAccount, name: own'])
+  })
+
   it('generates no secret that is supplied', async () => {
     expect(await objectsOf('secure', 'Secret')).toHaveLength(4)
     expect(await objectsOf('supplied', 'Secret')).toEqual([])
@@ -129,6 +147,7 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     [{ replica: 4 }, "additional properties 'replica' not allowed"],
     [{ replicas: 2 }, 'replicas (2) cannot be lower than voters (3)'],
     [{ config: { 'log.dirs': '/other' } }, '/config/log.dirs'],
+    [{ serviceAccount: { name: 'a', annotations: { b: 'c' } } }, 'cannot annotate'],
     [{ backup: ON }, 'need objectStore.url'],
     [{ external: { ...ON, type: 'LoadBalancer' } }, 'external.host must contain {id}'],
     [{ external: ON, security: ON }, 'external.host is required'],

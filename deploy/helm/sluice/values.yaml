@@ -82,12 +82,19 @@ apply:
   # A Secret whose keys the file can use as `password: ${env:KEY}`.
   secret: ""
 
+# The brokers' account, for an IAM role instead of objectStore.credentialsSecret.
+serviceAccount:
+  # An existing account.
+  name: ""
+  # Or the annotations of one that the chart creates, such as eks.amazonaws.com/role-arn.
+  annotations: {}
+
 # For `backup` and `tiering`.
 objectStore:
   url: ""
   region: ""
   endpoint: ""
-  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
+  # A Secret with AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and optionally AWS_SESSION_TOKEN. A change needs no restart.
   credentialsSecret: ""
   # A Secret whose `key` encrypts the objects. Keep a copy outside the cluster.
   keySecret: ""

@@ -136,3 +136,11 @@ spec:
         - { name: job, configMap: { name: {{ . }} } }
         {{- end }}
 {{- end }}
+
+{{/* The brokers' service account. Empty for the namespace's default one. */}}
+{{- define "sluice.serviceAccount" -}}
+{{- $account := .Values.serviceAccount }}
+{{- if or $account.name $account.annotations .Values.racks.enabled }}
+{{- $account.name | default (include "sluice.name" .) }}
+{{- end }}
+{{- end }}

@@ -43,8 +43,10 @@ spec:
           labelSelector: {{ toJson $brokers }}
           maxSkew: 1
           whenUnsatisfiable: DoNotSchedule
-      serviceAccountName: {{ $name }}
       initContainers: {{- include "sluice.rackContainer" . | nindent 8 }}
+      {{- end }}
+      {{- with include "sluice.serviceAccount" . }}
+      serviceAccountName: {{ . }}
       {{- end }}
       containers:
         - name: broker
@@ -79,6 +81,10 @@ spec:
             - name: SLUICE_SASL_SCRAM_INITIAL_USERS
               value: SCRAM-SHA-512=[name=admin,password="$(ADMIN_PASSWORD)"];SCRAM-SHA-512=[name=sluice-services,password="$(SERVICES_PASSWORD)"]
             {{- end }}
+            {{- if $store.credentialsSecret }}
+            # Unlike the variables from the same Secret, its files follow a rotation.
+            - { name: SLUICE_OBJECT_STORE_CREDENTIALS_PATH, value: /etc/sluice-store }
+            {{- end }}
             {{- with .Values.env }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
@@ -112,8 +118,14 @@ spec:
             {{- if $store.keySecret }}
             - { name: key, mountPath: /etc/sluice-key }
             {{- end }}
+            {{- if $store.credentialsSecret }}
+            - { name: store, mountPath: /etc/sluice-store }
+            {{- end }}
       volumes:
         {{- include "sluice.nodeVolumes" . | nindent 8 }}
+        {{- with $store.credentialsSecret }}
+        - { name: store, secret: { secretName: {{ . }}, defaultMode: 0440 } }
+        {{- end }}
         {{- with $store.keySecret }}
         - { name: key, secret: { secretName: {{ . }}, defaultMode: 0440 } }
         {{- end }}

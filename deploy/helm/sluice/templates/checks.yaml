@@ -13,6 +13,10 @@
   {{- fail "backup and tiering need objectStore.url, such as s3://BUCKET/PREFIX" }}
 {{- end }}
 
+{{- if and $values.serviceAccount.name $values.serviceAccount.annotations }}
+  {{- fail "serviceAccount.name selects an existing account, which the chart cannot annotate: remove serviceAccount.annotations" }}
+{{- end }}
+
 {{- with $values.external }}
   {{- if and .enabled (eq .type "LoadBalancer") (not (contains "{id}" .host)) }}
     {{- fail "external.host must contain {id}, as in kafka-{id}.example.com: each broker has its own load balancer" }}

@@ -38,12 +38,6 @@
 {{- if .Values.racks.enabled }}
 {{- $name := include "sluice.name" . }}
 {{- $role := printf "%s:%s:racks" .Release.Namespace $name }}
-apiVersion: v1
-kind: ServiceAccount
-metadata:
-  name: {{ $name }}
-  labels: {{- include "sluice.labels" . | nindent 4 }}
----
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
@@ -57,5 +51,5 @@ metadata:
   name: {{ $role }}
   labels: {{- include "sluice.labels" . | nindent 4 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ quote $role }} }
-subjects: [{ kind: ServiceAccount, name: {{ $name }}, namespace: {{ quote .Release.Namespace }} }]
+subjects: [{ kind: ServiceAccount, name: {{ include "sluice.serviceAccount" . }}, namespace: {{ quote .Release.Namespace }} }]
 {{- end }}
