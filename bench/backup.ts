@@ -1,24 +1,27 @@
 /**
- * The cost of backups to a broker, the rate of a restore, and the memory of both at two sizes. It needs the connectors' servers.
+ * The cost of backups to a broker, the rate of a restore, the memory of both at two sizes, and what merging adds to the uploads
+ * of slowly growing partitions. It needs the connectors' servers.
  *
- *   node bench/backup.ts [--megabytes 150] [--seconds 15] [cost] [size]
+ *   node bench/backup.ts [--megabytes 100] [--seconds 15] [cost] [size] [merging]
  */
 import { execFile } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { parseArgs, promisify } from 'node:util'
+import { Client } from '../src/client/index.ts'
 import { createNodeClock } from '../src/runtime/node/clock.ts'
 import { nodeObjectStores } from '../src/runtime/node/objects/stores.ts'
 import { PROGRAM } from '../test/cluster/support/broker-process.ts'
 import { freePort } from '../test/cluster/support/free-port.ts'
 import { scrapePort } from '../test/cluster/support/scrape.ts'
 import { PASSWORD, startS3 } from '../test/integration/connectors/servers.ts'
+import { startCountedBroker } from './full-collections.ts'
 import { startBroker } from './servers.ts'
 
 const { values: options, positionals: parts } = parseArgs({
   allowPositionals: true,
-  options: { megabytes: { type: 'string', default: '150' }, seconds: { type: 'string', default: '15' } },
+  options: { megabytes: { type: 'string', default: '100' }, seconds: { type: 'string', default: '15' } },
 })
 const ROUNDS = 3
 const DOWNLOADS_AT_ONCE = 4
@@ -55,7 +58,7 @@ function residentBytesOf(pid: number) {
 
 async function measureCost(isEnabled: boolean, round: number) {
   const metricsPort = await freePort()
-  const broker = await startBroker({
+  const broker = await startCountedBroker({
     ...settingsFor(`cost-${round}`),
     'backup.enable': String(isEnabled),
     'backup.interval.ms': '5000',
@@ -65,16 +68,18 @@ async function measureCost(isEnabled: boolean, round: number) {
   const produce = (seconds: string) =>
     run('perf', 'produce', 'load', '--throughput', '10000', '-d', `${seconds}s`, '-o', 'json', ...bootstrap)
   await run('topic', 'create', 'load', '--partitions', '10', ...bootstrap)
-  await produce('3')
+  await produce('6')
 
   const before = broker.cpuSeconds()
+  const collectionsBefore = broker.fullCollections()
   const { latencyMs } = JSON.parse((await produce(options.seconds)).stdout)
   const cpuSeconds = broker.cpuSeconds() - before
+  const fullCollections = broker.fullCollections() - collectionsBefore
   const metrics = await scrapePort(metricsPort)
   await broker.close()
   const holdMs =
     (1_000 * metrics.get('sluice_backup_hold_seconds_sum')) / metrics.get('sluice_backup_hold_seconds_count')
-  return { cpuSeconds, p99Ms: latencyMs.p99, holdMs }
+  return { cpuSeconds, p99Ms: latencyMs.p99, fullCollections, holdMs }
 }
 
 async function downloadSeconds(url: string) {
@@ -118,9 +123,40 @@ async function measureSize(megabytes: number) {
     const restoreMb = await peakDuring(restoring, () => residentBytesOf(restoring.child.pid))
     const restoreRate = megabytes / ((performance.now() - startMs) / 1_000)
     rmSync(target, { recursive: true })
-    rounds.push({ restoreMb, restoreRate, downloadRate: megabytes / (await downloadSeconds(url)) })
+    const downloadRate = megabytes / (await downloadSeconds(url))
+    rounds.push({ restoreMb, restoreRate, downloadRate, share: restoreRate / downloadRate })
   }
   return { megabytes, backupMb, ...mediansOf(rounds) }
+}
+
+/** Each of 200 partitions gets 4 kB between two points. Every point is retained, so all uploads stay stored. */
+async function measureMerging() {
+  const metricsPort = await freePort()
+  const broker = await startBroker({
+    ...settingsFor('merging'),
+    'backup.enable': 'true',
+    'observability.listener': `127.0.0.1:${metricsPort}`,
+  })
+  const bootstrap = `127.0.0.1:${broker.port}`
+  const partitions = Array.from({ length: 200 }, (_, partition) => partition)
+  const value = Buffer.alloc(4_000)
+  const rows = []
+  try {
+    await using client = new Client({ bootstrap: [bootstrap] })
+    const producer = client.producer()
+    await client.admin.createTopics([{ name: 'slow', partitions: partitions.length }])
+    for (let points = 1; points <= 96; points++) {
+      await Promise.all(partitions.map((partition) => producer.send('slow', { partition, value })))
+      await run('backup', 'create', '--bootstrap', bootstrap)
+      if (points % 48 !== 0) continue
+      const producedMb = (points * partitions.length * value.length) / 1e6
+      const uploadedMb = (await scrapePort(metricsPort)).get('sluice_backup_uploaded_bytes_total') / 1e6
+      rows.push(mediansOf([{ points, producedMb, uploadedMb, factor: uploadedMb / producedMb }]))
+    }
+  } finally {
+    await broker.close()
+  }
+  return rows
 }
 
 function mediansOf(rounds) {
@@ -142,6 +178,7 @@ try {
       await measureSize(Number(options.megabytes)),
       await measureSize(10 * Number(options.megabytes)),
     ])
+  if (parts.length === 0 || parts.includes('merging')) console.table(await measureMerging())
 } finally {
   await s3.close()
   rmSync(directory, { recursive: true })

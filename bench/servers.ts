@@ -74,6 +74,7 @@ export function startBroker(
   settings: Record<string, string> = {},
   directory = mkdtempSync(join(tmpdir(), 'sluice-bench-')),
   options: readonly string[] = ['--listen', '127.0.0.1:0'],
+  environment: Record<string, string> = {},
 ): Promise<Server> {
   const sets = Object.entries({ 'log.level': 'warn', ...settings }).flatMap(([key, value]) => [
     '--set',
@@ -83,6 +84,7 @@ export function startBroker(
     process.execPath,
     [join(ROOT, 'bin/sluice.js'), 'start', ...options, '--data-dir', directory, ...sets],
     {
+      env: { ...process.env, ...environment },
       stdio: ['ignore', 'pipe', 'pipe'],
     },
   )

@@ -2,7 +2,7 @@
  * Reads of tiered history, their effect on the tail, the replacement of a node, and the cost to other topics. It needs the
  * connectors' servers.
  *
- *   node bench/tiering.ts [--megabytes 600] [history] [replace] [others]
+ *   node bench/tiering.ts [--megabytes 600] [history] [tail] [replace] [others]
  */
 import { execFile } from 'node:child_process'
 import { rmSync } from 'node:fs'
@@ -15,6 +15,7 @@ import { nodeObjectStores } from '../src/runtime/node/objects/stores.ts'
 import { BrokerCluster } from '../test/cluster/support/broker-cluster.ts'
 import { PROGRAM } from '../test/cluster/support/broker-process.ts'
 import { PASSWORD, startS3 } from '../test/integration/connectors/servers.ts'
+import { startCountedBroker } from './full-collections.ts'
 import { startBroker } from './servers.ts'
 
 const { values: options, positionals: parts } = parseArgs({
@@ -23,6 +24,8 @@ const { values: options, positionals: parts } = parseArgs({
 })
 const MEGABYTES = Number(options.megabytes)
 const ROUNDS = 3
+const TAIL_SECONDS = 10
+const HISTORY_BYTES_PER_MS = 20_000
 const STORE_DELAY_MS = 50
 const DOWNLOADS_AT_ONCE = 4
 const SEGMENT_BYTES = 16 * 1024 * 1024
@@ -112,6 +115,50 @@ async function measureHistory() {
   }
 }
 
+/** Reads `history` at a steady rate until `work` settles. Returns the rate in MB/s. */
+async function readSteadily(bootstrap: string, work: Promise<unknown>) {
+  await using client = new Client({ bootstrap: [bootstrap] })
+  const consumer = client.consumer({})
+  consumer.assign([{ topic: 'history', partition: 0, offset: 0 }])
+  let isDone = false
+  const done = work.finally(() => (isDone = true))
+  const startMs = performance.now()
+  let count = 0
+  while (!isDone) {
+    for (const { records } of await consumer.poll({ timeoutMs: 100 })) count += records.length
+    await sleep(Math.max(0, startMs + (1_000 * count) / HISTORY_BYTES_PER_MS - performance.now()))
+  }
+  await done
+  return count / (performance.now() - startMs)
+}
+
+/** With `PLAIN`, the history is on the disk, which shows the share of the consumer itself. */
+async function measureTail(configs) {
+  // The cache is too small to serve a round from the one before.
+  const broker = await startCountedBroker({ ...settingsFor('tail'), 'object.store.endpoint': s3.url })
+  const bootstrap = `127.0.0.1:${broker.port}`
+  const tailP99Ms = async (seconds = TAIL_SECONDS) =>
+    (await perf(bootstrap, `produce tail --throughput 1000 -d ${seconds}s`)).latencyMs.p99
+  try {
+    await fill(bootstrap, configs)
+    await tailP99Ms(3)
+    return await rounds(async () => {
+      const quietP99Ms = await tailP99Ms()
+      const collectionsBefore = broker.fullCollections()
+      const busy = tailP99Ms()
+      const historyMBps = await readSteadily(bootstrap, busy)
+      return {
+        quietP99Ms,
+        busyP99Ms: await busy,
+        historyMBps,
+        fullCollections: broker.fullCollections() - collectionsBefore,
+      }
+    })
+  } finally {
+    await broker.close()
+  }
+}
+
 /** From the start of the node with an empty disk. */
 async function measureReplacement(configs) {
   const cluster = await BrokerCluster.start({ settings: settingsFor('replace') })
@@ -152,6 +199,7 @@ async function cpuSecondsPerGb(settings) {
 const runs = (part: string) => parts.length === 0 || parts.includes(part)
 try {
   if (runs('history')) console.table([await measureHistory()])
+  if (runs('tail')) console.table({ tiered: await measureTail(TIERED), plain: await measureTail(PLAIN) })
   if (runs('replace'))
     console.table({ plain: await measureReplacement(PLAIN), tiered: await measureReplacement(TIERED) })
   if (runs('others'))

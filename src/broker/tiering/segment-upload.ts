@@ -101,15 +101,18 @@ export class SegmentUpload {
     return builder.finish(aborts, calendar.wallMs())
   }
 
-  /** Keeps a closed segment from being uploaded in a burst. A backlog of this or other partitions is not delayed. */
-  async #pace(offset: number): Promise<void> {
-    const { services, uploadSlots } = this.#env
-    const { clock } = services.world
+  /** Whether this or another partition has a backlog, or the disk needs the space. */
+  #isUrgent(offset: number): boolean {
     const log = this.#log
-    while (
-      !uploadSlots.hasWaiters &&
-      log.segmentAt(offset).nextOffset >= log.segmentAt(log.logEndOffset).baseOffset
-    ) {
+    const isNextClosed = log.segmentAt(offset).nextOffset < log.segmentAt(log.logEndOffset).baseOffset
+    return isNextClosed || this.#env.uploadSlots.hasWaiters || log.isDiskTight
+  }
+
+  /** Keeps a closed segment from being uploaded in a burst. */
+  async #pace(offset: number): Promise<void> {
+    const { clock } = this.#env.services.world
+    const log = this.#log
+    while (!this.#isUrgent(offset)) {
       // Local retention shrinks the log.
       this.#appendedBytes += Math.max(0, log.sizeBytes - this.#logBytes)
       this.#logBytes = log.sizeBytes

@@ -422,6 +422,10 @@ export class Log implements PartitionLog {
     )
   }
 
+  get isDiskTight(): boolean {
+    return this.state.environment.volume.isTight
+  }
+
   segmentAt(offset: number): { readonly baseOffset: number; readonly nextOffset: number } {
     const { segments, logEndOffset } = this.state
     const segment = segments.at(segments.indexOf(offset)) ?? segments.first

@@ -142,6 +142,8 @@ export interface PartitionLog {
   abortedRanges(fromOffset: number, upperOffset: number): AbortedRange[] | null
   /** The offsets of the segment that holds `offset`, or of the nearest one. */
   segmentAt(offset: number): { readonly baseOffset: number; readonly nextOffset: number }
+  /** Producers will soon be refused unless space is freed, or already are. */
+  readonly isDiskTight: boolean
   /** The sizes of the closed segments that end above `offset`. */
   closedSegmentSizes(offset: number): number[]
   /** The state of the producers before `offset`, or null if it cannot be read. It is cheap at the base offset of a segment. */
