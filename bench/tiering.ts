@@ -24,7 +24,7 @@ const { values: options, positionals: parts } = parseArgs({
 })
 const MEGABYTES = Number(options.megabytes)
 const ROUNDS = 3
-const TAIL_SECONDS = 10
+const TAIL_SECONDS = 8
 const HISTORY_BYTES_PER_MS = 20_000
 const STORE_DELAY_MS = 50
 const DOWNLOADS_AT_ONCE = 4

@@ -133,6 +133,12 @@ it('leaves the body of a failed upload to the store, which may still send it', a
   await expect(store.transfers.writeBlocks('k', contents)).rejects.toEqual(sealBlock(null, 'k', 0, contents))
 })
 
+it('returns the blocks of a range in memory that the caller keeps', async () => {
+  const { store } = instantStore()
+  await store.transfers.writeBlocks('k', [Buffer.from('mine')])
+  expect(String(await readBlocks(store, 'k', { position: 0, sizeBytes: 22 }))).toBe('mine')
+})
+
 it('cannot read an archived object until it is written again', async () => {
   const { store, memory } = instantStore()
   const write = () => store.transfers.writeBlocks('k', [Buffer.from('cold')])

@@ -58,8 +58,17 @@ export class LocalTransfers implements Transfers {
     this.#store = { objects, cipher }
   }
 
-  readBlocks(key: string, range?: ByteRange): Promise<Buffer[]> {
-    return readBlocks(this.#store, key, range)
+  async readBlocks(key: string, range?: ByteRange): Promise<Buffer[]> {
+    const { objects, cipher } = this.#store
+    // Without a cipher, the caller keeps the downloaded bytes themselves.
+    if (cipher === null || range === undefined) return await readBlocks(this.#store, key, range)
+
+    const scratch = this.pool.acquire(range.sizeBytes)
+    const blocks = [
+      ...openBlocks(cipher, key, range.position, await readRange(objects, key, range, scratch.bytes)),
+    ]
+    scratch.release()
+    return blocks
   }
 
   checkObject(key: string): Promise<number> {

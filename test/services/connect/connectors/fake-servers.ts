@@ -122,6 +122,7 @@ export class FakeSearch extends FakeServer {
 
 export const s3Error = (status, code) => ({
   status,
+  headers: {},
   body: `<Error><Code>${code}</Code><Message>No.</Message></Error>`,
 })
 
