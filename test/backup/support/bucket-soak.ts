@@ -34,6 +34,7 @@ const SETTLE_MS = 8_000
 const PROGRESS_MS = 90_000
 /** The clocks of the nodes drift. */
 const CLOCK_SLACK_MS = 200
+const EARLIEST = -2n
 const EARLIEST_PENDING_UPLOAD = -6n
 const CONFLICT = /has stopped deleting objects/
 const UNREADABLE = /Tiered partitions with unreadable records/
@@ -129,6 +130,13 @@ class Run {
     else node.losePower()
     await this.pass(this.random.below(3_000))
     await simulation.start()
+
+    // The log start offset is checkpointed at intervals, so a crash can undo DeleteRecords.
+    for (const topic of timeline.topics.keys()) {
+      const startOffset = await this.stage.run(lookUpOffset(timeline.cluster, topic, 0, EARLIEST))
+      for (const record of timeline.records)
+        if (record.topic === topic && record.offset >= startOffset) record.deletedMs = NEVER
+    }
   }
 
   async warningsOf({ cluster }): Promise<string> {
@@ -359,6 +367,9 @@ async function checkServed(run: Run, timeline) {
     if (isAmbiguous && UNREADABLE.test(await run.warningsOf(timeline))) continue
 
     const isLost = ({ value }) => watch.lostValues.has(value) && !watch.isInSegment(value)
+    // An adopted upload may be lost too.
+    const hasLostUpload = timeline.records.some((one) => one.topic === topic && one.isStranded && isLost(one))
+    if (hasLostUpload && UNREADABLE.test(await run.warningsOf(timeline))) continue
     const lost = timeline.servedIn(topic).filter(isLost)
     if (lost.length === 0) await timeline.checkServed(topic)
     else if (
