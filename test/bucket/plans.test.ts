@@ -256,7 +256,8 @@ describe('a repair', () => {
       3,
       null,
     ])
-    const [gap, ...blocks] = openBlocks(null, 'k', 0, joinPack(null, 'k', seal(2).reverse()))
+    const [gap, ...blocks] = openBlocks(null, 'k', 0, joinPack(null, 'k', seal(2).reverse(), 0))
+    expect(joinPack(null, 'k', seal(2), 5_000).length).toBeGreaterThanOrEqual(5_000)
     expect(gap).toEqual(Buffer.alloc(100 - envelopeBytes))
     expect(Buffer.concat(blocks)).toEqual(Buffer.concat(batches))
   })

@@ -86,9 +86,12 @@ export function reportDamage(
   const isLasting = (reference: Reference): boolean => unreadableRanges(reference).length > 0
   const points = pointRuns(all, damaged)
   // The points that follow need the same objects, and must not look good until the next report.
-  const openRuns = points.map((run) =>
-    newest && includesPoint([run], newest) && ofNewest.some(isLasting) ? { ...run, last: null } : run,
-  )
+  const openRuns = points.map((run) => {
+    const last = all.findLast(({ backupId }) => backupId === run.backupId)
+    // Another cluster may still be writing an earlier backup.
+    const isOpen = run.last === last?.sequence && (last !== newest || ofNewest.some(isLasting))
+    return isOpen ? { ...run, last: null } : run
+  })
 
   const corrupt = objects.filter(({ fault }) => fault !== 'missing')
   const entry = objects[0] && {

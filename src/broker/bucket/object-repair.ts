@@ -101,7 +101,7 @@ export class ObjectRepair {
       if (bytes === null) return null
       parts.push({ position: extent.position, bytes })
     }
-    return parts.length === 0 ? null : joinPack(cipher, key, parts)
+    return parts.length === 0 ? null : joinPack(cipher, key, parts, reference.pack.sizeBytes)
   }
 
   /** All extents of the pack that a point refers to, or that the next one will. */

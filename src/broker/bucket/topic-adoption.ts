@@ -8,7 +8,6 @@ import { errorCode } from '../../protocol/errors.ts'
 import type { ManageBucketRequest } from '../../protocol/extensions/bucket.ts'
 import type { TierObject } from '../../protocol/stored/tier.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
-import { copyObject } from '../../storage/object-store/object-rewrite.ts'
 import { commitBucket } from '../object-store/bucket-commits.ts'
 import { BackupError } from '../object-store/errors.ts'
 import type { BucketEnvironment } from './environment.ts'
@@ -43,7 +42,7 @@ export async function adoptAsTopic(
     const copyKey = key.replace(`/${sourceId}/`, `/${topicId}/`)
     if (present.has(copyKey)) continue
     if (world.clock.monotonicMs() > deadlineMs) return { objects, isComplete: false }
-    await copyObject(store, key, copyKey)
+    await store.transfers.writeBlocks(copyKey, await store.transfers.readBlocks(key))
   }
 
   const partitions = [...new Set(objects.map(({ partition }) => partition))].sort((a, b) => a - b)

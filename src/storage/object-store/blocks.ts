@@ -215,8 +215,8 @@ export async function checkObject({ objects, cipher, transfers }: BlockStore, ke
 export async function findLastBlock(objects: ObjectStore, key: string): Promise<ByteRange> {
   let last = { position: 0, sizeBytes: HEADER_BYTES }
   for (let position = 0; ; position += last.sizeBytes) {
-    const header = await objects.get(key, { position, sizeBytes: HEADER_BYTES })
-    if (header === null || header.length < HEADER_BYTES || header.readUInt32BE(0) !== MAGIC) return last
+    const header = await readRange(objects, key, { position, sizeBytes: HEADER_BYTES }).catch(nullIfLost)
+    if (header === null || header.readUInt32BE(0) !== MAGIC) return last
     last = { position, sizeBytes: HEADER_BYTES + header.readUInt32BE(SIZE_AT) + CHECKSUM_BYTES }
     if (last.sizeBytes > BLOCK_BYTES_MAX) throw new UnreadableObject(key, `is corrupt at byte ${position}`)
   }

@@ -14,16 +14,12 @@ import {
   tierKeys,
 } from '../../protocol/stored/tier.ts'
 import type { ByteRange } from '../../runtime/objects/object-store.ts'
-import { type BlockCipher, type BlockStore, readBlocks, sealBlock } from './blocks.ts'
+import { type BlockCipher, envelopeBytes, sealBlock } from './blocks.ts'
 
 interface SealedBlock {
   readonly position: number
   readonly batches: readonly Buffer[]
   readonly bytes: Buffer
-}
-
-function envelopeBytesOf(cipher: BlockCipher | null): number {
-  return sealBlock(cipher, '', 0, []).length
 }
 
 /** Spreads the batches over as many blocks as make them fill the range exactly. Null if no number does. */
@@ -34,7 +30,7 @@ export function sealRange(
   batches: readonly Buffer[],
 ): SealedBlock[] | null {
   const recordBytes = batches.reduce((sum, { length }) => sum + length, 0)
-  const count = (range.sizeBytes - recordBytes) / envelopeBytesOf(cipher)
+  const count = (range.sizeBytes - recordBytes) / envelopeBytes(cipher)
   if (!Number.isInteger(count) || count < 1 || count > batches.length) return null
 
   let { position } = range
@@ -52,15 +48,18 @@ export function joinPack(
   cipher: BlockCipher | null,
   key: string,
   extents: readonly { readonly position: number; readonly bytes: Buffer }[],
+  sizeBytesMin: number,
 ): Buffer {
   const parts: Buffer[] = []
   let end = 0
   for (const { position, bytes } of extents.toSorted((a, b) => a.position - b.position)) {
     if (position > end)
-      parts.push(sealBlock(cipher, key, end, [Buffer.alloc(position - end - envelopeBytesOf(cipher))]))
+      parts.push(sealBlock(cipher, key, end, [Buffer.alloc(position - end - envelopeBytes(cipher))]))
     parts.push(bytes)
     end = position + bytes.length
   }
+  // The verification would take a shorter pack for a truncated one.
+  if (end < sizeBytesMin) parts.push(sealBlock(cipher, key, end, [Buffer.alloc(sizeBytesMin - end)]))
   return Buffer.concat(parts)
 }
 
@@ -91,15 +90,4 @@ export function rebuildSegment(
   return index.length === segment.indexBytes
     ? Buffer.concat([...sealed.map(({ bytes }) => bytes), index])
     : null
-}
-
-/** A block is bound to its object's key, so each is sealed again. */
-export async function copyObject(store: BlockStore, key: string, copyKey: string): Promise<void> {
-  let position = 0
-  const blocks = (await readBlocks(store, key)).map((content) => {
-    const block = sealBlock(store.cipher, copyKey, position, [content])
-    position += block.length
-    return block
-  })
-  await store.objects.put(copyKey, Buffer.concat(blocks))
 }

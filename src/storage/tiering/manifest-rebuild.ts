@@ -6,7 +6,14 @@
  */
 import { parseTierKeys, type RemoteSegment, type TierObject, tierIndex } from '../../protocol/stored/tier.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
-import { decodeObject, findLastBlock, isLoss, nullIfLost, readBlocks } from '../object-store/blocks.ts'
+import {
+  decodeObject,
+  envelopeBytes,
+  findLastBlock,
+  isLoss,
+  nullIfLost,
+  readBlocks,
+} from '../object-store/blocks.ts'
 import type { TierStore } from './tier-store.ts'
 
 /** What a partition's committed state says about its manifest. */
@@ -106,14 +113,12 @@ export async function describeSegment(
   uploadedMs: number,
 ): Promise<RemoteSegment> {
   const range = await findLastBlock(store.objects, key)
-  const content = await readBlocks(store, key, range)
-  const { blocks } = decodeObject(key, tierIndex, content)
-  const envelopeBytes = range.sizeBytes - (content[0] as Buffer).length
+  const { blocks } = decodeObject(key, tierIndex, await readBlocks(store, key, range))
   return {
     ...{ directory, revision, id, baseOffset, endOffset, uploadedMs },
     indexPosition: range.position,
     indexBytes: range.sizeBytes,
-    recordBytes: range.position - blocks.length * envelopeBytes,
+    recordBytes: range.position - blocks.length * envelopeBytes(store.cipher),
     maxTimestampMs: Math.max(...blocks.map(({ maxTimestampMs }) => maxTimestampMs)),
     leaderEpoch: -1,
   }
