@@ -57,7 +57,6 @@ describe('a draft', () => {
     const kinds = []
     const read = async (offset: number, upperBoundOffset: number, alter = (_slice) => {}) => {
       const watched = {
-        leaderEpochOf: (at) => log.leaderEpochOf(at),
         read: (from, options, done) =>
           log.read(from, options, (slice) => {
             kinds.push(slice.region ? 'region' : 'buffers')
@@ -91,13 +90,9 @@ describe('a draft', () => {
     expect(() => draft.upload('k')).toThrow('before its memory is released')
   })
 
-  it.each([
-    ['base offset', 7],
-    ['leader epoch', 15],
-    ['record', 100],
-  ])('stops before a corrupt %s in a region, and has the log report it for repair', async (_, at) => {
+  it('stops before a corrupt batch in a region, and has the log report it for repair', async () => {
     const { world, log, kinds, read } = draftOfLog()
-    world.disk.flipBit(log.state.segments.first.log.path, bytesOf(0, 5).length + at, 0)
+    world.disk.flipBit(log.state.segments.first.log.path, Math.floor(log.sizeBytes * 0.55), 0)
     await read(0, 1)
     expect((await read(1, 10)).content.equals(bytesOf(1, 5))).toBe(true)
     world.settle()

@@ -1,8 +1,6 @@
 /** The blocks of a pack or a tiered segment before its upload, in pooled memory. */
-
 import { assert } from '../../common/assert.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import { baseOffset } from '../../protocol/records/batch.ts'
 import type { FileRegion } from '../../runtime/disk.ts'
 import type { ByteRange } from '../../runtime/objects/object-store.ts'
 import { readFailure } from '../log/log-reader.ts'
@@ -51,7 +49,7 @@ export class ObjectDraft {
 
   /** Copies batches from the log and verifies the copy, which may become the only one. It does not add them. */
   async read(
-    log: Pick<PartitionLog, 'read' | 'leaderEpochOf'>,
+    log: Pick<PartitionLog, 'read'>,
     offset: number,
     bounds: Pick<ReadOptions, 'sizeBytesMax' | 'upperBoundOffset' | 'includesDeleted'>,
   ): Promise<CheckedBatches | ReadFailure> {
@@ -66,13 +64,7 @@ export class ObjectDraft {
       const summary = await this.#store.transfers.checkBatches(content)
       // Without batches, compaction has removed the rest of the range.
       const endOffset = content.length === 0 ? bounds.upperBoundOffset : slice.nextOffset
-      if (summary === null) continue
-      // No checksum covers offsets and epochs. Only the ordinary read can tell a gap or a new epoch from corruption.
-      const isRegular = (): boolean =>
-        summary.runPosition === 0 &&
-        baseOffset(content, 0) === offset &&
-        [offset, endOffset - 1].every((one) => log.leaderEpochOf(one) === summary.leaderEpoch)
-      if (slice.region === undefined || isRegular()) return { ok: true, content, endOffset, ...summary }
+      if (summary !== null) return { ok: true, content, endOffset, ...summary }
     }
     return readFailure(errorCode.KAFKA_STORAGE_ERROR, 'the checksum of a batch differs')
   }

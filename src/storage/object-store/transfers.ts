@@ -1,10 +1,8 @@
 /** The work on every byte of a stored object: checking, sealing, opening and transferring it. In production a thread runs it. */
 import {
   BATCH_HEADER_BYTES,
-  baseOffset,
   batchSizeBytes,
   isCrcValid,
-  lastOffset,
   leaderEpoch,
   maxTimestamp,
 } from '../../protocol/records/batch.ts'
@@ -22,13 +20,11 @@ import {
   UnreadableObject,
 } from './blocks.ts'
 
-/** All are -1 without batches. */
+/** Both are -1 without batches. */
 export interface BatchSummary {
   readonly maxTimestampMs: number
   /** Of the last batch. */
   readonly leaderEpoch: number
-  /** Where the last run begins of batches that have one leader epoch, and no gap between them. */
-  readonly runPosition: number
 }
 
 export interface BlockTarget {
@@ -80,17 +76,12 @@ export class LocalTransfers implements Transfers {
   }
 
   async checkBatches(batches: Buffer): Promise<BatchSummary | null> {
-    const summary = { maxTimestampMs: -1, leaderEpoch: -1, runPosition: -1 }
-    let nextOffset = -1
+    const summary = { maxTimestampMs: -1, leaderEpoch: -1 }
     for (let at = 0; at < batches.length; at += batchSizeBytes(batches, at)) {
       const leftBytes = batches.length - at
       const sizeBytes = leftBytes < BATCH_HEADER_BYTES ? 0 : batchSizeBytes(batches, at)
       if (sizeBytes < BATCH_HEADER_BYTES || sizeBytes > leftBytes || !isCrcValid(batches, at)) return null
       summary.maxTimestampMs = Math.max(summary.maxTimestampMs, maxTimestamp(batches, at))
-      const continuesRun =
-        baseOffset(batches, at) === nextOffset && leaderEpoch(batches, at) === summary.leaderEpoch
-      if (!continuesRun) summary.runPosition = at
-      nextOffset = lastOffset(batches, at) + 1
       summary.leaderEpoch = leaderEpoch(batches, at)
     }
     return summary
