@@ -188,3 +188,13 @@ describe('a sweep', () => {
     await archive.until(async () => expect(await archive.warnings()).toEqual([expect.stringContaining(key)]))
   })
 })
+
+it('drops an uploaded segment with a record from the future, and retains that record', async () => {
+  const configs = { 'local.retention.bytes': '-2', 'local.retention.ms': '1000', 'retention.ms': '20000' }
+  using archive = await startEmpty({ configs, settings: { 'log.retention.check.interval.ms': '1000' } })
+  const futureMs = Math.floor(archive.clock.wallMs()) + 1_800_000
+  await archive.write(0, 25, { timestampOf: (number) => (number === 2 ? futureMs : undefined) })
+  await archive.untilLocalStart(25)
+  await archive.simulation.pass(40_000)
+  expect(await archive.numbers()).toEqual(range(0, 25))
+})

@@ -102,8 +102,10 @@ export function planRetention(input: RetentionInput): RetentionPlan {
 
   if (appliesConfigs && config.retentionMs >= 0) {
     count = countFrom(input, count, (segment) => {
-      const ageMs = nowMs - (segment.maxTimestampMs >= 0 ? segment.maxTimestampMs : segment.modifiedMs)
-      return ageMs > config.retentionMs
+      // Dropping an uploaded segment deletes no record, so a record from the future does not delay it (KAFKA-20609).
+      const { maxTimestampMs, modifiedMs } = segment
+      const usesFileTime = maxTimestampMs < 0 || (uploaded !== null && maxTimestampMs > nowMs)
+      return nowMs - (usesFileTime ? modifiedMs : maxTimestampMs) > config.retentionMs
     })
   }
 
