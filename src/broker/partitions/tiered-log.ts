@@ -3,9 +3,12 @@
  *
  * Replication knows only the log, whose start offset is the partition's local one.
  */
+
 import type { TierState } from '../../coordination/tiering/tier-state.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import { readFailure } from '../../storage/log/log-reader.ts'
+import { lastOffset } from '../../protocol/records/batch.ts'
+import { fillerBatches } from '../../storage/backup/log-filling.ts'
+import { emptySlice, readFailure } from '../../storage/log/log-reader.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import type {
   AbortedTransaction,
@@ -17,7 +20,12 @@ import type {
 
 export interface RemoteRecords {
   /** See `TierReader.read`. */
-  read(manifestKey: string, offset: number, options: ReadOptions): TieredSlice | number
+  read(
+    manifestKey: string,
+    offset: number,
+    options: ReadOptions,
+    lost: TierState['lostRanges'],
+  ): TieredSlice | number
   /** Rejects if the store fails or takes too long. */
   findTimestamp(state: TierState, timestampMs: number, log: PartitionLog): Promise<TimestampedOffset | null>
   /** A partition has a new `requestedStartOffset`. */
@@ -126,11 +134,29 @@ export class TieredLog {
     if (!isLeader || remote === null)
       return readFailure(errorCode.NOT_LEADER_OR_FOLLOWER, 'only the leader reads from tiered storage')
 
-    const manifestKey = this.state?.manifestKey ?? null
-    let found: TieredSlice | number = fromOffset
-    while (manifestKey !== null && typeof found === 'number' && found < log.logStartOffset)
-      found = remote.read(manifestKey, found, options)
-    return typeof found === 'number' ? log.logStartOffset : found
+    // A slice never spans a lost range, and comes with only the aborted transactions that overlap it. So a consumer does not
+    // wait for an abort marker that was skipped, and keeps the producer's later records.
+    const { manifestKey = null, lostRanges = [] } = this.state ?? {}
+    for (let offset = fromOffset; manifestKey !== null && offset < log.logStartOffset; ) {
+      const [lostFrom, lostTo] = lostRanges.find(([, toOffset]) => toOffset > offset) ?? [Infinity, Infinity]
+      const upperBoundOffset = Math.min(options.upperBoundOffset, lostFrom)
+      const found =
+        lostFrom <= offset
+          ? lostTo
+          : remote.read(manifestKey, offset, { ...options, upperBoundOffset }, lostRanges)
+      if (typeof found !== 'number') return found
+      offset = found
+    }
+
+    const isLast = lostRanges.length > 0 && log.logStartOffset === options.upperBoundOffset
+    return isLast ? this.#fillerSlice(fromOffset, log.logStartOffset) : log.logStartOffset
+  }
+
+  /** If no record follows the lost offsets, only an empty batch moves a consumer to the end of the partition. */
+  #fillerSlice(fromOffset: number, toOffset: number): TieredSlice {
+    const batch = fillerBatches(fromOffset, toOffset, this.state?.leaderEpoch ?? -1)[0] as Buffer
+    const nextOffset = lastOffset(batch, 0) + 1
+    return { ...emptySlice(fromOffset), buffers: [batch], sizeBytes: batch.length, nextOffset, aborted: [] }
   }
 
   /** Call in the turn of the read. Null if the index cannot be read. */
@@ -153,12 +179,15 @@ export class TieredLog {
           this.offsetForTimestamp(timestampMs, done)
         else done(found, error)
       })
+    // The log may still have records whose object is lost.
+    const isLocal = ({ offset }: TimestampedOffset): boolean =>
+      state.lostRanges !== undefined && offset >= log.logStartOffset
     const remote = this.#remote()
     if (state.maxTimestampMs < timestampMs || (!this.hasRemoteRecords && remote === null)) searchLocally()
     else if (remote === null) done(null, 'tiered storage is not open')
     else
       remote.findTimestamp(state, timestampMs, log).then(
-        (found) => (found === null ? searchLocally() : done(found, null)),
+        (found) => (found === null || isLocal(found) ? searchLocally() : done(found, null)),
         (error: unknown) => done(null, String(error)),
       )
   }

@@ -114,8 +114,13 @@ export class Tiering implements RemoteRecords {
     this.#waiting.clear()
   }
 
-  read(manifestKey: string, offset: number, options: ReadOptions): TieredSlice | number {
-    return this.#env.reader.read(manifestKey, offset, options)
+  read(
+    manifestKey: string,
+    offset: number,
+    options: ReadOptions,
+    lost: TierState['lostRanges'],
+  ): TieredSlice | number {
+    return this.#env.reader.read(manifestKey, offset, options, lost)
   }
 
   async findTimestamp(
@@ -129,6 +134,7 @@ export class Tiering implements RemoteRecords {
     const query = {
       timestampMs,
       startOffset: state.startOffset,
+      lost: state.lostRanges,
       payloads: log.payloads,
       signal: ended.signal,
     }

@@ -26,6 +26,7 @@ export interface ManifestSummary {
   readonly sizeBytes: number
   readonly maxTimestampMs: number
   readonly oldestMs: number
+  readonly lostRanges?: readonly (readonly [fromOffset: number, toOffset: number])[]
   readonly inherited?: Readonly<Record<string, number>> | undefined
 }
 
@@ -66,6 +67,10 @@ async function rebuild(
   manifest: TierObject,
   uploadedMs: number,
 ): Promise<RemoteSegment[] | null> {
+  // A restore gives up all offsets if their objects allow two results. The uploads must still continue.
+  if (state.lostRanges?.some(([from, to]) => from <= state.startOffset && to >= state.endOffset))
+    return chain([], state, manifest)
+
   const siblings = parseTierKeys(await store.objects.list(manifest.directory))
   const suffix = await fetchFromLaterManifest(store, state, manifest, siblings)
   const boundOffset = suffix[0]?.baseOffset ?? state.endOffset

@@ -44,7 +44,11 @@ export interface TierReaderOptions {
   load<T>(sizeBytes: number, request: () => Promise<T>): Promise<T>
 }
 
+/** The offsets that an operator has given up, merged and in order. Their objects are not requested, because that would report a failure. */
+type LostRanges = readonly (readonly [fromOffset: number, toOffset: number])[]
+
 export interface TimestampQuery {
+  readonly lost?: LostRanges | undefined
   readonly timestampMs: number
   readonly startOffset: number
   readonly payloads: PayloadStreams
@@ -132,7 +136,12 @@ export class TierReader {
   }
 
   /** Returns batches of one block, or the higher offset at which to continue because there are none before it. */
-  read(manifestKey: string, offset: number, options: ReadOptions): TieredSlice | number {
+  read(
+    manifestKey: string,
+    offset: number,
+    options: ReadOptions,
+    lost: LostRanges = [],
+  ): TieredSlice | number {
     const manifest = this.#manifest(manifestKey)
     if ('pending' in manifest) return { ...emptySlice(offset), ...manifest }
     const segmentIndex = firstAbove(manifest.value, offset)
@@ -150,7 +159,8 @@ export class TierReader {
     const { slice, isAtEnd } = select(batches.value, block, offset, options)
     if (isAtEnd) {
       this.#blocks.markSpent(blockKey(segment, block))
-      this.#readAhead(manifest.value, segmentIndex, block.endOffset)
+      const boundOffset = lost.find(([, toOffset]) => toOffset > block.endOffset)?.[0] ?? Infinity
+      this.#readAhead(manifest.value, segmentIndex, block.endOffset, boundOffset)
     }
     if (isAtEnd && slice.sizeBytes === 0) return block.endOffset
     const aborted = index.value.aborts.filter(
@@ -161,12 +171,16 @@ export class TierReader {
 
   /** Finds the first record from `startOffset` on with a timestamp at or after `timestampMs`. */
   async findTimestamp(manifestKey: string, query: TimestampQuery): Promise<TimestampedOffset | null> {
-    const { timestampMs, startOffset, payloads, signal } = query
+    const { timestampMs, startOffset, payloads, signal, lost = [] } = query
+    const isLost = (baseOffset: number, endOffset: number): boolean =>
+      lost.some(([from, to]) => from <= Math.max(baseOffset, startOffset) && to >= endOffset)
     const mayHave = ({ endOffset, maxTimestampMs }: IndexedBlock | RemoteSegment): boolean =>
       endOffset > startOffset && maxTimestampMs >= timestampMs
     for (const segment of (await this.fetchManifest(manifestKey)).filter(mayHave)) {
+      if (isLost(segment.baseOffset, segment.endOffset)) continue
       const { blocks } = await whenLoaded(() => this.#index(segment), signal)
       for (const block of blocks.filter(mayHave)) {
+        if (isLost(block.endOffset - 1, block.endOffset)) continue
         const batches = await whenLoaded(() => this.#retainForSearch(segment, block), signal)
         const found = await findTimestampIn(payloads, batches.bytes, timestampMs, startOffset).finally(() =>
           batches.release(),
@@ -185,9 +199,15 @@ export class TierReader {
     return lookup
   }
 
-  #readAhead(segments: readonly RemoteSegment[], firstIndex: number, offset: number): void {
+  #readAhead(
+    segments: readonly RemoteSegment[],
+    firstIndex: number,
+    offset: number,
+    boundOffset: number,
+  ): void {
     let blocksLeft = BLOCKS_AHEAD
     for (const segment of segments.slice(firstIndex, firstIndex + BLOCKS_AHEAD + 1)) {
+      if (segment.endOffset > boundOffset) return
       const index = this.#index(segment)
       // Later indexes load meanwhile, because a small segment may have only one block.
       if ('pending' in index) blocksLeft -= Math.ceil(segment.recordBytes / BLOCK_BYTES)
