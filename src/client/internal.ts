@@ -42,6 +42,7 @@ export { describeFeatures, updateFeatures } from './admin/features.ts'
 export { alterGroupOffsets } from './admin/group-offsets.ts'
 export { GROUP_TYPES } from './admin/group-types/group-details.ts'
 export { alterPositions, type GroupPosition, lagOf, listPositions } from './admin/group-types/positions.ts'
+export { alterShareGroupOffsets } from './admin/group-types/share-groups.ts'
 export { describeGroup, fetchGroupType, type GroupDescription, listAllGroups } from './admin/groups.ts'
 export { clusterHealth, healthProblems, restartVerdict } from './admin/health.ts'
 export {

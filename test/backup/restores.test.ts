@@ -373,7 +373,12 @@ describe('sluice topic restore', () => {
       errors: expect.stringMatching(/The restore of copy failed.*is corrupt/),
     })
     expect((await shop.sluice('backup verify')).errors).toContain('is corrupt')
-    expect(await warningsOf(shop)).toEqual([expect.stringContaining('whose restore is not complete: 1')])
+    expect((await warningsOf(shop))[0]).toContain('Points that do not restore completely')
+    await shop.until(
+      async () =>
+        expect(await warningsOf(shop)).toEqual([expect.stringContaining('whose restore is not complete: 1')]),
+      120_000,
+    )
     expect((await json(shop, 'backup create')).topicCount).toBe(shop.point.topicCount)
     await shop.run(shop.admin.deleteTopics(['copy']))
     expect(await warningsOf(shop)).toEqual([])

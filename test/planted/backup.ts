@@ -33,9 +33,16 @@ export const bugs = [
     tests: ['test/backup/plans.test.ts'],
   },
   {
+    name: 'a restore commits a transaction whose marker is lost',
+    file: 'src/storage/backup/log-rebuilder.ts',
+    from: "outcome !== 'commit'",
+    to: "outcome === 'abort'",
+    tests: ['test/backup/restore/losses.test.ts'],
+  },
+  {
     name: 'a restored group keeps the members of the old cluster',
     file: 'src/broker/backup/restore/log-writer.ts',
-    from: "if (topic.name === '__consumer_offsets') await removeMembers(env, log, epoch)",
+    from: "if (log.topic === '__consumer_offsets') await resetGroups(env, log, epoch)",
     to: '',
     tests: commands,
   },

@@ -1,9 +1,9 @@
 /** A broker's backups, as the node and the handlers see them. Only a broker with an object store loads this module. */
 
+import { UNDECIDED } from '../../common/restore-losses.ts'
 import { backupStateOf } from '../../coordination/backup/backup-state.ts'
 import { isExpired } from '../../coordination/backup/point-retention.ts'
 import { stalenessOf } from '../../coordination/backup/stale-copies.ts'
-import { topicByName } from '../../coordination/metadata/image/image.ts'
 import { bucketEntry } from '../../coordination/object-store/bucket-state.ts'
 import { includesPoint } from '../../coordination/object-store/point-runs.ts'
 import { errorCode } from '../../protocol/errors.ts'
@@ -16,7 +16,7 @@ import {
 } from '../../protocol/extensions/backup.ts'
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
 import type { BackupStore } from '../../storage/backup/backup-store.ts'
-import { type ObjectFault, UnreadableObject } from '../../storage/object-store/blocks.ts'
+import type { ObjectFault } from '../../storage/object-store/blocks.ts'
 import { BackupError, failureResponse } from '../object-store/errors.ts'
 import type { StoreServices } from '../object-store/services.ts'
 import { WriterGuard } from '../object-store/writer-guard.ts'
@@ -24,16 +24,8 @@ import { BackupLeader } from './backup-leader.ts'
 import { type HeldPoint, Holdings } from './holdings.ts'
 import type { ClusterIdentity } from './open-ledger.ts'
 import { openBackupStore } from './restore/open-store.ts'
-import {
-  candidatePoints,
-  type ListedPoint,
-  listPoints,
-  type OpenedPoint,
-  openPoint,
-  type PointListing,
-  verifyExtents,
-} from './restore/points.ts'
-import { readSavedOffsets } from './restore/saved-offsets.ts'
+import { PointRequests } from './restore/point-requests.ts'
+import { listPoints, type PointListing } from './restore/points.ts'
 import { StepServer } from './step-server.ts'
 import { beginRestore } from './topic-restores.ts'
 
@@ -47,8 +39,7 @@ export class Backups {
   readonly #services: StoreServices
   readonly #identity: ClusterIdentity
   readonly #steps: StepServer
-  /** Kept between the requests of one verification. */
-  #verified: OpenedPoint | null = null
+  readonly #points: PointRequests
 
   constructor(services: StoreServices, metrics: MetricsRegistry, identity: ClusterIdentity) {
     const { objectStore, backupKey } = services.config
@@ -57,6 +48,7 @@ export class Backups {
     this.store = openBackupStore(services.world, objectStore, backupKey)
     this.#identity = identity
     this.guard = new WriterGuard(services, this.store, identity.history)
+    this.#points = new PointRequests(services, this.store, () => this.#list())
     this.#steps = new StepServer(services, this.store, metrics)
     this.leader = new BackupLeader(services, this.store, this.#steps, identity, this.guard)
     this.holdings = new Holdings(services, this.store, this.leader)
@@ -103,7 +95,12 @@ export class Backups {
     const { backupId, earlierIds, expired } = backupStateOf(this.#services.quorum.image)
     const listing = await listPoints(this.store, [...earlierIds, backupId ?? ''])
     const retained = listing.points.filter((point) => !isExpired(expired, point.backupId, point))
-    return { ...listing, points: retained.map((point) => this.#withDamage(point)) }
+    return {
+      ...listing,
+      points: retained.map((point) =>
+        this.#withDamage({ ...point, backupRole: point.backupId === backupId ? 'current' : 'earlier' }),
+      ),
+    }
   }
 
   #withDamage<Point extends HeldPoint>(point: Point): Point & { readonly isDamaged: boolean } {
@@ -113,22 +110,18 @@ export class Backups {
     }
   }
 
-  async #candidates({ pointId, atMs }: BackupRequest): Promise<ListedPoint[]> {
-    return candidatePoints(await this.#list(), {
-      pointId: pointId ?? undefined,
-      atMs: atMs < 0 ? undefined : atMs,
-    })
-  }
-
   async #verify(request: BackupRequest): Promise<Partial<BackupResponse>> {
-    const isContinued = request.cursor > 0 && this.#verified?.point.id === request.pointId
-    const opened =
-      (isContinued ? this.#verified : null) ??
-      (await openPoint(this.store, (await this.#candidates(request))[0] as ListedPoint))
+    const step = await this.#points.verify(request)
+    const unreadable = step.losses.filter(({ cause }) => cause !== UNDECIDED)
+    await this.onDamageFound?.(
+      new Map(unreadable.map(({ objectKey, cause }) => [objectKey, cause as ObjectFault])),
+    )
 
-    const progress = await verifyExtents(this.store, opened, Math.max(0, request.cursor))
-    this.#verified = progress.nextCursor < 0 ? null : opened
-    return { points: [opened.point], ...progress }
+    // An older client knows no list of losses, and would report success.
+    const [loss] = step.losses
+    if (loss !== undefined && !request.acceptsLoss)
+      throw new BackupError(errorCode.CORRUPT_MESSAGE, loss.reason)
+    return step
   }
 
   #create({ cursor }: BackupRequest): Partial<BackupResponse> {
@@ -137,28 +130,17 @@ export class Backups {
     const { clusterId } = this.#identity
     return {
       nextCursor: sequence,
-      points: point === undefined ? [] : [this.#withDamage({ ...point, backupId, clusterId })],
+      points:
+        point === undefined
+          ? []
+          : [this.#withDamage({ ...point, backupId, clusterId, backupRole: 'current' })],
     }
   }
 
-  /** Uses the newest allowed point that has the topic, which may have been deleted since. */
   async #restoreTopic(request: BackupRequest): Promise<Partial<BackupResponse>> {
-    const warnings: string[] = []
-    for (const point of await this.#candidates(request)) {
-      const opened = await openPoint(this.store, point).catch((error: unknown) => {
-        if (!(error instanceof UnreadableObject)) throw error
-        warnings[0] ??= `The point ${point.id} cannot be read. ${error.message}`
-      })
-      const source = opened && topicByName(opened.image, request.topic)
-      if (!opened || !source) continue
-
-      const groupOffsets = await readSavedOffsets(this.store, this.#services.world.clock, opened, source)
-      await this.leader.submit((session) => beginRestore(session, opened, source, request))
-      const staleness = stalenessOf(opened.manifest.partitions.filter(({ topicId }) => topicId === source.id))
-      return { points: [{ ...point, ...staleness }], groupOffsets, warnings }
-    }
-    if (warnings[0] !== undefined) throw new BackupError(errorCode.CORRUPT_MESSAGE, warnings[0])
-    const scope = request.pointId !== null || request.atMs >= 0 ? 'No such restore point' : 'No restore point'
-    throw new BackupError(errorCode.RESOURCE_NOT_FOUND, `${scope} has the topic ${request.topic}`)
+    const { opened, source, saved, warnings } = await this.#points.openTopic(request)
+    await this.leader.submit((session) => beginRestore(session, opened, source, request))
+    const staleness = stalenessOf(opened.manifest.partitions.filter(({ topicId }) => topicId === source.id))
+    return { points: [{ ...opened.point, ...staleness }], ...saved, warnings }
   }
 }

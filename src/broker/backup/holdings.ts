@@ -69,7 +69,9 @@ export class Holdings {
     const backups: HeldBackup[] = []
     for (const [backupId, keys] of await this.#store.findCatalogs()) {
       const warnings: string[] = []
-      const catalog = isWanted(backupId) ? await readNewest(this.#store, keys, warnings) : null
+      const catalog = isWanted(backupId)
+        ? await readNewest(this.#store, keys, ({ message }) => warnings.push(message))
+        : null
       if (backupId === currentId && warnings[0] !== undefined) throw new Error(warnings[0])
       if (catalog === null) continue
 

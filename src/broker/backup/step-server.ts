@@ -8,7 +8,7 @@ import { UnreadableObject } from '../../storage/object-store/blocks.ts'
 import { BackupError, retryable } from '../object-store/errors.ts'
 import type { StoreServices } from '../object-store/services.ts'
 import { LocalCut } from './local-cut.ts'
-import { fetchWholeCopy, type WholeCopy } from './restore/tiered-copies.ts'
+import { PointReader, type WholeCopy } from './restore/point-reader.ts'
 import { ImportStep } from './topic-import.ts'
 import { type UploadEnvironment, UploadStep } from './uploader.ts'
 
@@ -96,16 +96,17 @@ export class StepServer {
     // The request of an earlier backup leader may still be running.
     if (restore === undefined || this.#isImporting) return NOTHING
 
+    const reader = new PointReader(store, restore, { checksBatches: true })
     this.#isImporting = true
     try {
       if (this.#imported?.topicId !== topicId) {
         const { partitions } = await store.readManifest(restore.backupId, restore.manifestId)
         const copies: WholeCopy[] = []
         for (const copy of partitions)
-          if (copy.topicId === restore.sourceTopicId) copies.push(await fetchWholeCopy(store, copy))
+          if (copy.topicId === restore.sourceTopicId) copies.push(await reader.fetchWholeCopy(copy))
         this.#imported = { topicId, copies }
       }
-      const result = await new ImportStep(services, store, restore).run(this.#imported.copies)
+      const result = await new ImportStep(services, reader, restore).run(this.#imported.copies)
       if (result.partitions.every(({ isDone }) => isDone)) this.#imported = null
       return result
     } finally {

@@ -3,9 +3,10 @@
  *
  * The log itself is the progress, so a new leader continues at its log end offset.
  */
+import { type LostRange, refusalText, UNDECIDED } from '../../common/restore-losses.ts'
 import type { TopicRestore } from '../../coordination/backup/backup-state.ts'
 import { sizeOf } from '../../coordination/backup/upload-plan.ts'
-import { errorName } from '../../protocol/errors.ts'
+import { errorCode, errorName } from '../../protocol/errors.ts'
 import type { PartitionReport } from '../../protocol/extensions/backup.ts'
 import {
   BatchField,
@@ -15,35 +16,42 @@ import {
   refreshCrc,
   setLeaderEpoch,
 } from '../../protocol/records/batch.ts'
-import type { BackupStore } from '../../storage/backup/backup-store.ts'
 import { batchesIn, ExtentReader } from '../../storage/backup/extent-reader.ts'
-import { abortBatches, appendRun, appendRuns, fillerBatches } from '../../storage/backup/log-filling.ts'
-import { retryable } from '../object-store/errors.ts'
+import {
+  abortBatches,
+  appendRun,
+  appendRuns,
+  fillerBatches,
+  importedProducerId,
+} from '../../storage/backup/log-filling.ts'
+import { LogRebuilder, mergeRanges } from '../../storage/backup/log-rebuilder.ts'
+import { BackupError, retryable } from '../object-store/errors.ts'
 import { readyLeader, type StoreServices } from '../object-store/services.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { emptyReport } from './local-cut.ts'
-import type { WholeCopy } from './restore/tiered-copies.ts'
+import type { PointReader, WholeCopy } from './restore/point-reader.ts'
 
 const STEP_BYTES_MAX = 64 * 1024 * 1024
-/** Set in the first byte of a producer id. No producer is given such an id. */
-const IMPORTED_PRODUCER_BIT = 0x40
 
 /** The original producers may be alive, and the log would reject their next sequence numbers. */
 function detachProducer(batch: Buffer): void {
   if (!hasProducerId(batch, 0)) return
-  batch.writeUInt8(batch.readUInt8(BatchField.PRODUCER_ID) | IMPORTED_PRODUCER_BIT, BatchField.PRODUCER_ID)
+  batch.writeBigInt64BE(
+    importedProducerId(batch.readBigInt64BE(BatchField.PRODUCER_ID)),
+    BatchField.PRODUCER_ID,
+  )
   refreshCrc(batch, 0)
 }
 
 export class ImportStep {
   readonly #services: StoreServices
-  readonly #store: BackupStore
+  readonly #reader: PointReader
   readonly #restore: TopicRestore
   #bytesLeft = STEP_BYTES_MAX
 
-  constructor(services: StoreServices, store: BackupStore, restore: TopicRestore) {
+  constructor(services: StoreServices, reader: PointReader, restore: TopicRestore) {
     this.#services = services
-    this.#store = store
+    this.#reader = reader
     this.#restore = restore
   }
 
@@ -73,15 +81,19 @@ export class ImportStep {
       return this.#bytesLeft + sizeBytes > 0
     })
 
-    const reader = new ExtentReader(this.#store, this.#restore.backupId, extents)
+    const reader = new ExtentReader(extents, (extent) => this.#reader.read(extent))
+    const rebuilder = this.#rebuilderOf(partition, copy)
     for (const { endOffset } of extents) {
-      const blocks = await reader.next()
+      const pieces = await reader.next()
+      for (const block of pieces.filter(Buffer.isBuffer))
+        for (const batch of batchesIn(block)) detachProducer(batch)
+      const { buffers, lost } = await rebuilder.add(pieces)
+      this.#checkLosses(partition, lost)
+
       // A crash could take a gap for lost records, so empty batches stand in for what retention and compaction removed.
       const batches: Buffer[] = []
       let nextOffset = partition.log.logEndOffset
-      for (const batch of blocks.flatMap((block) => [...batchesIn(block)])) {
-        if (lastOffset(batch, 0) < Math.max(nextOffset, copy.startOffset)) continue
-        detachProducer(batch)
+      for (const batch of buffers.flatMap((block) => [...batchesIn(block)])) {
         setLeaderEpoch(batch, 0, epoch)
         batches.push(...fillerBatches(nextOffset, baseOffset(batch, 0), epoch), batch)
         nextOffset = lastOffset(batch, 0) + 1
@@ -89,6 +101,45 @@ export class ImportStep {
       await this.#append(partition, epoch, batches.concat(fillerBatches(nextOffset, endOffset, epoch)))
     }
     return extents.length === missing.length
+  }
+
+  /** The offsets that were given up stay out even if their object is repaired, so every leader derives the same log. */
+  #rebuilderOf({ log }: Partition, copy: WholeCopy): LogRebuilder {
+    const accepted = (this.#restore.givenUp ?? []).filter(([partition]) => partition === copy.partition)
+    const givenUp = mergeRanges([
+      ...copy.givenUp,
+      ...accepted.map(([, fromOffset, toOffset]) => ({ fromOffset, toOffset })),
+    ])
+    const open = log
+      .activeProducers()
+      .flatMap(({ producerId, producerEpoch, currentTransactionStartOffset: firstOffset }) => {
+        if (firstOffset < 0) return []
+        const spansLoss = givenUp.some(
+          ({ toOffset }) => firstOffset < toOffset && toOffset <= log.logEndOffset,
+        )
+        const ranges = [{ fromOffset: firstOffset, toOffset: firstOffset + 1 }]
+        return {
+          producerId: String(producerId),
+          producerEpoch,
+          firstOffset,
+          lostObjectKey: spansLoss ? '' : null,
+          ranges,
+        }
+      })
+
+    return new LogRebuilder({
+      nextOffset: Math.max(log.logEndOffset, copy.startOffset),
+      open,
+      givenUp,
+      fetchOutcome: (one) => this.#reader.fetchOutcome(copy, BigInt(one.producerId), one.firstOffset),
+    })
+  }
+
+  /** The operator has seen the list of the accepted losses, with their undecided transactions. Any other loss is final. */
+  #checkLosses({ topic, index }: Partition, lost: readonly LostRange[]): void {
+    const unlisted = lost.find(({ cause }) => cause !== UNDECIDED || this.#restore.givenUp === undefined)
+    if (unlisted !== undefined)
+      throw new BackupError(errorCode.CORRUPT_MESSAGE, refusalText(`${topic}-${index}`, unlisted))
   }
 
   /** Returns false until every live replica has the log start offset. */

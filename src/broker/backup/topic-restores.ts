@@ -1,6 +1,8 @@
 /** The backup leader's part of restoring topics into a running cluster: it creates them, and has their leaders import. */
 
+import { offsetsText } from '../../common/corruption.ts'
 import { messageOf } from '../../common/errors.ts'
+import { type Loss, UNDECIDED } from '../../common/restore-losses.ts'
 import type { TopicRestore } from '../../coordination/backup/backup-state.ts'
 import { sizeOf } from '../../coordination/backup/upload-plan.ts'
 import { configResourceType } from '../../coordination/configs/definition.ts'
@@ -11,28 +13,57 @@ import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { savedTierOf } from '../../coordination/tiering/tier-records.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type BackupRequest, stepAction } from '../../protocol/extensions/backup.ts'
+import type { PartitionCopy } from '../../protocol/stored/backup.ts'
 import { randomUuid } from '../../runtime/random.ts'
+import { mergeRanges } from '../../storage/backup/log-rebuilder.ts'
 import { BackupError, codeOf } from '../object-store/errors.ts'
 import { unfencedBrokerIds } from '../object-store/services.ts'
 import type { Ledger, LedgerEnvironment } from './ledger.ts'
-import type { OpenedPoint } from './restore/points.ts'
+import { checkLosses, type OpenedPoint } from './restore/points.ts'
 import type { StepClient } from './step-client.ts'
 
 /** The state is one config value. */
 const RESTORES_MAX = 16
 const FAILURE_LENGTH_MAX = 500
+const GIVEN_UP_RANGES_MAX = 500
+
+const invalid = (message: string): Error => new BackupError(errorCode.INVALID_REQUEST, message)
+
+/** `others` are the restores in flight, which share the limit. */
+function givenUpRanges(
+  copies: readonly PartitionCopy[],
+  losses: readonly Loss[],
+  others: readonly TopicRestore[],
+): NonNullable<TopicRestore['givenUp']> {
+  checkLosses(losses, true)
+  const endOffsets = new Map(copies.map(({ partition, endOffset }) => [partition, endOffset]))
+  for (const { partition, fromOffset, toOffset } of losses) {
+    const isInside = fromOffset >= 0 && fromOffset < toOffset && toOffset <= (endOffsets.get(partition) ?? 0)
+    if (!isInside || ![fromOffset, toOffset].every(Number.isInteger))
+      throw invalid(`Partition ${partition} of the point has no ${offsetsText({ fromOffset, toOffset })}`)
+  }
+
+  const unreadable = losses.filter(({ cause }) => cause !== UNDECIDED)
+  const ranges = [...Map.groupBy(unreadable, ({ partition }) => partition)].flatMap(([partition, lost]) =>
+    mergeRanges(lost).map(({ fromOffset, toOffset }) => [partition, fromOffset, toOffset] as const),
+  )
+  if (ranges.length + others.flatMap(({ givenUp = [] }) => givenUp).length > GIVEN_UP_RANGES_MAX)
+    throw invalid(
+      `The topics being restored can lack at most ${GIVEN_UP_RANGES_MAX} ranges of offsets. \`sluice restore --topic NAME --accept-loss\` has no limit`,
+    )
+  return ranges
+}
 
 export async function beginRestore(
   { services, term, ledger }: LedgerEnvironment & { readonly ledger: Ledger | null },
   { point, manifest, image: saved }: OpenedPoint,
   source: TopicImage,
-  request: Pick<BackupRequest, 'newName' | 'configs'>,
+  request: Pick<BackupRequest, 'newName' | 'configs' | 'acceptsLoss' | 'acceptedLosses'>,
 ): Promise<void> {
   const { quorum, world } = services
   const { backupId, id: pointId, manifestId } = point
   const name = request.newName
   const copies = manifest.partitions.filter(({ topicId }) => topicId === source.id)
-  const invalid = (message: string): Error => new BackupError(errorCode.INVALID_REQUEST, message)
   if (isInternalTopic(source.name) || isInternalTopic(name))
     throw invalid('An internal topic can only be restored with its cluster')
   if (copies.some(({ isExcluded }) => isExcluded))
@@ -69,9 +100,18 @@ export async function beginRestore(
     partitionCount: copies.length,
     sizeBytes,
     restoredBytes: 0,
+    ...(request.acceptsLoss && {
+      givenUp: givenUpRanges(copies, request.acceptedLosses, term.state.restores),
+    }),
   }
   await term.commit({ restores: [...term.state.restores, { ...restore, failure: null }] }, [topic])
   world.log.info(`Restoring the topic ${name} from the point ${pointId}`, { topic: name, point: pointId })
+  for (const { partition, cause, ...range } of request.acceptsLoss ? request.acceptedLosses : [])
+    world.log.warn(`The restore of ${name}-${partition} gives up ${offsetsText(range)}`, {
+      topic: name,
+      partition,
+      cause,
+    })
 }
 
 /** Takes one step of the oldest restore. Returns whether it should be called again soon. */

@@ -1,6 +1,8 @@
 /** Backup (1005) for `sluice backup` and `sluice topic restore`, and BackupStep (1006) for the backup leader. */
+
 import { backupLeaderOf, backupStateOf } from '../../coordination/backup/backup-state.ts'
 import { backupStatus, setupProblem } from '../../coordination/backup/backup-status.ts'
+import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type BackupRequest,
@@ -70,9 +72,8 @@ function refusalOf(
       'It needs READ on the topic, and CREATE on its new name',
     )
 
-  const problem = settings.boolean('backup.enable')
-    ? setupProblem(quorum.image, config)
-    : 'backup.enable is false'
+  const isOff = request.action === backupAction.create && !settings.boolean('backup.enable')
+  const problem = isOff ? 'backup.enable is false' : setupProblem(quorum.image, config)
   if (problem !== null) return backupError(null, errorCode.INVALID_CONFIG, problem)
   if (backupLeaderOf(quorum.image) === config.nodeId) return null
   return backupError(null, errorCode.NOT_LEADER_OR_FOLLOWER, 'Another broker leads backups')
@@ -87,13 +88,33 @@ async function execute(
   if (action === backupAction.status) return {}
   if (broker.backups === null) return withoutStore(broker)
 
+  // Otherwise the response would show whether a point has the topic.
+  if (
+    action === backupAction.verify &&
+    request.topic !== '' &&
+    !permissions.authorize('READ', 'Topic', request.topic)
+  )
+    return backupError(null, errorCode.TOPIC_AUTHORIZATION_FAILED, 'It needs READ on the topic')
+
   const needsLeader = action === backupAction.create || action === backupAction.restoreTopic
   const response =
     (needsLeader ? refusalOf(request, broker, permissions) : null) ?? (await broker.backups.serve(request))
-  const groupOffsets = response.groupOffsets?.filter(({ groupId }) =>
-    permissions.allows('DESCRIBE', 'Group', groupId),
-  )
-  return { ...response, groupOffsets: groupOffsets ?? [] }
+  return withoutHidden(response, permissions)
+}
+
+/** A loss in a topic that the caller may not describe is still reported, without the name. */
+function withoutHidden(response: Partial<BackupResponse>, permissions: Permissions): Partial<BackupResponse> {
+  const { groupOffsets = [], shareOffsets = [], losses = [] } = response
+  const showsGroup = ({ groupId }: { groupId: string }): boolean =>
+    permissions.allows('DESCRIBE', 'Group', groupId)
+  const showsTopic = (topic: string): boolean =>
+    isInternalTopic(topic) || permissions.allows('DESCRIBE', 'Topic', topic)
+  return {
+    ...response,
+    groupOffsets: groupOffsets.filter(showsGroup),
+    shareOffsets: shareOffsets.filter(showsGroup),
+    losses: losses.map((loss) => (showsTopic(loss.topic) ? loss : { ...loss, topic: '(hidden)' })),
+  }
 }
 
 const access: AccessTo<typeof backup> = dependsOn(({ action }) =>

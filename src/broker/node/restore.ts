@@ -2,25 +2,43 @@
  * `sluice restore`: writes a restore point to an empty directory, as the data of the only voter of a new history.
  *
  * The other configured nodes join as after `sluice recover`. Until the last step the directory has a marker file. A node refuses
- * to start on it, and the next restore may empty it.
+ * to start on it, and the next restore continues from the progress in it.
  */
 
-import { RESTORED_BROKER_EPOCH, restoredRecords } from '../../coordination/backup/point-metadata.ts'
+import { type Loss, lossesByPartition } from '../../common/restore-losses.ts'
+import {
+  RESTORED_BROKER_EPOCH,
+  type RestoredNode,
+  restoredRecords,
+} from '../../coordination/backup/point-metadata.ts'
 import { encodeHistory } from '../../coordination/cluster-history.ts'
 import { apply } from '../../coordination/metadata/image/apply.ts'
 import { emptyImage, type MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { encodeAtLevel } from '../../coordination/metadata/record-versions.ts'
-import { restoredTierRecords } from '../../coordination/tiering/tier-records.ts'
+import { withLostRanges } from '../../coordination/tiering/segment-needs.ts'
+import { restoredTierRecords, savedTierOf } from '../../coordination/tiering/tier-records.ts'
+import { encodeTierState } from '../../coordination/tiering/tier-state.ts'
+import type { PartitionCopy } from '../../protocol/stored/backup.ts'
 import { type Disk, joinPath } from '../../runtime/disk.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { World } from '../../runtime/world.ts'
-import { replaceFileSync } from '../../storage/atomic-file.ts'
-import type { BackupStore } from '../../storage/backup/backup-store.ts'
+import { readSmallFile, replaceFileSync } from '../../storage/atomic-file.ts'
+import { rangesOutside } from '../../storage/backup/log-rebuilder.ts'
 import { METADATA_TOPIC } from '../../storage/directories/directory-inspection.ts'
 import { LogManager } from '../../storage/directories/log-manager.ts'
+import { partitionDirName } from '../../storage/directories/partition-dir-names.ts'
 import { MetadataSnapshots } from '../../storage/log/metadata-snapshots.ts'
-import { writeLogs } from '../backup/restore/log-writer.ts'
-import type { OpenedPoint } from '../backup/restore/points.ts'
+import { LogWriter } from '../backup/restore/log-writer.ts'
+import type { PointReader } from '../backup/restore/point-reader.ts'
+import { checkLosses, type OpenedPoint } from '../backup/restore/points.ts'
+import {
+  decodeProgress,
+  encodeProgress,
+  NO_PROGRESS,
+  type RestoreProgress,
+  type TierProgress,
+} from '../backup/restore/progress.ts'
+import { Verification } from '../backup/restore/verification.ts'
 import { Settings } from '../config/settings.ts'
 import { votersRecords } from '../quorum/voters/voter-records.ts'
 import { METADATA_TOPIC_ID, metadataLogConfig, updateProperties } from './broker-storage.ts'
@@ -30,13 +48,31 @@ import { RESTORE_MARKER_FILE } from './directory-check.ts'
 const IGNORED_NAME = /^(lost\+found$|\.lock|\.reserved-inode\.|restore-in-progress)/
 const OPEN_FILES_MAX = 256
 const CHECKPOINT_INTERVAL_MS = 60_000
+/** They are a part of one config value. */
+const LOST_RANGES_MAX = 900
+const REPORT_FILE = 'restore-losses.json'
 
-export interface RestoreTarget {
+export interface RestoreJob {
   readonly directory: string
   readonly nodeId: number
-  /** The default is that of the point. */
-  readonly clusterId?: string | undefined
-  onProgress?(addedBytes: number): void
+  readonly clusterId: string
+  /** With the operator's topics and configs. */
+  readonly opened: OpenedPoint
+  readonly omittedTopics: readonly string[]
+  readonly reader: PointReader
+  readonly acceptsLoss: boolean
+  /** The tiered offsets whose objects the plan did not find. */
+  readonly missing: readonly Loss[]
+  readonly progress: RestoreProgress
+  readonly isResumed: boolean
+  /** With `isResumed`, an earlier attempt has downloaded the bytes. */
+  onProgress(addedBytes: number, isResumed: boolean): void
+}
+
+export interface RestoreResult {
+  readonly losses: readonly Loss[]
+  /** Null if there was nothing to report. */
+  readonly reportFile: string | null
 }
 
 type RestoreWorld = Pick<World, 'clock' | 'disk' | 'random' | 'log'>
@@ -46,25 +82,33 @@ function dataNamesIn(disk: Disk, directory: string): string[] {
   return entries.map(({ name }) => name).filter((name) => !IGNORED_NAME.test(name))
 }
 
-/** Throws unless the directory is missing, empty, or holds only an interrupted restore. */
-export function checkTarget(disk: Disk, directory: string): void {
-  if (disk.status(joinPath(directory, RESTORE_MARKER_FILE)) !== null) return
+/** Returns the progress of an interrupted restore, if there is one. Throws if the directory holds any other data. */
+export function checkTarget(disk: Disk, directory: string): RestoreProgress | null {
+  const marker = readSmallFile(disk, joinPath(directory, RESTORE_MARKER_FILE))
+  if (marker !== null) return decodeProgress(marker)
   const [name] = dataNamesIn(disk, directory).sort()
   if (name !== undefined)
     throw new Error(
       `${directory} is not empty: it holds ${name}. Nothing was changed. Restore into an empty directory.`,
     )
+  return null
 }
 
-function prepareTarget(disk: Disk, directory: string): void {
-  checkTarget(disk, directory)
+function prepareTarget(disk: Disk, { directory, isResumed, progress }: RestoreJob): void {
   disk.makeDirectory(directory)
   const lock = disk.lock(directory)
   if (lock === null) throw new Error(`${directory} is in use by another process`)
 
   try {
-    replaceFileSync(disk, joinPath(directory, RESTORE_MARKER_FILE), Buffer.alloc(0))
+    const found = checkTarget(disk, directory)
+    if (isResumed && JSON.stringify(found) !== JSON.stringify(progress))
+      throw new Error(`Another restore has written to ${directory} meanwhile`)
+    // An empty marker claims no progress, so a crash cannot leave the logs of one point under the name of another.
+    if (!isResumed) replaceFileSync(disk, joinPath(directory, RESTORE_MARKER_FILE), Buffer.alloc(0))
+
+    const rewritten = [partitionDirName(METADATA_TOPIC, 0), REPORT_FILE]
     for (const name of dataNamesIn(disk, directory)) {
+      if (isResumed && !rewritten.includes(name)) continue
       const path = joinPath(directory, name)
       if (disk.status(path)?.kind === 'directory') disk.removeDirectory(path)
       else disk.remove(path)
@@ -75,15 +119,10 @@ function prepareTarget(disk: Disk, directory: string): void {
   }
 }
 
-export async function restoreNode(
-  world: RestoreWorld,
-  store: BackupStore,
-  opened: OpenedPoint,
-  target: RestoreTarget,
-): Promise<void> {
+export async function restoreNode(world: RestoreWorld, job: RestoreJob): Promise<RestoreResult> {
   const { disk } = world
-  const { directory, nodeId, clusterId = opened.point.clusterId } = target
-  prepareTarget(disk, directory)
+  const { directory, nodeId, clusterId, opened } = job
+  prepareTarget(disk, job)
 
   const settings = new Settings(nodeId, new Map())
   settings.follow(opened.image)
@@ -102,6 +141,7 @@ export async function restoreNode(
     if (failure) throw new Error(`Cannot write to ${directory}: ${failure.message}`)
   }
 
+  let losses: Loss[]
   try {
     const [opening] = manager.openDirectories()
     if (opening?.failure) throw new Error(`Cannot use ${directory}: ${opening.failure}`)
@@ -109,8 +149,7 @@ export async function restoreNode(
     await manager.load()
     assertUsable()
 
-    const image = await writeMetadata(world, manager, opened, nodeId, directoryId)
-    await writeLogs({ world, store, manager, onProgress: target.onProgress }, opened, image)
+    losses = await writeData(world, manager, job, directoryId)
     await manager.stop(RESTORED_BROKER_EPOCH)
     assertUsable()
   } catch (error) {
@@ -118,22 +157,106 @@ export async function restoreNode(
     throw error
   }
 
+  const reportFile = writeReport(disk, job, losses)
   disk.remove(joinPath(directory, RESTORE_MARKER_FILE))
   disk.syncDirectorySync(directory)
+  return { losses, reportFile }
+}
+
+async function writeData(
+  world: RestoreWorld,
+  manager: LogManager,
+  job: RestoreJob,
+  directoryId: string,
+): Promise<Loss[]> {
+  const { clock, disk } = world
+  const { point, manifest } = job.opened
+  let { progress } = job
+  const save = (changes: Partial<RestoreProgress>): void => {
+    progress = { ...progress, ...changes }
+    replaceFileSync(disk, joinPath(job.directory, RESTORE_MARKER_FILE), encodeProgress(progress))
+  }
+  const pointAgeMs = Math.max(progress.pointAgeMs, clock.wallMs() - point.timeMs)
+  save({ pointAgeMs })
+
+  const tiered = job.acceptsLoss ? await findTieredLosses(job, (tiers) => save({ tiers })) : []
+  const node = { nodeId: job.nodeId, directoryId, backupId: point.backupId, pointAgeMs }
+  const image = await writeMetadata(world, manager, job.opened, node, tiered)
+
+  const writer = new LogWriter(
+    { ...job, clock, manager, image, manifest, save: (logs) => save({ logs }) },
+    progress.logs,
+  )
+  return [...tiered, ...(await writer.run())]
+}
+
+function lossesIn(losses: readonly Loss[], topic: string | undefined, partition: number): Loss[] {
+  return losses.filter((loss) => loss.topic === topic && loss.partition === partition)
+}
+
+/** Reads every tiered segment, because only that finds an altered one. */
+async function findTieredLosses(job: RestoreJob, save: (progress: TierProgress) => void): Promise<Loss[]> {
+  const verification = await Verification.open(job.reader, job.opened, 'tiered')
+  const { extentCount } = verification
+  let { cursor, losses } =
+    job.progress.tiers.extentCount === extentCount ? job.progress.tiers : NO_PROGRESS.tiers
+  job.onProgress(verification.bytesBefore(cursor), true)
+  while (cursor >= 0) {
+    const step = await verification.step(cursor)
+    checkLosses(step.losses, true)
+    cursor = step.nextCursor
+    losses = losses.concat(step.losses)
+    save({ extentCount, cursor, losses })
+    job.onProgress(step.verifiedBytes, false)
+  }
+
+  // An object may have gone since an earlier attempt read it.
+  return losses.concat(
+    job.missing.flatMap((loss) => rangesOutside(loss, lossesIn(losses, loss.topic, loss.partition))),
+  )
+}
+
+function withLosses(image: MetadataImage, copy: PartitionCopy, losses: readonly Loss[]): PartitionCopy {
+  const state = savedTierOf(copy)
+  const added = lossesIn(losses, image.topics.get(copy.topicId)?.name, copy.partition)
+  if (state === null || added.length === 0) return copy
+  const lostRanges = withLostRanges(
+    state,
+    added.map((one) => [one.fromOffset, one.toOffset]),
+  )
+  if (lostRanges.length > LOST_RANGES_MAX)
+    throw new Error(
+      `${added[0]?.topic}-${copy.partition} lacks more than ${LOST_RANGES_MAX} separate ranges of tiered offsets. Leave it out with --exclude-topic`,
+    )
+  return { ...copy, tier: encodeTierState({ ...state, lostRanges }) }
+}
+
+function writeReport(
+  disk: Disk,
+  { directory, progress }: RestoreJob,
+  losses: readonly Loss[],
+): string | null {
+  const { point, warnings } = progress
+  if (losses.length === 0 && warnings.length === 0) return null
+  const time = new Date(point.timeMs).toISOString()
+  const report = { point: { id: point.id, time }, warnings, losses: lossesByPartition(losses) }
+  const path = joinPath(directory, REPORT_FILE)
+  replaceFileSync(disk, path, Buffer.from(`${JSON.stringify(report, null, 2)}\n`))
+  return path
 }
 
 async function writeMetadata(
   { clock, disk, random }: RestoreWorld,
   manager: LogManager,
   { point, manifest, image: saved }: OpenedPoint,
-  nodeId: number,
-  directoryId: string,
+  node: RestoredNode,
+  tieredLosses: readonly Loss[],
 ): Promise<MetadataImage> {
   const nowMs = clock.wallMs()
-  const { backupId, timeMs } = point
+  const { nodeId, directoryId } = node
   const records = [
-    ...restoredRecords(saved, { nodeId, directoryId, backupId, pointAgeMs: nowMs - timeMs }),
-    ...restoredTierRecords(manifest.partitions),
+    ...restoredRecords(saved, node),
+    ...restoredTierRecords(manifest.partitions.map((copy) => withLosses(saved, copy, tieredLosses))),
   ]
   const applied = apply(emptyImage, records)
   if (!applied.ok)

@@ -1,6 +1,6 @@
 /** `sluice backup`: creates, lists and verifies restore points, and shows whether backups keep up. */
 
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import {
   type Cluster,
   createRestorePoint,
@@ -9,8 +9,9 @@ import {
   type RestorePointListing,
   verifyRestorePoint,
 } from '../../client/internal.ts'
+import { type Loss, lossesByPartition } from '../../common/restore-losses.ts'
 import type { BackupResponse } from '../../protocol/extensions/backup.ts'
-import { type CliContext, type ClusterFlags, durationMs, withCluster, withClusterFlags } from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
 import { countOf, printResult, printRows, sizeText, warn } from '../output.ts'
 import { withProgress } from '../progress.ts'
 import {
@@ -20,22 +21,19 @@ import {
   choiceOf,
   type OpenBucket,
   type PointFlags,
+  parseDuration,
   pointRow,
+  storeTimeoutOption,
   withBucketFlags,
   withJsonFlag,
   withPointFlags,
 } from './bucket.ts'
+import { lossAmount, printLosses } from './losses.ts'
 import { partialPointWarning, stalenessText } from './partial-points.ts'
 
 type Points = Pick<Bucket, 'list' | 'verify'>
 
 const CREATE_TIMEOUT_MS = 600_000
-
-function parseDuration(text: string): number {
-  const ms = durationMs(text)
-  if (ms === null) throw new InvalidArgumentError('expected a duration such as 90s or 1h.')
-  return ms
-}
 
 function describePoint({ id, topicCount, sizeBytes }: RestorePointListing): string {
   return `${id}: ${countOf(topicCount, 'topic')}, ${sizeText(sizeBytes)}`
@@ -44,7 +42,7 @@ function describePoint({ id, topicCount, sizeBytes }: RestorePointListing): stri
 function pointsOf(cluster: Cluster): Points {
   return {
     list: () => listRestorePoints(cluster),
-    verify: (choice, onProgress) => verifyRestorePoint(cluster, choice, onProgress),
+    verify: (choice, onProgress, options) => verifyRestorePoint(cluster, choice, onProgress, options),
   }
 }
 
@@ -130,8 +128,10 @@ async function list({ terminal }: CliContext, source: Points, { output }: Cluste
   if (points.length === 0 && warnings[0] !== undefined) throw new Error(warnings[0])
   for (const warning of warnings) warn(terminal, warning)
 
-  const rows = points.map((point) => ({
+  const byTime = points.toSorted((a, b) => a.timeMs - b.timeMs)
+  const rows = byTime.map((point) => ({
     ...pointRow(point),
+    backupRole: point.backupRole,
     ...(output === 'table' && {
       topics: point.topicCount,
       size: sizeText(point.sizeBytes),
@@ -145,11 +145,15 @@ async function list({ terminal }: CliContext, source: Points, { output }: Cluste
     'topics',
     'size',
     ...(points.some(({ staleCount }) => staleCount > 0) ? ['stale'] : []),
-    ...(hasSeveralBackups ? ['backupId'] : []),
+    ...(hasSeveralBackups ? ['backupId', 'backupRole'] : []),
   ])
 }
 
-async function verify(context: CliContext, source: Points, flags: ClusterFlags & PointFlags): Promise<void> {
+async function verify(
+  context: CliContext,
+  source: Points,
+  flags: ClusterFlags & PointFlags & { storeTimeout: number },
+): Promise<void> {
   let status = 'Reading the restore point'
   let verifiedBytes = 0
   const onProgress = ({ id, sizeBytes }: RestorePointListing, addedBytes: number): void => {
@@ -157,18 +161,28 @@ async function verify(context: CliContext, source: Points, flags: ClusterFlags &
     status = `Verifying ${id}: ${sizeText(verifiedBytes)} of ${sizeText(sizeBytes)}`
   }
 
+  const { terminal } = context
+  const losses: Loss[] = []
+  const options = {
+    storeTimeoutMs: flags.storeTimeout,
+    onNotice: (text: string) => warn(terminal, text),
+    onLoss: (loss: Loss) => void losses.push(loss),
+  }
   const point = await withProgress(
     context,
     () => status,
-    () => source.verify(choiceOf(context, flags), onProgress),
+    () => source.verify(choiceOf(context, flags), onProgress, options),
   )
-  const fields = { ...pointRow(point), verifiedBytes }
-  await printResult(
-    context.terminal,
-    flags.output,
-    `Verified the restore point ${describePoint(point)}`,
-    fields,
-  )
+
+  await printLosses(context, flags.output, losses)
+  for (const reason of new Set(losses.map((loss) => loss.reason))) warn(terminal, `${reason}.`)
+  const summary =
+    losses.length === 0
+      ? `Verified the restore point ${describePoint(point)}`
+      : `The restore point ${point.id} is damaged: it cannot supply ${lossAmount(losses)}.`
+  const fields = { ...pointRow(point), verifiedBytes, losses: lossesByPartition(losses) }
+  await printResult(terminal, flags.output, summary, fields)
+  if (losses.length > 0) terminal.setExitCode(1)
 }
 
 export function addBackupCommands(program: Command, context: CliContext, open: OpenBucket): void {
@@ -201,5 +215,10 @@ export function addBackupCommands(program: Command, context: CliContext, open: O
   add('status', 'show the age of the newest point; exits with 1 if backups are overdue or failing').action(
     (flags) => withCluster(context, flags, (cluster) => printStatus(context, cluster, flags)),
   )
-  addReader(withPointFlags(add('verify', 'read a restore point back and check every byte')), verify)
+  addReader(
+    withPointFlags(add('verify', 'read a restore point back and check every byte')).addOption(
+      storeTimeoutOption(),
+    ),
+    verify,
+  )
 }

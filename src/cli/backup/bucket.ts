@@ -1,12 +1,15 @@
 /** The flags and the host of the commands that read a bucket without a cluster. */
 
-import { type Command, Option } from 'commander'
+import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { PointChoice, RestorePointListing } from '../../client/internal.ts'
+import type { Loss } from '../../common/restore-losses.ts'
 import type { ObjectStoreOptions } from '../../runtime/objects/object-store.ts'
 import { parseStoreOptions } from '../../runtime/objects/store-options.ts'
-import { type CliContext, parseTime } from '../context.ts'
+import { type CliContext, durationMs, parseTime } from '../context.ts'
 import type { OutputFormat, Row } from '../output.ts'
 import { copyTime, type StalePartition } from './partial-points.ts'
+
+const STORE_TIMEOUT_MS = 600_000
 
 export interface BucketFlags {
   readonly from?: string
@@ -20,10 +23,32 @@ export interface PointFlags {
   readonly at?: string
 }
 
-export interface RestoreTarget {
+export interface ConfigOverride {
+  readonly pattern: string
+  readonly name: string
+  readonly value: string
+}
+
+interface StoreWaiting {
+  readonly storeTimeoutMs: number
+  onNotice(text: string): void
+}
+
+export interface RestoreTarget extends StoreWaiting {
   readonly directory: string
   readonly nodeId: number
   readonly clusterId: string | undefined
+  readonly topics: readonly string[] | undefined
+  readonly excludedTopics: readonly string[] | undefined
+  readonly configs: readonly ConfigOverride[] | undefined
+  readonly acceptsLoss: boolean | undefined
+  readonly restarts: boolean | undefined
+  readonly atText: string | undefined
+}
+
+export interface RestoreResult {
+  readonly losses: readonly Loss[]
+  readonly reportFile: string | null
 }
 
 export interface RestorePlan {
@@ -38,7 +63,12 @@ export interface RestorePlan {
     readonly tieredBytes: number
     readonly isExcluded: boolean
   }[]
-  execute(onProgress: (addedBytes: number) => void): Promise<void>
+  readonly omittedTopics: readonly string[]
+  readonly warnings: readonly string[]
+  readonly isResumed: boolean
+  /** What is known to be lost without a download. */
+  readonly losses: readonly Loss[]
+  execute(onProgress: (addedBytes: number, isResumed: boolean) => void): Promise<RestoreResult>
 }
 
 export interface Bucket {
@@ -46,6 +76,7 @@ export interface Bucket {
   verify(
     choice: PointChoice,
     onProgress: (point: RestorePointListing, addedBytes: number) => void,
+    options: StoreWaiting & { onLoss(loss: Loss): void },
   ): Promise<RestorePointListing>
   /** Changes nothing. Rejects if the target has data. */
   plan(choice: PointChoice, target: RestoreTarget): Promise<RestorePlan>
@@ -60,6 +91,21 @@ export function withBucketFlags(command: Command, from: Option): Command {
     .option('--key-file <file>', "the cluster's backup.key.file")
     .option('--endpoint <url>', 'an S3-compatible server (default: AWS_ENDPOINT_URL, or AWS)')
     .option('--region <name>', "the bucket's region (default: AWS_REGION, or us-east-1)")
+}
+
+export function parseDuration(text: string): number {
+  const ms = durationMs(text)
+  if (ms === null) throw new InvalidArgumentError('expected a duration such as 90s or 1h.')
+  return ms
+}
+
+export function storeTimeoutOption(): Option {
+  return new Option(
+    '--store-timeout <duration>',
+    'how long to retry a request that the bucket of --from fails',
+  )
+    .argParser(parseDuration)
+    .default(STORE_TIMEOUT_MS, '10m')
 }
 
 export function withPointFlags(command: Command): Command {

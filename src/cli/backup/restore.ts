@@ -1,21 +1,34 @@
 /** `sluice restore`: writes a restore point to an empty data directory. It needs only the bucket. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { type CliContext, outputOption, parseWholeNumber, withPlanFlags } from '../context.ts'
+import { lossesByPartition } from '../../common/restore-losses.ts'
+import { withoutUnits } from '../cluster/config-changes.ts'
+import {
+  type CliContext,
+  collectText,
+  describeError,
+  outputOption,
+  parseWholeNumber,
+  withPlanFlags,
+} from '../context.ts'
 import { countOf, type OutputFormat, printResult, sizeText, table, warn } from '../output.ts'
 import { perSecond, withProgress } from '../progress.ts'
 import {
   type BucketFlags,
   bucketOf,
+  type ConfigOverride,
   choiceOf,
   type OpenBucket,
   type PointFlags,
   pointRow,
   type RestorePlan,
+  type RestoreResult,
+  storeTimeoutOption,
   withBucketFlags,
   withJsonFlag,
   withPointFlags,
 } from './bucket.ts'
+import { lossAmount, printLosses } from './losses.ts'
 import { copyTime, restoreWarnings } from './partial-points.ts'
 
 interface Flags extends BucketFlags, PointFlags {
@@ -23,6 +36,12 @@ interface Flags extends BucketFlags, PointFlags {
   readonly dataDir: string
   readonly nodeId: number
   readonly clusterId?: string
+  readonly topic?: readonly string[]
+  readonly excludeTopic?: readonly string[]
+  readonly config?: readonly ConfigOverride[]
+  readonly acceptLoss?: boolean
+  readonly restart?: boolean
+  readonly storeTimeout: number
   readonly execute?: boolean
   readonly output: OutputFormat
 }
@@ -44,7 +63,13 @@ function parseClusterId(text: string): string {
   return text
 }
 
-function planText({ point, topics }: RestorePlan): string {
+function collectOverride(text: string, before: readonly ConfigOverride[] = []): ConfigOverride[] {
+  const [, pattern = '*', name, value = ''] = /^(?:([^:=]+):)?([^:=]+)=(.*)$/.exec(text) ?? []
+  if (name === undefined) throw new InvalidArgumentError('expected key=value or pattern:key=value.')
+  return [...before, { pattern, name, value: withoutUnits({ [name]: value })[name] as string }]
+}
+
+function planText({ point, topics, omittedTopics, isResumed }: RestorePlan): string {
   const rows = topics.map(({ topic, partitions, replicationFactor, sizeBytes, isExcluded }) => ({
     topic,
     partitions,
@@ -52,41 +77,87 @@ function planText({ point, topics }: RestorePlan): string {
     size: isExcluded ? 'without records' : sizeText(sizeBytes),
   }))
   const heading = `Point ${point.id} of cluster ${point.clusterId}, from ${new Date(point.timeMs).toISOString()}`
-  return `${heading}\n\n${table(rows, ['topic', 'partitions', 'replicas', 'size'])}\n`
+  const omitted = omittedTopics.length === 0 ? '' : `Left out: ${omittedTopics.join(', ')}\n\n`
+  const resumed = isResumed ? '\nThis resumes its interrupted restore. To begin again, add --restart.' : ''
+  return `${heading}${resumed}\n\n${table(rows, ['topic', 'partitions', 'replicas', 'size'])}\n${omitted}`
+}
+
+function totalOf({ topics }: RestorePlan, field: 'sizeBytes' | 'tieredBytes'): number {
+  return topics.reduce((sum, topic) => sum + topic[field], 0)
+}
+
+function printWarnings({ terminal }: CliContext, plan: RestorePlan, flags: Flags): void {
+  const { warnings, omitsCredentials } = plan
+  for (const warning of warnings) warn(terminal, `${warning}.`)
+  for (const warning of restoreWarnings(plan.stalePartitions)) warn(terminal, warning)
+  if (flags.acceptLoss && !flags.execute)
+    warn(
+      terminal,
+      'A plan lists only missing tiered segments. `sluice backup verify --from URL` lists all losses.',
+    )
+  if (omitsCredentials)
+    warn(
+      terminal,
+      'The backup is not encrypted, so it has no SCRAM users, delegation tokens or secret configs. Create them again.',
+    )
+  const tieredBytes = totalOf(plan, 'tieredBytes')
+  if (tieredBytes > 0)
+    warn(
+      terminal,
+      `${sizeText(tieredBytes)} stay in tiered storage. Start the nodes with the same object.store.url and key, and keep its objects.`,
+    )
+}
+
+async function executePlan(context: CliContext, plan: RestorePlan, flags: Flags): Promise<RestoreResult> {
+  const totalBytes = totalOf(plan, 'sizeBytes') + (flags.acceptLoss ? totalOf(plan, 'tieredBytes') : 0)
+  let restoredBytes = 0
+  let downloadedBytes = 0
+  const status = (elapsedMs: number): string =>
+    `Restoring ${sizeText(restoredBytes)} of ${sizeText(totalBytes)}, ${sizeText(perSecond(downloadedBytes, elapsedMs))}/s`
+  const onProgress = (addedBytes: number, isResumed: boolean): void => {
+    restoredBytes += addedBytes
+    if (!isResumed) downloadedBytes += addedBytes
+  }
+
+  try {
+    return await withProgress(context, status, () => plan.execute(onProgress))
+  } catch (error) {
+    if (restoredBytes === 0) throw error
+    throw new Error(`${describeError(error)}. The next attempt resumes where this one stopped.`)
+  }
 }
 
 async function restore(context: CliContext, open: OpenBucket, flags: Flags): Promise<void> {
   const { terminal } = context
   const { dataDir: directory, nodeId, clusterId, execute = false, output } = flags
   const bucket = await bucketOf(context, open, flags.from, flags)
-  const plan = await bucket.plan(choiceOf(context, flags), { directory, nodeId, clusterId })
-  const { point, topics, omitsCredentials } = plan
+  const plan = await bucket.plan(choiceOf(context, flags), {
+    directory,
+    nodeId,
+    clusterId,
+    topics: flags.topic,
+    excludedTopics: flags.excludeTopic,
+    configs: flags.config,
+    acceptsLoss: flags.acceptLoss,
+    restarts: flags.restart,
+    atText: flags.at,
+    storeTimeoutMs: flags.storeTimeout,
+    onNotice: (text) => warn(terminal, text),
+  })
+  const { point, topics, omittedTopics, omitsCredentials, warnings, isResumed } = plan
   if (output === 'table') await terminal.write(planText(plan))
-  for (const warning of restoreWarnings(plan.stalePartitions)) warn(terminal, warning)
-  if (omitsCredentials)
-    warn(
-      terminal,
-      'The backup is not encrypted, so it has no SCRAM users, delegation tokens or secret configs. Create them again.',
-    )
-  const tieredBytes = topics.reduce((sum, topic) => sum + topic.tieredBytes, 0)
-  if (tieredBytes > 0)
-    warn(
-      terminal,
-      `${sizeText(tieredBytes)} stay in tiered storage. Start the nodes with the same object.store.url and key, and keep its objects.`,
-    )
+  printWarnings(context, plan, flags)
 
-  let restoredBytes = 0
-  const status = (elapsedMs: number): string =>
-    `Restoring ${sizeText(restoredBytes)} of ${sizeText(point.sizeBytes)}, ${sizeText(perSecond(restoredBytes, elapsedMs))}/s`
-  const onProgress = (addedBytes: number): void => {
-    restoredBytes += addedBytes
-  }
-  if (execute) await withProgress(context, status, () => plan.execute(onProgress))
+  const { losses, reportFile } = execute
+    ? await executePlan(context, plan, flags)
+    : { losses: plan.losses, reportFile: null }
+  await printLosses(context, output, losses)
 
-  const amount = `${countOf(topics.length, 'topic')} and ${sizeText(point.sizeBytes)}`
+  const amount = `${countOf(topics.length, 'topic')} and ${sizeText(totalOf(plan, 'sizeBytes'))}`
   const summary = execute
     ? [
         `Restored ${amount} into ${directory}.`,
+        ...(losses.length > 0 ? [`Lost ${lossAmount(losses)}. The list is in ${reportFile}.`] : []),
         `Start node ${nodeId} on it with its usual options, and the other nodes on empty directories. They copy from node ${nodeId}.`,
       ]
     : `Nothing was changed. To restore ${amount} into ${directory} for node ${nodeId}, repeat the command with --execute.`
@@ -98,6 +169,11 @@ async function restore(context: CliContext, open: OpenBucket, flags: Flags): Pro
     dataDir: directory,
     nodeId,
     isRestored: execute,
+    isResumed,
+    omittedTopics,
+    warnings,
+    losses: lossesByPartition(losses),
+    reportFile,
   }
   await printResult(terminal, output, summary, fields)
 }
@@ -118,6 +194,16 @@ export function addRestoreCommand(program: Command, context: CliContext, open: O
       1,
     )
     .option('--cluster-id <id>', 'another id for the restored cluster', parseClusterId)
+    .option('--topic <pattern>', 'restore only these topics, with * and ?; repeatable', collectText)
+    .option('--exclude-topic <pattern>', 'leave these topics out; repeatable', collectText)
+    .option(
+      '-c, --config <key=value>',
+      'replace a config of all topics, or of some with pattern:key=value; repeatable',
+      collectOverride,
+    )
+    .option('--accept-loss', 'go on past missing and corrupt objects, and list the lost offsets')
+    .option('--restart', 'discard an interrupted restore in the directory instead of resuming it')
+    .addOption(storeTimeoutOption())
     .addOption(outputOption())
   withJsonFlag(withPlanFlags(command, 'restore; without it, only show what would be restored')).action(
     (flags: Flags) => restore(context, open, flags),

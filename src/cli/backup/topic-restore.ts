@@ -3,12 +3,15 @@
 import type { Command } from 'commander'
 import {
   alterGroupOffsets,
+  alterShareGroupOffsets,
   awaitTopicRestore,
   beginTopicRestore,
   type Cluster,
+  type PointChoice,
   type RestorePointListing,
+  verifyRestorePoint,
 } from '../../client/internal.ts'
-import type { BackupResponse } from '../../protocol/extensions/backup.ts'
+import { type Loss, lossesByPartition } from '../../common/restore-losses.ts'
 import { withoutUnits } from '../cluster/config-changes.ts'
 import {
   type CliContext,
@@ -21,12 +24,21 @@ import {
 import { countOf, printResult, sizeText, warn } from '../output.ts'
 import { withProgress } from '../progress.ts'
 import { choiceOf, type PointFlags, pointRow, withJsonFlag, withPointFlags } from './bucket.ts'
+import { lossAmount, printLosses } from './losses.ts'
 import { partialPointWarning } from './partial-points.ts'
 
 interface Flags extends ClusterFlags, PointFlags {
   readonly as?: string
   readonly config?: Readonly<Record<string, string>>
   readonly groupOffsets: boolean
+  readonly acceptLoss?: boolean
+}
+
+interface SavedOffset {
+  readonly groupId: string
+  readonly partition: number
+  readonly offset: bigint
+  readonly metadata?: string
 }
 
 /** Commits with the operator's own rights. A group that has members keeps its offsets. */
@@ -34,7 +46,8 @@ async function commitOffsets(
   { terminal }: CliContext,
   cluster: Cluster,
   topic: string,
-  saved: BackupResponse['groupOffsets'],
+  saved: readonly SavedOffset[],
+  alter: typeof alterShareGroupOffsets,
 ): Promise<{ groupId: string; isRestored: boolean; offsets: object[] }[]> {
   const groups = []
   for (const [groupId, ofGroup] of Map.groupBy(saved, (one) => one.groupId)) {
@@ -42,9 +55,9 @@ async function commitOffsets(
       topic,
       partition,
       offset: Number(offset),
-      metadata,
+      ...(metadata !== undefined && { metadata }),
     }))
-    const isRestored = await alterGroupOffsets(cluster, groupId, offsets).then(
+    const isRestored = await alter(cluster, groupId, offsets).then(
       () => true,
       (error: unknown) => {
         const listed = offsets.map(({ partition, offset }) => `${partition}:${offset}`).join(', ')
@@ -60,6 +73,32 @@ async function commitOffsets(
   return groups
 }
 
+/** Reads the topic's copy once before the restore, because the cluster gives up only the offsets that the request lists. */
+async function findLosses(
+  context: CliContext,
+  cluster: Cluster,
+  topic: string,
+  choice: PointChoice,
+): Promise<{ pointId: string; acceptedLosses: Loss[] }> {
+  const acceptedLosses: Loss[] = []
+  let checkedBytes = 0
+  const onProgress = (_point: unknown, addedBytes: number): void => {
+    checkedBytes += addedBytes
+  }
+  const options = {
+    topic,
+    onLoss: (loss: Loss) => void acceptedLosses.push(loss),
+    onNotice: (text: string) => warn(context.terminal, text),
+  }
+
+  const point = await withProgress(
+    context,
+    () => `Checking the copy of ${topic}: ${sizeText(checkedBytes)}`,
+    () => verifyRestorePoint(cluster, choice, onProgress, options),
+  )
+  return { pointId: point.id, acceptedLosses }
+}
+
 async function restoreTopic(
   context: CliContext,
   cluster: Cluster,
@@ -67,21 +106,44 @@ async function restoreTopic(
   flags: Flags,
 ): Promise<void> {
   const { as: newName = topic } = flags
-  const request = { ...choiceOf(context, flags), topic, newName, configs: withoutUnits(flags.config) }
-  let status = `Looking for ${topic} in the restore points`
-  const { point, groups } = await withProgress(
+  const choice = choiceOf(context, flags)
+  const checked = flags.acceptLoss ? await findLosses(context, cluster, topic, choice) : null
+  const request = {
+    ...(checked ?? choice),
+    topic,
+    newName,
+    configs: withoutUnits(flags.config),
+    skipsOffsets: !flags.groupOffsets,
+  }
+  const begun = await withProgress(
+    context,
+    () => `Looking for ${topic} in the restore points`,
+    () => beginTopicRestore(cluster, request),
+  )
+  const point = begun.points[0] as RestorePointListing
+  for (const warning of begun.warnings) warn(context.terminal, `${warning}.`)
+
+  // Before the wait, because the restore continues if this command is interrupted.
+  const losses = [...(checked?.acceptedLosses ?? []), ...begun.losses]
+  await printLosses(context, flags.output, losses)
+  const groupOffsets = flags.groupOffsets ? begun.groupOffsets : []
+  const groups = await commitOffsets(context, cluster, newName, groupOffsets, alterGroupOffsets)
+  const shareGroups = await commitOffsets(
+    context,
+    cluster,
+    newName,
+    begun.shareOffsets,
+    alterShareGroupOffsets,
+  )
+
+  let status = `Restoring ${newName}`
+  await withProgress(
     context,
     () => status,
-    async () => {
-      const { points, groupOffsets, warnings } = await beginTopicRestore(cluster, request)
-      for (const warning of warnings) warn(context.terminal, `${warning}. An older point is used.`)
-      // Before the wait, because the restore continues if this command is interrupted.
-      const groups = await commitOffsets(context, cluster, newName, flags.groupOffsets ? groupOffsets : [])
-      await awaitTopicRestore(cluster, newName, ({ restoredBytes, sizeBytes }) => {
+    () =>
+      awaitTopicRestore(cluster, newName, ({ restoredBytes, sizeBytes }) => {
         status = `Restoring ${newName}: ${sizeText(restoredBytes)} of ${sizeText(sizeBytes)}`
-      })
-      return { point: points[0] as RestorePointListing, groups }
-    },
+      }),
   )
 
   // Deleting the topic also ends its restore.
@@ -90,14 +152,17 @@ async function restoreTopic(
     throw new Error(`The topic ${newName} was deleted during its restore`)
   if (point.staleCount > 0)
     warn(context.terminal, `${partialPointWarning(point)} Transactions may not be whole.`)
-  const restoredCount = groups.filter(({ isRestored }) => isRestored).length
+  const restoredCount = [...groups, ...shareGroups].filter(({ isRestored }) => isRestored).length
   const name = newName === topic ? topic : `${topic} as ${newName}`
   const sentence = `Restored ${name} as of ${new Date(point.timeMs).toISOString()}, with the offsets of ${countOf(restoredCount, 'group')}.`
-  await printResult(context.terminal, flags.output, sentence, {
+  const lines = losses.length === 0 ? sentence : [sentence, `Lost ${lossAmount(losses)}.`]
+  await printResult(context.terminal, flags.output, lines, {
     topic: newName,
     source: topic,
     point: pointRow(point),
     groups,
+    shareGroups,
+    losses: lossesByPartition(losses),
   })
 }
 
@@ -113,6 +178,7 @@ export function addTopicRestoreCommand(parent: Command, context: CliContext): vo
       collectPair,
     )
     .option('--no-group-offsets', 'do not commit the offsets that groups had at the point')
+    .option('--accept-loss', 'go on past missing and corrupt objects, and list the lost offsets')
     .action((name: string, flags: Flags) =>
       withCluster(context, flags, (cluster) => restoreTopic(context, cluster, name, flags)),
     )

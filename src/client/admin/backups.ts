@@ -1,5 +1,6 @@
 /** Admin operations on Sluice's backups, and on their bucket. */
 
+import type { Loss } from '../../common/restore-losses.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type BackupRequest,
@@ -29,6 +30,17 @@ export interface TopicRestoreRequest extends PointChoice {
   readonly newName: string
   /** They replace the topic's saved configs of these names. */
   readonly configs: Readonly<Record<string, string>>
+  /** What a verification of the topic in `pointId` has listed. Without it, the restore stops at any damage. */
+  readonly acceptedLosses?: readonly Loss[] | undefined
+  readonly skipsOffsets?: boolean
+}
+
+export interface VerifyOptions {
+  /** Checks only what the restore of this topic reads, in the newest allowed point that has it. */
+  readonly topic?: string
+  /** Without it, the first loss ends the verification. */
+  readonly onLoss?: (loss: Loss) => void
+  readonly onNotice?: (text: string) => void
 }
 
 /** Longer than the broker's retries of a request to the object store. */
@@ -42,8 +54,9 @@ function requestLeader<Response extends Pick<BackupResponse, 'errorCode' | 'erro
   cluster: Cluster,
   subject: string,
   send: (nodeId: number | null) => Promise<Response>,
+  firstNodeId: number | null = null,
 ): Promise<Response> {
-  let nodeId: number | null = null
+  let nodeId = firstNodeId
   const attempt = async (): Promise<Response> => {
     const target = nodeId
     nodeId = null
@@ -68,10 +81,16 @@ function call(
   cluster: Cluster,
   action: keyof typeof backupAction,
   fields: Partial<BackupRequest> = {},
+  firstNodeId: number | null = null,
 ): Promise<BackupResponse> {
   const options = action === 'status' ? {} : { timeoutMs: STORE_TIMEOUT_MS }
   const request = { ...fields, action: backupAction[action] }
-  return requestLeader(cluster, 'the backup', (nodeId) => cluster.request(nodeId, backup, request, options))
+  return requestLeader(
+    cluster,
+    'the backup',
+    (nodeId) => cluster.request(nodeId, backup, request, options),
+    firstNodeId,
+  )
 }
 
 export function requestBucket(
@@ -121,25 +140,37 @@ export async function verifyRestorePoint(
   cluster: Cluster,
   choice: PointChoice,
   onProgress: (point: RestorePointListing, addedBytes: number) => void,
+  { topic = '', onLoss, onNotice }: VerifyOptions = {},
 ): Promise<RestorePointListing> {
+  // Any broker can verify, but only the backup leader repairs what it finds.
+  let { leaderId } = await fetchBackupStatus(cluster)
   let fields: Partial<BackupRequest> = { pointId: choice.pointId ?? null, atMs: choice.atMs ?? -1 }
   for (;;) {
-    const { points, nextCursor, verifiedBytes } = await call(cluster, 'verify', fields)
+    const request = { ...fields, topic, acceptsLoss: onLoss !== undefined }
+    const response = await call(cluster, 'verify', request, leaderId < 0 ? null : leaderId)
+    leaderId = response.leaderId
+    const { points, nextCursor, openTransactions, verifiedBytes, losses, warnings } = response
+    for (const warning of warnings) onNotice?.(`${warning}.`)
+    for (const loss of losses) onLoss?.(loss)
+
     const point = points[0] as RestorePointListing
     onProgress(point, verifiedBytes)
     if (nextCursor < 0) return point
-    fields = { pointId: point.id, cursor: nextCursor }
+    fields = { pointId: point.id, cursor: nextCursor, openTransactions }
   }
 }
 
 /** Resolves when the topic exists. The cluster then fills it by itself. */
 export function beginTopicRestore(
   cluster: Cluster,
-  { topic, newName, configs, pointId, atMs }: TopicRestoreRequest,
+  { topic, newName, configs, pointId, atMs, acceptedLosses, skipsOffsets = false }: TopicRestoreRequest,
 ): Promise<BackupResponse> {
   return call(cluster, 'restoreTopic', {
     topic,
     newName,
+    acceptsLoss: acceptedLosses !== undefined,
+    acceptedLosses: acceptedLosses ?? [],
+    skipsOffsets,
     pointId: pointId ?? null,
     atMs: atMs ?? -1,
     configs: Object.entries(configs).map(([name, value]) => ({ name, value })),
@@ -168,7 +199,7 @@ export async function awaitTopicRestore(
     if (restore?.failure)
       throw new ClientError(
         'CORRUPT_MESSAGE',
-        `The restore of ${topic} failed. ${restore.failure}. Delete the topic, and restore another point`,
+        `The restore of ${topic} failed. ${restore.failure}. Delete the topic before you restore it again`,
         false,
       )
     if (restore !== undefined) onProgress(restore)

@@ -29,6 +29,8 @@ export interface TopicRestore {
   readonly partitionCount: number
   readonly sizeBytes: number
   readonly restoredBytes: number
+  /** The offsets that the operator has given up. Absent unless the operator accepts losses. */
+  readonly givenUp?: readonly (readonly [partition: number, fromOffset: number, toOffset: number])[]
   /** Why it cannot complete. */
   readonly failure: string | null
 }

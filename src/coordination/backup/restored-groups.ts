@@ -1,7 +1,7 @@
 /** Removes the members from the groups of a restored cluster. */
 import type { GroupRecord } from '../groups/record.ts'
 import type { GroupsState } from '../groups/state.ts'
-import { tombstonesOf } from '../groups/tombstones.ts'
+import { offsetTombstone, tombstonesOf } from '../groups/tombstones.ts'
 
 /**
  * A consumer of the old cluster has read beyond the point. As a member it could commit that position, and its group would skip
@@ -30,4 +30,12 @@ export function* memberRemovals(state: GroupsState, nowMs: number): Generator<Gr
     for (const record of tombstonesOf(state, groupId)) if (record.type !== 'OffsetCommit') yield record
     yield emptyGroup(groupId, 'consumer', 0)
   }
+}
+
+/** A group would otherwise skip the first records of a new topic with the name of one that was left out. */
+export function* offsetRemovals(state: GroupsState, topics: ReadonlySet<string>): Generator<GroupRecord> {
+  for (const [group, offsets] of state.offsets)
+    for (const [topic, partitions] of offsets)
+      if (topics.has(topic))
+        for (const partition of partitions.keys()) yield offsetTombstone(group, topic, partition)
 }

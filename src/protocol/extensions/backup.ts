@@ -23,6 +23,30 @@ const outcome = {
 
 const configs = array(struct({ name: string(), value: string() }), { default: [] })
 
+const offsetRange = { fromOffset: float64(), toOffset: float64() }
+
+/** See `Loss`. */
+const loss = struct({
+  topic: string(),
+  partition: int32(),
+  isCompacted: bool(),
+  ...offsetRange,
+  cause: string(),
+  objectKey: string(),
+  reason: string(),
+})
+
+const openTransaction = struct({
+  // In decimal, because a restore also saves it as JSON.
+  producerId: string(),
+  producerEpoch: int16(),
+  firstOffset: float64(),
+  // Set if it spans a lost range that had no offset left for its marker.
+  lostObjectKey: string({ nullable: true }),
+  // Its records, unless they are listed as lost already.
+  ranges: array(struct(offsetRange)),
+})
+
 /**
  * Any broker serves `status`, `list` and `verify`. The others go to the backup leader. `verify` checks a bounded part of a point,
  * from `cursor` on.
@@ -45,6 +69,13 @@ export const backup = api({
     topic: string({ default: '' }),
     newName: string({ default: '' }),
     configs,
+    // `verify` then lists damage instead of failing. With `topic`, it checks what the restore of that topic reads.
+    acceptsLoss: bool({ tag: 20, default: false }),
+    // From the previous response to `verify`.
+    openTransactions: array(openTransaction, { tag: 21, default: [] }),
+    // What `verify` has listed for the topic. Its restore fails at any other damage.
+    acceptedLosses: array(loss, { tag: 22, default: [] }),
+    skipsOffsets: bool({ tag: 23, default: false }),
   },
   response: {
     ...outcome,
@@ -78,6 +109,7 @@ export const backup = api({
         clusterId: string(),
         isRequested: bool(),
         topicCount: int32(),
+        backupRole: string({ tag: 20, default: '' }),
         sizeBytes: float64(),
         // The cluster knows that it does not restore completely.
         isDamaged: bool({ tag: 0, default: false }),
@@ -96,6 +128,13 @@ export const backup = api({
         default: [],
       },
     ),
+    // The share groups' start offsets in a restored topic.
+    shareOffsets: array(struct({ groupId: string(), partition: int32(), offset: int64() }), {
+      tag: 20,
+      default: [],
+    }),
+    losses: array(loss, { tag: 21, default: [] }),
+    openTransactions: array(openTransaction, { tag: 22, default: [] }),
   },
 })
 
@@ -181,6 +220,7 @@ export const updateBackup = api({
 
 export type BackupRequest = Value<typeof backup.request>
 export type BackupResponse = Value<typeof backup.response>
+export type OpenTransaction = BackupRequest['openTransactions'][number]
 export type StepRequest = Value<typeof backupStep.request>
 export type StepResponse = Value<typeof backupStep.response>
 export type UploadRequest = StepRequest['uploads'][number]

@@ -1,4 +1,5 @@
 /** An object store in memory, for the simulator. It can be slow, fail, lose responses, and apply writes after their timeout. */
+import { withBlame } from '../../common/failures.ts'
 import type { Clock } from '../clock.ts'
 import type { SeededRandom } from '../seeded-random.ts'
 import { pause } from '../waiting.ts'
@@ -89,7 +90,7 @@ export class MemoryStore {
     })
     if (timesOut) {
       await pause(caller, TIMEOUT_MS)
-      throw new Error(`The object store did not respond within ${TIMEOUT_MS} ms`)
+      throw withBlame(new Error(`The object store did not respond within ${TIMEOUT_MS} ms`), 'transient')
     }
 
     const result = await executed

@@ -2,34 +2,31 @@
 import { reportedElsewhere } from '../../common/errors.ts'
 import { BATCH_HEADER_BYTES, batchSizeBytes, isCrcValid, lastOffset } from '../../protocol/records/batch.ts'
 import { UnreadableObject } from '../object-store/blocks.ts'
-import { type BackupStore, keyOfExtent, type StoredExtent } from './backup-store.ts'
+import { keyOfExtent, type StoredExtent } from './backup-store.ts'
 
 const READS_AHEAD_MAX = 16
 const BYTES_AHEAD_MAX = 32 * 1024 * 1024
 
-export class ExtentReader {
-  readonly #store: BackupStore
-  readonly #backupId: string
-  readonly #extents: readonly StoredExtent[]
-  readonly #ahead: { readonly extent: StoredExtent; readonly blocks: Promise<Buffer[]> }[] = []
+export class ExtentReader<Extent extends { readonly sizeBytes: number }, Content> {
+  readonly #extents: readonly Extent[]
+  readonly #read: (extent: Extent) => Promise<Content>
+  readonly #ahead: { readonly extent: Extent; readonly content: Promise<Content> }[] = []
   #requestedCount = 0
   #bytesAhead = 0
 
   /** The caller will read `extents` in this order. They may belong to several partitions. */
-  constructor(store: BackupStore, backupId: string, extents: readonly StoredExtent[]) {
-    this.#store = store
-    this.#backupId = backupId
+  constructor(extents: readonly Extent[], read: (extent: Extent) => Promise<Content>) {
     this.#extents = extents
+    this.#read = read
   }
 
-  /** Returns the blocks of the next extent. Each holds whole batches. */
-  next(): Promise<Buffer[]> {
+  next(): Promise<Content> {
     while (this.#ahead.length < READS_AHEAD_MAX && this.#bytesAhead < BYTES_AHEAD_MAX) {
       const extent = this.#extents[this.#requestedCount]
       if (extent === undefined) break
-      const blocks = this.#store.readExtent(this.#backupId, extent)
-      void reportedElsewhere(blocks)
-      this.#ahead.push({ extent, blocks })
+      const content = this.#read(extent)
+      void reportedElsewhere(content)
+      this.#ahead.push({ extent, content })
       this.#requestedCount++
       this.#bytesAhead += extent.sizeBytes
     }
@@ -37,7 +34,7 @@ export class ExtentReader {
     const first = this.#ahead.shift()
     if (first === undefined) throw new Error('All extents have been read')
     this.#bytesAhead -= first.extent.sizeBytes
-    return first.blocks
+    return first.content
   }
 }
 

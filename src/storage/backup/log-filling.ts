@@ -1,11 +1,20 @@
 /** Writes restored batches to a log at their original offsets. */
+
 import { baseOffset, NO_TIMESTAMP } from '../../protocol/records/batch.ts'
 import { buildBatch, rebuildBatch } from '../../protocol/records/builder.ts'
 import { encodeControlRecord } from '../../protocol/records/control.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
+import type { TransactionMarker } from '../producers/producer-entry.ts'
 
 /** Well within what a batch's offset delta and a segment's index can hold. */
 const FILLER_OFFSETS_MAX = 2 ** 29
+/** Well within what a log lets wait for the disk. */
+const QUEUED_BYTES_MAX = 8 * 1024 * 1024
+
+/** The id that a producer's batches have in a restored topic. No producer is given such an id. */
+export function importedProducerId(producerId: bigint): bigint {
+  return producerId | (1n << 62n)
+}
 
 /** Batches without records, as compaction leaves them, that take up the offsets [fromOffset, toOffset). */
 export function fillerBatches(fromOffset: number, toOffset: number, leaderEpoch: number): Buffer[] {
@@ -27,24 +36,28 @@ export function fillerBatches(fromOffset: number, toOffset: number, leaderEpoch:
   return batches
 }
 
+export function markerBatch(marker: TransactionMarker, offset: number, leaderEpoch: number): Buffer {
+  const { isAbort, coordinatorEpoch, timestampMs, producerId, producerEpoch } = marker
+  const record = encodeControlRecord({ type: isAbort ? 'abort' : 'commit', value: { coordinatorEpoch } })
+  return buildBatch([{ ...record, timestampMs }], {
+    baseOffset: offset,
+    leaderEpoch,
+    isControl: true,
+    isTransactional: true,
+    producerId,
+    producerEpoch,
+  })
+}
+
 /** The markers that abort the log's open transactions. No coordinator knows of these, so none would ever end them. */
 export function abortBatches(log: PartitionLog, leaderEpoch: number, nowMs: number): Buffer[] {
   const open = log
     .activeProducers()
     .filter(({ currentTransactionStartOffset }) => currentTransactionStartOffset >= 0)
-  return open.map(({ producerId, producerEpoch, coordinatorEpoch }, index) => {
-    const marker = encodeControlRecord({
-      type: 'abort',
-      value: { coordinatorEpoch: Math.max(0, coordinatorEpoch) },
-    })
-    return buildBatch([{ ...marker, timestampMs: nowMs }], {
-      baseOffset: log.logEndOffset + index,
-      leaderEpoch,
-      isControl: true,
-      isTransactional: true,
-      producerId,
-      producerEpoch,
-    })
+  return open.map((producer, index) => {
+    const coordinatorEpoch = Math.max(0, producer.coordinatorEpoch)
+    const marker = { ...producer, coordinatorEpoch, isAbort: true, timestampMs: nowMs }
+    return markerBatch(marker, log.logEndOffset + index, leaderEpoch)
   })
 }
 
@@ -77,4 +90,24 @@ export async function appendCopied(
   nowMs: number,
 ): Promise<void> {
   for (const run of appendRuns(batches)) await appendRun(log, run, leaderEpoch, nowMs)
+}
+
+/** Appends each buffer without a copy, and lets several share a write. */
+export async function appendBlocks(
+  log: PartitionLog,
+  blocks: readonly Buffer[],
+  leaderEpoch: number,
+  nowMs: number,
+): Promise<void> {
+  const writes: Promise<void>[] = []
+  let queuedBytes = 0
+  for (const block of blocks) {
+    queuedBytes += block.length
+    if (queuedBytes > QUEUED_BYTES_MAX) {
+      await Promise.all(writes.splice(0))
+      queuedBytes = block.length
+    }
+    writes.push(appendRun(log, block, leaderEpoch, nowMs))
+  }
+  await Promise.all(writes)
 }

@@ -231,3 +231,23 @@ export function decodeObject<F extends Fields>(
   if (!decoded.ok) throw new UnreadableObject(key, `is malformed: ${decoded.error.message}`)
   return decoded.value
 }
+
+/** Like `openBlocks`, but yields the error for a corrupt block, and searches for the next one, because its size may be wrong. */
+export function* salvageBlocks(
+  cipher: BlockCipher | null,
+  objectKey: string,
+  position: number,
+  bytes: Buffer,
+): Generator<Buffer | UnreadableObject> {
+  for (let at = 0; at >= 0 && at < bytes.length; ) {
+    try {
+      const [content] = openBlocks(cipher, objectKey, position + at, bytes.subarray(at))
+      at += HEADER_BYTES + bytes.readUInt32BE(at + SIZE_AT) + CHECKSUM_BYTES
+      yield content as Buffer
+    } catch (error) {
+      if (!isLoss(error)) throw error
+      at = bytes.indexOf(MAGIC.toString(16), at + 1, 'hex')
+      yield error
+    }
+  }
+}

@@ -1,5 +1,7 @@
-/** Finds, opens and verifies the restore points in a bucket. It needs no cluster, and writes nothing. */
+/** Finds and opens the restore points in a bucket. It needs no cluster, and writes nothing. */
 
+import { isAcceptable, type Loss, refusalText } from '../../../common/restore-losses.ts'
+import { type BackupRole, backupRoles } from '../../../coordination/backup/backup-roles.ts'
 import { partitionKey } from '../../../coordination/backup/cut.ts'
 import { isComplete } from '../../../coordination/backup/upload-plan.ts'
 import { unsupportedLevelProblem } from '../../../coordination/metadata/feature-support.ts'
@@ -8,29 +10,28 @@ import { apply } from '../../../coordination/metadata/image/apply.ts'
 import { emptyImage, type MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Catalog, Manifest, RestorePoint } from '../../../protocol/stored/backup.ts'
-import { type BackupStore, backupKeys, type StoredExtent } from '../../../storage/backup/backup-store.ts'
-import { checkBatches, ExtentReader } from '../../../storage/backup/extent-reader.ts'
+import { type BackupStore, backupKeys } from '../../../storage/backup/backup-store.ts'
 import { UnreadableObject } from '../../../storage/object-store/blocks.ts'
 import { BackupError } from '../../object-store/errors.ts'
 import { metadataRecordOf } from '../../quorum/log/metadata-batches.ts'
-import { fetchWholeCopy } from './tiered-copies.ts'
 
 /** A live cluster may replace its catalog between the listing and the read. */
 const LISTINGS_MAX = 3
-const STEP_BYTES = 64 * 1024 * 1024
-const STEP_EXTENTS_MAX = 1_000
 
 export interface ListedPoint extends RestorePoint, Pick<Catalog, 'clusterId' | 'startedMs'> {
   readonly backupId: string
+  readonly backupRole: BackupRole
   /** Only a cluster knows of damage without reading the point. */
   readonly isDamaged: boolean
 }
 
 export interface PointListing {
-  /** Oldest first. */
+  /** In the order in which their backups started, and within a backup oldest first. */
   readonly points: readonly ListedPoint[]
   /** Why backups in the bucket cannot be read. */
   readonly warnings: readonly string[]
+  /** The same, by backup id. */
+  readonly faults: ReadonlyMap<string, UnreadableObject>
 }
 
 /** Without either, the newest point is meant. */
@@ -47,18 +48,19 @@ export interface OpenedPoint {
 
 const notFound = (message: string): Error => new BackupError(errorCode.RESOURCE_NOT_FOUND, message)
 
-/** Falls back on the previous catalog, with a warning. */
+/** Falls back on an earlier catalog, and reports why. */
 export async function readNewest(
   store: BackupStore,
   keys: readonly string[],
-  warnings: string[],
+  onFault: (error: UnreadableObject) => void,
 ): Promise<Catalog | null> {
-  for (const [index, key] of keys.slice(0, 2).entries()) {
+  for (const [index, key] of keys.entries()) {
     try {
       return await store.readCatalog(key)
     } catch (error) {
       if (!(error instanceof UnreadableObject)) throw error
-      if (index === 0) warnings.push(error.message)
+      if (index === 0) onFault(error)
+      if (error.fault === 'incompatible') break
     }
   }
   return null
@@ -67,19 +69,24 @@ export async function readNewest(
 /** With `backupIds`, other backups in the bucket are ignored. */
 export async function listPoints(store: BackupStore, backupIds?: readonly string[]): Promise<PointListing> {
   for (let listings = 1; ; listings++) {
-    const points: ListedPoint[] = []
-    const warnings: string[] = []
+    const found: Omit<ListedPoint, 'backupRole'>[] = []
+    const faults = new Map<string, UnreadableObject>()
     for (const [backupId, keys] of await store.findCatalogs()) {
-      const catalog = backupIds?.includes(backupId) === false ? null : await readNewest(store, keys, warnings)
+      if (backupIds?.includes(backupId) === false) continue
+      const catalog = await readNewest(store, keys, (error) => faults.set(backupId, error))
       if (catalog === null) continue
       const { clusterId, startedMs } = catalog
-      points.push(
+      found.push(
         ...catalog.points.map((point) => ({ ...point, backupId, clusterId, startedMs, isDamaged: false })),
       )
     }
+    if (faults.size > 0 && listings < LISTINGS_MAX) continue
+
+    const roles = backupRoles(found)
+    const points = found.map((point) => ({ ...point, backupRole: roles.get(point.backupId) as BackupRole }))
     // A clock may have been set back, so the sequence decides within a backup.
     points.sort((a, b) => a.startedMs - b.startedMs || a.sequence - b.sequence)
-    if (warnings.length === 0 || listings === LISTINGS_MAX) return { points, warnings }
+    return { points, faults, warnings: Array.from(faults.values(), ({ message }) => message) }
   }
 }
 
@@ -97,22 +104,6 @@ export function candidatePoints(
   if (pointId !== undefined)
     throw notFound(`There is no restore point ${pointId}. \`sluice backup list\` shows them`)
   throw notFound(`No restore point is that old. The oldest is from ${new Date(oldest.timeMs).toISOString()}`)
-}
-
-/** Refuses to guess if another backup in the bucket may be the one that the operator means. */
-export function choosePoint(listing: PointListing, choice: PointChoice): ListedPoint {
-  const candidates = candidatePoints(listing, choice)
-  const point = candidates[0] as ListedPoint
-  if (choice.pointId !== undefined) return point
-
-  const remedy = 'Choose a point with --point. `sluice backup list --from URL` shows them'
-  if (listing.warnings[0] !== undefined)
-    throw new Error(
-      `${listing.warnings[0]}, and its backup may have a newer point than ${point.id}. ${remedy}`,
-    )
-  if (candidates.some(({ backupId, timeMs }) => backupId !== point.backupId && timeMs > point.startedMs))
-    throw new Error(`Two clusters have written to this bucket at the same time. ${remedy}`)
-  return point
 }
 
 /** Reads the manifest, and checks that it accounts for every offset of every partition. */
@@ -136,29 +127,9 @@ export async function openPoint(store: BackupStore, point: ListedPoint): Promise
   return { point, manifest, image }
 }
 
-/** Those in tiered storage too. They are found once for all steps of a verification. */
-const verifiedExtents = new WeakMap<OpenedPoint, StoredExtent[]>()
-
-/** Reads a bounded part of the point's extents from the index `cursor` on. `nextCursor` is -1 after the last. */
-export async function verifyExtents(
-  store: BackupStore,
-  opened: OpenedPoint,
-  cursor: number,
-): Promise<{ readonly nextCursor: number; readonly verifiedBytes: number }> {
-  const { point, manifest } = opened
-  const all = verifiedExtents.get(opened) ?? []
-  if (!verifiedExtents.has(opened))
-    for (const copy of manifest.partitions)
-      for (const extent of (await fetchWholeCopy(store, copy)).extents) all.push(extent)
-  verifiedExtents.set(opened, all)
-
-  let nextCursor = cursor
-  let verifiedBytes = 0
-  while (nextCursor < Math.min(all.length, cursor + STEP_EXTENTS_MAX) && verifiedBytes < STEP_BYTES)
-    verifiedBytes += all[nextCursor++]?.sizeBytes ?? 0
-
-  const extents = all.slice(cursor, nextCursor)
-  const reader = new ExtentReader(store, point.backupId, extents)
-  for (const extent of extents) checkBatches(point.backupId, extent, await reader.next())
-  return { nextCursor: nextCursor < all.length ? nextCursor : -1, verifiedBytes }
+/** Throws at the first loss that the operator has not accepted, or cannot. */
+export function checkLosses(losses: readonly Loss[], acceptsLoss: boolean): void {
+  const loss = losses.find((one) => !acceptsLoss || !isAcceptable(one))
+  if (loss !== undefined)
+    throw new BackupError(errorCode.CORRUPT_MESSAGE, refusalText(`${loss.topic}-${loss.partition}`, loss))
 }

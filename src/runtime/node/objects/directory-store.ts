@@ -3,8 +3,10 @@
  *
  * The directory must exist. Otherwise a missing mount would put the objects on the disk that they are meant to outlive.
  */
+
 import { mkdir, open, readdir, rename, rm, stat } from 'node:fs/promises'
 import { dirname, join, relative } from 'node:path'
+import { withBlame } from '../../../common/failures.ts'
 import type { Clock } from '../../clock.ts'
 import type { ByteRange, ObjectStore } from '../../objects/object-store.ts'
 
@@ -27,6 +29,7 @@ export class DirectoryStore implements ObjectStore {
   readonly #root: string
   readonly #waiting = new Set<() => void>()
   #callCount = 0
+  #wasFound = false
 
   constructor(clock: Clock, root: string) {
     this.url = `file://${root}`
@@ -94,7 +97,7 @@ export class DirectoryStore implements ObjectStore {
     return new Promise((resolve, reject) => {
       const timer = this.#clock.schedule(TIMEOUT_MS, () => {
         this.#waiting.delete(start)
-        reject(new Error(`${this.url} did not respond within ${TIMEOUT_MS} ms`))
+        reject(withBlame(new Error(`${this.url} did not respond within ${TIMEOUT_MS} ms`), 'transient'))
       })
       const start = (): void => {
         this.#waiting.delete(start)
@@ -116,9 +119,11 @@ export class DirectoryStore implements ObjectStore {
 
   async #checkRoot(): Promise<void> {
     await stat(this.#root).catch((error) => {
-      throw isMissing(error)
-        ? new Error(`The directory ${this.#root} does not exist. Create or mount it.`)
-        : error
+      if (!isMissing(error)) throw error
+      // A directory that was there may be mounted again. One that never was is more likely misspelt.
+      const absent = new Error(`The directory ${this.#root} does not exist. Create or mount it.`)
+      throw withBlame(absent, this.#wasFound ? 'transient' : 'setup')
     })
+    this.#wasFound = true
   }
 }
