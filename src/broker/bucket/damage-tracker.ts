@@ -1,4 +1,5 @@
 /** Keeps the backup leader's list of unreadable objects, repairs them, and publishes what they cost. */
+
 import { messageOf } from '../../common/errors.ts'
 import { bucketEntry } from '../../coordination/object-store/bucket-state.ts'
 import { checkObject, UnreadableObject } from '../../storage/object-store/blocks.ts'
@@ -6,6 +7,7 @@ import { publishEntries } from '../object-store/bucket-commits.ts'
 import { type DamageReport, type Fault, faultText, reportDamage } from './damage-report.ts'
 import type { BucketEnvironment, Pace } from './environment.ts'
 import { earliestState, ObjectRepair } from './object-repair.ts'
+import { type CorruptPart, fetchCorruptParts, isPartlyGivenUp, narrowTo } from './partial-losses.ts'
 import { type Reference, ReferenceFinder, type References } from './references.ts'
 
 /** What S3 lists with one request. */
@@ -20,6 +22,8 @@ interface Finding {
   /** The object is read again, and repaired, when this has counted down. */
   roundsLeft: number
   attempts: number
+  /** Of a segment, as of its last read. */
+  corruptParts?: readonly CorruptPart[] | undefined
 }
 
 /** The prefix of the backup or the owner that the object belongs to. */
@@ -98,10 +102,14 @@ export class DamageTracker {
       found.size === 0 ? { points: [], byKey: new Map<string, Reference>() } : await this.#finder.find()
 
     const faults = new Map<string, Fault>()
+    const byKey = new Map<string, Reference>()
     for (const [key, finding] of found) {
       const reference = references.byKey.get(key)
       if (reference === undefined) this.#findings.delete(key)
-      else if (!(await this.#isDispensable(reference))) faults.set(key, finding.fault)
+      const affected = reference && (await this.#narrow(reference, finding))
+      if (!affected || (await this.#isDispensable(affected))) continue
+      faults.set(key, finding.fault)
+      byKey.set(key, affected)
     }
     const fresh = [...found].filter(([key, { isLogged }]) => faults.has(key) && !isLogged)
     for (const [, finding] of fresh) finding.isLogged = true
@@ -110,7 +118,7 @@ export class DamageTracker {
         `Found ${fresh.length} damaged objects. ${faultText(fresh[0][0], fresh[0][1].fault)}. Check the bucket's lifecycle rules.`,
       )
 
-    const report = reportDamage(services.quorum.image, references, faults)
+    const report = reportDamage(services.quorum.image, { ...references, byKey }, faults)
     await publishEntries(services, {
       damage: report.entry,
       ...(report.entry === null && { acceptedPoints: null }),
@@ -158,6 +166,12 @@ export class DamageTracker {
       finding.roundsLeft = Math.min(RETRY_ROUNDS_MAX, 2 ** finding.attempts++)
   }
 
+  async #narrow(reference: Reference, finding: Finding): Promise<Reference | null> {
+    if (finding.fault !== 'corrupt' || !isPartlyGivenUp(reference)) return reference
+    finding.corruptParts ??= await fetchCorruptParts(this.#env.backups.store, reference.segment)
+    return narrowTo(reference, finding.corruptParts)
+  }
+
   /** Readers rebuild the manifest of a tiered partition. */
   async #isDispensable(reference: Reference): Promise<boolean> {
     return (
@@ -168,7 +182,7 @@ export class DamageTracker {
 
   note(key: string, fault: Fault): void {
     const known = this.#findings.get(key)
-    if (known !== undefined) known.fault = fault
+    if (known !== undefined) Object.assign(known, { fault, corruptParts: undefined })
     else this.#findings.set(key, { fault, isLogged: false, roundsLeft: 0, attempts: 0 })
   }
 }
