@@ -151,7 +151,7 @@ it('cannot read an archived object until it is written again', async () => {
 
 describe('the reader of tiered records', () => {
   async function readerOf(endOffsets: number[], cacheBytes: number) {
-    const { store, borrowed } = instantStore()
+    const { store, memory, borrowed } = instantStore()
     const clock = manualClock()
     const reader = new TierReader({
       clock,
@@ -184,7 +184,7 @@ describe('the reader of tiered records', () => {
       throw new Error(`Offset ${offset} stays unreadable`)
     }
     await write(endOffsets)
-    return { reader, borrowed, write, read }
+    return { reader, memory, borrowed, write, read }
   }
   const offsetOf = ({ buffers }) => BATCHES.findIndex((batch) => batch.equals(buffers[0]))
 
@@ -194,6 +194,21 @@ describe('the reader of tiered records', () => {
     expect(slices.map(offsetOf)).toEqual([0, 1, 2, 3])
     for (const slice of slices) slice.release()
     expect([borrowed.size, offsetOf(await read(3))]).toEqual([1, 3])
+  })
+
+  it('asks the gate only for a batch above the limit, and does not pass one that is refused', async () => {
+    const { reader, read } = await readerOf([1, 2], 1e7)
+    await read(0)
+    const options = { upperBoundOffset: 10, atLeastOneBatch: true, gate: { admitsOversized: () => false } }
+    expect(reader.read('m', 0, { ...options, sizeBytesMax: 1 })).toMatchObject({ buffers: [], nextOffset: 0 })
+    expect(offsetOf(reader.read('m', 0, { ...options, sizeBytesMax: BATCHES[0].length }))).toBe(0)
+  })
+
+  it('fails a search only if it needs a lost segment', async () => {
+    const { reader, memory } = await readerOf([2], 1e7)
+    memory.objects.clear()
+    expect(await reader.findTimestamp('m', { timestampMs: 0, startOffset: 2 })).toBeNull()
+    await expect(reader.findTimestamp('m', { timestampMs: 0, startOffset: 1 })).rejects.toThrow('is missing')
   })
 
   it('holds a block only during the search for a timestamp', async () => {
