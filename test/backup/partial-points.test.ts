@@ -233,7 +233,8 @@ describe('a corrupt log without another replica', () => {
 
   it('is still backed up completely if the copy has the corrupt records', async () => {
     using stage = await startWithLone()
-    const values = range(10, 24).map((number) => `value-${number}`)
+    // Enough points for a merge, which reads the corrupt records again.
+    const values = range(10, 80).map((number) => `value-${number}`)
     for (const value of values) {
       await send(stage, 'lone', [value])
       await json(stage, 'backup create')
