@@ -35,6 +35,8 @@ export interface ReplicaRoles {
   slowestFollowerOffset(log: Log): number
 }
 
+const POSTPONED_MS = 250
+
 const UNREPLICATED: ReplicaRoles = {
   isFollower: () => false,
   uploadedOffset: () => null,
@@ -59,6 +61,8 @@ export class CleanupScheduler {
   #isDropping = false
   /** The uploaded offset of each tiered log when `dropUploaded` last looked at it. */
   readonly #droppedAt = new WeakMap<Log, number>()
+  /** The logs whose retention met a pause, and whether it was to roll expired segments. */
+  readonly #postponed = new Map<Log, boolean>()
 
   constructor(manager: LogManager, clock: Clock, logger: EventLog, options: CleanupOptions) {
     this.#manager = manager
@@ -122,9 +126,26 @@ export class CleanupScheduler {
   }
 
   #applyRetentionTo(log: Log, rollsExpired: boolean): number {
+    if (log.cleanup.isPaused) this.#postpone(log, rollsExpired)
     const endOffset = this.#roles.uploadedOffset(log)
     const uploaded = endOffset === null ? null : { endOffset, rollsExpired }
     return log.cleanup.applyRetention(this.#clock.wallMs(), this.#roles.isFollower(log), uploaded)
+  }
+
+  /** A restore point pauses cleanup for seconds, which must not delay retention by a whole interval. */
+  #postpone(log: Log, rollsExpired: boolean): void {
+    if (this.#postponed.size === 0)
+      this.#clock.schedule(POSTPONED_MS, () => void this.#run(() => this.#applyPostponed()))
+    this.#postponed.set(log, rollsExpired || this.#postponed.get(log) === true)
+  }
+
+  async #applyPostponed(): Promise<void> {
+    const due = new Map(this.#postponed)
+    this.#postponed.clear()
+    await this.#forEachLog((log) => {
+      const rollsExpired = due.get(log)
+      if (this.#isRunning && rollsExpired !== undefined) this.#applyRetentionTo(log, rollsExpired)
+    })
   }
 
   /** Never rejects. */

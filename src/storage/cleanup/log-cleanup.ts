@@ -90,6 +90,10 @@ export class LogCleanup {
     return () => void this.#pauseCount--
   }
 
+  get isPaused(): boolean {
+    return this.#pauseCount > 0
+  }
+
   /** Returns the number of bytes freed. */
   applyRetention(nowMs: number, isFollower = false, uploaded: UploadedPrefix | null = null): number {
     const { state } = this.#log
