@@ -49,8 +49,9 @@ it.each([
   const downloadsToThisThread = vi.spyOn(store.objects, 'get')
   expect((await readBlocks(store, key)).map(String)).toEqual(texts)
   expect((await readBlocks(store, key, blocks[2])).map(String)).toEqual(['small'])
-  expect((await store.readSpan(segment, [blocks[1], blocks[3]])).map(String)).toEqual(['', texts[3]])
-  expect(String(await store.readBlock(segment, blocks[2]))).toBe('small')
+  const read = async (...span) => (await store.borrowSpan(segment, span)).map(({ bytes }) => String(bytes))
+  expect(await read(blocks[1], blocks[3])).toEqual(['', texts[3]])
+  expect(await read(blocks[2])).toEqual(['small'])
   expect(await checkObject(store, key)).toBe(draft.sizeBytes)
   expect(downloadsToThisThread).not.toHaveBeenCalled()
 

@@ -116,11 +116,11 @@ async function create(
     `Created the restore point ${describePoint(point)}`,
     pointRow(point),
   )
-  if (point.staleCount === 0) return
 
   // A script that goes on to destroy the cluster relies on a point with every record.
-  warn(terminal, partialPointWarning(point))
-  terminal.setExitCode(1)
+  if (point.staleCount > 0) warn(terminal, partialPointWarning(point))
+  if (point.isDamaged) warn(terminal, 'The point needs a damaged object. See `sluice bucket status`.')
+  if (point.staleCount > 0 || point.isDamaged) terminal.setExitCode(1)
 }
 
 async function list({ terminal }: CliContext, source: Points, { output }: ClusterFlags): Promise<void> {
@@ -145,6 +145,7 @@ async function list({ terminal }: CliContext, source: Points, { output }: Cluste
     'topics',
     'size',
     ...(points.some(({ staleCount }) => staleCount > 0) ? ['stale'] : []),
+    ...(points.some(({ isDamaged }) => isDamaged) ? ['isDamaged'] : []),
     ...(hasSeveralBackups ? ['backupId', 'backupRole'] : []),
   ])
 }
@@ -180,7 +181,12 @@ async function verify(
     losses.length === 0
       ? `Verified the restore point ${describePoint(point)}`
       : `The restore point ${point.id} is damaged: it cannot supply ${lossAmount(losses)}.`
-  const fields = { ...pointRow(point), verifiedBytes, losses: lossesByPartition(losses) }
+  const fields = {
+    ...pointRow(point),
+    isDamaged: losses.length > 0,
+    verifiedBytes,
+    losses: lossesByPartition(losses),
+  }
   await printResult(terminal, flags.output, summary, fields)
   if (losses.length > 0) terminal.setExitCode(1)
 }

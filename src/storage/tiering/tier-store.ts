@@ -56,22 +56,7 @@ export class TierStore {
     return decodeObject(key, tierIndex, await readBlocks(this, key, range))
   }
 
-  /** Returns whole batches. */
-  async readBlock(segment: RemoteSegment, block: IndexedBlock): Promise<Buffer> {
-    const [batches] = await this.readSpan(segment, [block])
-    return batches as Buffer
-  }
-
-  /** Like `readBlock` for ascending blocks, with one request. */
-  async readSpan(segment: RemoteSegment, blocks: readonly IndexedBlock[]): Promise<Buffer[]> {
-    return (await this.borrowSpan(segment, blocks)).map((borrowed) => {
-      const batches = Buffer.from(borrowed.bytes)
-      borrowed.release()
-      return batches
-    })
-  }
-
-  /** Like `readSpan`, without a copy. The caller releases each result. */
+  /** Returns the batches of ascending blocks, with one request. The caller releases each result. */
   async borrowSpan(segment: RemoteSegment, blocks: readonly IndexedBlock[]): Promise<PooledBuffer[]> {
     const buffers: PooledBuffer[] = []
     const targets = blocks.map(({ position, sizeBytes }) => {

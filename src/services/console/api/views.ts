@@ -373,6 +373,8 @@ const restorePointView = s.object({
   id: s.string,
   timeMs: s.number,
   isRequested: s.boolean,
+  isDamaged: s.boolean,
+  staleCount: s.integer,
   topicCount: s.integer,
   sizeBytes: s.number,
 })

@@ -42,7 +42,15 @@ export function addBackupRoutes(add: AddEndpoint): void {
         throw error instanceof ClientError ? error : new HttpError(504, 'The object store does not respond.')
       },
     )
-    const views = points.map(({ backupId: _backup, clusterId: _cluster, ...point }) => point)
+    const views = points.map(({ id, timeMs, isRequested, isDamaged, staleCount, topicCount, sizeBytes }) => ({
+      id,
+      timeMs,
+      isRequested,
+      isDamaged,
+      staleCount,
+      topicCount,
+      sizeBytes,
+    }))
     return { points: views.toReversed(), warnings }
   })
   add('backup/create', async ({ session: { cluster } }) => {

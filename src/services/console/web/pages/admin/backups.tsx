@@ -14,9 +14,11 @@ const COLUMNS: readonly Column<RestorePointView>[] = [
   {
     title: 'Point',
     value: ({ id }) => id,
-    cell: ({ id, isRequested }) => (
+    cell: ({ id, isRequested, isDamaged, staleCount }) => (
       <>
-        <code>{id}</code> {isRequested && <Badge>Requested</Badge>}
+        <code>{id}</code> {isRequested && <Badge>Requested</Badge>}{' '}
+        {isDamaged && <Badge tone="bad">Damaged</Badge>}{' '}
+        {staleCount > 0 && <Badge tone="warning">Partial</Badge>}
       </>
     ),
   },
