@@ -201,6 +201,20 @@ describe('a tiered segment', () => {
     expect(await archive.numbers()).toEqual([...range(0, 10), ...range(20, 55)])
   })
 
+  it('that is lost keeps the last good point from expiring', async () => {
+    using archive = await startEmpty({
+      settings: { ...VERIFYING, ...BACKED_UP, 'backup.retention.ms': '10000' },
+    })
+    await archive.write(0, 5)
+    const { id } = await archive.json('backup create')
+    await archive.write(5, 35)
+    await archive.untilLocalStart(20)
+    archive.store.objects.delete(archive.keys('.0-10.segment')[0])
+    await archive.simulation.pass(40_000)
+    await archive.json(`topic restore t --as copy --point ${id}`)
+    expect(await archive.numbers('copy')).toEqual(range(0, 5))
+  })
+
   it('that only an old point needs damages that point alone', async () => {
     using archive = await startArchive({ settings: { ...VERIFYING, 'backup.enable': 'true' } })
     const point = await archive.json('backup create')

@@ -8,6 +8,7 @@
  * 2. A term reads the highest catalog after it has begun, and writes its own before it has anything uploaded.
  * 3. Only `backup-sweeper.ts` deletes.
  */
+
 import { assert } from '../../common/assert.ts'
 import type { Expiry } from '../../coordination/backup/backup-state.ts'
 import { partialPointOf } from '../../coordination/backup/backup-status.ts'
@@ -27,6 +28,8 @@ import {
   withoutExpired,
 } from '../../coordination/backup/point-retention.ts'
 import { extentsAfter, mergeOffset, sizeOf } from '../../coordination/backup/upload-plan.ts'
+import { bucketEntry } from '../../coordination/object-store/bucket-state.ts'
+import { includesPoint } from '../../coordination/object-store/point-runs.ts'
 import type { PartitionReport, UploadRequest } from '../../protocol/extensions/backup.ts'
 import {
   AS_OF_POINT,
@@ -270,10 +273,18 @@ export class Ledger {
 
   #retain(points: readonly RestorePoint[]): RestorePoint[] {
     const { services, term } = this.#env
+    // A damaged point cannot replace the last good one, which may have the only copy of the lost records.
+    const damaged = bucketEntry(services.quorum.image, 'damage')?.points
+    const good = points.filter(
+      ({ sequence }) => !includesPoint(damaged, { backupId: this.backupId, sequence }),
+    )
     return retainedPoints(points, {
       nowMs: services.world.calendar.wallMs(),
       retentionMs: services.settings.number('backup.retention.ms'),
-      pinnedIds: term.state.restores.map(({ pointId }) => pointId),
+      pinnedIds: [
+        ...term.state.restores.map(({ pointId }) => pointId),
+        ...good.slice(-1).map(({ id }) => id),
+      ],
     })
   }
 }
