@@ -19,13 +19,18 @@ import {
   parseMarks,
   withNextMark,
 } from '../../src/coordination/object-store/writer-marks.ts'
-import { coveringStates, needsSegment, withLostRanges } from '../../src/coordination/tiering/segment-needs.ts'
+import {
+  coveringStates,
+  needsSegment,
+  withLostRanges,
+  withoutLostRange,
+} from '../../src/coordination/tiering/segment-needs.ts'
 import { isExactCover, isPinned, judgeObject } from '../../src/coordination/tiering/sweep-plan.ts'
 import { BatchField } from '../../src/protocol/records/batch.ts'
 import { buildBatch } from '../../src/protocol/records/builder.ts'
 import { openBlocks, sealBlock } from '../../src/storage/object-store/blocks.ts'
 import { joinPack, rebuildSegment, sealRange } from '../../src/storage/object-store/object-rewrite.ts'
-import { agreesWith } from '../../src/storage/tiering/manifest-rebuild.ts'
+import { agreesWith, isPlaceholder, spliceSegments } from '../../src/storage/tiering/manifest-rebuild.ts'
 import { range } from '../tiering/support/archive.ts'
 
 const idOf = (name) => String(name).padStart(22, '_')
@@ -242,6 +247,30 @@ describe('a repair', () => {
       false,
       false,
       false,
+    ])
+  })
+
+  it('replaces only the offsets that were uploaded again', () => {
+    const segmentsOf = (...all) => all.map(([baseOffset, endOffset]) => ({ baseOffset, endOffset, id: 'x' }))
+    const splice = (added) =>
+      spliceSegments(segmentsOf([0, 10], [10, 40], [40, 50]), segmentsOf(added)).map(
+        (one) => `${one.baseOffset}-${one.endOffset}${isPlaceholder(one) ? ' lost' : ''}`,
+      )
+    expect(splice([20, 30])).toEqual(['0-10', '10-20 lost', '20-30', '30-40 lost', '40-50'])
+    expect(splice([10, 40])).toEqual(['0-10', '10-40', '40-50'])
+    expect(
+      withoutLostRange(
+        {
+          lostRanges: [
+            [0, 5],
+            [10, 40],
+          ],
+        },
+        [10, 30],
+      ),
+    ).toEqual([
+      [0, 5],
+      [30, 40],
     ])
   })
 

@@ -52,17 +52,23 @@ describe('the marker', () => {
   })
 
   it('is not written to a bucket that lacks every object, until an operator accepts their loss', async () => {
-    using archive = await startArchive()
-    archive.store.objects.clear()
+    using archive = await startArchive({ settings: BACKED_UP })
+    await archive.alter({ 'local.retention.bytes': '-2' })
+    for (const key of archive.keys('tiered/')) archive.store.objects.delete(key)
+    await restart(archive)
     await archive.write(55, 85)
     await archive.simulation.pass(SWEPT_MS)
     await untilWarning(archive, 'with which tiered storage began')
     expect(archive.keys('tiered/')).toEqual([])
 
     await archive.json('bucket accept-loss --execute')
-    await archive.untilLocalStart(70)
+    await archive.until(() => archive.stateOf().endOffset === 80)
+    await archive.alter({ 'local.retention.bytes': '1000000' })
+    await archive.write(85, 95)
+    await archive.simulation.pass(SWEPT_MS)
+    await archive.untilLocalStart(80)
     await untilQuiet(archive)
-    expect(await archive.numbers()).toEqual(range(40, 85))
+    expect(await archive.numbers()).toEqual(range(40, 95))
   })
 
   it('is not written by a broker with another bucket', async () => {

@@ -88,7 +88,7 @@ export class ReferenceFinder {
     // The states of one directory and backup are of one history, so their manifests agree where they overlap.
     const { backupId } = backupStateOf(image)
     const historyOf = ({ state, point }: TierUser): string =>
-      `${state.manifestKey?.replace(/[^/]+$/, '')}${point?.backupId ?? backupId}`
+      `${state.manifestKey?.replace(/[^/]+$/, '')}${point?.backupId ?? backupId}/${state.spliceCount ?? 0}`
     const unread = new Set(this.#manifests.keys())
     for (const related of Map.groupBy(users, historyOf).values()) {
       const states = coveringStates(related.map(({ state }) => state))

@@ -25,7 +25,7 @@ export interface UploadRange {
   readonly revision: number
   readonly leaderEpoch: number
   readonly fromOffset: number
-  /** A segment's base offset, at or below the last stable offset. */
+  /** A batch's base offset, at or below the last stable offset. */
   readonly boundOffset: number
 }
 

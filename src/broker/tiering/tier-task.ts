@@ -4,17 +4,21 @@
  *
  * A step plans from the committed state alone, so any leader can continue after a failure at any point.
  */
+
 import { assert } from '../../common/assert.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
+import { withoutLostRange } from '../../coordination/tiering/segment-needs.ts'
 import {
   directoryOf,
   emptyTier,
+  type OffsetRange,
   type TierState,
   withManifest,
   withStart,
 } from '../../coordination/tiering/tier-state.ts'
 import { type RemoteSegment, tierKeys } from '../../protocol/stored/tier.ts'
 import { randomUuid } from '../../runtime/random.ts'
+import { spliceSegments } from '../../storage/tiering/manifest-rebuild.ts'
 import { mayExpire, planTotalRetention } from '../../storage/tiering/total-retention.ts'
 import { retryable } from '../object-store/errors.ts'
 import type { Partition } from '../partitions/partition.ts'
@@ -63,6 +67,10 @@ export class TierTask {
     if (log.logStartOffset > state.endOffset) return () => this.#skipGap()
     if (this.#env.services.world.calendar.monotonicMs() >= this.#retentionDueMs)
       return () => this.#applyRetention(state)
+    const lost = state.lostRanges?.find(
+      ([, toOffset]) => toOffset > log.logStartOffset && toOffset <= log.lastStableOffset,
+    )
+    if (lost !== undefined) return () => this.#uploadAgain(state, lost)
     const boundOffset = log.segmentAt(log.lastStableOffset).baseOffset
     if (tiering.copies && boundOffset > state.endOffset)
       return compacts ? refuseCompacted : () => this.#upload(state, boundOffset)
@@ -140,15 +148,39 @@ export class TierTask {
   async #upload(state: TierState, boundOffset: number): Promise<void> {
     const ownerId = await this.#env.owner.check()
     const before = await this.#env.reader.fetchManifest(state.manifestKey)
+    const added = await this.#uploadRange(state, ownerId, state.endOffset, boundOffset)
+    await this.#commitManifest(state, ownerId, [...before, ...added])
+  }
+
+  /** The log still has offsets that an operator gave up, because their objects could not be repaired in place. */
+  async #uploadAgain(state: TierState, [lostOffset, boundOffset]: OffsetRange): Promise<void> {
+    const ownerId = await this.#env.owner.check()
+    const before = await this.#env.reader.fetchManifest(state.manifestKey)
+    const fromOffset = Math.max(lostOffset, this.#partition.log.logStartOffset)
+    const added = await this.#uploadRange(state, ownerId, fromOffset, boundOffset)
+    const toOffset = (added.at(-1) as RemoteSegment).endOffset
+
+    await this.#commitManifest(state, ownerId, spliceSegments(before, added), (current) => ({
+      lostRanges: withoutLostRange(current, [fromOffset, toOffset]),
+      spliceCount: (current.spliceCount ?? 0) + 1,
+    }))
+  }
+
+  async #uploadRange(
+    state: TierState,
+    ownerId: string,
+    fromOffset: number,
+    boundOffset: number,
+  ): Promise<RemoteSegment[]> {
     const added = await new SegmentUpload(this.#env, this.#partition, {
       directory: this.#directoryOf(ownerId, state),
       revision: state.revision + 1,
       leaderEpoch: this.#leaderEpoch,
-      fromOffset: state.endOffset,
+      fromOffset,
       boundOffset,
     }).run()
-    assert(added[0]?.baseOffset === state.endOffset, 'an upload continues the committed segments')
-    await this.#commitManifest(state, ownerId, [...before, ...added])
+    assert(added[0]?.baseOffset === fromOffset, 'an upload begins where the committed segments lack records')
+    return added
   }
 
   /** A restored cluster begins with a manifest of its source, which deletes it after its next upload. */
@@ -157,7 +189,12 @@ export class TierTask {
     await this.#commitManifest(state, ownerId, await this.#env.reader.fetchManifest(state.manifestKey))
   }
 
-  async #commitManifest(base: TierState, ownerId: string, segments: readonly RemoteSegment[]): Promise<void> {
+  async #commitManifest(
+    base: TierState,
+    ownerId: string,
+    segments: readonly RemoteSegment[],
+    changesOf?: (current: TierState) => Partial<TierState>,
+  ): Promise<void> {
     const { services, store, reader, owner } = this.#env
     assert(
       segments.every(({ baseOffset }, index) => baseOffset >= (segments[index - 1]?.endOffset ?? 0)),
@@ -177,7 +214,7 @@ export class TierTask {
       // The objects were written for the next revision of this very state, and a sweep may delete them after any other.
       const isSame = state?.generation === base.generation && state.revision === base.revision
       if (!isSame || owner.id !== ownerId) throw retryable('The state changed during the upload')
-      return withManifest(state, revision, key, segments)
+      return { ...withManifest(state, revision, key, segments), ...changesOf?.(state) }
     })
   }
 

@@ -38,3 +38,15 @@ export function withLostRanges(
   }
   return merged
 }
+
+export function withoutLostRange(
+  { lostRanges = [] }: TierState,
+  [fromOffset, toOffset]: OffsetRange,
+): OffsetRange[] {
+  return lostRanges
+    .flatMap(([from, to]): OffsetRange[] => [
+      [from, Math.min(to, fromOffset)],
+      [Math.max(from, toOffset), to],
+    ])
+    .filter(([from, to]) => from < to)
+}

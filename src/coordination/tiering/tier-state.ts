@@ -41,6 +41,8 @@ export interface TierState {
   readonly prefersLog?: boolean | undefined
   /** The offsets whose objects an operator has given up, in order. Consumers skip them. */
   readonly lostRanges?: readonly OffsetRange[]
+  /** How often lost offsets were uploaded again. States that differ in it have other segments at the same offsets. */
+  readonly spliceCount?: number
 }
 
 export interface TieredPartition {

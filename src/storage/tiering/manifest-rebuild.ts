@@ -44,6 +44,24 @@ export function isPlaceholder({ id }: RemoteSegment): boolean {
   return id === ZERO_UUID
 }
 
+/** Puts consecutive segments in the place of lost ones. What remains of those becomes placeholders. */
+export function spliceSegments(
+  before: readonly RemoteSegment[],
+  added: readonly RemoteSegment[],
+): RemoteSegment[] {
+  const { baseOffset } = added[0] as RemoteSegment
+  const { endOffset } = added.at(-1) as RemoteSegment
+  const below = before.filter((one) => one.baseOffset < baseOffset)
+  const above = before.filter((one) => one.endOffset > endOffset)
+  return [
+    ...below.map((one) =>
+      one.endOffset > baseOffset ? placeholderFor(one.baseOffset, baseOffset, one) : one,
+    ),
+    ...added,
+    ...above.map((one) => (one.baseOffset < endOffset ? placeholderFor(endOffset, one.endOffset, one) : one)),
+  ]
+}
+
 /** Reads the manifest, or rebuilds it. Retention counts the age of rebuilt segments without timestamps from `uploadedMs`. */
 export async function fetchSegments(
   store: TierStore,
