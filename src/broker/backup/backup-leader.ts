@@ -42,7 +42,6 @@ interface Session extends LedgerEnvironment {
   readonly taker: PointTaker
   readonly sweeper: BackupSweeper
   pointDueMs: number
-  writtenMs: number
   sweptMs: number
   pointsUntilSweep: number
 }
@@ -171,7 +170,7 @@ export class BackupLeader {
   async #openSession(env: LedgerEnvironment): Promise<Session> {
     const ledger = await openLedger(env, this.#identity)
     const nowMs = this.#services.world.clock.monotonicMs()
-    const times = { pointDueMs: nowMs, writtenMs: nowMs, sweptMs: nowMs }
+    const times = { pointDueMs: nowMs, sweptMs: nowMs }
     const taker = new PointTaker(env, ledger, this.#clients)
     const sweeper = new BackupSweeper(env, ledger, this.#guard)
     return { ...env, ledger, taker, sweeper, ...times, pointsUntilSweep: 0 }
@@ -203,10 +202,9 @@ export class BackupLeader {
     const isUrgent = this.#isPointRequested(ledger) || term.state.restores.length > 0
     taker.spreadMs = isUrgent ? 0 : spreadMsOf(intervalMs)
     if (!(await taker.catchUp())) {
-      if (clock.monotonicMs() - session.writtenMs < intervalMs) return 0
+      if (clock.monotonicMs() - ledger.writtenMs < intervalMs) return 0
       await ledger.write(null)
       await term.commit({ pendingBytes: taker.pendingBytes, problem: null })
-      session.writtenMs = clock.monotonicMs()
       return 0
     }
 
@@ -239,7 +237,6 @@ export class BackupLeader {
     })
     await ledger.write(point)
     session.pointDueMs = startMs + intervalMs
-    session.writtenMs = clock.monotonicMs()
     if (hadProblem) log.info(`Backups work again: wrote the restore point ${point.id}`, { point: point.id })
 
     if (--session.pointsUntilSweep <= 0 && (await session.sweeper.sweep(intervalMs)))

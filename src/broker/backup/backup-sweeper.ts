@@ -16,7 +16,7 @@ import type { Ledger, LedgerEnvironment } from './ledger.ts'
 
 /** Other keys are not Sluice's. A directory store may leave a partial file. */
 const DATA_KEY = /^backups\/data\/[\w-]{22}\/(manifests|packs)\/[\w-]{22}(\.partial)?$/
-/** A shorter failure never costs the newest point anything. */
+/** A shorter failure never deletes what the catalog lists. */
 const FAILING_MS_MIN = 30_000
 const FAILURE_LENGTH_MAX = 500
 
@@ -61,7 +61,9 @@ export class BackupSweeper {
 
     const data = await store.objects.list(backupKeys.data(ledger.backupId))
     const catalogs = await ledger.listCatalogs()
-    await term.commit({ expired: ledger.expiry() })
+    // A restore without the cluster knows only the catalog, so points expire ahead of it only if none can be written.
+    const isStuck = clock.monotonicMs() - ledger.writtenMs >= FAILING_MS_MIN
+    await term.commit(isStuck ? { expired: ledger.expiry() } : {})
 
     const needed = await this.#neededKeys(expiredTopicIds)
     const recorded = new Set(this.#keysOf(ledger.catalog))

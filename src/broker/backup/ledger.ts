@@ -78,6 +78,8 @@ export function nameOfCatalog(key: string): string {
 export class Ledger {
   /** This term has written a catalog. */
   hasWritten = false
+  /** When it last did, or else when it began. */
+  writtenMs: number
   readonly backupId: string
   readonly #env: LedgerEnvironment
   /** By `partitionKey`. They run ahead of the catalog's manifest. */
@@ -101,6 +103,7 @@ export class Ledger {
     copies: readonly PartitionCopy[],
   ) {
     this.backupId = backupId
+    this.writtenMs = env.services.world.clock.monotonicMs()
     this.#env = env
     this.#catalog = catalog
     this.#catalogKey = catalogKey
@@ -253,6 +256,7 @@ export class Ledger {
     })
     this.#confirmedPoints = points
     this.hasWritten = true
+    this.writtenMs = services.world.clock.monotonicMs()
   }
 
   /** Newest first. If another cluster has written one, this backup ends: the two would delete each other's objects. */
