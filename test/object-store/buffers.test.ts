@@ -265,6 +265,12 @@ describe('the cache', () => {
     expect([await load('d'), evicted, cache.sizeBytes]).toEqual(['d', ['b', 'c'], 20])
   })
 
+  it('takes a given value once, and only if it fits', () => {
+    const { cache, get } = cacheOf()
+    for (const key of 'aabc') cache.set(key, key)
+    expect([cache.sizeBytes, get('b').value]).toEqual([20, 'b'])
+  })
+
   it('leaves half of its room to waiting readers', () => {
     const { cache } = cacheOf()
     expect(['a', 'a', 'b'].map((key) => cache.prefetch(key, 10, async () => key))).toEqual([
