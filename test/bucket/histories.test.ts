@@ -1,5 +1,7 @@
 /** A bucket that knows more than the metadata: after a recovery, on rolled-back disks, and beside a copy of the cluster. */
+
 import { describe, expect, it } from 'vitest'
+import { RESTORE } from '../backup/support/shop.ts'
 import {
   createArchive,
   range,
@@ -107,6 +109,37 @@ describe('a recovery', () => {
     expect(await archive.numbers()).toEqual(range(0, 30))
   })
 
+  it('saves the part of a lost segment that the log has', async () => {
+    using archive = await startBehind()
+    archive.store.objects.delete(archive.keys('.10-20.segment')[0])
+    await recoverFromThird(archive)
+    await untilWarning(archive, 'unreadable records')
+    await archive.json('bucket accept-loss --execute')
+    expect(await archive.numbers()).toEqual([...range(0, 15), ...range(20, 30)])
+  })
+
+  it('applies an outdated retention only when an operator has resumed it, even without marks', async () => {
+    using archive = await startEmpty({
+      nodes: 3,
+      replicas: [[1, 2, 3]],
+      configs: { 'retention.bytes': '1000000' },
+    })
+    await archive.until(() => archive.stateOf(3) !== null)
+    await archive.run(archive.simulation.node(3).stop())
+    await archive.alter({ 'retention.bytes': '-1' })
+    await archive.write(0, 35)
+    await untilUploaded(archive, 30)
+    for (const key of archive.keys('writers/')) archive.store.objects.delete(key)
+    await recoverFromThird(archive)
+    await archive.simulation.pass(SWEPT_MS)
+    expect(await archive.numbers()).toEqual(range(0, 30))
+
+    expect((await archive.sluice('bucket discard --execute')).output).toContain(
+      'retention of tiered topics applies again',
+    )
+    await archive.until(async () => (await archive.offsetAt(-2)) === 20)
+  })
+
   it('adopts the segments behind a lost one, and reports the gap', async () => {
     using archive = await startBehind()
     await archive.write(35, 45)
@@ -157,7 +190,7 @@ describe('disks that were rolled back', () => {
     await archive.simulation.pass(SWEPT_MS)
     await untilWarning(archive, 'newer history')
     expect((await archive.sluice('bucket discard')).output).toMatch(
-      /delete 3 tiered objects.*Nothing was changed/s,
+      /delete 2 tiered objects.*Nothing was changed/s,
     )
     expect(deleted).toEqual([])
 
@@ -217,8 +250,17 @@ describe('disks that were rolled back', () => {
     await fill(archive, 'later', 0, 15)
     await archive.simulation.pass(2_000)
     const lost = await archive.json('backup create')
+    const topicId = archive.imageOf().topicIds.get('later')
+    archive.store.faults = { refuses: ['put'] }
+    for (const key of archive.keys('writers/')) archive.store.objects.delete(key)
     await rollBack()
-    expect((await archive.json('backup create')).backupId).not.toBe(lost.backupId)
+    await untilWarning(archive, 'newer history')
+    expect((await archive.sluice(`bucket discard --prefix backups/data/${lost.backupId}`)).errors).toContain(
+      'no complete point yet',
+    )
+    expect((await bucketStatus(archive)).held).toMatchObject([{ topicId, toOffset: 10 }])
+    archive.store.faults = {}
+    await archive.until(async () => (await archive.json('backup create')).backupId !== lost.backupId)
 
     await archive.simulation.pass(SWEPT_MS)
     await archive.json('bucket discard --execute')
@@ -315,6 +357,27 @@ describe('a copy that runs beside its original', () => {
     copy.simulation.node(1).kill()
     await original.simulation.start()
     expect((await original.numbers()).slice(0, 55)).toEqual(range(0, 55))
+  })
+
+  it('that takes over the backup id hides no point, and does not pass for the original', async () => {
+    const settings = { 'backup.enable': 'true', 'backup.interval.ms': '10000' }
+    using original = await startArchive({ settings })
+    await original.json('backup create')
+    await original.run(original.admin.deleteTopics(['t']))
+    const { backupId } = await original.json('backup create')
+    using copy = copyOf(original, { ...settings, 'backup.retention.ms': '1000' })
+    await copy.simulation.start()
+    await original.simulation.pass(30_000)
+    expect((await copy.json('backup create')).backupId).toBe(backupId)
+    await original.json('topic restore t')
+    expect(await original.numbers()).toEqual(range(0, 55))
+
+    original.simulation.node(1).wipe()
+    await copy.run(
+      copy.admin.alterConfigs([{ type: 'broker', name: '', set: { 'backup.retention.ms': '600000' } }]),
+    )
+    await copy.simulation.pass(90_000)
+    expect((await original.sluice(RESTORE)).errors).toContain('Two clusters have written')
   })
 
   it('has the time to find the next mark before it deletes', async () => {

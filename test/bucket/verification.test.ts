@@ -188,6 +188,12 @@ describe('a tiered segment', () => {
     flipBit(archive, key)
     await untilQuiet(archive)
 
+    archive.store.archivedKeys.add(key)
+    await untilWarning(archive, 'storage class')
+    expect((await archive.json('bucket accept-loss --execute')).unreadable).toEqual([])
+    archive.store.archivedKeys.clear()
+
+    const body = archive.store.objects.get(key)
     archive.store.objects.delete(key)
     expect(await bucketStatus(archive)).toMatchObject({
       damagedObjects: [{ key, fault: 'missing' }],
@@ -199,6 +205,10 @@ describe('a tiered segment', () => {
     await archive.simulation.pass(SWEPT_MS)
     expect(await archive.warnings()).toEqual([])
     expect(await archive.numbers()).toEqual([...range(0, 10), ...range(20, 55)])
+
+    archive.store.objects.set(key, body)
+    expect((await archive.json('bucket revoke-loss')).damagedCount).toBe(0)
+    expect(await archive.numbers()).toEqual(range(0, 55))
   })
 
   it('that is lost keeps the last good point from expiring', async () => {

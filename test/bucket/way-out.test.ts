@@ -150,6 +150,7 @@ it('an append-only bucket gets points and few marks, with a warning and a good s
   await untilWarning(archive, 'expired objects of the backup stay')
   expect((await archive.json('backup status')).problem).toBe(null)
   expect(archive.keys('writers/')).toHaveLength(16)
+  await untilWarning(archive, 'No marks are stored')
 
   archive.store.faults = {}
   await untilQuiet(archive)

@@ -172,7 +172,7 @@ export class BackupLeader {
     const nowMs = this.#services.world.clock.monotonicMs()
     const times = { pointDueMs: nowMs, sweptMs: nowMs }
     const taker = new PointTaker(env, ledger, this.#clients)
-    const sweeper = new BackupSweeper(env, ledger, this.#guard)
+    const sweeper = new BackupSweeper(env, ledger)
     return { ...env, ledger, taker, sweeper, ...times, pointsUntilSweep: 0 }
   }
 
@@ -181,7 +181,7 @@ export class BackupLeader {
     const isEnabled = this.#services.settings.boolean('backup.enable')
     if (this.#term?.isOver || (!isEnabled && this.#session !== null)) this.#resign()
     this.#term ??= await LeaderTerm.begin(this.#services)
-    const env = { services: this.#services, store: this.#store, term: this.#term }
+    const env = { services: this.#services, store: this.#store, term: this.#term, guard: this.#guard }
     if (isEnabled) this.#session ??= await this.#openSession(env)
 
     const session = this.#session

@@ -11,7 +11,7 @@ import type { Catalog, PartitionCopy } from '../../protocol/stored/backup.ts'
 import { backupKeys } from '../../storage/backup/backup-store.ts'
 import { publishEntries } from '../object-store/bucket-commits.ts'
 import { isSameProblem } from '../object-store/errors.ts'
-import { deleteWhile, type WriterGuard } from '../object-store/writer-guard.ts'
+import { deleteWhile } from '../object-store/writer-guard.ts'
 import type { Ledger, LedgerEnvironment } from './ledger.ts'
 
 /** Other keys are not Sluice's. A directory store may leave a partial file. */
@@ -23,14 +23,12 @@ const FAILURE_LENGTH_MAX = 500
 export class BackupSweeper {
   readonly #env: LedgerEnvironment
   readonly #ledger: Ledger
-  readonly #guard: WriterGuard
   /** When each topic of the newest point was first seen to be deleted. */
   #deletedMs = new Map<string, number>()
 
-  constructor(env: LedgerEnvironment, ledger: Ledger, guard: WriterGuard) {
+  constructor(env: LedgerEnvironment, ledger: Ledger) {
     this.#env = env
     this.#ledger = ledger
-    this.#guard = guard
   }
 
   /**
@@ -53,11 +51,11 @@ export class BackupSweeper {
 
   /** Needs no write to the store. Returns false if it should be repeated soon. */
   async sweep(budgetMs: number): Promise<boolean> {
-    const { services, store, term } = this.#env
+    const { services, store, term, guard } = this.#env
     const { clock } = services.world
     const ledger = this.#ledger
     const expiredTopicIds = this.expiredTopicIds()
-    if (!this.#guard.mayDelete) return false
+    if (!guard.mayDelete) return false
 
     const data = await store.objects.list(backupKeys.data(ledger.backupId))
     const catalogs = await ledger.listCatalogs()
@@ -77,7 +75,7 @@ export class BackupSweeper {
     ]
 
     const deadlineMs = clock.monotonicMs() + budgetMs
-    return await this.#delete(unneeded, () => this.#guard.mayDelete && clock.monotonicMs() <= deadlineMs)
+    return await this.#delete(unneeded, () => guard.mayDelete && clock.monotonicMs() <= deadlineMs)
   }
 
   #keysOf({ manifestId, points, packs }: Catalog): string[] {

@@ -40,13 +40,16 @@ import {
 } from '../../protocol/stored/backup.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import { type BackupStore, backupKeys } from '../../storage/backup/backup-store.ts'
+import { raiseConflict } from '../object-store/bucket-commits.ts'
 import type { StoreServices } from '../object-store/services.ts'
+import type { WriterGuard } from '../object-store/writer-guard.ts'
 import type { LeaderTerm } from './leader-term.ts'
 
 export interface LedgerEnvironment {
   readonly services: StoreServices
   readonly store: BackupStore
   readonly term: LeaderTerm
+  readonly guard: WriterGuard
 }
 
 export interface NewPoint
@@ -93,6 +96,8 @@ export class Ledger {
   #confirmedPoints: readonly RestorePoint[] = []
   /** Counts failed writes too. */
   #sequence: number
+  /** Of the catalog with which this term began. */
+  readonly #inheritedSequence: number
   #sparsePackIds: ReadonlySet<string> = new Set()
 
   constructor(
@@ -108,6 +113,7 @@ export class Ledger {
     this.#catalog = catalog
     this.#catalogKey = catalogKey
     this.#sequence = catalog.sequence
+    this.#inheritedSequence = catalog.sequence
     this.#copies = new Map(copies.map((copy) => [partitionKey(copy), copy]))
   }
 
@@ -272,11 +278,14 @@ export class Ledger {
     services.world.log.error(
       `The backup ${this.backupId} is left as it is, and a new one begins. ${message}.`,
     )
+    await raiseConflict(services, { kind: 'other-writer', key: foreign })
     throw new Error(message)
   }
 
   #retain(points: readonly RestorePoint[]): RestorePoint[] {
-    const { services, term } = this.#env
+    const { services, term, guard } = this.#env
+    // This cluster may be a copy, whose catalog would hide the points of its original.
+    const inherited = points.filter(({ sequence }) => sequence <= this.#inheritedSequence && !guard.mayDelete)
     // A damaged point cannot replace the last good one, which may have the only copy of the lost records.
     const damaged = bucketEntry(services.quorum.image, 'damage')?.points
     const good = points.filter(
@@ -287,7 +296,7 @@ export class Ledger {
       retentionMs: services.settings.number('backup.retention.ms'),
       pinnedIds: [
         ...term.state.restores.map(({ pointId }) => pointId),
-        ...good.slice(-1).map(({ id }) => id),
+        ...[...inherited, ...good.slice(-1)].map(({ id }) => id),
       ],
     })
   }

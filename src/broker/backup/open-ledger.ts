@@ -1,9 +1,11 @@
 /** Finds the backup that a new leader continues, or starts one. */
+
 import { isOwnCatalog, noCatalogs, ownCatalogsOf } from '../../coordination/backup/own-catalogs.ts'
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import { nullIfLost, UnreadableObject } from '../../storage/object-store/blocks.ts'
+import { raiseConflict } from '../object-store/bucket-commits.ts'
 import { Ledger, type LedgerEnvironment, nameOfCatalog } from './ledger.ts'
 
 /** The state is one config value. */
@@ -33,8 +35,9 @@ export async function openLedger(
 
   const identity = `${history.id}/${store.cipher?.keyId.toString('hex') ?? 'unencrypted'}`
   const start = (backupId: string): Ledger => {
+    const { isSuccessor = false } = term.state
     const empty = { sequence: 0, manifestId: ZERO_UUID, points: [], topicIds: [], packs: [] }
-    return new Ledger(env, backupId, '', { clusterId, startedMs: clock.wallMs(), ...empty }, [])
+    return new Ledger(env, backupId, '', { clusterId, startedMs: clock.wallMs(), isSuccessor, ...empty }, [])
   }
   if (currentId !== null && identity === term.state.identity) {
     const keys = catalogs.get(currentId) ?? []
@@ -50,6 +53,7 @@ export async function openLedger(
     identity,
     earlierIds: ownIds.slice(-EARLIER_IDS_MAX),
     catalogs: noCatalogs(epoch),
+    isSuccessor: currentId !== null,
     hasCatalog: false,
     newestPointMs: null,
   })
@@ -66,7 +70,12 @@ async function readLedger(
   const { store, term } = env
   const own = ownCatalogsOf(term.state)
   const foreign = keys.find((key) => !isOwnCatalog(own, nameOfCatalog(key)))
-  if (foreign !== undefined) return `This cluster's metadata does not know its catalog ${foreign}`
+  if (foreign !== undefined) {
+    // This commit fails if the catalog is merely that of the next term.
+    await term.commit({})
+    await raiseConflict(env.services, { kind: 'unknown-history', key: foreign })
+    return `This cluster's metadata does not know its catalog ${foreign}`
+  }
   // A sweep would delete the objects that only the missing catalog refers to.
   const [key] = keys
   if (key === undefined || nameOfCatalog(key) < (own.confirmed ?? '')) return 'Its newest catalog is missing'

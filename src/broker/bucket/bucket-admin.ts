@@ -5,7 +5,7 @@ import { partitionKey } from '../../coordination/backup/cut.ts'
 import { bucketEntry } from '../../coordination/object-store/bucket-state.ts'
 import { conflictText } from '../../coordination/object-store/bucket-status.ts'
 import { withLostRanges } from '../../coordination/tiering/segment-needs.ts'
-import { tierStateOf } from '../../coordination/tiering/tier-state.ts'
+import { tieredPartitions, tierStateOf } from '../../coordination/tiering/tier-state.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   bucketAction,
@@ -33,7 +33,7 @@ const LOST_RANGES_MAX = 500
 const PROTECTED_ROLES: Readonly<Partial<Record<Role, string>>> = {
   live: 'This cluster writes there. To give up its backup, set backup.enable=false first',
   running: 'Another cluster writes there. Stop it, and try again in a few minutes',
-  needed: 'A topic or a restore point needs its objects',
+  needed: 'A topic or a restore point needs its objects, or the new backup has no complete point yet',
 }
 
 const invalid = (message: string): Error => new BackupError(errorCode.INVALID_REQUEST, message)
@@ -111,6 +111,8 @@ export class BucketAdmin {
         return await this.#adopt(request)
       case bucketAction.acceptLoss:
         return await this.#acceptLoss(validateOnly)
+      case bucketAction.revokeLoss:
+        return await this.#revokeLoss()
       default:
         throw invalid(`The action ${action} is unknown`)
     }
@@ -122,23 +124,31 @@ export class BucketAdmin {
   }
 
   /** During a conflict, nothing tells this cluster's uncommitted uploads from the other history's, so they are among them. */
-  async #findUnknown(): Promise<{ listed: TierObject[]; unknown: TierObject[]; expiredCount: number }> {
+  async #findUnknown(): Promise<{
+    listed: TierObject[]
+    unknown: TierObject[]
+    held: TierObject[]
+    expiredCount: number
+  }> {
     const { services, tiering } = this.#env
-    if (tiering === null) return { listed: [], unknown: [], expiredCount: 0 }
+    if (tiering === null) return { listed: [], unknown: [], held: [], expiredCount: 0 }
     const hasConflict = bucketEntry(services.quorum.image, 'conflict') !== null
     const listed = await tiering.accounts.list()
-    const { image, unknown, foreign, pending, expired } = await tiering.accounts.examine(listed, !hasConflict)
+    const { image, unknown, foreign, pending, held, expired } = await tiering.accounts.examine(
+      listed,
+      !hasConflict,
+    )
     const undecided = pending.filter(
       ({ topicId, partition }) => hasConflict && !tierStateOf(image, topicId, partition)?.isUnsure,
     )
-    return { listed, unknown: [...unknown, ...foreign, ...undecided], expiredCount: expired.length }
+    return { listed, held, unknown: [...unknown, ...foreign, ...undecided], expiredCount: expired.length }
   }
 
   async #discardUnknown(validateOnly: boolean): Promise<Result> {
     const { services, backups, tiering } = this.#env
     const { guard } = backups
-    const { listed, unknown, expiredCount } = await this.#findUnknown()
-    const result = { unknown: describeDirectories(unknown), expiredCount }
+    const { listed, unknown, held, expiredCount } = await this.#findUnknown()
+    const result = { unknown: describeDirectories(unknown), held: describeDirectories(held), expiredCount }
     if (validateOnly || (unknown.length === 0 && bucketEntry(services.quorum.image, 'conflict') === null))
       return result
     this.#checkAlone()
@@ -208,9 +218,20 @@ export class BucketAdmin {
   }
 
   async #adopt(request: ManageBucketRequest): Promise<Result> {
-    const { listed, unknown } = await this.#findUnknown()
-    const { objects, isComplete } = await adoptAsTopic(this.#env, request, listed, unknown)
+    const { listed, unknown, held } = await this.#findUnknown()
+    const { objects, isComplete } = await adoptAsTopic(this.#env, request, listed, [...unknown, ...held])
     return { unknown: describeDirectories(objects), isComplete }
+  }
+
+  /** For objects that were put back. The verification reports the others again. */
+  async #revokeLoss(): Promise<Result> {
+    const { services } = this.#env
+    const fields = JSON.stringify({ lostRanges: [] })
+    const tiers = [...tieredPartitions(services.quorum.image)]
+      .filter(({ state }) => state.lostRanges !== undefined)
+      .map(({ state, ...id }) => ({ ...id, generation: state.generation, fields }))
+    await commitBucket(services, { tiers, entries: { acceptedPoints: null } })
+    return describeDamage(await this.#findDamage())
   }
 
   /** Deletes nothing. Consumers skip the unreadable segments, and the damaged points no longer fail the status. */
@@ -224,7 +245,7 @@ export class BucketAdmin {
       await tracker.repairSegments(references)
     }
     const found = await tracker.publish()
-    const unreadable = found.unreadable.filter(({ isSegment }) => isSegment)
+    const unreadable = found.unreadable.filter(({ isLost }) => isLost)
     if (validateOnly) return describeDamage({ ...found, unreadable })
 
     const tiers = Array.from(Map.groupBy(unreadable, partitionKey).values(), (ranges) => {

@@ -26,8 +26,8 @@ const FAULT_TEXTS: Readonly<Record<Fault, string>> = {
 export interface UnreadableRange extends TierUser {
   readonly fromOffset: number
   readonly toOffset: number
-  /** False if only the manifest is lost, and the records may all be there. */
-  readonly isSegment: boolean
+  /** False if the records may all be there: only the manifest is lost, or the store withholds the segment. */
+  readonly isLost: boolean
 }
 
 export interface DamageReport {
@@ -54,7 +54,7 @@ function summaryOf(
   return `${faultText(key, fault)}${origin}${count > 1 ? `. Damaged objects in all: ${count}` : ''}`
 }
 
-function unreadableRanges(reference: Reference): UnreadableRange[] {
+function unreadableRanges(reference: Reference, fault?: Fault): UnreadableRange[] {
   const segment = reference.kind === 'segment' ? reference.segment : null
   return tierUsersOf(reference)
     .filter(({ point }) => point === undefined)
@@ -62,7 +62,7 @@ function unreadableRanges(reference: Reference): UnreadableRange[] {
       ...user,
       fromOffset: Math.max(user.state.startOffset, segment?.baseOffset ?? 0),
       toOffset: (segment ?? user.state).endOffset,
-      isSegment: segment !== null,
+      isLost: segment !== null && (fault === 'missing' || fault === 'corrupt'),
     }))
 }
 
@@ -75,7 +75,9 @@ export function reportDamage(
   const objects = [...faults.keys()].sort().map((key) => ({ key, fault: faults.get(key) as Fault }))
   const references = objects.map(({ key }) => byKey.get(key) as Reference)
   const damaged = new Set(references.flatMap(pointsOf))
-  const unreadable = references.flatMap(unreadableRanges)
+  const unreadable = references.flatMap((reference, index) =>
+    unreadableRanges(reference, objects[index]?.fault),
+  )
   const accepted = bucketEntry(image, 'acceptedPoints')
   const unaccepted = all.filter((point) => damaged.has(point) && !includesPoint(accepted, point))
 

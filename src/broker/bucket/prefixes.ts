@@ -17,7 +17,8 @@ const RUNNING_INTERVALS = 10
 /**
  * - `live`: this cluster writes there.
  * - `running`: another cluster has written there lately.
- * - `needed`: this cluster's topics, a restore point or the restore of a topic need its objects.
+ * - `needed`: this cluster's topics, a restore point or the restore of a topic need its objects, or the backup that
+ *   replaces it has no complete point yet.
  * - `earlier`: a backup that this cluster wrote, or was restored from.
  * - `unused`: none of these. It may still be that of a cluster that is stopped.
  */
@@ -77,16 +78,22 @@ export async function findPrefixes(env: BucketEnvironment): Promise<Prefix[]> {
   byPrefix.delete('')
 
   const { image } = services.quorum
-  const { backupId, earlierIds, restores } = backupStateOf(image)
+  const { backupId, earlierIds, restores, newestPointMs, partialPoint } = backupStateOf(image)
   const own = tierKeys.owner(tierOwnerOf(image) ?? '')
   const current = backupKeys.data(backupId ?? '')
   const hasOtherOwner = [...byPrefix.keys()].some((prefix) => prefix.startsWith('tiered/') && prefix !== own)
   const restoring = restores.map((restore) => backupKeys.data(restore.backupId))
+  const isEnabled = services.settings.boolean('backup.enable')
+  const earlier = earlierIds.map(backupKeys.data)
+  const isUnreplaced = isEnabled && (newestPointMs === null || partialPoint !== undefined)
   const roles: [Role, string[]][] = [
-    ['live', services.settings.boolean('backup.enable') ? [own, current] : [own]],
+    ['live', isEnabled ? [own, current] : [own]],
     ['running', await findRunning(env)],
-    ['needed', [...restoring, ...(hasOtherOwner ? await findNeeded(env) : [])]],
-    ['earlier', [current, ...earlierIds.map(backupKeys.data)]],
+    [
+      'needed',
+      [...restoring, ...(isUnreplaced ? earlier : []), ...(hasOtherOwner ? await findNeeded(env) : [])],
+    ],
+    ['earlier', [current, ...earlier]],
   ]
   return Array.from(byPrefix, ([prefix, listed]) => ({
     prefix,

@@ -39,12 +39,17 @@ async function execute(
       'It needs CREATE on the new topic, and READ on a topic with that id',
     )
 
-  const { unknown = [], unreadable = [], ...result } = await bucketAdmin.serve(request)
+  const { unknown = [], held = [], unreadable = [], ...result } = await bucketAdmin.serve(request)
   const withName = <Row extends { readonly topicId: string }>(row: Row): Row => {
     const topic = quorum.image.topics.get(row.topicId)?.name
     return topic !== undefined && permissions.allows('DESCRIBE', 'Topic', topic) ? { ...row, topic } : row
   }
-  return { ...result, unknown: unknown.map(withName), unreadable: unreadable.map(withName) }
+  return {
+    ...result,
+    unknown: unknown.map(withName),
+    held: held.map(withName),
+    unreadable: unreadable.map(withName),
+  }
 }
 
 const access: AccessTo<typeof manageBucket> = dependsOn(({ action }) =>

@@ -1,5 +1,12 @@
 /** Commits changes of the bucket's state through the controller. */
-import { type BucketEntries, encodedEntry } from '../../coordination/object-store/bucket-state.ts'
+
+import {
+  type BucketEntries,
+  bucketEntry,
+  type Conflict,
+  encodedEntry,
+} from '../../coordination/object-store/bucket-state.ts'
+import { conflictText } from '../../coordination/object-store/bucket-status.ts'
 import { errorCode, errorName } from '../../protocol/errors.ts'
 import type { UpdateBucketRequest } from '../../protocol/extensions/bucket.ts'
 import { pause } from '../../runtime/waiting.ts'
@@ -63,6 +70,14 @@ export async function publishEntries(services: StoreServices, entries: EntryValu
   const isNew = encodeEntries(entries).some(({ name, value }) => encodedEntry(image, name) !== value)
   if (isNew) await commitBucket(services, { entries })
   return isNew
+}
+
+/** Stops all deletions of the cluster. A live writer is the more urgent reason, and replaces the other. */
+export async function raiseConflict(services: StoreServices, conflict: Conflict): Promise<void> {
+  const known = bucketEntry(services.quorum.image, 'conflict')
+  if (known?.kind === 'other-writer' || known?.kind === conflict.kind) return
+  await commitBucket(services, { leaderId: -1, entries: { conflict } })
+  services.world.log.error(`${conflictText(conflict)}. See \`sluice bucket status\`.`)
 }
 
 async function send(

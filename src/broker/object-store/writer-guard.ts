@@ -4,11 +4,11 @@
  * A copy that starts right after its snapshot finds nothing foreign yet. So a term deletes only after the original has had
  * several intervals to store its next mark. It need not have stored one itself, because a full bucket must still be emptied.
  */
+
 import { messageOf } from '../../common/errors.ts'
 import { backupLeaderOf, backupStateOf } from '../../coordination/backup/backup-state.ts'
 import type { ClusterHistory } from '../../coordination/cluster-history.ts'
-import { bucketEntry, type Conflict } from '../../coordination/object-store/bucket-state.ts'
-import { conflictText } from '../../coordination/object-store/bucket-status.ts'
+import { bucketEntry } from '../../coordination/object-store/bucket-state.ts'
 import {
   classifyMarks,
   initialWriters,
@@ -21,7 +21,8 @@ import { tierOwnerOf } from '../../coordination/tiering/tier-state.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import { pause } from '../../runtime/waiting.ts'
 import type { BlockStore } from '../../storage/object-store/blocks.ts'
-import { commitBucket } from './bucket-commits.ts'
+import { commitBucket, publishEntries, raiseConflict } from './bucket-commits.ts'
+import { isSameProblem } from './errors.ts'
 import type { StoreServices } from './services.ts'
 import { listMarks, SILENT_INTERVALS, writeMark } from './stored-marks.ts'
 
@@ -30,6 +31,7 @@ const POLL_MS = 250
 const STORED_MARKS_MAX = 16
 /** A check counts for its interval and this much longer, which allows for a slow store. */
 const CHECK_VALID_MS = 60_000
+const FAILURE_LENGTH_MAX = 500
 const DELETES_AT_ONCE = 8
 
 /** Deletes in order, a few at a time. Returns false if `mayContinue` ended it early. */
@@ -56,6 +58,7 @@ export class WriterGuard {
   /** Since then every check has succeeded, and has found no new foreign mark. */
   #quietSinceMs = Number.POSITIVE_INFINITY
   #checkedMs = Number.NEGATIVE_INFINITY
+  #failedMarkCount = 0
 
   constructor(services: StoreServices, store: BlockStore, history: ClusterHistory) {
     this.#services = services
@@ -115,15 +118,6 @@ export class WriterGuard {
     this.#closed.abort()
   }
 
-  /** Stops all deletions of the cluster. A live writer is the more urgent reason, and replaces the other. */
-  async raise(conflict: Conflict): Promise<void> {
-    const { quorum, world } = this.#services
-    const known = bucketEntry(quorum.image, 'conflict')
-    if (known?.kind === 'other-writer' || known?.kind === conflict.kind) return
-    await commitBucket(this.#services, { entries: { conflict } })
-    world.log.error(`${conflictText(conflict)}. See \`sluice bucket status\`.`)
-  }
-
   /** For an operator who has given up the other history. If its writer runs after all, the next check finds it again. */
   async resolve(): Promise<void> {
     for (const { key } of this.#foreign ?? []) await this.#store.objects.delete(key)
@@ -137,17 +131,26 @@ export class WriterGuard {
       throw error
     })
 
-    const { quorum, world } = this.#services
-    if (own.length < STORED_MARKS_MAX)
-      await writeMark(this.#store, newestMarkKey(writers), {
-        terms: writers.terms,
-        timeMs: world.clock.wallMs(),
-        intervalMs: this.intervalMs,
-        ownerId: tierOwnerOf(quorum.image),
-        backupId: backupStateOf(quorum.image).backupId,
-      })
+    const failure = await this.#storeMark(writers, own).then(() => null, messageOf)
+    this.#failedMarkCount = failure === null ? 0 : this.#failedMarkCount + 1
+    const isNews = !isSameProblem(failure, bucketEntry(this.#services.quorum.image, 'markFailure'))
+    if (isNews && (failure === null || this.#failedMarkCount >= SILENT_INTERVALS))
+      await publishEntries(this.#services, { markFailure: failure?.slice(0, FAILURE_LENGTH_MAX) ?? null })
+
     // The previous mark stays, in case the newest is lost.
     for (const { key } of own.slice(1)) await this.#store.objects.delete(key)
+  }
+
+  async #storeMark(writers: Writers, stored: readonly Mark[]): Promise<void> {
+    const { quorum, world } = this.#services
+    if (stored.length >= STORED_MARKS_MAX) throw new Error('The store does not delete the old ones')
+    await writeMark(this.#store, newestMarkKey(writers), {
+      terms: writers.terms,
+      timeMs: world.clock.wallMs(),
+      intervalMs: this.intervalMs,
+      ownerId: tierOwnerOf(quorum.image),
+      backupId: backupStateOf(quorum.image).backupId,
+    })
   }
 
   async #check(): Promise<{ readonly writers: Writers; readonly own: readonly Mark[] }> {
@@ -173,7 +176,10 @@ export class WriterGuard {
     const evidence = fresh ?? (hadConflict ? undefined : foreign[0])
     if (evidence !== undefined) {
       const isLive = fresh !== undefined && this.#foreign !== null
-      await this.raise({ kind: isLive ? 'other-writer' : 'unknown-history', key: evidence.key })
+      await raiseConflict(this.#services, {
+        kind: isLive ? 'other-writer' : 'unknown-history',
+        key: evidence.key,
+      })
     }
 
     this.#foreign = foreign

@@ -11,7 +11,7 @@ import { leaderEpoch } from '../../protocol/records/batch.ts'
 import { parseTierKeys, type RemoteSegment, type TierObject, tierKeys } from '../../protocol/stored/tier.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import type { RetainedSegment } from '../../storage/cleanup/retention-plan.ts'
-import { checkObject, nullIfLost } from '../../storage/object-store/blocks.ts'
+import { nullIfLost } from '../../storage/object-store/blocks.ts'
 import {
   agreesWith,
   describeSegment,
@@ -20,12 +20,9 @@ import {
 } from '../../storage/tiering/manifest-rebuild.ts'
 import { readBatchesFrom } from '../../storage/tiering/segment-comparison.ts'
 import { readIntactCopy } from '../../storage/verification/intact-copy.ts'
-import { rewriteSegment } from '../object-store/replica-copies.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { TierEnvironment } from './environment.ts'
-
-/** The partition has no leader meanwhile. Older segments are the likeliest to have been verified. */
-const READ_SEGMENTS_MAX = 16
+import { saveLocalCopies } from './local-copies.ts'
 
 /** A state to continue with, and the segments of its manifest. */
 interface Candidate {
@@ -89,28 +86,9 @@ export class Adoption {
       const adopted = (await this.#extend(found?.state ?? base, listed)) ?? found
       if (adopted === null) continue
       assert(adopted.state.endOffset >= base.endOffset, 'an adoption keeps every committed upload')
-      await this.#saveLocalCopies(adopted, listed)
-      return adopted.state
+      return await saveLocalCopies(this.#env, this.#partition, adopted, listed)
     }
     return unchanged
-  }
-
-  /** A log that ends below the uploads is about to be emptied, and may have the last good copy of a segment. */
-  async #saveLocalCopies({ state, segments }: Candidate, listed: readonly TierObject[]): Promise<void> {
-    const { services, store } = this.#env
-    const { topicId, index: partition, log } = this.#partition
-    if (log.logEndOffset >= state.endOffset) return
-    const present = new Set(listed.map(({ key }) => key))
-    const local = segments.filter(
-      ({ baseOffset, endOffset }) => baseOffset >= log.logStartOffset && endOffset <= log.logEndOffset,
-    )
-    for (const [index, segment] of local.reverse().entries()) {
-      const key = tierKeys.segment(segment)
-      const isValid =
-        present.has(key) &&
-        (index >= READ_SEGMENTS_MAX || (await checkObject(store, key).catch(nullIfLost)) !== null)
-      if (!isValid) await rewriteSegment(services, store, { topicId, partition }, segment)
-    }
   }
 
   /** Any attempt at the newest revision may be the committed one, and the longest has all of its offsets. */

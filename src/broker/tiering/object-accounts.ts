@@ -15,7 +15,7 @@ import { commitBucket } from '../object-store/bucket-commits.ts'
 import { retryable } from '../object-store/errors.ts'
 import type { TierEnvironment } from './environment.ts'
 
-/** The objects that neither a state nor a restore point needs. `sweep-plan.ts` explains the kinds. */
+/** The objects that no state needs. `sweep-plan.ts` explains the kinds. */
 export interface Accounts {
   /** It is newer than the listing. */
   readonly image: MetadataImage
@@ -26,6 +26,8 @@ export interface Accounts {
   readonly pending: TierObject[]
   readonly foreign: TierObject[]
   readonly unknown: TierObject[]
+  /** Foreign or unknown, but a point needs them. */
+  readonly held: TierObject[]
   /** Without a record of their deletion, which 0.2.0 did not write, but in a point of this cluster's own history. */
   readonly unrecorded: TierObject[]
 }
@@ -67,6 +69,7 @@ export class ObjectAccounts {
       pending: [],
       foreign: [],
       unknown: [],
+      held: [],
       unrecorded: [],
     }
     for (const [key, listed] of Map.groupBy(objects, partitionKey)) {
@@ -79,6 +82,7 @@ export class ObjectAccounts {
         if (verdict === 'retained') {
           if (!object.isManifest) segments.push(object)
         } else if (!held.some((pin) => isPinned(object, pin.state))) found[verdict].push(object)
+        else if (verdict !== 'expired') found.held.push(object)
       }
 
       if (state !== null && !isExactCover(segments, state))

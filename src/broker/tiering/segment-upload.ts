@@ -129,7 +129,9 @@ export class SegmentUpload {
 
   #checkLog(offset: number): void {
     const partition = this.#partition
-    const isSame = partition.leaderError(this.#range.leaderEpoch) === 0 && partition.log === this.#log
+    const { leaderEpoch } = this.#range
+    const isAdopting = partition.records.state?.isUnsure && partition.leaderEpoch === leaderEpoch
+    const isSame = (isAdopting || partition.leaderError(leaderEpoch) === 0) && partition.log === this.#log
     if (!isSame || offset < this.#log.logStartOffset) throw retryable('The log changed during its upload')
   }
 

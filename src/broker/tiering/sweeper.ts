@@ -15,7 +15,7 @@ import {
 } from '../../coordination/object-store/bucket-state.ts'
 import { tieredPartitions, tierOwnerOf, tierStateOf } from '../../coordination/tiering/tier-state.ts'
 import type { TierObject } from '../../protocol/stored/tier.ts'
-import { commitBucket, publishEntries } from '../object-store/bucket-commits.ts'
+import { commitBucket, publishEntries, raiseConflict } from '../object-store/bucket-commits.ts'
 import { deleteWhile, type WriterGuard } from '../object-store/writer-guard.ts'
 import type { TierEnvironment } from './environment.ts'
 import type { Accounts, ObjectAccounts } from './object-accounts.ts'
@@ -83,7 +83,7 @@ export class Sweeper {
     const { services } = this.#env
     // Retention would otherwise reach their offsets, and take them for this cluster's.
     if (wereCompared && foreign[0] !== undefined)
-      await this.#guard.raise({ kind: 'unknown-history', key: foreign[0].key })
+      await raiseConflict(services, { kind: 'unknown-history', key: foreign[0].key })
 
     const keys = [...foreign, ...unknown].map(({ key }) => key).sort()
     const [key] = keys

@@ -7,6 +7,7 @@
 
 import { assert } from '../../common/assert.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
+import { bucketEntry } from '../../coordination/object-store/bucket-state.ts'
 import { withoutLostRange } from '../../coordination/tiering/segment-needs.ts'
 import {
   directoryOf,
@@ -20,6 +21,7 @@ import { type RemoteSegment, tierKeys } from '../../protocol/stored/tier.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import { spliceSegments } from '../../storage/tiering/manifest-rebuild.ts'
 import { mayExpire, planTotalRetention } from '../../storage/tiering/total-retention.ts'
+import { raiseConflict } from '../object-store/bucket-commits.ts'
 import { retryable } from '../object-store/errors.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { Adoption } from './adoption.ts'
@@ -97,13 +99,17 @@ export class TierTask {
   }
 
   async #adopt(state: TierState): Promise<void> {
-    const { topic, index: partition, isLeader } = this.#partition
+    const { topic, index: partition, isLeader, log } = this.#partition
     const adoption = new Adoption(this.#env, this.#partition, state)
     // A replica that already leads may have given the uploaded offsets to other records.
     const adopted = isLeader ? adoption.unchanged : await adoption.run()
+    const key = adopted.manifestKey === state.manifestKey ? null : adopted.manifestKey
+    // First, so that an operator has checked the retention before it applies to the adopted records.
+    if (key !== null && Math.max(log.config.retentionMs, log.config.retentionBytes) >= 0)
+      await raiseConflict(this.#env.services, { kind: 'unknown-history', key })
     await this.#commit((current) => (current?.isUnsure ? adopted : current))
 
-    if (adopted.manifestKey !== state.manifestKey)
+    if (key !== null)
       this.#env.services.world.log.warn(
         `Adopted uploads of ${topic}-${partition} that the metadata lacked. Tiered storage has its offsets [${adopted.startOffset}, ${adopted.endOffset})`,
         { topic, partition },
@@ -134,6 +140,8 @@ export class TierTask {
     // If this fails, uploads get their turn first.
     this.#retentionDueMs =
       calendar.monotonicMs() + services.settings.number('remote.log.manager.task.interval.ms')
+    // The lost history may have had a longer retention. Without uploads, only this retention frees the disk.
+    if (bucketEntry(services.quorum.image, 'conflict') !== null && log.config.tiering?.copies) return
     if (!mayExpire(state, log.retentionInput(calendar.wallMs()))) return
 
     const segments = await reader.fetchManifest(state.manifestKey)

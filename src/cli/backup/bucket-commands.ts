@@ -33,9 +33,18 @@ function withOffsets<T extends { readonly fromOffset: number; readonly toOffset:
   }
 }
 
+function directoryLines(heading: string, directories: ManageBucketResponse['unknown']): string[] {
+  return section(heading, directories.map(withOffsets), [
+    'topic',
+    'topicId',
+    'partition',
+    'offsets',
+    'objectCount',
+  ])
+}
+
 function unknownLines({ unknown }: ManageBucketResponse): string[] {
-  const columns = ['topic', 'topicId', 'partition', 'offsets', 'objectCount']
-  return section('Tiered objects that the cluster cannot account for:', unknown.map(withOffsets), columns)
+  return directoryLines('Tiered objects that the cluster cannot account for:', unknown)
 }
 
 function damageLines({
@@ -82,6 +91,10 @@ async function status({ terminal }: CliContext, cluster: Cluster, { output }: Fl
     '',
     ...section('Prefixes:', prefixes, ['prefix', 'role', 'objectCount']),
     ...unknownLines(response),
+    ...directoryLines(
+      'Tiered objects that only an earlier backup knows, for `topic restore` or `bucket adopt`:',
+      response.held,
+    ),
     ...damageLines(response),
     ...(advice.length > 0 ? advice : ['Nothing needs a decision.']),
   ]
@@ -91,6 +104,7 @@ async function status({ terminal }: CliContext, cluster: Cluster, { output }: Fl
     'conflict',
     'prefixes',
     'unknown',
+    'held',
     'expiredCount',
     ...DAMAGE_FIELDS,
   )
@@ -118,6 +132,8 @@ async function discard({ terminal }: CliContext, cluster: Cluster, flags: Flags)
       : `This deletes ${countOf(count, 'object')} for good. A stopped cluster may have its only copy there.`,
     resumes &&
       `Sweeps resume, and delete ${countOf(plan.expiredCount, 'tiered object')} at offsets that this cluster has deleted.`,
+    resumes &&
+      'The retention of tiered topics applies again, also to adopted records. Check it for each topic that was changed in a lost time.',
     !execute && NO_CHANGE,
   ].filter((line) => line !== false)
   const fields = { ...fieldsOf(plan, 'prefixes', 'unknown', 'expiredCount'), isExecuted: execute }
@@ -141,6 +157,12 @@ async function acceptLoss(
     ? [...damageLines(response), effect, ...(execute ? [] : [NO_CHANGE])]
     : 'There is no loss to accept.'
   await printResult(terminal, output, lines, { ...fieldsOf(response, ...DAMAGE_FIELDS), isExecuted: execute })
+}
+
+async function revokeLoss({ terminal }: CliContext, cluster: Cluster, { output }: Flags): Promise<void> {
+  const response = await requestBucket(cluster, 'revokeLoss')
+  const lines = [...damageLines(response), 'Consumers skip no offsets any more.']
+  await printResult(terminal, output, lines, fieldsOf(response, ...DAMAGE_FIELDS))
 }
 
 async function adopt(
@@ -196,4 +218,5 @@ export function addBucketCommands(program: Command, context: CliContext): void {
     add('accept-loss', 'skip unreadable tiered records, and acknowledge damaged restore points'),
     'accept; without it, only list',
   ).action(run(acceptLoss))
+  add('revoke-loss', 'undo accept-loss, after objects were put back').action(run(revokeLoss))
 }

@@ -15,6 +15,7 @@ interface TimedPoint {
   readonly backupId: string
   /** Of its backup. */
   readonly startedMs: number
+  readonly isSuccessor: boolean
   readonly timeMs: number
 }
 
@@ -30,6 +31,8 @@ interface Span {
  * life. The reverse proves nothing: a rehearsal that was left running outlives a cluster that is lost.
  */
 function outlives(older: Span, newer: Span): boolean {
+  // A copy of the disks may have taken over the older id, and made the original start the newer one.
+  if (newer.points[0]?.isSuccessor) return false
   const laterCount = older.points.filter(({ timeMs }) => timeMs > newer.endedMs).length
   return (
     older.startedMs < newer.startedMs &&

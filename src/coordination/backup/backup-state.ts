@@ -61,6 +61,8 @@ export interface BackupState {
   readonly identity: string
   /** The backups that this cluster wrote earlier, or was restored from. */
   readonly earlierIds: readonly string[]
+  /** See the catalog's field. */
+  readonly isSuccessor?: boolean
   readonly hasCatalog: boolean
   readonly catalogs?: OwnCatalogs
   readonly expired?: Expiry

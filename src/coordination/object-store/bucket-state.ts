@@ -42,6 +42,8 @@ export interface BucketEntries {
   readonly unknown: { readonly count: number; readonly key: string }
   /** Why the expired objects of the backup cannot be deleted. */
   readonly deleteFailure: string
+  /** Why no writer mark can be stored. */
+  readonly markFailure: string
   readonly verification: Verification
   readonly damage: Damage
   readonly acceptedPoints: readonly PointRun[]

@@ -25,7 +25,7 @@ export const updateBucket = api({
   flexibleSince: 0,
   listeners: ['controller'],
   request: {
-    // The request fails unless this broker is the backup leader. -1 for a broker that is starting.
+    // The request fails unless this broker is the backup leader. -1 for any broker.
     leaderId: int32(),
     // Values as JSON. Null is none.
     expected: array(struct({ name: string(), value: optionalText })),
@@ -46,7 +46,7 @@ export const updateBucket = api({
   },
 })
 
-export const bucketAction = { status: 0, discard: 1, adopt: 2, acceptLoss: 3 } as const
+export const bucketAction = { status: 0, discard: 1, adopt: 2, acceptLoss: 3, revokeLoss: 4 } as const
 
 const offsetsFields = {
   // Null if the cluster has no such topic, or the caller may not describe it.
@@ -57,6 +57,10 @@ const offsetsFields = {
   // Exclusive.
   toOffset: float64(),
 }
+
+const directories = array(struct({ ...offsetsFields, directory: string(), objectCount: int32() }), {
+  default: [],
+})
 
 /** ManageBucket (1015), to the backup leader. The response describes the bucket as it was before the action. */
 export const manageBucket = api({
@@ -86,7 +90,9 @@ export const manageBucket = api({
     // When the last complete verification began.
     verifiedMs: float64({ default: -1 }),
     prefixes: array(struct({ prefix: string(), role: string(), objectCount: int32() }), { default: [] }),
-    unknown: array(struct({ ...offsetsFields, directory: string(), objectCount: int32() }), { default: [] }),
+    unknown: directories,
+    // Like those, but a point of an earlier backup needs them.
+    held: directories,
     // The tiered objects at offsets that the cluster has deleted.
     expiredCount: int32({ default: 0 }),
     damagedCount: int32({ default: 0 }),

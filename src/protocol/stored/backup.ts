@@ -46,6 +46,8 @@ export const backupCatalog = message({
   fields: {
     clusterId: string(),
     startedMs: float64(),
+    // The cluster had a backup before this one, so it is not that of a rehearsal.
+    isSuccessor: bool({ tag: 0, default: false }),
     sequence: float64(),
     // The uploads continue from this manifest, which need not be that of a point.
     manifestId: uuid(),

@@ -18,7 +18,7 @@ import { metadataRecordOf } from '../../quorum/log/metadata-batches.ts'
 /** A live cluster may replace its catalog between the listing and the read. */
 const LISTINGS_MAX = 3
 
-export interface ListedPoint extends RestorePoint, Pick<Catalog, 'clusterId' | 'startedMs'> {
+export interface ListedPoint extends RestorePoint, Pick<Catalog, 'clusterId' | 'startedMs' | 'isSuccessor'> {
   readonly backupId: string
   readonly backupRole: BackupRole
   /** Only a cluster knows of damage without reading the point. */
@@ -75,9 +75,16 @@ export async function listPoints(store: BackupStore, backupIds?: readonly string
       if (backupIds?.includes(backupId) === false) continue
       const catalog = await readNewest(store, keys, (error) => faults.set(backupId, error))
       if (catalog === null) continue
-      const { clusterId, startedMs } = catalog
+      const { clusterId, startedMs, isSuccessor } = catalog
       found.push(
-        ...catalog.points.map((point) => ({ ...point, backupId, clusterId, startedMs, isDamaged: false })),
+        ...catalog.points.map((point) => ({
+          ...point,
+          backupId,
+          clusterId,
+          startedMs,
+          isSuccessor,
+          isDamaged: false,
+        })),
       )
     }
     if (faults.size > 0 && listings < LISTINGS_MAX) continue
