@@ -2,7 +2,7 @@
  * The cost of backups to a broker, the rate of a restore, the memory of both at two sizes, and what merging adds to the uploads
  * of slowly growing partitions. It needs the connectors' servers.
  *
- *   node bench/backup.ts [--megabytes 100] [--seconds 15] [cost] [size] [merging]
+ *   node bench/backup.ts [--megabytes 100] [--seconds 15] [--store-dir /dev/shm] [cost] [size] [merging]
  */
 import { execFile } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
@@ -21,7 +21,11 @@ import { startBroker } from './servers.ts'
 
 const { values: options, positionals: parts } = parseArgs({
   allowPositionals: true,
-  options: { megabytes: { type: 'string', default: '100' }, seconds: { type: 'string', default: '15' } },
+  options: {
+    megabytes: { type: 'string', default: '100' },
+    seconds: { type: 'string', default: '15' },
+    'store-dir': { type: 'string', default: tmpdir() },
+  },
 })
 const ROUNDS = 3
 const DOWNLOADS_AT_ONCE = 4
@@ -30,7 +34,7 @@ const directory = mkdtempSync(join(tmpdir(), 'sluice-bench-backup-'))
 const keyFile = join(directory, 'key')
 writeFileSync(keyFile, Buffer.alloc(32, 1).toString('base64'))
 Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: PASSWORD })
-const s3 = await startS3()
+const s3 = await startS3(mkdtempSync(join(options['store-dir'], 'sluice-s3-')))
 
 const median = (values: number[]) => values.toSorted((a, b) => a - b)[values.length >> 1]
 const run = (...words: string[]) => promisify(execFile)(process.execPath, [PROGRAM, ...words])

@@ -243,8 +243,7 @@ export async function startSearch() {
 }
 
 /** SeaweedFS checks signatures and part sizes, as S3 does. */
-export async function startS3() {
-  const directory = newDirectory('s3')
+export async function startS3(directory = newDirectory('s3')) {
   const words = ['server', `-dir=${directory}`, '-ip=127.0.0.1', '-s3', '-s3.port.iceberg=0']
   words.push('-master.telemetry=false', '-master.volumeSizeLimitMB=64', '-volume.max=100')
   const port = await freePort()
