@@ -34,6 +34,7 @@ const SETTLE_MS = 8_000
 const PROGRESS_MS = 90_000
 /** The clocks of the nodes drift. */
 const CLOCK_SLACK_MS = 200
+const LATEST = -1n
 const EARLIEST = -2n
 const EARLIEST_PENDING_UPLOAD = -6n
 const CONFLICT = /has stopped deleting objects/
@@ -70,6 +71,11 @@ class Run {
   /** The timeline of the original machines. */
   get main() {
     return this.watch.timelines[0]
+  }
+
+  /** False if the cluster has never used the bucket, because its tiered topic was deleted at once. */
+  get usesBucket() {
+    return this.hasBackups || [...this.watch.origins.keys()].some((key) => key.startsWith('tiered/'))
   }
 
   addStage() {
@@ -267,16 +273,21 @@ async function rollback(run: Run) {
   const { records, nowMs: snapshotMs } = run.main
   await run.advanceUnseen()
 
+  const usedBucket = run.usesBucket
   const replaceDisks = () => {
     for (const [index, node] of nodes.entries()) node.disk = disks[index]
     return nodes
   }
   // The uploads could be those of a copy, so the cluster declines the ones that would delete records which it retains.
+  // The snapshot may also lack an earlier deletion from a plain topic.
   const mustAdopt = (topic: string) =>
-    !records.some((one) => one.topic === topic && one.deletedMs >= snapshotMs && one.deletedMs !== NEVER)
+    !records.some(
+      (one) =>
+        one.topic === topic && (one.deletedMs >= snapshotMs || !topics.get(topic)) && one.deletedMs !== NEVER,
+    )
   await run.loseHistory('rolledBack', topics, replaceDisks, mustAdopt)
 
-  await run.untilWarned(run.main, CONFLICT)
+  if (usedBucket) await run.untilWarned(run.main, CONFLICT)
   await run.workUnderFaults(6)
 }
 
@@ -289,6 +300,7 @@ async function copy(run: Run) {
   watch.timelines.push(staging)
   main.unnoticedCopy = staging
 
+  const usedBucket = run.usesBucket
   const snapshotCount = main.records.length
   if (run.random.chance(0.6)) await run.advanceUnseen()
   await stage.simulation.start()
@@ -296,10 +308,12 @@ async function copy(run: Run) {
   for (const record of main.records.slice(snapshotCount))
     staging.records.push({ ...record, isStranded: true, releasedMs: 0, deletedMs: NEVER })
 
+  // A new leader refuses DeleteRecords above its high watermark, and ListOffsets waits for that.
+  for (const topic of topics.keys()) await stage.run(lookUpOffset(staging.cluster, topic, 0, LATEST))
   await staging.deleteRecords(staging.pick([...topics.keys()]))
   if (run.random.chance(0.5)) await staging.deleteTopic(staging.pick([...topics.keys()]))
   await run.work(2, [staging])
-  for (const timeline of watch.timelines) await run.untilWarned(timeline, CONFLICT)
+  for (const timeline of usedBucket ? watch.timelines : []) await run.untilWarned(timeline, CONFLICT)
   main.unnoticedCopy = null
   await run.workUnderFaults(5, watch.timelines)
 }
