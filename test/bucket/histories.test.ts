@@ -445,7 +445,7 @@ describe('a sweep', () => {
     expect(await archive.warnings()).toEqual([])
   })
 
-  it('keeps a failed upload while the committed copy of its records is corrupt', async () => {
+  it('keeps a failed upload while the committed copy of its records is corrupt, and repairs that from it', async () => {
     using archive = await startEmpty({ settings: { 'object.store.verify.interval.ms': '-1' } })
     const { store, simulation } = archive
     store.onChanged = (key) => {
@@ -461,7 +461,12 @@ describe('a sweep', () => {
     flipBit(archive, committed)
     await simulation.pass(2 * SWEPT_MS)
     expect(archive.keys('.segment')).toContain(failed)
-    flipBit(archive, committed)
-    await archive.until(() => expect(archive.keys('.segment')).toEqual([committed]))
+
+    // The log drops the records, so only the failed upload can repair the object.
+    await archive.write(15, 25)
+    await archive.untilLocalStart(10)
+    store.objects.delete(committed)
+    await archive.until(() => expect(archive.keys('.0-10.segment')).toEqual([committed]))
+    expect(await archive.numbers()).toEqual(range(0, 25))
   })
 })

@@ -6,7 +6,7 @@
 
 import type { TierState } from '../../coordination/tiering/tier-state.ts'
 import type { Extent, PartitionCopy } from '../../protocol/stored/backup.ts'
-import { tierKeys } from '../../protocol/stored/tier.ts'
+import { parseTierKeys, tierKeys } from '../../protocol/stored/tier.ts'
 import { nullIfLost, openBlocks, readRange } from '../../storage/object-store/blocks.ts'
 import { joinPack, sealRange } from '../../storage/object-store/object-rewrite.ts'
 import { isPlaceholder } from '../../storage/tiering/manifest-rebuild.ts'
@@ -16,6 +16,7 @@ import {
   buildFromReplicas,
   type PartitionId,
   rewriteSegment,
+  twinsOf,
 } from '../object-store/replica-copies.ts'
 import type { BucketEnvironment, Pace } from './environment.ts'
 import { pointsOf, type Reference, type ReferenceFinder, type TierUser } from './references.ts'
@@ -75,7 +76,13 @@ export class ObjectRepair {
   async #repairManifest(key: string, state: TierState): Promise<boolean> {
     const segments = await this.#finder.fetchSegments(state)
     if (segments === null || segments.some(isPlaceholder)) return false
-    await new TierStore(this.#env.backups.store).writeManifest(key, segments)
+    // Of two equal uploads, the leader may have cached the other, which a sweep would then delete.
+    const { store } = this.#env.backups
+    const listed = parseTierKeys(await store.objects.list(key.replace(/[^/]+$/, '')))
+    const byOffset = Map.groupBy(listed, ({ baseOffset }) => baseOffset)
+    if (segments.some((one) => twinsOf(one, byOffset.get(one.baseOffset) ?? []).length > 0)) return false
+
+    await new TierStore(store).writeManifest(key, segments)
     return true
   }
 

@@ -1,9 +1,22 @@
-/** Builds the content of a lost object from the replicas that still have its records. */
-import { baseOffset, lastOffset, lastOffsetDelta, recordCount } from '../../protocol/records/batch.ts'
+/** Builds the content of a lost object from the replicas, or the failed uploads, that still have its records. */
+import {
+  baseOffset,
+  lastOffset,
+  lastOffsetDelta,
+  leaderEpoch,
+  recordCount,
+} from '../../protocol/records/batch.ts'
 import type { Extent, PartitionCopy } from '../../protocol/stored/backup.ts'
-import { type RemoteSegment, type SegmentIndex, tierKeys } from '../../protocol/stored/tier.ts'
+import {
+  parseTierKeys,
+  type RemoteSegment,
+  type SegmentIndex,
+  type TierObject,
+  tierIndex,
+  tierKeys,
+} from '../../protocol/stored/tier.ts'
 import { batchesIn } from '../../storage/backup/extent-reader.ts'
-import type { BlockStore } from '../../storage/object-store/blocks.ts'
+import { type BlockStore, decodeObject, nullIfLost, readBlocks } from '../../storage/object-store/blocks.ts'
 import { rebuildSegment } from '../../storage/object-store/object-rewrite.ts'
 import { ReplicaSources } from '../repair/replica-sources.ts'
 import type { StoreServices } from './services.ts'
@@ -50,15 +63,45 @@ export async function buildFromReplicas(
   }
 }
 
-/** Returns false if no replica has all of its records. */
+/** The other objects at the segment's offsets: failed attempts at its upload, or uploads of another history. */
+export function twinsOf(segment: RemoteSegment, listed: readonly TierObject[]): TierObject[] {
+  return listed.filter(
+    ({ id, baseOffset: fromOffset, endOffset }) =>
+      id !== segment.id && fromOffset === segment.baseOffset && endOffset === segment.endOffset,
+  )
+}
+
+async function buildFromTwins(
+  store: BlockStore,
+  segment: RemoteSegment,
+  build: Build,
+): Promise<Buffer | null> {
+  for (const { key } of twinsOf(segment, parseTierKeys(await store.objects.list(segment.directory)))) {
+    const read = async (): Promise<Buffer | null> => {
+      const blocks = await readBlocks(store, key)
+      const { aborts } = decodeObject(key, tierIndex, blocks.splice(-1))
+      const batches = blocks.flatMap((block) => [...batchesIn(block)])
+      const isSame =
+        isDense(batches, segment) && leaderEpoch(batches.at(-1) as Buffer, 0) === segment.leaderEpoch
+      return isSame ? build(batches, aborts) : null
+    }
+    const body = await read().catch(nullIfLost)
+    if (body !== null) return body
+  }
+  return null
+}
+
+/** Returns false if neither a replica nor another object has all of its records. */
 export async function rewriteSegment(
   services: StoreServices,
-  { objects, cipher }: BlockStore,
+  store: BlockStore,
   partition: PartitionId,
   segment: RemoteSegment,
 ): Promise<boolean> {
-  const build: Build = (batches, aborts) => rebuildSegment(cipher, segment, batches, aborts)
-  const body = await buildFromReplicas(services, partition, segment, build)
-  if (body !== null) await objects.put(tierKeys.segment(segment), body)
+  const build: Build = (batches, aborts) => rebuildSegment(store.cipher, segment, batches, aborts)
+  const body =
+    (await buildFromReplicas(services, partition, segment, build)) ??
+    (await buildFromTwins(store, segment, build))
+  if (body !== null) await store.objects.put(tierKeys.segment(segment), body)
   return body !== null
 }

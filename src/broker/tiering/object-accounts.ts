@@ -124,9 +124,19 @@ export class ObjectAccounts {
       if (used.has(object.key) || earlier.some((pin) => isPinned(object, pin.state))) continue
       const isSame = compares && (await this.#compare(object, committed, state).catch(nullIfLost))
       if (isSame === false) found.foreign.push(object)
-      else if (isSame === true)
+      else if (isSame === true && !(await this.#isInPoint(object, pins)))
         found[object.endOffset > state.endOffset ? 'pending' : 'duplicates'].push(object)
     }
+  }
+
+  /** A manifest that was rebuilt may have chosen the other of two equal uploads. */
+  async #isInPoint(object: TierObject, pins: readonly Pin[]): Promise<boolean> {
+    const related = pins.filter(({ state }) => isPinned(object, state))
+    for (const key of new Set(related.flatMap(({ state }) => state.manifestKey ?? []))) {
+      const segments = await this.#env.store.readManifest(key).catch(nullIfLost)
+      if (segments?.some(({ id }) => id === object.id)) return true
+    }
+    return false
   }
 
   async #compare(
