@@ -163,8 +163,11 @@ export class Adoption {
 
   async #continues(base: TierState, { state, segments }: Candidate): Promise<boolean> {
     const shared = segments.filter(({ baseOffset }) => baseOffset < base.endOffset)
-    const straddles = (shared.at(-1)?.endOffset ?? 0) > base.endOffset
-    if (straddles || !agreesWith(base, shared)) return false
+    const sharedEndOffset = shared.at(-1)?.endOffset ?? base.endOffset
+    const straddles = sharedEndOffset > base.endOffset
+    // A state without a leader epoch may have skipped a gap, and then ends above its last segment.
+    const lacksUploads = sharedEndOffset < base.endOffset && base.leaderEpoch >= 0
+    if (straddles || lacksUploads || !agreesWith(base, shared)) return false
     if (!this.#prefersLog) return true
 
     // Logs that have the same batch at an offset are equal up to there.

@@ -78,6 +78,14 @@ describe('an adoption', () => {
     }
   })
 
+  it("refuses a copy's later manifest that lacks the last committed upload", async () => {
+    const broker = await brokerWith(6, 9)
+    const segments = await broker.putSegments('0-2 2-4 4-6')
+    broker.setState(await broker.putManifest(segments))
+    await broker.putManifest([segments[1]], { revision: 2 })
+    expect(await adoptedLayout(broker, { prefersLog: true })).toBe('0-2 2-4 4-6')
+  })
+
   it('passes a corrupt segment, and continues at the highest revision', async () => {
     const broker = await brokerWith()
     broker.setState(await broker.putManifest('0-2'))
