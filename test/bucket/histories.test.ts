@@ -212,6 +212,7 @@ describe('disks that were rolled back', () => {
     await archive.simulation.pass(50_000)
     await archive.write(30, 55)
     await archive.until(() => archive.stateOf().startOffset === 30 && archive.stateOf().segmentCount === 2)
+    await archive.until(() => archive.storedRanges().length === 2)
     await rollBack()
     expect(await archive.numbers()).toEqual(range(30, 50))
   })
@@ -345,15 +346,15 @@ describe('a copy that runs beside its original', () => {
     await untilWarning(original, 'stopped deleting')
   })
 
-  it('does not pass its deletions on to the log of the original', async () => {
+  it.each([20, 60])('does not pass its deletion below %i on to the original', async (offset) => {
     using original = await startArchive()
     using copy = copyOf(original)
     original.simulation.node(1).kill()
     await copy.simulation.start()
     await copy.write(155, 175)
     await untilUploaded(copy, 70)
-    await copy.deleteBefore(60)
-    await copy.until(() => copy.stateOf().segmentCount === 1)
+    await copy.deleteBefore(offset)
+    await copy.until(() => copy.stateOf().segmentCount === 7 - offset / 10)
     copy.simulation.node(1).kill()
     await original.simulation.start()
     expect((await original.numbers()).slice(0, 55)).toEqual(range(0, 55))

@@ -6,6 +6,7 @@
 
 import { assert } from '../../common/assert.ts'
 import { deletedGenerations, generationName } from '../../coordination/object-store/bucket-state.ts'
+import { isPinned } from '../../coordination/tiering/sweep-plan.ts'
 import { emptyTier, type TierState, withManifest, withStart } from '../../coordination/tiering/tier-state.ts'
 import { leaderEpoch } from '../../protocol/records/batch.ts'
 import { parseTierKeys, type RemoteSegment, type TierObject, tierKeys } from '../../protocol/stored/tier.ts'
@@ -94,12 +95,17 @@ export class Adoption {
   /** Any attempt at the newest revision may be the committed one, and the longest has all of its offsets. */
   async #findManifest(base: TierState, listed: readonly TierObject[]): Promise<Candidate | null> {
     const present = new Set(listed.map(({ key }) => key))
+    // A copy may have deleted records whose objects are still there. Its segments are then adopted without its manifest.
+    const keepsStart =
+      this.#prefersLog &&
+      listed.some((one) => one.baseOffset <= base.startOffset && isPinned(one, base) && !one.isManifest)
     const manifests = listed.filter(({ isManifest, revision }) => isManifest && revision > base.revision)
     for (const attempts of descending(manifests, 'revision')) {
       const candidates: Candidate[] = []
       for (const { key, revision } of attempts) {
         const segments = await this.#env.store.readManifest(key).catch(nullIfLost)
         const candidate = segments && candidateOf(base, revision, key, segments)
+        if (keepsStart && candidate !== null && candidate.state.startOffset > base.startOffset) continue
         if (candidate !== null && (await this.#continues(base, candidate))) candidates.push(candidate)
       }
 
