@@ -68,8 +68,11 @@ export class Verifier {
     const { clock } = this.#env.services.world
     const { signal } = this.#closed
     for (; !signal.aborted; await pause(clock, POLL_MS, signal)) {
-      if (!this.#isLeader) this.#tracker = null
-      else if (clock.monotonicMs() >= this.#roundStartMs + this.#roundMs)
+      if (!this.#isLeader) {
+        this.#tracker = null
+        // Another leader may begin a new pass meanwhile.
+        this.#readInPass.clear()
+      } else if (clock.monotonicMs() >= this.#roundStartMs + this.#roundMs)
         await this.#runRound().catch((error: unknown) => this.#onFailure(error))
     }
   }

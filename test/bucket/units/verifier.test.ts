@@ -160,3 +160,16 @@ it('retries a failed round early, and logs each outage once', async () => {
   await readsIn(10_000)
   expect(bucket.log.warn.mock.calls.map(([text]) => text.slice(-3))).toEqual(['a/1', 'a/3'])
 })
+
+it('reads the rest of a pass that another leader began after its own', async () => {
+  await start()
+  bucket.broker.fenced = true
+  await readsIn(30_000)
+  bucket.setEntry('verification', {
+    cursor: keys[0],
+    startedMs: bucket.clock.wallMs(),
+    verifiedMs: startedMs,
+  })
+  bucket.broker.fenced = false
+  expect(await readsIn(250)).toBe('bc')
+})
