@@ -216,7 +216,7 @@ describe('keys', () => {
       profile('a'),
       'AWS_ACCESS_KEY_ID=half',
       null,
-      'export AWS_ACCESS_KEY_ID="b"\r\nAWS_SECRET_ACCESS_KEY=c',
+      '\uFEFFexport AWS_ACCESS_KEY_ID="b" # rotated\r\nAWS_SECRET_ACCESS_KEY=c',
     ]) {
       if (text === null) rmSync(path)
       else writeFileSync(path, text)

@@ -77,7 +77,7 @@ export const bugs = [
   {
     name: 'bucket, served records: a recovery adopts nothing',
     file: 'src/broker/tiering/adoption.ts',
-    from: 'return adopted.state',
+    from: 'return await saveLocalCopies(this.#env, this.#partition, adopted, listed)',
     to: 'return unchanged',
     tests: bucket,
   },

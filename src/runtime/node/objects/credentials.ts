@@ -1,7 +1,9 @@
 /** Finds the keys that requests to S3 are signed with. */
+
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
 import { messageOf } from '../../../common/errors.ts'
+import { decodeProperties } from '../../../common/properties.ts'
 import type { Credentials } from '../../objects/object-store.ts'
 import { S3Error } from '../../objects/s3-error.ts'
 import { readHostFile } from '../host-files.ts'
@@ -22,7 +24,7 @@ function credentialsIn(variable: Variables): Credentials | undefined {
 function readVariables(path: string): Variables {
   if (statSync(path).isDirectory()) return (name) => readHostFile(join(path, name))?.toString().trim()
 
-  const text = readHostFile(path)?.toString() ?? ''
+  const text = decodeProperties(readHostFile(path) ?? Buffer.alloc(0)).replace(/^\uFEFF|[ \t]+#.*/g, '')
   if ((text.match(/^\[/gm)?.length ?? 0) > 1) throw new Error('it has more than one profile')
   return (name) =>
     new RegExp(`^[ \\t]*(?:export )?${name}[ \\t]*=[ \\t]*(["']?)(.*?)\\1[ \\t]*$`, 'im').exec(text)?.[2]
