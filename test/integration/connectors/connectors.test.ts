@@ -27,7 +27,7 @@ const STARTERS = {
   mariadb: startMariadb,
   postgres: startPostgres,
   search: startSearch,
-  s3: startS3,
+  s3: () => startS3(),
 }
 const servers = {}
 
