@@ -22,10 +22,12 @@ const CHANGES_PER_REQUEST_MAX = 1_000
 const APPLY_POLL_MS = 5
 const APPLY_WAIT_MS_MAX = 5_000
 
+type TierUpdate = (state: TierState | null) => TierState | null
+
 interface QueuedChange {
   readonly partition: Partition
   readonly leaderEpoch: number
-  readonly update: (state: TierState | null) => TierState | null
+  readonly update: TierUpdate
   readonly done: PromiseWithResolvers<void>
 }
 
@@ -44,7 +46,7 @@ export class Committer {
    * Resolves when the partition has the new state. If it rejects, the change may still commit. `update` may throw, or return its
    * argument to change nothing.
    */
-  commit(partition: Partition, leaderEpoch: number, update: QueuedChange['update']): Promise<void> {
+  commit(partition: Partition, leaderEpoch: number, update: TierUpdate): Promise<void> {
     const done = Promise.withResolvers<void>()
     this.#queue.push({ partition, leaderEpoch, update, done })
     if (!this.#isSending) void this.#sendAll()
