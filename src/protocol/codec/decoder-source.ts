@@ -44,7 +44,7 @@ class DecoderWriter {
     this.#structs.set(fields, name)
     const locals = new Map(shape.all.map(([field], index) => [field, `f${index}`]))
     const localOf = (field: string): string => locals.get(field) ?? 'undefined'
-    const lastArray = shape.plain.findLastIndex(({ field }) => field.kind === 'array')
+    const lastArray = [...shape.plain, ...shape.tagged].findLastIndex(({ field }) => field.kind === 'array')
     const lines = shape.plain.flatMap((entry, index) => {
       const local = localOf(entry.name)
       const read = `  const ${local} = ${this.#read(entry)}`
