@@ -46,20 +46,36 @@ const ARGUMENT_ERRORS: ReadonlySet<ClientErrorCode> = new Set([
   'UNKNOWN_TOPIC_OR_PARTITION',
 ])
 
+/** The connection that failed, and the request that timed out on it. */
+export interface ErrorOrigin {
+  readonly host: string
+  readonly port: number
+  readonly correlationId?: number
+  readonly sentAtMs?: number
+}
+
 export class ClientError extends Error {
   readonly code: ClientErrorCode
   /** The same call may succeed later. The client has already retried it for as long as its options allow. */
   readonly retriable: boolean
+  readonly #origin: ErrorOrigin | undefined
+
   constructor(
     code: ClientErrorCode,
     message: string,
     retriable: boolean,
-    options?: { readonly cause?: unknown },
+    options?: { readonly cause?: unknown; readonly origin?: ErrorOrigin },
   ) {
     super(message, options)
     this.name = 'ClientError'
     this.code = code
     this.retriable = retriable
+    this.#origin = options?.origin
+  }
+
+  /** @internal */
+  static originOf(error: ClientError): ErrorOrigin | undefined {
+    return error.#origin
   }
 
   /** What is at fault. Undefined if only the `cause` can tell, as for an aborted transaction or a serializer's error. */

@@ -22,9 +22,9 @@ import type { Network } from '../runtime/network.ts'
 import type { Random } from '../runtime/random.ts'
 import type { Tls, TlsClientOptions } from '../runtime/tls.ts'
 import type { Tracer } from '../runtime/tracing/tracer.ts'
-import type { SaslOptions } from '../security/sasl/sasl-options.ts'
+import type { CustomSaslOptions, SaslOptions } from '../security/sasl/sasl-options.ts'
 import { brokerError, ClientError, isLoginRefused, noLeaderError } from './client-error.ts'
-import { type Address, parseAddress } from './network/address.ts'
+import { Bootstrap } from './network/bootstrap.ts'
 import type { BrokerConnection, ConnectionOptions } from './network/connection.ts'
 import { ConnectionPool } from './network/connection-pool.ts'
 import type { Remedies } from './network/remedies.ts'
@@ -46,8 +46,10 @@ export interface ClientWorld {
 }
 
 export interface ClusterOptions {
-  /** `host:port`, at least one. */
+  /** `host:port`. At least one, unless there is `discoverBrokers`. */
   readonly bootstrap: readonly string[]
+  /** Supplies new bootstrap addresses whenever no known broker can be reached. */
+  readonly discoverBrokers?: (() => readonly string[] | Promise<readonly string[]>) | undefined
   readonly clientId?: string | undefined
   readonly connectTimeoutMs?: number | undefined
   readonly requestTimeoutMs?: number | undefined
@@ -56,6 +58,10 @@ export interface ClusterOptions {
   /** Connects with TLS. `true` trusts the authorities that Node.js trusts. */
   readonly ssl?: boolean | TlsClientOptions | undefined
   readonly sasl?: SaslOptions | undefined
+  /** Replaces `sasl`. */
+  readonly customSasl?: CustomSaslOptions | undefined
+  /** Logs in again at least this long before a SASL session ends. */
+  readonly reauthenticationMarginMs?: number | undefined
 }
 
 export interface Node {
@@ -107,7 +113,7 @@ function tlsOf({ tls }: ClientWorld, { ssl }: ClusterOptions): ConnectionOptions
 
 export class Cluster {
   readonly world: ClientWorld
-  readonly #bootstrap: readonly Address[]
+  readonly #bootstrap: Bootstrap
   readonly #connectionOptions: ConnectionOptions
   readonly #retryMs: number
   readonly #pool: ConnectionPool
@@ -130,13 +136,15 @@ export class Cluster {
 
   constructor(world: ClientWorld, options: ClusterOptions, remedies?: Remedies) {
     this.world = world
-    this.#bootstrap = options.bootstrap.map(parseAddress)
+    this.#bootstrap = new Bootstrap(options.bootstrap, options.discoverBrokers)
+    const sasl = options.customSasl ?? options.sasl
     this.#connectionOptions = {
       clientId: options.clientId ?? DEFAULT_CLIENT_ID,
       connectTimeoutMs: options.connectTimeoutMs ?? 5_000,
       requestTimeoutMs: options.requestTimeoutMs ?? 30_000,
       tls: tlsOf(world, options),
-      sasl: options.sasl && { options: options.sasl, random: world.random },
+      sasl: sasl && { options: sasl, random: world.random },
+      reauthenticationMarginMs: options.reauthenticationMarginMs,
       publish: world.publish,
       remedies,
     }
@@ -283,6 +291,7 @@ export class Cluster {
   /** Forgets the cluster, so that the next request goes to a bootstrap address (KIP-1102). */
   #rebootstrap(): void {
     this.#clusterId = null
+    this.#bootstrap.invalidate()
     for (const known of [this.#nodes, this.#topics, this.#coordinators, this.#leaderEpochs]) known.clear()
     this.#pool.disconnect(new ClientError('CONNECTION_LOST', 'the client is bootstrapping again', true))
   }
@@ -340,7 +349,7 @@ export class Cluster {
 
   /** The number of rotations that covers every known broker. */
   get #rotationsMax(): number {
-    return this.#bootstrap.length + this.#nodes.size
+    return this.#bootstrap.addresses.length + this.#nodes.size
   }
 
   /** Returns the id of a partition's leader. */
@@ -454,7 +463,8 @@ export class Cluster {
    * the next one starts.
    */
   async #anyConnection(): Promise<BrokerConnection> {
-    const all = [...this.#bootstrap, ...this.#nodes.values()]
+    if (this.#bootstrap.isStale) await this.#discover()
+    const all = [...this.#bootstrap.addresses, ...this.#nodes.values()]
     const rotation = this.#rotation
     const first = rotation % all.length
     const candidates = [...all.slice(first), ...all.slice(0, first)]
@@ -476,7 +486,19 @@ export class Cluster {
       if (isLoginRefused(failure)) throw failure
       this.#rotation = Math.max(this.#rotation, rotation + index + 1)
     }
-    return Promise.any(dialled).catch(() => Promise.reject(failure))
+    return Promise.any(dialled).catch(() => {
+      this.#bootstrap.invalidate()
+      throw failure
+    })
+  }
+
+  async #discover(): Promise<void> {
+    try {
+      await this.#bootstrap.discover()
+    } catch (error) {
+      // The known brokers may be back, although the discovery service is not.
+      if (this.#bootstrap.addresses.length === 0) throw error
+    }
   }
 
   /** Returns the first result, or null after `HANDSHAKE_WAIT_MS`. */

@@ -1,6 +1,6 @@
 /** `sluice/client`: a producer, a consumer and an admin client for Sluice and Apache Kafka. */
 
-export type { SaslOptions } from '../security/sasl/sasl-options.ts'
+export type { CustomSaslOptions, SaslLogin, SaslOptions } from '../security/sasl/sasl-options.ts'
 export type { CallOptions } from './abort.ts'
 export type { Acl, AclFilter, NewAcl } from './admin/acl-names.ts'
 export type { Admin, PartitionSelector } from './admin/admin.ts'

@@ -1,5 +1,6 @@
 /** What the CLI, Streams, the services and the simulator need of the client beyond `index.ts`. It is not public. */
 
+export { type ErrorName, errorCode, errorName, isRetriable } from '../protocol/errors.ts'
 export { abortable, sharedAbortController } from './abort.ts'
 export { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from './admin/acl-names.ts'
 export { createBindings, deleteBindings, listAcls, readAuthorizerConfigs } from './admin/acls.ts'
@@ -107,7 +108,7 @@ export {
 export { isMembershipError } from './group/membership.ts'
 export { commitOffsets, committedOffsets } from './group/offsets.ts'
 export { byTopic, partitionName, without } from './group/partitions.ts'
-export type { Remedies } from './network/remedies.ts'
+export { optionRemedies, type Remedies } from './network/remedies.ts'
 export { createApplicationCluster, createNodeClientWorld } from './node-world.ts'
 export { checkOptions, invalidOption, requireOptions } from './options.ts'
 export { FAILURE_HEADERS, failedRecord } from './processing/failed-records.ts'

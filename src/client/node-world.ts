@@ -1,20 +1,22 @@
 /** The world of a client in a user's process. */
+
 import { createNodeClock } from '../runtime/node/clock.ts'
 import { nodeCodecPool } from '../runtime/node/codec-pool.ts'
 import { emitWarning, publishDiagnostic } from '../runtime/node/diagnostics.ts'
 import { nodeNetwork } from '../runtime/node/network.ts'
 import { nodeRandom } from '../runtime/node/random.ts'
+import { createFactoryNetwork, type SocketFactory } from '../runtime/node/socket-factory.ts'
 import { nodeTls } from '../runtime/node/tls.ts'
 import { createNodeTracer } from '../runtime/node/tracer.ts'
 import { type ClientOptions, clusterOptionsOf } from './client-options.ts'
 import { type ClientWorld, Cluster, DEFAULT_CLIENT_ID } from './cluster.ts'
 import { optionRemedies } from './network/remedies.ts'
 
-export function createNodeClientWorld(): ClientWorld {
+export function createNodeClientWorld(createSocket?: SocketFactory): ClientWorld {
   return {
     // While every broker is down, only a back-off timer stands between a pending call and the exit of the process.
     clock: createNodeClock({ keepsAlive: true }),
-    network: nodeNetwork,
+    network: createSocket === undefined ? nodeNetwork : createFactoryNetwork(createSocket),
     tls: nodeTls,
     random: nodeRandom,
     codecPool: nodeCodecPool,

@@ -15,7 +15,7 @@ import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Network, Connection as Socket } from '../../runtime/network.ts'
 import type { Random } from '../../runtime/random.ts'
-import type { SaslOptions } from '../../security/sasl/sasl-options.ts'
+import type { CustomSaslOptions, SaslOptions } from '../../security/sasl/sasl-options.ts'
 import { ClientError } from '../client-error.ts'
 import { type DialOptions, dial } from './dial.ts'
 import { propertyRemedies, type Remedies } from './remedies.ts'
@@ -25,7 +25,8 @@ import { Throttle } from './throttle.ts'
 export interface ConnectionOptions extends DialOptions {
   readonly clientId: string
   readonly requestTimeoutMs: number
-  readonly sasl?: { readonly options: SaslOptions; readonly random: Random } | undefined
+  readonly sasl?: { readonly options: SaslOptions | CustomSaslOptions; readonly random: Random } | undefined
+  readonly reauthenticationMarginMs?: number | undefined
   readonly publish?: ((event: string, message: () => object) => void) | undefined
 }
 
@@ -82,7 +83,9 @@ export class BrokerConnection {
     this.#clock = clock
     this.#options = options
     this.#remedies = options.remedies ?? propertyRemedies
-    this.#throttle = new Throttle(clock)
+    this.#throttle = new Throttle(clock, (queueSize) =>
+      options.publish?.('connection:queue', () => ({ ...this.#identity, queueSize })),
+    )
     this.#onLost = onLost
     socket.start({
       nextBuffer: () => this.#buffer.subarray(this.#filled),
@@ -95,7 +98,7 @@ export class BrokerConnection {
             'CONNECTION_LOST',
             `${host}:${port} closed the connection${this.#closeHint()}`,
             true,
-            cause === null ? undefined : { cause },
+            { ...(cause !== null && { cause }), origin: { host, port } },
           ),
         )
       },
@@ -177,8 +180,9 @@ export class BrokerConnection {
     body: StructInput<Q>,
   ): Promise<void> {
     if (this.#lost !== null) throw this.#lost
-    const frame = encodeRequest(api, version, this.#takeCorrelationId(), this.#options.clientId, body)
-    const timer = this.#startTimeout(this.#options.requestTimeoutMs, `accept ${api.name}`)
+    const correlationId = this.#takeCorrelationId()
+    const frame = encodeRequest(api, version, correlationId, this.#options.clientId, body)
+    const timer = this.#startTimeout(correlationId, this.#options.requestTimeoutMs, `accept ${api.name}`)
     await new Promise<void>((resolve) => this.#socket.write(frame, resolve))
     timer.cancel()
     // The write callback also runs when the connection times out or closes.
@@ -211,9 +215,10 @@ export class BrokerConnection {
     return this.#throttle.run(session === null ? send : () => session.run(send))
   }
 
-  #logIn(sasl: SaslOptions, random: Random): Promise<void> {
+  #logIn(sasl: SaslOptions | CustomSaslOptions, random: Random): Promise<void> {
     this.#session = new Session({
-      address: `${this.host}:${this.port}`,
+      broker: { host: this.host, port: this.port },
+      marginMs: this.#options.reauthenticationMarginMs ?? 0,
       sasl,
       world: { clock: this.#clock, random },
       request: (api, body) =>
@@ -261,12 +266,13 @@ export class BrokerConnection {
     return new Promise((resolve, reject) => {
       // Encode first, so that an encoding error leaves no pending entry or timer behind.
       const frame = encodeRequest(api, version, correlationId, this.#options.clientId, body)
-      const timer = this.#startTimeout(timeoutMs, `respond to ${api.name}`)
+      const timer = this.#startTimeout(correlationId, timeoutMs, `respond to ${api.name}`)
       const startMs = this.#clock.monotonicMs()
       const publish = (responseBytes: number, throttleMs: number, error: ClientError | null): void =>
         this.#options.publish?.('request', () => ({
           ...this.#identity,
           api: api.name,
+          apiKey: api.key,
           version,
           correlationId,
           durationMs: this.#clock.monotonicMs() - startMs,
@@ -306,7 +312,7 @@ export class BrokerConnection {
     return correlationId
   }
 
-  #startTimeout(timeoutMs: number, action: string): Timer {
+  #startTimeout(correlationId: number, timeoutMs: number, action: string): Timer {
     const onDue = (): void => {
       // The broker does not read while it throttles, so the time counts from the end of the throttle.
       const leftMs = this.#throttle.untilMs + timeoutMs - this.#clock.monotonicMs()
@@ -315,7 +321,9 @@ export class BrokerConnection {
         return
       }
       const message = `${this.host}:${this.port} did not ${action} within ${timeoutMs} ms`
-      this.#fail(new ClientError('TIMED_OUT', message, true))
+      const sentAtMs = this.#clock.wallMs() - timeoutMs
+      const origin = { host: this.host, port: this.port, correlationId, sentAtMs }
+      this.#fail(new ClientError('TIMED_OUT', message, true, { origin }))
       // Reset the connection. Otherwise timed-out records could arrive after the network recovers, behind
       // newer ones.
       this.#socket.abort()

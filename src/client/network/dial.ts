@@ -28,7 +28,7 @@ export async function dial(
       'CONNECTION_FAILED',
       `cannot connect to ${host}:${port} (${why}); is the broker running there?`,
       true,
-      { cause: error },
+      { cause: error, origin: { host, port } },
     )
   }
   if (tls === undefined) return socket

@@ -7,14 +7,17 @@
 import { messageOf } from '../../common/errors.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Random } from '../../runtime/random.ts'
-import { authenticate, type SaslRequest } from '../../security/sasl/authenticate.ts'
+import { authenticate, authenticateCustom, type SaslRequest } from '../../security/sasl/authenticate.ts'
 import { SaslError } from '../../security/sasl/sasl-error.ts'
-import type { SaslOptions } from '../../security/sasl/sasl-options.ts'
+import type { CustomSaslOptions, SaslOptions } from '../../security/sasl/sasl-options.ts'
 import { ClientError } from '../client-error.ts'
+import type { Address } from './address.ts'
 
 export interface SessionOptions {
-  readonly address: string
-  readonly sasl: SaslOptions
+  readonly broker: Address
+  /** Renews at least this long before the session ends, but not in its first half. */
+  readonly marginMs: number
+  readonly sasl: SaslOptions | CustomSaslOptions
   readonly world: { readonly clock: Clock; readonly random: Random }
   /** Bypasses the session. */
   readonly request: SaslRequest
@@ -38,15 +41,19 @@ export class Session {
 
   /** Rejects with a `ClientError`, which is not retriable if the credentials were refused. */
   async logIn(): Promise<void> {
-    const { address, sasl, world, request } = this.#options
+    const { broker, marginMs, sasl, world, request } = this.#options
     const startMs = world.clock.monotonicMs()
     try {
-      const { sessionLifetimeMs } = await authenticate(request, sasl, world)
+      const { sessionLifetimeMs } = await ('authenticate' in sasl
+        ? authenticateCustom(request, sasl, broker)
+        : authenticate(request, sasl, world))
       const share = (RENEW_PERCENT_MIN + world.random.below(RENEW_PERCENT_JITTER)) / 100
-      this.#renewAtMs = sessionLifetimeMs > 0 ? startMs + share * sessionLifetimeMs : Number.POSITIVE_INFINITY
+      const latestMs = Math.max(sessionLifetimeMs / 2, sessionLifetimeMs - marginMs)
+      const usableMs = Math.min(share * sessionLifetimeMs, latestMs)
+      this.#renewAtMs = sessionLifetimeMs > 0 ? startMs + usableMs : Number.POSITIVE_INFINITY
     } catch (error) {
       if (error instanceof ClientError) throw error
-      const message = `cannot log in to ${address}: ${messageOf(error)}`
+      const message = `cannot log in to ${broker.host}:${broker.port}: ${messageOf(error)}`
       // Any other error is the token provider's, whose endpoint may be back soon.
       throw error instanceof SaslError
         ? new ClientError(error.code, message, false, { cause: error })
@@ -70,10 +77,14 @@ export class Session {
       this.#renewAtMs = Number.POSITIVE_INFINITY
       // A broker allows one re-authentication per second. A new connection is not subject to that.
       const isTooEarly = error.code === 'ILLEGAL_SASL_STATE'
-      const { address, onFailed } = this.#options
+      const { broker, onFailed } = this.#options
       onFailed(
         isTooEarly
-          ? new ClientError('CONNECTION_FAILED', `${address} refused to re-authenticate`, true)
+          ? new ClientError(
+              'CONNECTION_FAILED',
+              `${broker.host}:${broker.port} refused to re-authenticate`,
+              true,
+            )
           : error,
       )
     })

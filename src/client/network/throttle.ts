@@ -8,12 +8,15 @@ import type { Clock, Timer } from '../../runtime/clock.ts'
 
 export class Throttle {
   readonly #clock: Clock
+  readonly #onQueued: (count: number) => void
   #untilMs = Number.NEGATIVE_INFINITY
   #timer: Timer | null = null
   readonly #waiting: (() => void)[] = []
 
-  constructor(clock: Clock) {
+  /** `onQueued` receives the number of waiting requests whenever it changes. */
+  constructor(clock: Clock, onQueued: (count: number) => void) {
     this.#clock = clock
+    this.#onQueued = onQueued
   }
 
   /** The monotonic time at which the latest throttle ends or ended. */
@@ -31,7 +34,7 @@ export class Throttle {
       if (this.#clock.monotonicMs() >= this.#untilMs) return send()
       this.#wait()
     }
-    return new Promise((resolve) => this.#waiting.push(() => resolve(send())))
+    return new Promise((resolve) => this.#onQueued(this.#waiting.push(() => resolve(send()))))
   }
 
   /** Ends the throttle. */
@@ -39,7 +42,9 @@ export class Throttle {
     this.#timer?.cancel()
     this.#timer = null
     this.#untilMs = Math.min(this.#untilMs, this.#clock.monotonicMs())
+    if (this.#waiting.length === 0) return
     for (const send of this.#waiting.splice(0)) send()
+    this.#onQueued(0)
   }
 
   #wait(): void {

@@ -171,7 +171,7 @@ export function plainAddress(address: string): string {
   return address.startsWith('::ffff:') ? address.slice(7) : address
 }
 
-function copyInto(receiver: Receiver, chunk: Buffer): void {
+export function copyInto(receiver: Receiver, chunk: Buffer): void {
   let position = 0
   while (position < chunk.length) {
     const copied = chunk.copy(receiver.nextBuffer(), 0, position)

@@ -10,7 +10,7 @@ import type { Random } from '../../runtime/random.ts'
 import { formatBearerMessage, SEPARATOR } from './oauthbearer-messages.ts'
 import { formatPlainMessage } from './plain-messages.ts'
 import { SaslError } from './sasl-error.ts'
-import type { OAuthBearerOptions, SaslOptions } from './sasl-options.ts'
+import type { CustomSaslOptions, OAuthBearerOptions, SaslOptions } from './sasl-options.ts'
 import { authenticateScram, type Exchange } from './scram-client.ts'
 
 /** Sends one request and resolves with its response. SaslHandshake and SaslAuthenticate need version 1 or later. */
@@ -28,36 +28,50 @@ export interface SaslSession {
  * Rejects with a `SaslError` if the login is refused. Errors of `request` and of a token provider pass through.
  * Reuse the `options` object: salted passwords are cached with it.
  */
-export async function authenticate(
+export function authenticate(
   request: SaslRequest,
   options: SaslOptions,
   world: { readonly random: Random },
 ): Promise<SaslSession> {
-  await handshake(request, options.mechanism.toUpperCase())
+  return logIn(request, options.mechanism, (exchange) => {
+    switch (options.mechanism) {
+      case 'plain':
+        return exchange(formatPlainMessage(options.username, options.password))
+      case 'scram-sha-256':
+        return authenticateScram(exchange, scramSha256, options, world.random)
+      case 'scram-sha-512':
+        return authenticateScram(exchange, scramSha512, options, world.random)
+      case 'oauthbearer':
+        return authenticateBearer(exchange, options)
+      default:
+        throw new SaslError('sasl.mechanism must be plain, scram-sha-256, scram-sha-512 or oauthbearer')
+    }
+  })
+}
+
+/** Like `authenticate`, for the application's own mechanism. */
+export function authenticateCustom(
+  request: SaslRequest,
+  options: CustomSaslOptions,
+  broker: { readonly host: string; readonly port: number },
+): Promise<SaslSession> {
+  return logIn(request, options.mechanism, (exchange) => options.authenticate({ ...broker, exchange }))
+}
+
+async function logIn(
+  request: SaslRequest,
+  mechanism: string,
+  run: (exchange: Exchange) => Promise<unknown>,
+): Promise<SaslSession> {
+  await handshake(request, mechanism.toUpperCase())
   let sessionLifetimeMs = 0
-  const exchange: Exchange = async (authBytes) => {
+  await run(async (authBytes) => {
     const response = await request(saslAuthenticate, { authBytes })
     if (response.errorCode !== errorCode.NONE)
       throw new SaslError(response.errorMessage || errorName(response.errorCode))
     sessionLifetimeMs = Number(response.sessionLifetimeMs)
     return response.authBytes
-  }
-  switch (options.mechanism) {
-    case 'plain':
-      await exchange(formatPlainMessage(options.username, options.password))
-      break
-    case 'scram-sha-256':
-      await authenticateScram(exchange, scramSha256, options, world.random)
-      break
-    case 'scram-sha-512':
-      await authenticateScram(exchange, scramSha512, options, world.random)
-      break
-    case 'oauthbearer':
-      await authenticateBearer(exchange, options)
-      break
-    default:
-      throw new SaslError('sasl.mechanism must be plain, scram-sha-256, scram-sha-512 or oauthbearer')
-  }
+  })
   return { sessionLifetimeMs }
 }
 

@@ -22,6 +22,22 @@ export interface OAuthBearerOptions {
 
 export type SaslOptions = PasswordOptions | OAuthBearerOptions
 
+/** One login with a custom mechanism. */
+export interface SaslLogin {
+  readonly host: string
+  readonly port: number
+  /** Sends one message to the broker, and resolves with its response. Rejects if the broker refuses the login. */
+  exchange(message: Buffer): Promise<Buffer>
+}
+
+/** A mechanism that the application implements. */
+export interface CustomSaslOptions {
+  /** Its name on the wire, such as `AWS_MSK_IAM`. */
+  readonly mechanism: string
+  /** Called for every login. */
+  readonly authenticate: (login: SaslLogin) => Promise<void>
+}
+
 /** The supported mechanisms, as they are named in configs and on the wire. */
 export const saslMechanisms = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER'] as const
 

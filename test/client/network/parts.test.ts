@@ -16,7 +16,7 @@ import { manualClock, watch } from '../../support/manual-clock.ts'
 describe('a throttle', () => {
   function start() {
     const clock = manualClock()
-    const throttle = new Throttle(clock)
+    const throttle = new Throttle(clock, () => {})
     const sent = []
     const send = (name) => throttle.run(async () => sent.push(`${name}@${clock.monotonicMs()}`))
     return { clock, throttle, sent, send }
@@ -55,7 +55,8 @@ describe('a SASL session', () => {
     const clock = manualClock()
     const test = { clock, events: [], failures: [], code: 0 }
     const session = new Session({
-      address: 'b:1',
+      broker: { host: 'broker', port: 9092 },
+      marginMs: 0,
       sasl,
       world: { clock, random: { below: () => 5 } },
       async request({ name }) {
