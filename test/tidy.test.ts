@@ -20,6 +20,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
   storage: ['protocol', 'runtime'],
   security: ['protocol', 'runtime'],
   client: ['security', 'protocol', 'runtime'],
+  kafkajs: ['client'],
   coordination: ['protocol'],
   broker: ['client', 'security', 'coordination', 'storage', 'protocol', 'runtime'],
   simulation: ['broker', 'client', 'security', 'coordination', 'storage', 'protocol', 'runtime'],
@@ -135,6 +136,7 @@ const PURE_BUILTINS = ['node:zlib', 'node:util', 'node:assert']
 const PACKAGES: Record<string, readonly string[]> = {
   'runtime/node': ['*'],
   'streams/node': ['*'],
+  'kafkajs/node': ['node:net', 'node:tls'],
   runtime: [],
   protocol: [
     ...PURE_BUILTINS,
@@ -196,7 +198,7 @@ function moduleOf(file: string): string {
 
 /** These implement interfaces with Node.js's own I/O. */
 function isNodeAdapter(name: string): boolean {
-  return /^src\/(runtime|streams)\/node\//.test(name)
+  return /^src\/(runtime|streams|kafkajs)\/node\//.test(name)
 }
 
 function importsOf(text: string): string[] {
