@@ -1,6 +1,7 @@
 /** What the CLI, Streams, the services and the simulator need of the client beyond `index.ts`. It is not public. */
 
 export { type ErrorName, errorCode, errorName, isRetriable } from '../protocol/errors.ts'
+export { codecOfCode, compress, decompress } from '../protocol/records/compression.ts'
 export { abortable, sharedAbortController } from './abort.ts'
 export { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from './admin/acl-names.ts'
 export { createBindings, deleteBindings, listAcls, readAuthorizerConfigs } from './admin/acls.ts'
@@ -113,9 +114,12 @@ export { createApplicationCluster, createNodeClientWorld } from './node-world.ts
 export { checkOptions, invalidOption, requireOptions } from './options.ts'
 export { FAILURE_HEADERS, failedRecord } from './processing/failed-records.ts'
 export { isTransient } from './processing/lifetime.ts'
+export { type AtomicRequest, MissingPartitionError } from './producer/atomic-send.ts'
 export { failuresIn, refusalsIn } from './producer/delivery-error.ts'
 export { partitionOfKey, roundRobinPartitioner } from './producer/partitioner.ts'
 export { Producer } from './producer/producer.ts'
+export type { RetrySchedule, SendSettings } from './producer/producer-options.ts'
+export type { PartitionResult } from './producer/receipt.ts'
 export {
   type ConsumerGroup,
   type TransactionProtocol,

@@ -103,14 +103,14 @@ export class BatchEncoder {
   }
 
   /** Re-encodes each half of the records, because their offset and timestamp deltas change. */
-  split(): [BatchEncoder, BatchEncoder] {
+  split(frontCount = this.count >> 1): [BatchEncoder, BatchEncoder] {
     const decoded = decodeRecords(this.payload, this.count)
     if (!decoded.ok) throw new Error(`the producer cannot decode its own batch: ${decoded.error.message}`)
     const front = new BatchEncoder(this.#pool, this.sizeBytes >> 1)
     const back = new BatchEncoder(this.#pool, this.sizeBytes >> 1)
     for (const record of decoded.value) {
       const timestampMs = this.#baseTimestampMs + Number(record.timestampDelta)
-      const half = record.offsetDelta < this.count >> 1 ? front : back
+      const half = record.offsetDelta < frontCount ? front : back
       half.append(serialize('', record, timestampMs) as SerializedRecord)
     }
     return [front, back]

@@ -6,7 +6,7 @@ import type { Lane, Leadership } from '../cluster.ts'
 import type { BrokerConnection } from '../network/connection.ts'
 import { toClientError } from './delivery-error.ts'
 import type { PartitionQueue } from './partition-queue.ts'
-import type { ProducerBatch } from './producer-batch.ts'
+import { canShareRequest, type ProducerBatch } from './producer-batch.ts'
 import type { ProducerContext } from './producer-context.ts'
 import type { TopicLeaders } from './topic-leaders.ts'
 
@@ -46,6 +46,7 @@ export class BrokerChannel {
   #inFlight = 0
   /** Where the next request starts among the candidates, so that full requests starve no partition. */
   #rotation = 0
+  #backlog = 0
 
   constructor(context: ProducerContext, lane: Lane, nodeId: number) {
     this.#context = context
@@ -76,11 +77,17 @@ export class BrokerChannel {
     >()
     let sizeBytes = 0
     let visited = 0
+    let firstSkipped: number | undefined
     for (; visited < candidates.length && sizeBytes < REQUEST_BYTES; visited++) {
       const { leaders, queue } = candidates[(this.#rotation + visited) % candidates.length] as Candidate
       const batch = queue.nextBatch(connection)
-      const records = batch === undefined ? null : queue.take(batch, connection)
-      if (batch === undefined || records === null) continue
+      if (batch === undefined) continue
+      if (!canShareRequest(batch.settings, (sent[0]?.batch ?? batch).settings)) {
+        firstSkipped ??= visited
+        continue
+      }
+      const records = queue.take(batch, connection)
+      if (records === null) continue
       const topic = topics.get(leaders) ?? {
         name: queue.topic,
         topicId: leaders.topicId ?? NO_TOPIC_ID,
@@ -92,9 +99,18 @@ export class BrokerChannel {
       sizeBytes += records.length
     }
 
-    this.#rotation = (this.#rotation + visited) % candidates.length
+    this.#rotation = (this.#rotation + (firstSkipped ?? visited)) % candidates.length
     if (sent.length > 0) void this.#exchange(connection, [...topics.values()], sent)
     return sent.length > 0
+  }
+
+  /** A request takes one batch of each partition, so the longest queue decides how many requests are waiting. */
+  reportBacklog(candidates: readonly Candidate[]): void {
+    let backlog = 0
+    if (this.#inFlight > 0) for (const { queue } of candidates) backlog = Math.max(backlog, queue.unsentCount)
+    if (backlog === this.#backlog || this.#connection === null) return
+    this.#backlog = backlog
+    this.#context.config.onBacklog?.(`${this.#connection.host}:${this.#connection.port}`, backlog)
   }
 
   async #connect(candidates: readonly Candidate[]): Promise<void> {
@@ -118,20 +134,27 @@ export class BrokerChannel {
     sent: readonly SentBatch[],
   ): Promise<void> {
     const { config, epochs, cluster } = this.#context
-    const { acks, transactionalId, requestTimeoutMs } = config
-    const body = { transactionalId, acks, timeoutMs: requestTimeoutMs, topicData }
+    const { settings } = (sent[0] as SentBatch).batch
+    const { acks } = settings ?? config
+    const timeoutMs = settings?.timeoutMs ?? config.requestTimeoutMs
+    const body = { transactionalId: config.transactionalId, acks, timeoutMs, topicData }
     const hasIds = sent.every(({ topicId }) => topicId !== NO_TOPIC_ID)
     const versionMax = Math.min(
       hasIds ? produce.versions.max : VERSION_BY_NAME,
       epochs()?.produceVersionMax ?? produce.versions.max,
     )
     const startedMs = cluster.world.clock.monotonicMs()
-    this.#inFlight++
+    const options =
+      settings === null ? { versionMax, timeoutMs: timeoutMs + RESPONSE_GRACE_MS } : { versionMax }
+    // Each atomic send with acks=0 needs a request of its own, so a few per turn would not keep up with the caller.
+    const slots = settings?.acks === 0 ? 0 : 1
+
+    this.#inFlight += slots
     const response = await (acks === 0
       ? connection.post(produce, body, { versionMax })
-      : connection.request(produce, body, { versionMax, timeoutMs: requestTimeoutMs + RESPONSE_GRACE_MS })
+      : connection.request(produce, body, options)
     ).catch((error: unknown) => toClientError(error, `broker ${this.#nodeId}`))
-    this.#inFlight--
+    this.#inFlight -= slots
     this.#context.wake()
     if (response instanceof ClientError) for (const each of sent) this.#onFailed(each, response)
     else if (response === undefined) for (const { queue, batch } of sent) queue.onAcknowledged(batch, -1, -1)
@@ -158,7 +181,12 @@ export class BrokerChannel {
       if (result === undefined)
         this.#onFailed(each, new ClientError('BAD_ANSWER', `the Produce response omits ${queue.name}`, false))
       else if (result.errorCode === 0)
-        queue.onAcknowledged(batch, Number(result.baseOffset), Number(result.logAppendTimeMs))
+        queue.onAcknowledged(
+          batch,
+          Number(result.baseOffset),
+          Number(result.logAppendTimeMs),
+          Number(result.logStartOffset),
+        )
       else if (result.errorCode === errorCode.DUPLICATE_SEQUENCE_NUMBER) queue.onAcknowledged(batch, -1, -1)
       else {
         const details = result.recordErrors.flatMap((error) => error.batchIndexErrorMessage ?? [])

@@ -12,12 +12,14 @@ export class DeliveryError extends ClientError {
   readonly results: readonly (RecordMetadata | DeliveryError)[] | undefined
 
   constructor(
-    { code, message, retriable, cause }: ClientError,
+    source: ClientError,
     mayHaveBeenWritten: boolean,
     results?: readonly (RecordMetadata | DeliveryError)[],
     recordCount = results?.length ?? 1,
   ) {
-    super(code, message, retriable, cause === undefined ? undefined : { cause })
+    const { code, message, retriable, cause } = source
+    const origin = ClientError.originOf(source)
+    super(code, message, retriable, { ...(cause !== undefined && { cause }), ...(origin && { origin }) })
     this.name = 'DeliveryError'
     this.mayHaveBeenWritten = mayHaveBeenWritten
     this.isRefused = recordCount === 1 && this.blame === 'record'

@@ -3,19 +3,24 @@
  *
  * - Batches are pipelined only if they have sequence numbers, and only on one connection. After any failure the
  *   queue waits for all responses, and resumes from its first batch, alone.
+ * - Atomic sends with acks=0 are pipelined too. They fail only with their connection, and so do all that follow.
  * - The first batch of an epoch also goes alone. A broker accepts any sequence number from a producer that it does
  *   not know, so the second batch could otherwise overtake a refused first one.
  * - A batch keeps its epoch and sequence numbers until the leader proves that it does not have the batch.
  * - A failed batch leaves a gap in the sequence, or fills it at an unknown time. The next batch without numbers
  *   starts a new epoch (KIP-360). Brokers check epochs per partition, so the other partitions keep theirs.
  */
+
+import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
 import type { CompressionCodec } from '../../protocol/records/compression.ts'
 import type { ClientError, ClientErrorCode } from '../client-error.ts'
 import type { BrokerConnection } from '../network/connection.ts'
+import type { RecordRun } from './atomic-send.ts'
 import { BatchEncoder, type ProducerEpoch, RECORD_HEAD_BYTES_MAX } from './batch-encoder.ts'
 import { deliveryTimeout, toClientError } from './delivery-error.ts'
-import { NO_SEQUENCE, ProducerBatch, RECORD_OVERHEAD_BYTES } from './producer-batch.ts'
+import { canShareRequest, NO_SEQUENCE, ProducerBatch, RECORD_OVERHEAD_BYTES } from './producer-batch.ts'
 import { nextAttemptMs, type ProducerContext } from './producer-context.ts'
+import type { RetrySchedule, SendSettings } from './producer-options.ts'
 import { Receipt } from './receipt.ts'
 import type { SerializedRecord } from './records.ts'
 
@@ -64,6 +69,8 @@ export class PartitionQueue {
   /** The size of the last batch, as a guess at the next. */
   #expectedBytes = 0
   #failures = 0
+  /** The time of the first failure since the last acknowledgement. */
+  #failingSinceMs: number | null = null
   /** Includes batches that expired in flight. */
   #inFlight = 0
   #connection: BrokerConnection | null = null
@@ -88,10 +95,19 @@ export class PartitionQueue {
     return `${this.topic}-${this.partition}`
   }
 
+  /** With acks=0, a lost connection is the only sign of a new leader, and records sent to the old one vanish. */
+  get needsCurrentLeader(): boolean {
+    return (this.batches[0]?.settings ?? this.#context.config).acks === 0
+  }
+
+  get unsentCount(): number {
+    return this.batches.length - this.#inFlight
+  }
+
   /** Returns the last batch if the record fits into it. */
   openBatchFor(record: SerializedRecord): ProducerBatch | null {
     const batch = this.batches.at(-1)
-    if (batch === undefined || batch.state !== 'open' || batch.compression !== this.#codecFor(record))
+    if (batch?.state !== 'open' || batch.settings !== null || batch.compression !== this.#codecFor(record))
       return null
     return batch.encoder.sizeBytes + RECORD_HEAD_BYTES_MAX + record.fieldsBytes <= this.#batchBytes
       ? batch
@@ -100,7 +116,32 @@ export class PartitionQueue {
 
   /** `sentMs` is the time of the `send` call, or null for now. */
   append(record: SerializedRecord, sentMs: number | null): Receipt {
-    const { encoder, receipt } = this.openBatchFor(record) ?? this.#startBatch(sentMs, this.#codecFor(record))
+    return this.#appendTo(
+      this.openBatchFor(record) ?? this.#startBatch(sentMs, this.#codecFor(record)),
+      record,
+    )
+  }
+
+  /** Puts all records into one batch, however large that gets. */
+  appendRun(run: RecordRun, settings: SendSettings, sentMs: number): Receipt {
+    const batch =
+      this.#openBatchForRun(run, settings) ??
+      this.#startBatch(sentMs, settings.compression, BATCH_HEADER_BYTES + run.sizeBytesMax)
+    batch.settings = settings
+    batch.runStarts.push(batch.encoder.count)
+    for (const record of run.records) this.#appendTo(batch, record)
+    return batch.receipt
+  }
+
+  #openBatchForRun({ sizeBytesMax }: RecordRun, settings: SendSettings): ProducerBatch | null {
+    const batch = this.batches.at(-1)
+    // With acks=0, the producer would never learn that the sends are too large together.
+    if (batch?.state !== 'open' || settings.acks === 0) return null
+    if (batch.compression !== settings.compression || !canShareRequest(batch.settings, settings)) return null
+    return batch.encoder.sizeBytes + sizeBytesMax <= this.#batchBytes ? batch : null
+  }
+
+  #appendTo({ encoder, receipt }: ProducerBatch, record: SerializedRecord): Receipt {
     const sizeBytesBefore = encoder.sizeBytes
     encoder.append(record)
     receipt.add(record.timestampMs)
@@ -125,20 +166,27 @@ export class PartitionQueue {
     batch.state = 'in-flight'
     this.#inFlight++
     this.#connection = connection
+    if (this.#epoch === null) this.#mayPipeline = batch.settings?.acks === 0
     this.#expectedBytes = Math.min(batch.encoder.sizeBytes, this.#batchBytes)
     return batch.toWire(this.#context.config, this.#epoch)
   }
 
-  onAcknowledged(batch: ProducerBatch, baseOffset: number, logAppendTimeMs: number): void {
+  onAcknowledged(
+    batch: ProducerBatch,
+    baseOffset: number,
+    logAppendTimeMs: number,
+    logStartOffset = -1,
+  ): void {
     this.#inFlight--
     if (batch.state === 'settled') return
     if (batch === this.batches[0]) {
       this.#failures = 0
+      this.#failingSinceMs = null
       this.lastError = null
       this.#mayPipeline = this.#epoch !== null && this.#sequenceState === 'intact'
     }
     this.#remove(batch)
-    batch.complete(baseOffset, logAppendTimeMs)
+    batch.complete(baseOffset, logAppendTimeMs, logStartOffset)
   }
 
   /** `namesRecords` says that the broker blames certain records of the batch (KIP-467). */
@@ -151,7 +199,7 @@ export class PartitionQueue {
     const { code } = error
     if (code === 'OUT_OF_ORDER_SEQUENCE_NUMBER' || code === 'UNKNOWN_PRODUCER_ID')
       this.#onSequenceRejected(batch, error)
-    else if ((namesRecords || isTooLarge(code)) && batch.encoder.count > 1) this.#split(batch, code)
+    else if ((namesRecords || isTooLarge(code)) && batch.canSplit) this.#split(batch, code)
     else if (error.retriable) this.#retry(batch, error)
     else this.#fail(batch, error)
   }
@@ -160,8 +208,13 @@ export class PartitionQueue {
   onBlocked(error: ClientError): void {
     const [first] = this.batches
     if (first === undefined || this.#inFlight > 0) return
-    if (error.retriable) this.#retry(first, error)
-    else this.failWhere(() => true, error)
+    const { cluster, config } = this.#context
+    if (!error.retriable) this.failWhere(() => true, error)
+    else if (config.retrySchedule === undefined) this.#retry(first, error)
+    else {
+      this.#backOff(error, Math.max(this.retryAtMs, nextAttemptMs(cluster, ++this.#failures)))
+      this.#failOverdue(config.retrySchedule, error)
+    }
   }
 
   /** The topic was deleted and created again, so its new log has none of the earlier batches. */
@@ -191,10 +244,10 @@ export class PartitionQueue {
     return compression === 'none' ? preferredCodec : compression
   }
 
-  #startBatch(sentMs: number | null, compression: CompressionCodec): ProducerBatch {
+  #startBatch(sentMs: number | null, compression: CompressionCodec, sizeBytes?: number): ProducerBatch {
     const { buffers, cluster } = this.#context
     this.#closeLastBatch()
-    const encoder = new BatchEncoder(buffers, this.#expectedBytes)
+    const encoder = new BatchEncoder(buffers, sizeBytes ?? this.#expectedBytes)
     const receipt = new Receipt(this.topic, this.partition)
     const batch = new ProducerBatch(
       encoder,
@@ -284,13 +337,34 @@ export class PartitionQueue {
   }
 
   #retry(batch: ProducerBatch, error: ClientError): void {
-    if (batch.failedAttempts++ >= this.#context.config.retries) {
+    const { cluster, config } = this.#context
+    const { retrySchedule } = config
+    const nowMs = cluster.world.clock.monotonicMs()
+    const retryCount = batch.failedAttempts++
+    this.#failingSinceMs ??= nowMs
+    if (retryCount >= config.retries) {
       this.#fail(batch, error)
+      if (retrySchedule !== undefined) this.#failOverdue(retrySchedule, error)
       return
     }
     if (batch !== this.batches[0]) return
+    this.#backOff(
+      error,
+      nowMs + (retrySchedule?.delayMs(retryCount) ?? cluster.retryDelayMs(++this.#failures)),
+    )
+  }
+
+  /** The batches wait out an outage side by side. Otherwise the last would fail only after the retries of all others. */
+  #failOverdue({ outageMs }: RetrySchedule, error: ClientError): void {
+    const nowMs = this.#context.cluster.world.clock.monotonicMs()
+    this.#failingSinceMs ??= nowMs
+    if (nowMs - this.#failingSinceMs < outageMs) return
+    this.failWhere(({ state, createdMs }) => state !== 'in-flight' && nowMs - createdMs >= outageMs, error)
+  }
+
+  #backOff(error: ClientError, untilMs: number): void {
     this.lastError = error
-    this.retryAtMs = nextAttemptMs(this.#context.cluster, ++this.#failures)
+    this.retryAtMs = untilMs
     // A batch expires as a whole, so records that are sent later in an outage get their own.
     this.#closeLastBatch()
     this.#context.onRetry(error, this)

@@ -5,7 +5,7 @@ import type { CodecPool } from '../../runtime/codec-pool.ts'
 import type { ClientError } from '../client-error.ts'
 import type { BatchEncoder, ProducerEpoch } from './batch-encoder.ts'
 import { DeliveryError } from './delivery-error.ts'
-import type { ProducerConfig } from './producer-options.ts'
+import type { ProducerConfig, SendSettings } from './producer-options.ts'
 import type { Receipt } from './receipt.ts'
 
 export const NO_SEQUENCE = -1
@@ -29,12 +29,21 @@ async function compressInPool(
   return Buffer.concat(chunks)
 }
 
+/** Null stands for the producer's own settings. */
+export function canShareRequest(a: SendSettings | null, b: SendSettings | null): boolean {
+  return a?.acks === b?.acks && a?.timeoutMs === b?.timeoutMs
+}
+
 export class ProducerBatch {
   readonly encoder: BatchEncoder
   readonly receipt: Receipt
   /** When its first record was passed to `send`, on the monotonic clock. */
   readonly createdMs: number
   readonly compression: CompressionCodec
+  /** Set if the batch consists of the runs of atomic sends. */
+  settings: SendSettings | null = null
+  /** The index of each run's first record. */
+  runStarts: number[] = []
   /** Only an open batch accepts records. */
   state: 'open' | 'closed' | 'compressing' | 'ready' | 'in-flight' | 'settled' = 'open'
   baseSequence = NO_SEQUENCE
@@ -63,6 +72,10 @@ export class ProducerBatch {
     return this.encoder.sizeBytes + this.encoder.count * RECORD_OVERHEAD_BYTES
   }
 
+  get canSplit(): boolean {
+    return (this.settings === null ? this.encoder.count : this.runStarts.length) > 1
+  }
+
   /** Makes an open or closed batch ready. Returns a promise if that happens on another thread. */
   compress({ compressionLevel }: ProducerConfig, pool: CodecPool | undefined): Promise<void> | null {
     const { compression } = this
@@ -89,7 +102,7 @@ export class ProducerBatch {
   /** The halves take over this batch's sequence numbers, so the batches behind it keep theirs. */
   split(): ProducerBatch[] {
     let before = 0
-    return this.encoder.split().map((encoder) => {
+    return this.encoder.split(this.runStarts[this.runStarts.length >> 1]).map((encoder) => {
       const half = new ProducerBatch(
         encoder,
         this.receipt,
@@ -98,6 +111,10 @@ export class ProducerBatch {
         this.#first + before,
       )
       half.state = 'closed'
+      half.settings = this.settings
+      half.runStarts = this.runStarts
+        .map((start) => start - before)
+        .filter((start) => start >= 0 && start < encoder.count)
       half.mayHaveBeenWritten = this.mayHaveBeenWritten
       if (this.baseSequence !== NO_SEQUENCE) half.baseSequence = (this.baseSequence + before) % 2 ** 31
       before += encoder.count
@@ -105,13 +122,14 @@ export class ProducerBatch {
     })
   }
 
-  complete(baseOffset: number, logAppendTimeMs: number): void {
+  complete(baseOffset: number, logAppendTimeMs: number, logStartOffset: number): void {
     this.state = 'settled'
     this.receipt.settle({
       first: this.#first,
       count: this.encoder.count,
       baseOffset,
       logAppendTimeMs,
+      logStartOffset,
       error: null,
     })
     // The socket of a failed attempt may still refer to the buffer.

@@ -31,12 +31,33 @@ export interface ProducerOptions {
   readonly partitioner?: Partitioner | undefined
   /** How soon the producer notices new partitions. The default is five minutes. */
   readonly metadataMaxAgeMs?: number | undefined
+  /** Whether a send creates a missing topic, if the cluster allows that. The default is true. */
+  readonly allowAutoTopicCreation?: boolean | undefined
   /** Enables transactions, and fences earlier producers with the same id. */
   readonly transactionalId?: string | undefined
   /** The coordinator aborts a transaction that stays open for longer. The default is one minute. */
   readonly transactionTimeoutMs?: number | undefined
   /** Uses the classic transaction protocol even if the cluster's `transaction.version` is 2 or higher. */
   readonly forceClassicProtocol?: boolean | undefined
+}
+
+/** What an atomic send chooses for itself. */
+export interface SendSettings {
+  /** Must be -1 if the producer is idempotent. */
+  readonly acks: -1 | 0 | 1
+  /** How long the leader waits for its replicas. The client's request timeout limits the wait for the response. */
+  readonly timeoutMs: number
+  readonly compression: CompressionCodec
+}
+
+/** With a schedule, `retries` counts only the Produce requests of a batch. Every other wait is limited by time. */
+export interface RetrySchedule {
+  /** The back-off after a failed request. `retryCount` counts the batch's earlier retries. */
+  delayMs(retryCount: number): number
+  /** How long a send waits for a leader, a coordinator or a connection. */
+  readonly outageMs: number
+  /** How long a send waits for its topic to be created. */
+  readonly missingTopicMs: number
 }
 
 export interface ProducerConfig {
@@ -56,6 +77,10 @@ export interface ProducerConfig {
   readonly transactionalId: string | null
   readonly transactionTimeoutMs: number
   readonly forceClassicProtocol: boolean
+  readonly allowAutoTopicCreation: boolean
+  readonly retrySchedule?: RetrySchedule
+  /** Called when the number of requests changes that wait for a response from `broker`, which is `host:port`. */
+  readonly onBacklog?: (broker: string, requestCount: number) => void
 }
 
 /** A broker recognizes the retry of a producer's last five batches in each partition. */
@@ -76,6 +101,7 @@ const RULES: OptionRules<ProducerOptions> = {
   compressionLevel: rule.integer(1, 22),
   partitioner: rule.function,
   metadataMaxAgeMs: rule.integer(1),
+  allowAutoTopicCreation: rule.boolean,
   transactionalId: rule.text,
   transactionTimeoutMs: rule.integer(1),
   forceClassicProtocol: rule.boolean,
@@ -125,6 +151,7 @@ export function producerConfig(options: ProducerOptions): ProducerConfig {
     compressionLevel: options.compressionLevel ?? null,
     partitioner: options.partitioner ?? null,
     metadataMaxAgeMs: options.metadataMaxAgeMs ?? 300_000,
+    allowAutoTopicCreation: options.allowAutoTopicCreation ?? true,
     transactionalId: options.transactionalId ?? null,
     transactionTimeoutMs: options.transactionTimeoutMs ?? 60_000,
     forceClassicProtocol: options.forceClassicProtocol ?? false,

@@ -6,6 +6,7 @@
  */
 
 import type { Writable } from 'node:stream'
+import { assert } from '../../common/assert.ts'
 import { bestEffort } from '../../common/errors.ts'
 import type { Tracer } from '../../runtime/tracing/tracer.ts'
 import { abortable, type CallOptions } from '../abort.ts'
@@ -14,11 +15,13 @@ import type { Cluster } from '../cluster.ts'
 import { invalidOption } from '../options.ts'
 import type { Topic } from '../topic.ts'
 import { traceSend } from '../tracing/send-spans.ts'
+import type { AtomicRequest } from './atomic-send.ts'
 import { BufferPool } from './buffer-pool.ts'
 import { DeliveryError, invalidAmong, toClientError } from './delivery-error.ts'
 import { IdempotentEpochs } from './idempotent-epochs.ts'
 import type { ProducerContext } from './producer-context.ts'
 import { type ProducerConfig, type ProducerOptions, producerConfig } from './producer-options.ts'
+import type { PartitionResult } from './receipt.ts'
 import { recordWritable } from './record-writable.ts'
 import {
   type AnyRecord,
@@ -65,9 +68,14 @@ export class Producer {
   readonly #transactions: TransactionManager | null
   #closing: Promise<void> | null = null
 
-  /** Connects on the first send. */
-  constructor(cluster: Cluster, options: ProducerOptions = {}, tracer?: Tracer) {
-    const config = producerConfig(options)
+  /** Connects on the first send. `overrides` is for other parts of Sluice, and is not validated. */
+  constructor(
+    cluster: Cluster,
+    options: ProducerOptions = {},
+    tracer?: Tracer,
+    overrides?: Partial<ProducerConfig>,
+  ) {
+    const config = { ...producerConfig(options), ...overrides }
     const { transactionalId, idempotent } = config
     const { publish } = cluster.world
     const ownEpochs = idempotent
@@ -152,6 +160,16 @@ export class Producer {
     if (this.#transactions === null) return this.#send(topic, records, options)
     const message = 'a producer with a transactionalId sends only in transactions; use transaction.send'
     return Promise.reject(new ClientError('INVALID_TXN_STATE', message, false))
+  }
+
+  /** @internal See `AtomicSend`. A transactional producer calls it within `Transaction.include`. It may also throw. */
+  sendAtomic(request: AtomicRequest): Promise<PartitionResult[]> {
+    assert(
+      !this.#config.idempotent || request.settings.acks === -1,
+      'an idempotent producer sends with acks=all',
+    )
+    if (this.#closing !== null) throw closedError()
+    return this.#sender.topic(nameOf(request.topic)).enqueueAtomic(request)
   }
 
   /** Resolves when the buffer has room. A caller that does not await each send should await this instead. */

@@ -10,7 +10,20 @@ export interface Outcome {
   readonly baseOffset: number
   /** -1 unless the topic uses LogAppendTime. */
   readonly logAppendTimeMs: number
+  readonly logStartOffset?: number
   readonly error: DeliveryError | null
+}
+
+/** The leader's response for consecutive records. What is unknown is -1. */
+export interface PartitionResult {
+  readonly partition: number
+  readonly baseOffset: number
+  readonly logAppendTimeMs: number
+  readonly logStartOffset: number
+}
+
+function offsetAt({ baseOffset, first }: Outcome, index: number): number {
+  return baseOffset < 0 ? -1 : baseOffset + index - first
 }
 
 export class Receipt {
@@ -63,16 +76,33 @@ export class Receipt {
   }
 
   resultAt(index: number): RecordMetadata | DeliveryError {
-    for (const { first, count, baseOffset, logAppendTimeMs, error } of this.#outcomes) {
-      if (index < first || index >= first + count) continue
-      if (error !== null) return error
-      return {
-        topic: this.#topic,
-        partition: this.#partition,
-        offset: baseOffset < 0 ? -1 : baseOffset + index - first,
-        timestampMs: logAppendTimeMs < 0 ? (this.#timestamps[index] as number) : logAppendTimeMs,
-      }
+    const outcome = this.#outcomeAt(index)
+    const { error, logAppendTimeMs } = outcome
+    if (error !== null) return error
+    return {
+      topic: this.#topic,
+      partition: this.#partition,
+      offset: offsetAt(outcome, index),
+      timestampMs: logAppendTimeMs < 0 ? (this.#timestamps[index] as number) : logAppendTimeMs,
     }
+  }
+
+  /** Throws if the run that starts at `index` has failed. */
+  resultOfRun(index: number): PartitionResult {
+    const outcome = this.#outcomeAt(index)
+    const { error, logAppendTimeMs, logStartOffset = -1 } = outcome
+    if (error !== null) throw error
+    return {
+      partition: this.#partition,
+      baseOffset: offsetAt(outcome, index),
+      logAppendTimeMs,
+      logStartOffset,
+    }
+  }
+
+  #outcomeAt(index: number): Outcome {
+    for (const outcome of this.#outcomes)
+      if (index >= outcome.first && index < outcome.first + outcome.count) return outcome
     throw new Error(`record ${index} of a batch for ${this.#topic}-${this.#partition} has no outcome`)
   }
 

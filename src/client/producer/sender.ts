@@ -108,6 +108,8 @@ export class Sender {
     for (const topic of this.#topics.values())
       if (topic.waiting.size > 0 || topic.active.size > 0) this.#collect(topic, nowMs, byLeader)
     for (const [nodeId, candidates] of byLeader) this.#sendTo(this.#channel(nodeId), candidates, nowMs)
+    if (this.#context.config.onBacklog !== undefined)
+      for (const [nodeId, channel] of this.#channels) channel.reportBacklog(byLeader.get(nodeId) ?? [])
     if (this.#roomWaiter !== null && this.hasRoom) {
       this.#roomWaiter.resolve()
       this.#roomWaiter = null
@@ -120,15 +122,13 @@ export class Sender {
     const { leaders, active } = topic
     this.#runAgainAt(topic.expire(nowMs))
     topic.placeWaiting()
-    // With acks=0, a lost connection is the only sign of a new leader, and records sent to the old one vanish.
-    const mayUseLeaders = this.#context.config.acks !== 0 || leaders.isCurrent
-    let isLeaderMissing = false
+    let isLeaderMissing = topic.awaitsPartition
     for (const queue of active) {
       this.#runAgainAt(queue.expire(nowMs))
       if (queue.batches.length === 0) active.delete(queue)
       else if (queue.leaderId === NO_LEADER) isLeaderMissing = true
       else if (queue.retryAtMs > nowMs) this.#runAgainAt(queue.retryAtMs)
-      else if (mayUseLeaders) {
+      else if (!queue.needsCurrentLeader || leaders.isCurrent) {
         const candidates = byLeader.get(queue.leaderId) ?? []
         byLeader.set(queue.leaderId, candidates)
         candidates.push({ leaders, queue })

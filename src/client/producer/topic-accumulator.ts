@@ -1,13 +1,17 @@
 /** Places the records of one topic in the batches of its partitions, in the order of their `send` calls. */
 import type { ClientError } from '../client-error.ts'
+import { type AtomicRequest, AtomicSend, MissingPartitionError } from './atomic-send.ts'
 import { DeliveryError, deliveryTimeout, toClientError } from './delivery-error.ts'
 import { NO_LEADER, type PartitionQueue } from './partition-queue.ts'
 import { partitionOfKey } from './partitioner.ts'
 import type { ProducerContext } from './producer-context.ts'
-import { Receipt } from './receipt.ts'
+import { type PartitionResult, Receipt } from './receipt.ts'
 import type { Bytes, SerializedRecord } from './records.ts'
 import { TopicLeaders } from './topic-leaders.ts'
 import { WAITING_RECORD_OVERHEAD_BYTES, WaitingSend } from './waiting-send.ts'
+
+/** How many lookups must miss the partition of an atomic send. Each goes to another broker, because one may lag. */
+const PARTITION_LOOKUPS = 4
 
 function toBuffer(bytes: Bytes | null): Buffer | null {
   if (bytes === null) return null
@@ -22,14 +26,16 @@ export class TopicAccumulator {
   /** The partitions that may have batches. The sender removes the empty ones. */
   readonly active = new Set<PartitionQueue>()
   /** In the order of the calls. */
-  readonly waiting = new Set<WaitingSend>()
+  readonly waiting = new Set<WaitingSend | AtomicSend>()
+  /** True while the first waiting send names a partition that the metadata lacks. */
+  awaitsPartition = false
   readonly #context: ProducerContext
   #sticky: PartitionQueue | null = null
 
   constructor(context: ProducerContext, name: string) {
     this.#context = context
     this.name = name
-    this.leaders = new TopicLeaders(context, name, (error) => this.failWaiting(error))
+    this.leaders = new TopicLeaders(context, name, (error, waitedMs) => this.failWaiting(error, waitedMs))
   }
 
   /** True if a record can go straight into a batch without overtaking another. */
@@ -65,31 +71,38 @@ export class TopicAccumulator {
     return send
   }
 
+  /** The send ignores `bufferBytes`. Throws if a record is invalid. */
+  enqueueAtomic(request: AtomicRequest): Promise<PartitionResult[]> {
+    const { clock } = this.#context.cluster.world
+    const send = new AtomicSend(request, clock.wallMs(), clock.monotonicMs(), this.leaders.lookUpCount)
+    if (this.waiting.size > 0 || !this.#placeAtomic(send)) {
+      this.waiting.add(send)
+      this.#context.wake()
+    }
+    return send.results
+  }
+
   /** Moves waiting records into batches, as far as their serializers, the metadata and the buffer allow. */
   placeWaiting(): void {
+    this.awaitsPartition = false
     for (const send of this.waiting) {
-      const { records } = send
-      if (records === null) return
-      while (send.placed < send.count) {
-        if (!this.#canPlace) return
-        const record = records[send.placed] as SerializedRecord
-        this.#charge(send, -record.fieldsBytes - WAITING_RECORD_OVERHEAD_BYTES)
-        send.place(this.#appendOrFail(record, send.sentMs))
-      }
+      const isPlaced = send instanceof AtomicSend ? this.#placeAtomic(send) : this.#placeRecords(send)
+      if (!isPlaced) return
       this.waiting.delete(send)
     }
   }
 
   /** Fails the records of a send that are not in a batch yet. */
-  withdraw(send: WaitingSend, error: ClientError): void {
+  withdraw(send: WaitingSend | AtomicSend, error: ClientError): void {
     if (!this.waiting.delete(send)) return
-    this.#charge(send, -send.waitingBytes)
+    if (send instanceof WaitingSend) this.#charge(send, -send.waitingBytes)
     send.failRest(error)
     this.#context.wake()
   }
 
-  failWaiting(error: ClientError): void {
-    for (const send of this.waiting) this.withdraw(send, error)
+  failWaiting(error: ClientError, waitedMs = 0): void {
+    const nowMs = this.#context.cluster.world.clock.monotonicMs()
+    for (const send of this.waiting) if (nowMs - send.sentMs >= waitedMs) this.withdraw(send, error)
   }
 
   /** Fails the waiting sends that are past the delivery timeout. Returns when the next one is. */
@@ -104,6 +117,42 @@ export class TopicAccumulator {
 
   get #canPlace(): boolean {
     return this.leaders.partitionCount > 0 && this.#context.batchedBytes < this.#context.config.bufferBytes
+  }
+
+  #placeRecords(send: WaitingSend): boolean {
+    const { records } = send
+    if (records === null) return false
+    while (send.placed < send.count) {
+      if (!this.#canPlace) return false
+      const record = records[send.placed] as SerializedRecord
+      this.#charge(send, -record.fieldsBytes - WAITING_RECORD_OVERHEAD_BYTES)
+      send.place(this.#appendOrFail(record, send.sentMs))
+    }
+    return true
+  }
+
+  /** Places or fails the whole send. Returns false if it must wait for metadata. */
+  #placeAtomic(send: AtomicSend): boolean {
+    const { layout, partitionCount, lookUpCount, lastError } = this.leaders
+    if (layout === undefined || partitionCount === 0 || this.leaders.wasExpiredAt(send.sentMs)) return false
+    try {
+      const runs = send.runs(layout)
+      const highest = runs.at(-1)?.partition ?? 0
+      if (highest >= partitionCount) {
+        if (lookUpCount - send.lookUpCount >= PARTITION_LOOKUPS)
+          throw lastError ?? new MissingPartitionError(this.name, highest)
+        this.awaitsPartition = true
+        return false
+      }
+      send.place(runs, (run, settings) => {
+        const queue = this.leaders.queue(run.partition)
+        this.active.add(queue)
+        return queue.appendRun(run, settings, send.sentMs)
+      })
+    } catch (error) {
+      send.failRest(error)
+    }
+    return true
   }
 
   #onSerialized(send: WaitingSend, records: readonly SerializedRecord[]): void {

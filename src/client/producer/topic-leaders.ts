@@ -17,13 +17,17 @@ const MISSES_MAX = 8
 export class TopicLeaders {
   /** 0 while the topic is unknown. */
   partitionCount = 0
+  /** The newest metadata that has all of those partitions. */
+  layout: TopicMetadata | undefined
+  /** How many lookups have ended. */
+  lookUpCount = 0
   /** The error of the last lookup. */
   lastError: ClientError | null = null
   /** If set, the topic is never created, and a successor of the same name is never written to. */
   pinnedId: string | null = null
   readonly #context: ProducerContext
   readonly #name: string
-  readonly #onUnavailable: (error: ClientError) => void
+  readonly #onUnavailable: (error: ClientError, waitedMs?: number) => void
   readonly #queues = new Map<number, PartitionQueue>()
   #metadata: TopicMetadata | undefined
   #loadedMs = 0
@@ -33,8 +37,12 @@ export class TopicLeaders {
   #failures = 0
   #misses = 0
 
-  /** `onUnavailable` is called when the sends that wait for metadata should fail. */
-  constructor(context: ProducerContext, name: string, onUnavailable: (error: ClientError) => void) {
+  /** `onUnavailable` is called when the sends that wait for metadata should fail: all, or those that have `waitedMs`. */
+  constructor(
+    context: ProducerContext,
+    name: string,
+    onUnavailable: (error: ClientError, waitedMs?: number) => void,
+  ) {
     this.#context = context
     this.#name = name
     this.#onUnavailable = onUnavailable
@@ -47,6 +55,11 @@ export class TopicLeaders {
   /** False after any connection of the client was lost, or another of its users found the metadata stale. */
   get isCurrent(): boolean {
     return this.#metadata !== undefined && this.#context.cluster.cachedTopic(this.#name) !== undefined
+  }
+
+  /** True if the metadata was too old at that time, and a lookup could start. */
+  wasExpiredAt(timeMs: number): boolean {
+    return timeMs - this.#loadedMs >= this.#context.config.metadataMaxAgeMs && timeMs >= this.#lookUpAtMs
   }
 
   queue(partition: number): PartitionQueue {
@@ -99,13 +112,14 @@ export class TopicLeaders {
     }
     this.#lookUpAtMs = nextAttemptMs(cluster, Math.max(1, this.#failures))
     this.#isLookingUp = false
+    this.lookUpCount++
     this.#context.wake()
   }
 
   /** `Cluster.topic` alone would retry an outage by itself, also after the producer has closed. */
   async #fetch(): Promise<TopicMetadata> {
-    const { cluster } = this.#context
-    const mayCreate = this.pinnedId === null
+    const { cluster, config } = this.#context
+    const mayCreate = config.allowAutoTopicCreation && this.pinnedId === null
     const { topics } = await cluster.refresh([this.#name], mayCreate)
     const code = topics[0]?.errorCode ?? 0
     if (code !== 0 && code !== errorCode.UNKNOWN_TOPIC_OR_PARTITION)
@@ -133,6 +147,7 @@ export class TopicLeaders {
     this.#loadedMs = this.#context.cluster.world.clock.monotonicMs()
     // A topic never shrinks, so a lagging broker must not move keys back to their former partitions.
     this.partitionCount = Math.max(this.partitionCount, metadata.partitions.length)
+    if (metadata.partitions.length === this.partitionCount) this.layout = metadata
     for (const { partitionIndex, leaderId, leaderEpoch } of metadata.partitions) {
       const queue = this.queue(partitionIndex)
       if (leaderEpoch >= 0 && leaderEpoch < queue.leaderEpoch) continue
@@ -164,6 +179,11 @@ export class TopicLeaders {
     this.lastError = error
     this.#failures++
     const isAbsent = error.code === 'UNKNOWN_TOPIC_OR_PARTITION'
+    const { retries, retrySchedule } = this.#context.config
+    const isScheduled = retrySchedule !== undefined && (isAbsent || error.retriable)
+    if (isScheduled && this.partitionCount === 0)
+      this.#onUnavailable(error, isAbsent ? retrySchedule.missingTopicMs : retrySchedule.outageMs)
+
     if (isAbsent && ++this.#misses < MISSES_MAX) return
     if (isAbsent) {
       this.#misses = 0
@@ -175,12 +195,12 @@ export class TopicLeaders {
         queue.onTopicReplaced()
       }
     }
-    const isFinal = !error.retriable || this.#failures > this.#context.config.retries
+    const isFinal = !isScheduled && (!error.retriable || this.#failures > retries)
     if (isFinal && this.partitionCount === 0) {
       this.#failures = 0
       this.#onUnavailable(error)
     }
     for (const queue of this.#queues.values())
-      if (queue.leaderId === NO_LEADER || this.#context.config.acks === 0) queue.onBlocked(error)
+      if (queue.leaderId === NO_LEADER || queue.needsCurrentLeader) queue.onBlocked(error)
   }
 }

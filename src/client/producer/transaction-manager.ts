@@ -71,9 +71,15 @@ export class TransactionManager implements EpochSource {
     this.#config = config
     this.#subject = `transaction ${transactionalId}`
     this.#sender = sender
-    this.#requests = new TransactionRequests(cluster, transactionalId, () => {
+    const onResponseLost = (): void => {
       this.#hasUnresolvedRequests = true
-    })
+    }
+    this.#requests = new TransactionRequests(
+      cluster,
+      transactionalId,
+      onResponseLost,
+      config.retrySchedule?.outageMs,
+    )
   }
 
   /** Throws before `init`. */

@@ -40,12 +40,19 @@ export class TransactionRequests {
   readonly #cluster: Cluster
   readonly #transactionalId: string
   readonly #onResponseLost: () => void
+  readonly #retryMs: number | undefined
 
   /** `onResponseLost` is called for each attempt that may still reach the broker. */
-  constructor(cluster: Cluster, transactionalId: string, onResponseLost: () => void = () => {}) {
+  constructor(
+    cluster: Cluster,
+    transactionalId: string,
+    onResponseLost: () => void = () => {},
+    retryMs?: number,
+  ) {
     this.#cluster = cluster
     this.#transactionalId = transactionalId
     this.#onResponseLost = onResponseLost
+    this.#retryMs = retryMs
   }
 
   /**
@@ -174,6 +181,6 @@ export class TransactionRequests {
         if (isOutcomeUnknown(error)) this.#onResponseLost()
         throw error
       })
-    return this.#cluster.retrying(() => this.#cluster.atCoordinator(key, attempt, type))
+    return this.#cluster.retrying(() => this.#cluster.atCoordinator(key, attempt, type), this.#retryMs)
   }
 }

@@ -47,6 +47,11 @@ export class Transaction {
     return this.#manager.write(this.#state, () => this.#send(...call))
   }
 
+  /** @internal Runs `work` unless the transaction has failed or ended. `commit` waits for it, and fails if it rejects. */
+  include<T>(work: () => Promise<T>): Promise<T> {
+    return this.#manager.write(this.#state, work)
+  }
+
   /** The offsets become the group's committed offsets if the transaction commits. Pass `consumer.groupMetadata`. */
   sendOffsets(
     offsets: readonly OffsetToCommit[],

@@ -12,3 +12,8 @@ export function printLine(method: 'error' | 'warn' | 'info' | 'log', line: strin
 export function wallMs(): number {
   return Date.now()
 }
+
+/** For the partitioners, which programs create without a client. */
+export function randomBelow(limit: number): number {
+  return Math.floor(Math.random() * limit)
+}
