@@ -24,5 +24,8 @@ export type {
 export { Kafka } from './kafka.ts'
 export { type LogEntry, type Logger, type LoggerEntryContent, type logCreator, logLevel } from './logger.ts'
 export type { ISocketFactory, ISocketFactoryArgs } from './node/sockets.ts'
+export { CompressionCodecs, CompressionTypes } from './producer/compression.ts'
+export { Partitioners } from './producer/partitioners.ts'
+export type * from './producer/types.ts'
 export type { RetryOptions } from './retry.ts'
 export type * from './types.ts'

@@ -1,12 +1,21 @@
 /** The entry point of kafkajs's API. */
+
+import { Connections } from './connections/connections.ts'
 import { type KafkaConfig, KafkaContext } from './connections/kafka-context.ts'
 import type { Logger } from './logger.ts'
+import { createProducer, PRODUCER_EVENTS } from './producer/producer.ts'
+import type { Producer, ProducerConfig } from './producer/types.ts'
 
 export class Kafka {
   readonly #context: KafkaContext
 
   constructor(config: KafkaConfig) {
     this.#context = new KafkaContext(config)
+  }
+
+  producer(config: ProducerConfig = {}): Producer {
+    const options = { namespace: 'Producer', events: PRODUCER_EVENTS, retry: config.retry }
+    return createProducer({ ...config, cluster: new Connections(this.#context, options) })
   }
 
   logger(): Logger {
