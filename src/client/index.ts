@@ -14,7 +14,13 @@ export type {
   QuorumDetails,
   QuorumReplica,
 } from './admin/cluster-details.ts'
-export type { ConfigAlteration, ConfigResource, ResourceConfigs } from './admin/configs.ts'
+export type {
+  ConfigAlteration,
+  ConfigReplacement,
+  ConfigResource,
+  DescribeConfigsOptions,
+  ResourceConfigs,
+} from './admin/configs.ts'
 export type { FeatureUpdate } from './admin/features.ts'
 export type { PartitionLag } from './admin/group-offsets.ts'
 export type {

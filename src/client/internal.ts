@@ -4,7 +4,13 @@ export { type ErrorName, errorCode, errorName, isRetriable } from '../protocol/e
 export { codecOfCode, compress, decompress } from '../protocol/records/compression.ts'
 export { abortable, sharedAbortController } from './abort.ts'
 export { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from './admin/acl-names.ts'
-export { createBindings, deleteBindings, listAcls, readAuthorizerConfigs } from './admin/acls.ts'
+export {
+  type AclBinding,
+  createBindings,
+  deleteBindings,
+  listAcls,
+  readAuthorizerConfigs,
+} from './admin/acls.ts'
 export { Admin } from './admin/admin.ts'
 export {
   awaitTopicRestore,
@@ -18,7 +24,7 @@ export {
   verifyRestorePoint,
 } from './admin/backups.ts'
 export { callBalancer } from './admin/balancer.ts'
-export { byTopicAndPartition, existingOnly, numberOrNull, ONCE } from './admin/batch.ts'
+export { byTopicAndPartition, existingOnly, mayHaveApplied, numberOrNull, ONCE } from './admin/batch.ts'
 export {
   alterReassignments,
   describeBrokers,
@@ -31,11 +37,15 @@ export {
   unfinished,
 } from './admin/cluster.ts'
 export {
+  type AnyResource,
   alterConfigs,
   type ConfigChange,
   type ConfigEntry,
   changeConfigs,
+  type DescribedResource,
+  fetchConfigs,
   type ResourceKind,
+  replaceConfigs,
 } from './admin/configs.ts'
 export type { Explanation, Finding } from './admin/explain/explanation.ts'
 export { explainGroup } from './admin/explain/group.ts'
@@ -45,7 +55,14 @@ export { alterGroupOffsets } from './admin/group-offsets.ts'
 export { GROUP_TYPES } from './admin/group-types/group-details.ts'
 export { alterPositions, type GroupPosition, lagOf, listPositions } from './admin/group-types/positions.ts'
 export { alterShareGroupOffsets } from './admin/group-types/share-groups.ts'
-export { describeGroup, fetchGroupType, type GroupDescription, listAllGroups } from './admin/groups.ts'
+export {
+  deleteGroups,
+  describeClassicGroups,
+  describeGroup,
+  fetchGroupType,
+  type GroupDescription,
+  listAllGroups,
+} from './admin/groups.ts'
 export { clusterHealth, healthProblems, restartVerdict } from './admin/health.ts'
 export {
   fetchCreationWarnings,
@@ -62,6 +79,7 @@ export {
   replicationFactorPlan,
 } from './admin/node-changes.ts'
 export { deleteRecords, type ListOffsetsOptions, listOffsets } from './admin/offsets.ts'
+export { awaitPropagation } from './admin/propagation.ts'
 export { alterEntityQuotas, listQuotas } from './admin/quotas.ts'
 export { formatReassignments, parseReassignments } from './admin/reassignment/file.ts'
 export {
@@ -73,7 +91,9 @@ export {
 } from './admin/reassignment/plan.ts'
 export { createToken, describeTokens, expireToken, renewToken } from './admin/tokens.ts'
 export {
+  createPartitions,
   createTopics,
+  deleteTopics,
   describePartitions,
   describeTopics,
   type PartitionDescription,

@@ -144,10 +144,14 @@ export class Admin extends GroupAdmin {
   /** Returns the configs of topics, brokers or groups. */
   describeConfigs(
     resources: readonly configs.ConfigResource[],
-    options: BatchOptions = {},
+    options: configs.DescribeConfigsOptions = {},
   ): Promise<configs.ResourceConfigs[]> {
-    return this.#runner.call('describeConfigs', options, BATCH, (cluster) =>
-      configs.describeConfigs(cluster, checkItems('resource', resources, shapes.resource), options),
+    return this.#runner.call(
+      'describeConfigs',
+      options,
+      { ...BATCH, includeSynonyms: rule.boolean },
+      (cluster) =>
+        configs.describeConfigs(cluster, checkItems('resource', resources, shapes.resource), options),
     )
   }
 
@@ -155,6 +159,20 @@ export class Admin extends GroupAdmin {
   alterConfigs(alterations: readonly configs.ConfigAlteration[], options: ChangeOptions = {}): Promise<void> {
     return this.#runner.call('alterConfigs', options, CHANGE, (cluster) =>
       configs.alterConfigs(cluster, checkItems('resource', alterations, shapes.configAlteration), options),
+    )
+  }
+
+  /** Sets the named configs, and returns all others to their defaults. */
+  replaceConfigs(
+    replacements: readonly configs.ConfigReplacement[],
+    options: ChangeOptions = {},
+  ): Promise<void> {
+    return this.#runner.call('replaceConfigs', options, CHANGE, (cluster) =>
+      configs.replaceConfigs(
+        cluster,
+        checkItems('resource', replacements, shapes.configReplacement),
+        options,
+      ),
     )
   }
 

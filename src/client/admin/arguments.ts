@@ -88,6 +88,10 @@ export const shapes = {
     optional: { set: configValues, delete: texts, append: recordOf(string), subtract: recordOf(string) },
     foreignNames: { configEntries: 'set', configs: 'set' },
   },
+  configReplacement: {
+    required: { type: configType, name: string, configs: configValues },
+    foreignNames: { configEntries: 'configs', set: 'configs' },
+  },
   member: {
     required: {},
     optional: { memberId: rule.text, instanceId: rule.anyOf(rule.text, nothing) },

@@ -53,6 +53,10 @@ export function existingOnly<Value>(call: Promise<Value[]>): Promise<Value[]> {
 export interface BatchOptions extends CallOptions {
   /** How long to retry. 0 makes one attempt. Default: the client's `retryMs`. */
   readonly retryMs?: number | undefined
+  /** @internal Replaces the retries by time. Each attempt covers only the items that are still pending. */
+  readonly retrying?: (attempt: () => Promise<void>) => Promise<void>
+  /** @internal Replaces `TIMEOUT_MS` for topics, partitions and reassignments. */
+  readonly timeoutMs?: number
 }
 
 /** For callers that handle an unknown outcome themselves. */
@@ -80,11 +84,16 @@ interface Entry<Item, Value> {
   mayHaveApplied: boolean
 }
 
+/** Whether the change may have been made although its request failed. */
+export function mayHaveApplied(error: ClientError): boolean {
+  return isOutcomeUnknown(error) || error.code === 'REQUEST_TIMED_OUT'
+}
+
 /** Returns the results in the order of `items`, or throws an `AdminError`. */
 export async function runBatch<Item, Value>(
   cluster: Cluster,
   items: readonly Item[],
-  { retryMs, signal }: BatchOptions,
+  { retryMs, signal, retrying = (attempt) => cluster.retrying(attempt, retryMs, signal) }: BatchOptions,
   operation: Operation<Item, Value>,
 ): Promise<Value[]> {
   const entries = items.map(
@@ -100,7 +109,7 @@ export async function runBatch<Item, Value>(
     const retriable = entries.find(({ isPending }) => isPending)
     if (retriable !== undefined) throw retriable.error
   }
-  await cluster.retrying(attempt, retryMs, signal).catch((error: unknown) => {
+  await retrying(attempt).catch((error: unknown) => {
     if (!(error instanceof ClientError)) throw error
   })
   const failed = entries.flatMap(({ item, error }) => (error === null ? [] : [{ item, error }]))
@@ -121,7 +130,7 @@ async function attemptOnce<Item, Value>(
     if (!(error instanceof ClientError)) throw error
     entry.error = entry.mayHaveApplied && error.code === doneIfRepeated ? null : error
     entry.isPending = entry.error !== null && route.onFailed(cluster, entry.item, error)
-    entry.mayHaveApplied ||= isOutcomeUnknown(error) || error.code === 'REQUEST_TIMED_OUT'
+    entry.mayHaveApplied ||= mayHaveApplied(error)
   }
   const locate = route.locator(
     cluster,

@@ -99,7 +99,7 @@ export async function alterReassignments(
         replicas,
       }))
       const response = await cluster.request(node, alterPartitionReassignments, {
-        timeoutMs: TIMEOUT_MS,
+        timeoutMs: options.timeoutMs ?? TIMEOUT_MS,
         topics,
         ...(options.isComputed && { _unknownTaggedFields: [computedAssignmentTag] }),
       })
@@ -116,10 +116,13 @@ export async function alterReassignments(
   })
 }
 
-export async function listReassignments(cluster: Cluster): Promise<OngoingReassignments> {
+export async function listReassignments(
+  cluster: Cluster,
+  timeoutMs = TIMEOUT_MS,
+): Promise<OngoingReassignments> {
   return cluster.retrying(async () => {
     const response = await cluster.request(null, listPartitionReassignments, {
-      timeoutMs: TIMEOUT_MS,
+      timeoutMs,
       topics: null,
     })
     if (response.errorCode !== 0)

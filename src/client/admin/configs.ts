@@ -1,5 +1,9 @@
-/** Admin operations on configs: describe them with their sources, and alter them incrementally. */
-import { describeConfigs as describeConfigsApi } from '../../protocol/messages/describe-configs.ts'
+/** Admin operations on configs: describe them with their sources, alter them incrementally, and replace them. */
+import { alterConfigs as alterConfigsApi } from '../../protocol/messages/alter-configs.ts'
+import {
+  type DescribeConfigsResponse,
+  describeConfigs as describeConfigsApi,
+} from '../../protocol/messages/describe-configs.ts'
 import { incrementalAlterConfigs } from '../../protocol/messages/incremental-alter-configs.ts'
 import { listConfigResources as listConfigResourcesApi } from '../../protocol/messages/list-config-resources.ts'
 import { ClientError } from '../client-error.ts'
@@ -9,6 +13,16 @@ import { toBroker } from './routes.ts'
 
 export const resourceTypes = { topic: 2, broker: 4, group: 32 } as const
 export type ResourceKind = keyof typeof resourceTypes
+
+const allResourceTypes = { ...resourceTypes, unknown: 0, brokerLogger: 8 } as const
+
+/** Also has the types that `Admin` does not offer. */
+export interface AnyResource {
+  readonly type: keyof typeof allResourceTypes
+  readonly name: string
+}
+
+export type DescribedResource = DescribeConfigsResponse['results'][number]
 
 const sources: Readonly<Record<number, string>> = {
   1: 'topic',
@@ -35,7 +49,26 @@ export interface ConfigResource {
 
 export interface ResourceConfigs extends ConfigResource {
   /** By name. */
-  readonly configs: Readonly<Record<string, Omit<ConfigEntry, 'name'> & { readonly sensitive: boolean }>>
+  readonly configs: Readonly<
+    Record<
+      string,
+      Omit<ConfigEntry, 'name'> & {
+        readonly sensitive: boolean
+        /** The values at each level, starting with the one in effect. Only with `includeSynonyms`. */
+        readonly synonyms?: readonly Omit<ConfigEntry, 'readOnly'>[]
+      }
+    >
+  >
+}
+
+export interface DescribeConfigsOptions extends BatchOptions {
+  /** Also returns the values that each config overrides, such as the broker's default. */
+  readonly includeSynonyms?: boolean | undefined
+}
+
+export interface ConfigReplacement extends ConfigResource {
+  /** All other configs return to their defaults. */
+  readonly configs: Readonly<Record<string, string | number | boolean>>
 }
 
 export interface ConfigAlteration extends ConfigResource {
@@ -54,49 +87,87 @@ export type ConfigChange =
 const OPERATIONS = { set: 0, delete: 1, append: 2, subtract: 3 } as const
 
 /** A broker's own configs must be requested from that broker. */
-const toOwner = toBroker(({ type, name }: ConfigResource) => {
-  if (type !== 'broker' || name === '') return null
+const toOwner = toBroker(({ type, name }: AnyResource) => {
+  if ((type !== 'broker' && type !== 'brokerLogger') || name === '') return null
   if (!/^\d+$/.test(name)) throw new ClientError('UNSUPPORTED', `"${name}" is not a broker id`, false)
   return Number(name)
 })
 
-function wireResource({ type, name }: ConfigResource): { resourceType: number; resourceName: string } {
-  return { resourceType: resourceTypes[type], resourceName: name }
+function wireResource({ type, name }: AnyResource): { resourceType: number; resourceName: string } {
+  return { resourceType: allResourceTypes[type], resourceName: name }
 }
 
 function resultsByResource<R extends ReturnType<typeof wireResource> & { readonly errorCode: number }>(
   results: readonly R[],
-): (resource: ConfigResource) => R {
+): (resource: AnyResource) => R {
   const byKey = new Map(results.map((result) => [`${result.resourceType} ${result.resourceName}`, result]))
-  return ({ type, name }) => checked(byKey.get(`${resourceTypes[type]} ${name}`), `${type} ${name}`)
+  return ({ type, name }) => checked(byKey.get(`${allResourceTypes[type]} ${name}`), `${type} ${name}`)
+}
+
+/** Returns each resource's result, converted by `convert`. `keysOf` returns null for all configs. */
+export function fetchConfigs<Resource extends AnyResource, Value>(
+  cluster: Cluster,
+  resources: readonly Resource[],
+  keysOf: (resource: Resource) => readonly string[] | null,
+  convert: (result: DescribedResource, resource: Resource) => Value,
+  options: DescribeConfigsOptions,
+): Promise<Value[]> {
+  return runBatch(cluster, resources, options, {
+    route: toOwner,
+    async send(node, items: readonly Resource[]) {
+      const { results } = await cluster.request(node, describeConfigsApi, {
+        resources: items.map((resource) => ({
+          ...wireResource(resource),
+          configurationKeys: keysOf(resource),
+        })),
+        includeSynonyms: options.includeSynonyms ?? false,
+      })
+      const resultOf = resultsByResource(results)
+      return (resource) => convert(resultOf(resource), resource)
+    },
+  })
 }
 
 export function describeConfigs(
   cluster: Cluster,
   resources: readonly ConfigResource[],
-  options: BatchOptions = {},
+  options: DescribeConfigsOptions = {},
 ): Promise<ResourceConfigs[]> {
-  return runBatch(cluster, resources, options, {
+  const sourceOf = (code: number): string => sources[code] ?? String(code)
+  const detailsOf = (config: DescribedResource['configs'][number]): ResourceConfigs['configs'][string] => ({
+    value: config.value,
+    source: sourceOf(config.configSource),
+    readOnly: config.readOnly,
+    sensitive: config.isSensitive,
+    ...(options.includeSynonyms && {
+      synonyms: config.synonyms.map(({ name, value, source }) => ({ name, value, source: sourceOf(source) })),
+    }),
+  })
+  const convert = ({ configs }: DescribedResource, { type, name }: ConfigResource): ResourceConfigs => {
+    const sorted = configs.toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    return { type, name, configs: Object.fromEntries(sorted.map((one) => [one.name, detailsOf(one)])) }
+  }
+  return fetchConfigs(cluster, resources, () => null, convert, options)
+}
+
+/** Every config that a replacement does not name returns to its default, in the same atomic change. */
+export async function replaceConfigs(
+  cluster: Cluster,
+  replacements: readonly (AnyResource & Pick<ConfigReplacement, 'configs'>)[],
+  options: ChangeOptions,
+): Promise<void> {
+  await runBatch(cluster, replacements, options, {
     route: toOwner,
-    async send(node, items) {
-      const { results } = await cluster.request(node, describeConfigsApi, {
-        resources: items.map((resource) => ({ ...wireResource(resource), configurationKeys: null })),
+    async send(node, items: typeof replacements) {
+      const { responses } = await cluster.request(node, alterConfigsApi, {
+        resources: items.map((resource) => ({
+          ...wireResource(resource),
+          configs: Object.entries(resource.configs).map(([name, value]) => ({ name, value: String(value) })),
+        })),
+        validateOnly: options.validateOnly ?? false,
       })
-      const resultOf = resultsByResource(results)
-      return (resource) => {
-        const entries = [...resultOf(resource).configs]
-          .sort((a, b) => (a.name < b.name ? -1 : 1))
-          .map(({ name, value, configSource, readOnly, isSensitive }) => [
-            name,
-            {
-              value,
-              source: sources[configSource] ?? String(configSource),
-              readOnly,
-              sensitive: isSensitive,
-            },
-          ])
-        return { type: resource.type, name: resource.name, configs: Object.fromEntries(entries) }
-      }
+      const resultOf = resultsByResource(responses)
+      return (resource) => void resultOf(resource)
     },
   })
 }

@@ -59,6 +59,8 @@ export type MemberIdentity =
   | { readonly memberId: string; readonly instanceId?: string | null }
   | { readonly memberId?: string; readonly instanceId: string }
 
+type ClassicGroup = DescribeGroupsResponse['groups'][number]
+
 const toGroupCoordinator = toCoordinator('group', (groupId: string) => groupId)
 /** Up to this version, DescribeGroups reports every group that is not classic as Dead. */
 const DESCRIBE_VERSION_CLASSIC = 5
@@ -100,7 +102,7 @@ function decodeAssignedPartitions(assignment: Buffer): TopicPartition[] {
   )
 }
 
-function fromClassic(group: DescribeGroupsResponse['groups'][number], coordinator: number): GroupDetails {
+function fromClassic(group: ClassicGroup, coordinator: number): GroupDetails {
   return {
     groupId: group.groupId,
     type: 'classic',
@@ -181,6 +183,29 @@ async function describeOtherTypes(
   return found
 }
 
+async function requestClassicGroups(
+  connection: BrokerConnection,
+  groups: readonly string[],
+): Promise<readonly ClassicGroup[]> {
+  const body = { groups, includeAuthorizedOperations: false }
+  return (await connection.request(describeGroupsApi, body, { versionMax: DESCRIBE_VERSION_CLASSIC })).groups
+}
+
+/** Leaves the members' metadata and assignments encoded. A group that is unknown or of another type is Dead. */
+export function describeClassicGroups(
+  cluster: Cluster,
+  groupIds: readonly string[],
+  options: BatchOptions,
+): Promise<ClassicGroup[]> {
+  return runBatch(cluster, groupIds, options, {
+    route: toGroupCoordinator,
+    async send(node, items) {
+      const groups = await requestClassicGroups(await cluster.connection(node), items)
+      return resultsByName('group', groups, ({ groupId }) => groupId)
+    },
+  })
+}
+
 /** An unknown group fails with GROUP_ID_NOT_FOUND. */
 export function describeGroups(
   cluster: Cluster,
@@ -192,10 +217,7 @@ export function describeGroups(
     async send(node, items) {
       const coordinator = node ?? -1
       const connection = await cluster.connection(node)
-      const body = { groups: items, includeAuthorizedOperations: false }
-      const { groups } = await connection.request(describeGroupsApi, body, {
-        versionMax: DESCRIBE_VERSION_CLASSIC,
-      })
+      const groups = await requestClassicGroups(connection, items)
       const others = groups.filter(({ groupState }) => groupState === 'Dead').map(({ groupId }) => groupId)
       const found = await describeOtherTypes(connection, others, coordinator)
       const classicOf = resultsByName('group', groups, ({ groupId }) => groupId)

@@ -159,6 +159,7 @@ function partitionDetails(
 export function creationRequest(
   topics: readonly NewTopic[],
   validateOnly = false,
+  timeoutMs = TIMEOUT_MS,
 ): Input<typeof createTopicsApi.request> {
   return {
     topics: topics.map(({ name, partitions = -1, replicationFactor = -1, replicas = [], configs = {} }) => ({
@@ -168,7 +169,7 @@ export function creationRequest(
       assignments: replicas.map((brokerIds, partitionIndex) => ({ partitionIndex, brokerIds })),
       configs: Object.entries(configs).map(([key, value]) => ({ name: key, value: String(value) })),
     })),
-    timeoutMs: TIMEOUT_MS,
+    timeoutMs,
     validateOnly,
   }
 }
@@ -183,7 +184,7 @@ export function createTopics(
       const response = await cluster.request(
         node,
         createTopicsApi,
-        creationRequest(items, options.validateOnly),
+        creationRequest(items, options.validateOnly, options.timeoutMs),
       )
       const existing = response.topics.filter((result) => result.errorCode === errorCode.TOPIC_ALREADY_EXISTS)
       const tolerated = new Set(options.ifNotExists ? existing.map(({ name }) => name) : [])
@@ -205,7 +206,7 @@ export async function deleteTopics(
   await runBatch(cluster, names, options, {
     doneIfRepeated: 'UNKNOWN_TOPIC_OR_PARTITION',
     async send(node, topicNames) {
-      const body = { topicNames, timeoutMs: TIMEOUT_MS }
+      const body = { topicNames, timeoutMs: options.timeoutMs ?? TIMEOUT_MS }
       const { responses } = await cluster.request(node, deleteTopicsApi, body, {
         versionMax: DELETE_VERSION_MAX,
       })
@@ -229,7 +230,7 @@ export async function createPartitions(
           count,
           assignments: replicas?.map((brokerIds) => ({ brokerIds })) ?? null,
         })),
-        timeoutMs: TIMEOUT_MS,
+        timeoutMs: options.timeoutMs ?? TIMEOUT_MS,
         validateOnly: options.validateOnly ?? false,
       })
       for (const { topic } of items) cluster.forget(topic)

@@ -48,3 +48,4 @@ export const describeConfigs = api({
 
 export type DescribeConfigsRequest = Value<typeof describeConfigs.request>
 export type DescribeConfigsResponseInput = Input<typeof describeConfigs.response>
+export type DescribeConfigsResponse = Value<typeof describeConfigs.response>
