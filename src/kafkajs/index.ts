@@ -1,5 +1,44 @@
 /** `sluice/kafkajs`: the API of kafkajs 2.2 on Sluice's client. */
 
+export type {
+  Acl,
+  AclEntry,
+  AclFilter,
+  AclResource,
+  DeleteAclFilterResponses,
+  DeleteAclResponse,
+  DescribeAclResource,
+  DescribeAclResponse,
+  MatchingAcl,
+} from './admin/acls.ts'
+export type { Admin, AdminConfig, AdminEvents } from './admin/admin.ts'
+export type {
+  ConfigEntries,
+  ConfigSynonyms,
+  DescribeConfigResponse,
+  IResourceConfig,
+  IResourceConfigEntry,
+  ResourceConfigQuery,
+} from './admin/configs.ts'
+export * from './admin/enums.ts'
+export type { FetchOffsetsPartition } from './admin/group-offsets.ts'
+export type {
+  ConsumerGroupState,
+  GroupDescription,
+  GroupDescriptions,
+  GroupOverview,
+  MemberDescription,
+} from './admin/groups.ts'
+export type { ITopicMetadata } from './admin/metadata.ts'
+export type {
+  ListPartitionReassignmentsResponse,
+  OngoingPartitionReassignment,
+  OngoingTopicReassignment,
+  PartitionReassignment,
+  ReplicaAssignment,
+} from './admin/reassignments.ts'
+export type { SeekEntry } from './admin/topic-offsets.ts'
+export type { ITopicConfig, ITopicPartitionConfig } from './admin/topics.ts'
 export type { BrokersFunction, KafkaConfig } from './connections/kafka-context.ts'
 export type { PartitionMetadata } from './connections/metadata.ts'
 export type {

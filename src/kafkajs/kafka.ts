@@ -1,5 +1,6 @@
 /** The entry point of kafkajs's API. */
 
+import { ADMIN_EVENTS, type Admin, type AdminConfig, createAdmin } from './admin/admin.ts'
 import { Connections } from './connections/connections.ts'
 import { type KafkaConfig, KafkaContext } from './connections/kafka-context.ts'
 import type { Logger } from './logger.ts'
@@ -16,6 +17,11 @@ export class Kafka {
   producer(config: ProducerConfig = {}): Producer {
     const options = { namespace: 'Producer', events: PRODUCER_EVENTS, retry: config.retry }
     return createProducer({ ...config, cluster: new Connections(this.#context, options) })
+  }
+
+  admin(config: AdminConfig = {}): Admin {
+    const options = { namespace: 'Admin', events: ADMIN_EVENTS, retry: config.retry }
+    return createAdmin({ ...config, cluster: new Connections(this.#context, options) })
   }
 
   logger(): Logger {
