@@ -19,9 +19,10 @@ import { createAuthority, issueCertificate } from '../../src/security/tls/certif
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { PROGRAM } from '../cluster/support/broker-process.ts'
 import { freePort } from '../cluster/support/free-port.ts'
+import { untilSettled } from './support/leaders-of.ts'
 import { conclude, numberArgument, pause, textArgument, until, wordArgument } from './support/script.ts'
 import { seededRandom } from './support/seeded-random.ts'
-import { type SenderKind, StockSender } from './support/stock-sender.ts'
+import { readBack, type SenderKind, StockSender } from './support/stock-sender.ts'
 import { outcomeOf } from './support/test-client.ts'
 
 const TOPIC = 'moved'
@@ -151,18 +152,6 @@ async function sluice(...words: string[]): Promise<void> {
   ])
 }
 
-/** Waits until every partition has a full ISR and its preferred leader. */
-async function settled(topics: string[]): Promise<void> {
-  await until('The partitions have settled', STEP_MS_MAX, async () => {
-    const partitions = (await admin.describeTopics(topics)).flatMap((topic) => topic.partitions)
-    return (
-      partitions.every(
-        ({ leader, replicas, isr }) => leader === replicas[0] && isr.length === replicas.length,
-      ) || null
-    )
-  })
-}
-
 async function wake(when: SenderKind['wakes']): Promise<void> {
   await Promise.all(senders.filter(({ kind }) => kind.wakes === when).map((sender) => sender.wake()))
 }
@@ -182,7 +171,7 @@ async function restartNodes(): Promise<void> {
     await wake('down')
     await cluster.startNode(node)
     await wake('back')
-    await settled(await admin.listTopics({ includeInternal: true }))
+    await untilSettled(admin, await admin.listTopics({ includeInternal: true }))
   }
   if (restarts > 0) console.log(`${restarts} shutdowns: ${spread(stopsMs)}`)
 }
@@ -206,25 +195,12 @@ async function moveLeaders(count: number): Promise<void> {
     })
     await admin.alterReassignments(changes)
     await until('Reassigned', STEP_MS_MAX, async () => (await admin.listReassignments()).length === 0 || null)
-    await Promise.all([settled([TOPIC]), outcomeOf(admin.electLeaders(changes))])
+    await Promise.all([untilSettled(admin, [TOPIC]), outcomeOf(admin.electLeaders(changes))])
     await Promise.all([wake('back'), pause(100)])
     const during = senders[0].timings.filter((send) => send.startMs + send.durationMs > startMs)
     longestMs.push(Math.max(0, ...during.map(({ durationMs }) => durationMs)))
   }
   console.log(`${count} moves, the slowest send of "${senders[0].name}" in each: ${spread(longestMs)}`)
-}
-
-async function readBack(): Promise<void> {
-  const byName = new Map(senders.map((sender) => [sender.name, sender]))
-  const ends = await admin.listOffsets([TOPIC], 'latest', { isolation: 'read_uncommitted' })
-  const consumer = client.consumer({})
-  consumer.assign(ends.map((end) => ({ topic: TOPIC, partition: end.partition, offset: 0 })))
-  while (ends.some((end) => (consumer.position(end) ?? 0) < end.offset))
-    for (const { partition, records } of await consumer.poll({ timeoutMs: 200 }))
-      for (const { value } of records) {
-        const [name, number] = String(value).split(' ')
-        byName.get(name)?.onRead(partition, Number(number))
-      }
 }
 
 try {
@@ -254,7 +230,7 @@ try {
   }
 
   await Promise.all(senders.map((sender) => sender.stop()))
-  await readBack()
+  await readBack(client, TOPIC, senders)
 } finally {
   await client.close()
   await cluster.close()
@@ -262,13 +238,5 @@ try {
 }
 
 console.table(Object.fromEntries(senders.map(({ name, result }) => [name, result])))
-const violations = senders.flatMap(({ name, kind, failures, result }) =>
-  [
-    result.acknowledged === 0 && 'had no send acknowledged',
-    result.lost > 0 && `lost ${result.lost} acknowledged records`,
-    result.repeated > 0 && !mayRepeat(kind) && `repeated ${result.repeated} records`,
-    result.reordered > 0 && `has ${result.reordered} records out of order`,
-    result.failed > 0 && `had ${result.failed} failed sends, first: ${failures[0]}`,
-  ].flatMap((text) => (text ? `${name} ${text}` : [])),
-)
+const violations = senders.flatMap((sender) => sender.violations(mayRepeat(sender.kind)))
 conclude(violations, 'no acknowledged record was lost, and no send failed')

@@ -1,10 +1,13 @@
 /** Fetches a topic's leaders and ISRs with a short timeout. */
+
+import type { Client } from '../../../src/client/index.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import type { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { RawConnection } from '../../cluster/support/raw-connection.ts'
-import { within } from './script.ts'
+import { until, within } from './script.ts'
 
 const ASK_MS = 400
+const SETTLE_MS_MAX = 120_000
 
 export interface PartitionView {
   readonly leader: number
@@ -46,4 +49,16 @@ export async function leadersOf(
     if (view !== null) return view
   }
   return null
+}
+
+/** Waits until every partition has a full ISR and its preferred leader. */
+export async function untilSettled(admin: Client['admin'], topics: string[]): Promise<void> {
+  await until('The partitions have settled', SETTLE_MS_MAX, async () => {
+    const partitions = (await admin.describeTopics(topics)).flatMap((topic) => topic.partitions)
+    return (
+      partitions.every(
+        ({ leader, replicas, isr }) => leader === replicas[0] && isr.length === replicas.length,
+      ) || null
+    )
+  })
 }

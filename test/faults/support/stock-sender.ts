@@ -1,5 +1,6 @@
 /** A kafkajs producer with its default options, which sends numbered records to many partitions in each call. */
 import kafkajs, { type KafkaConfig, type Producer } from 'kafkajs'
+import type { Client } from '../../../src/client/index.ts'
 import { pause } from './script.ts'
 
 process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1'
@@ -36,11 +37,11 @@ export class StockSender {
   #reordered = 0
   #isStopped = false
 
-  constructor(name: string, kind: SenderKind, topic: string, config: KafkaConfig) {
+  constructor(name: string, kind: SenderKind, topic: string, config: KafkaConfig, { Kafka } = kafkajs) {
     this.name = name
     this.kind = kind
     this.#topic = topic
-    const kafka = new kafkajs.Kafka({ clientId: name, logLevel: kafkajs.logLevel.NOTHING, ...config })
+    const kafka = new Kafka({ clientId: name, logLevel: kafkajs.logLevel.NOTHING, ...config })
     this.#producer = kafka.producer({
       idempotent: kind.delivery !== 'plain',
       ...(kind.delivery === 'transactional' && { transactionalId: name, maxInFlightRequests: 1 }),
@@ -90,6 +91,17 @@ export class StockSender {
     }
   }
 
+  violations(mayRepeat: boolean): string[] {
+    const { name, failures, result } = this
+    return [
+      result.acknowledged === 0 && 'had no send acknowledged',
+      result.lost > 0 && `lost ${result.lost} acknowledged records`,
+      result.repeated > 0 && !mayRepeat && `repeated ${result.repeated} records`,
+      result.reordered > 0 && `has ${result.reordered} records out of order`,
+      result.failed > 0 && `had ${result.failed} failed sends, first: ${failures[0]}`,
+    ].flatMap((text) => (text ? `${name} ${text}` : []))
+  }
+
   async #loop(): Promise<void> {
     while (!this.#isStopped) {
       if (this.kind.isUnawaited) this.#running.push(this.wake())
@@ -122,4 +134,22 @@ export class StockSender {
     })
     return numbers
   }
+}
+
+/** Passes each stored record to the sender that wrote it. */
+export async function readBack(
+  client: Client,
+  topic: string,
+  senders: readonly StockSender[],
+): Promise<void> {
+  const byName = new Map(senders.map((sender) => [sender.name, sender]))
+  const ends = await client.admin.listOffsets([topic], 'latest', { isolation: 'read_uncommitted' })
+  const consumer = client.consumer({})
+  consumer.assign(ends.map((end) => ({ topic, partition: end.partition, offset: 0 })))
+  while (ends.some((end) => (consumer.position(end) ?? 0) < end.offset))
+    for (const { partition, records } of await consumer.poll({ timeoutMs: 200 }))
+      for (const { value } of records) {
+        const [name, number] = String(value).split(' ')
+        byName.get(name)?.onRead(partition, Number(number))
+      }
 }
