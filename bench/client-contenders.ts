@@ -12,31 +12,47 @@ export interface Job {
 
 type RecordAt = (index: number) => { key: Buffer; value: Buffer }
 
-/** Both methods connect, do their work with acks=all or in a consumer group, and disconnect. */
+/** The methods connect, do their work with acks=all or in a consumer group, and disconnect. */
 export interface Contender {
   produce(recordAt: RecordAt): Promise<void>
   /** Stops when `onValue` returns true. */
   consume(onValue: (value: Buffer) => boolean): Promise<void>
+  /** Calls `measure` while a producer and a consumer have nothing left to do. */
+  idle?(measure: () => Promise<void>): Promise<void>
+}
+
+interface Entry {
+  readonly load: (job: Job) => Promise<Contender>
+  /** By default, produce and consume. */
+  readonly modes?: readonly string[]
+  /** The share of the records to produce, if each may need a request of its own. */
+  readonly produceShare?: number
+}
+
+interface Calls {
+  readonly records: number
+  readonly inFlight: number
 }
 
 const RECORDS_PER_CALL = 1_000
-const CALLS_IN_FLIGHT = 5
+const BATCHES: Calls = { records: RECORDS_PER_CALL, inFlight: 5 }
 
 /** For clients that leave batching to the caller. */
 async function sendArrays(
   count: number,
   recordAt: RecordAt,
   send: (records: ReturnType<RecordAt>[]) => Promise<unknown>,
+  calls = BATCHES,
 ): Promise<void> {
   let next = 0
   const loop = async (): Promise<void> => {
     while (next < count) {
       const records = []
-      while (next < count && records.length < RECORDS_PER_CALL) records.push(recordAt(next++))
+      while (next < count && records.length < calls.records) records.push(recordAt(next++))
       await send(records)
     }
   }
-  await Promise.all(Array.from({ length: CALLS_IN_FLIGHT }, loop))
+  await Promise.all(Array.from({ length: calls.inFlight }, loop))
 }
 
 async function sluice({ bootstrap, topic, count }: Job): Promise<Contender> {
@@ -78,28 +94,64 @@ async function sluiceByRecord({ bootstrap, topic, count }: Job): Promise<Contend
   }
 }
 
-async function kafkajs({ bootstrap, topic, count }: Job): Promise<Contender> {
-  const { Kafka, Partitioners, logLevel } = (await import('kafkajs')).default
+/** The same program for kafkajs and its replacement. With one record per call, it consumes with `eachMessage`. */
+async function withKafkajsApi(
+  module: string,
+  calls: Calls,
+  { bootstrap, topic, count }: Job,
+): Promise<Contender> {
+  const library = await import(module)
+  const { Kafka, Partitioners, logLevel } = library.default ?? library
   const kafka = new Kafka({ brokers: [bootstrap], logLevel: logLevel.NOTHING })
+  const connectProducer = async () => {
+    const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })
+    await producer.connect()
+    return producer
+  }
+  const consumeUntil = async (onValue: (value: Buffer) => boolean, options = {}) => {
+    const consumer = kafka.consumer({ groupId: crypto.randomUUID(), ...options })
+    await consumer.connect()
+    await consumer.subscribe({ topic, fromBeginning: true })
+    const done = Promise.withResolvers<void>()
+    const eachMessage = async ({ message }) => {
+      if (onValue(message.value)) done.resolve()
+    }
+    const eachBatch = async ({ batch }) => {
+      for (const { value } of batch.messages) if (onValue(value)) done.resolve()
+    }
+    await consumer.run(calls.records === 1 ? { eachMessage } : { eachBatch })
+    await done.promise
+    return consumer
+  }
+
   return {
     async produce(recordAt) {
-      const producer = kafka.producer({ createPartitioner: Partitioners.DefaultPartitioner })
-      await producer.connect()
-      await sendArrays(count, recordAt, (messages) => producer.send({ topic, messages, acks: -1 }))
+      const producer = await connectProducer()
+      await sendArrays(count, recordAt, (messages) => producer.send({ topic, messages, acks: -1 }), calls)
       await producer.disconnect()
     },
     async consume(onValue) {
-      const consumer = kafka.consumer({ groupId: crypto.randomUUID(), maxWaitTimeInMs: 500 })
-      await consumer.connect()
-      await consumer.subscribe({ topic, fromBeginning: true })
-      const done = Promise.withResolvers<void>()
-      await consumer.run({
-        async eachBatch({ batch }) {
-          for (const { value } of batch.messages) if (onValue(value)) done.resolve()
-        },
-      })
-      await done.promise
-      await consumer.disconnect()
+      await (await consumeUntil(onValue, { maxWaitTimeInMs: 500 })).disconnect()
+    },
+    async idle(measure) {
+      const producer = await connectProducer()
+      await producer.send({ topic, messages: [{ value: 'first' }] })
+      const consumer = await consumeUntil(() => true)
+      await measure()
+      await Promise.all([producer.disconnect(), consumer.disconnect()])
+    },
+  }
+}
+
+function kafkajsEntries(name: string, module: string): Record<string, Entry> {
+  const loaderOf = (calls: Calls) => (job: Job) => withKafkajsApi(module, calls, job)
+  return {
+    [name]: { load: loaderOf(BATCHES), modes: ['produce', 'consume', 'idle'] },
+    [`${name}, one record per call`]: { load: loaderOf({ records: 1, inFlight: 1 }), produceShare: 0.02 },
+    [`${name}, 100 such calls at once`]: {
+      load: loaderOf({ records: 1, inFlight: 100 }),
+      produceShare: 0.02,
+      modes: ['produce'],
     },
   }
 }
@@ -173,10 +225,11 @@ async function librdkafka({ bootstrap, topic, count, rdkafka }: Job): Promise<Co
   }
 }
 
-export const CONTENDERS = {
-  sluice,
-  'sluice, one record per call': sluiceByRecord,
-  kafkajs,
-  '@platformatic/kafka': platformatic,
-  librdkafka,
+export const CONTENDERS: Record<string, Entry> = {
+  sluice: { load: sluice },
+  'sluice, one record per call': { load: sluiceByRecord },
+  ...kafkajsEntries('sluice/kafkajs', '../dist/kafkajs.js'),
+  ...kafkajsEntries('kafkajs', 'kafkajs'),
+  '@platformatic/kafka': { load: platformatic },
+  librdkafka: { load: librdkafka },
 }

@@ -42,10 +42,14 @@ export function createProducer(
 
   let session: Session | null = null
   let disconnecting: Promise<void> | null = null
-  // This is the first listener, so the application's can already send.
+  // These are the first listeners, so the application's see the new state.
   cluster.emitter.on(PRODUCER_EVENTS.CONNECT, () => {
     if (disconnecting === null) session ??= new Session(cluster, config)
   })
+  cluster.emitter.on(PRODUCER_EVENTS.DISCONNECT, () => {
+    disconnecting = null
+  })
+
   const requireSession = (): Session => {
     if (disconnecting !== null) throw new KafkaJSNonRetriableError('The producer is disconnecting')
     // Programs match on this text to reconnect.
@@ -56,7 +60,6 @@ export function createProducer(
     await session?.close()
     session = null
     await cluster.disconnect()
-    disconnecting = null
   }
 
   return {

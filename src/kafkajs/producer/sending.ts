@@ -47,6 +47,8 @@ export function producerErrorOf(error: unknown, retry: RetryPolicy): unknown {
   if (!(error instanceof ClientError)) return error
   if (error instanceof AbortableTransactionError || error instanceof ProducerFencedError)
     return producerErrorOf(error.cause, retry)
+  // A transaction wraps what the validation or a partitioner has thrown.
+  if (error.code === 'INVALID_RECORD' && error.cause !== undefined) return error.cause
 
   const translated = translateError(error) as KafkaJSError
   if (error instanceof MissingPartitionError)

@@ -209,3 +209,10 @@ describe.each([true, false])('a transaction with forceClassicProtocol %s', (forc
     expect(await storedValues(world, 't')).toEqual(['v'])
   })
 })
+
+it('creates no topic with allowAutoTopicCreation: false', async () => {
+  const { client, admin, settled } = await start()
+  const sending = client.producer({ allowAutoTopicCreation: false }).send('typo', RECORD)
+  await expect(settled(sending)).rejects.toMatchObject({ code: 'UNKNOWN_TOPIC_OR_PARTITION' })
+  expect(await admin.listTopics()).toEqual(['t'])
+})
