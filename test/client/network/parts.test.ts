@@ -55,7 +55,7 @@ describe('a SASL session', () => {
     const clock = manualClock()
     const test = { clock, events: [], failures: [], code: 0 }
     const session = new Session({
-      broker: { host: 'broker', port: 9092 },
+      broker: { host: 'b', port: 1 },
       marginMs: 0,
       sasl,
       world: { clock, random: { below: () => 5 } },
