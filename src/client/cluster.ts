@@ -156,6 +156,10 @@ export class Cluster {
     return [...this.#nodes.values()]
   }
 
+  get isClosed(): boolean {
+    return this.#closed
+  }
+
   get controllerId(): number {
     return this.#controllerId
   }

@@ -105,10 +105,16 @@ export { describeUsers, nameOfMechanism, setCredentials, type UserCredential } f
 export { type DiscardReport, discardCorruptRecords } from './admin/verification/discard.ts'
 export { brokerError, isLoginRefused } from './client-error.ts'
 export { type ClientWorld, Cluster, type ClusterOptions, type Lane, type TopicMetadata } from './cluster.ts'
+export type { BatchSummary } from './consumer/batch-summary.ts'
 export { Consumer } from './consumer/consumer.ts'
+export type { ResetReason } from './consumer/consumer-context.ts'
+export { FETCH_BYTES_MAX } from './consumer/consumer-options.ts'
 export { describeReset } from './consumer/consumer-record.ts'
 export { EARLIEST, LATEST, lookUpOffset } from './consumer/list-offsets.ts'
+export { PartitionReader, type ReadBatch } from './consumer/partition-reader.ts'
+export type { PartitionState, SeekTarget } from './consumer/partition-state.ts'
 export { decodeRecordSet, type Position } from './consumer/record-set.ts'
+export { basicAssignment, basicSubscription } from './group/basic-payloads.ts'
 export {
   ClassicMember,
   type Generation,

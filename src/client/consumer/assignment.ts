@@ -35,6 +35,12 @@ export class Assignment {
     return this.#bytes.active < this.#prefetchBytes
   }
 
+  /** Without a budget for prefetching, a fetch waits until the application has finished the previous one's records. */
+  mayFetch(states: readonly PartitionState[]): boolean {
+    if (this.#prefetchBytes > 0) return this.hasRoom
+    return states.every((state) => !state.hasUndelivered && !state.isHeld)
+  }
+
   get(partition: TopicPartition): PartitionState | undefined {
     return this.#states.get(partitionName(partition))
   }
@@ -53,7 +59,8 @@ export class Assignment {
     this.discard(state)
   }
 
-  seek(state: PartitionState, target: Position | Exclude<SeekTarget, number>): void {
+  seek(state: PartitionState, wanted: Position | SeekTarget): void {
+    const target = typeof wanted === 'number' ? { offset: wanted, leaderEpoch: -1 } : wanted
     const isKnown = typeof target === 'object' && 'offset' in target
     state.lookup = isKnown ? null : target
     state.deliveredOffset = isKnown ? target.offset : -1

@@ -18,6 +18,8 @@ const VERSION_BY_NAME = 12
 const RESPONSE_MARGIN_MS = 10_000
 /** The longest wait of a fetch that omits a partition, which may become fetchable at any moment. */
 const PARTIAL_WAIT_MS = 100
+/** A fetch that may wait longer is checked at this interval, and abandoned if it no longer asks for the right records. */
+const LONG_POLL_CHECK_MS = 500
 const CLOSE_SESSION_EPOCH = -1
 const CLOSE_SESSION_TIMEOUT_MS = 500
 const SESSION_ERRORS: readonly number[] = [
@@ -35,7 +37,7 @@ export class BrokerFetcher {
   readonly #context: ConsumerContext
   readonly #updates: PartitionUpdates
   readonly #nodeId: number
-  readonly #lane: Lane
+  #lane: Lane
   readonly #session: FetchSession
   readonly #changed: Condition
   /** A partition that returned data moves to the end, so that `fetchMaxBytes` starves none. */
@@ -75,7 +77,7 @@ export class BrokerFetcher {
       // A partition is not omitted for having data in the buffer. If the others were idle, their long poll would
       // delay its next fetch.
       if (lookups.length > 0) await this.#attempt(lookups, () => this.#listOffsets(lookups))
-      else if (fetchable.length > 0 && assignment.hasRoom)
+      else if (fetchable.length > 0 && assignment.mayFetch(fetchable))
         await this.#attempt(fetchable, () => this.#fetch(fetchable))
       else await this.#changed.wait(retryAtMs - nowMs)
     }
@@ -168,11 +170,17 @@ export class BrokerFetcher {
     }
 
     const versionMax = states.every(({ topicId }) => topicId !== null) ? fetch.versions.max : VERSION_BY_NAME
-    const connection = await this.#lane.connection(this.#nodeId)
-    const response = await connection.request(fetch, body, {
-      versionMax,
-      timeoutMs: waitMs + RESPONSE_MARGIN_MS,
-    })
+    const { publish, clock } = this.#context.cluster.world
+    const nodeId = this.#nodeId
+    const startMs = clock.monotonicMs()
+    const versions =
+      body.maxWaitMs > 2 * LONG_POLL_CHECK_MS ? new Map(states.map((one) => [one, one.version])) : null
+    publish?.('consumer:fetch-start', () => ({ nodeId }))
+    const connection = await this.#lane.connection(nodeId)
+    const request = connection.request(fetch, body, { versionMax, timeoutMs: waitMs + RESPONSE_MARGIN_MS })
+    const response = await (versions === null ? request : this.#unlessOutdated(request, versions))
+    if (response === null) return
+    publish?.('consumer:fetch', () => ({ nodeId, durationMs: clock.monotonicMs() - startMs }))
 
     if (isIncremental && SESSION_ERRORS.includes(response.errorCode)) {
       this.#session.reset()
@@ -187,5 +195,28 @@ export class BrokerFetcher {
         this.#updates.onFetched(sent, part)
         if (part.records?.length && this.#states.delete(sent.state)) this.#states.add(sent.state)
       }
+  }
+
+  /** A fetch cannot be cancelled, so a seek or a new partition would wait for it. Returns null after dropping its connection. */
+  async #unlessOutdated<T>(
+    request: Promise<T>,
+    versions: ReadonlyMap<PartitionState, number>,
+  ): Promise<T | null> {
+    const { cluster } = this.#context
+    const isOutdated = (state: PartitionState): boolean =>
+      this.#serves(state) && !state.isPaused && versions.get(state) !== state.version
+    const abandoned = Promise.withResolvers<null>()
+    const check = (): void => {
+      if ([...this.#states].some(isOutdated)) abandoned.resolve(null)
+      else timer = cluster.world.clock.schedule(LONG_POLL_CHECK_MS, check)
+    }
+    let timer = cluster.world.clock.schedule(LONG_POLL_CHECK_MS, check)
+
+    const response = await Promise.race([request, abandoned.promise]).finally(() => timer.cancel())
+    if (response !== null || this.#changed.isClosed) return response
+    this.#session.reset()
+    void this.#lane.close()
+    this.#lane = cluster.lane()
+    return null
   }
 }

@@ -80,7 +80,7 @@ export interface ConsumerOptions<Key = Buffer, Value = Buffer> {
 
 const MiB = 1024 * 1024
 /** Leaves room below the limit of a response frame. */
-const FETCH_BYTES_MAX = 64 * MiB
+export const FETCH_BYTES_MAX = 64 * MiB
 
 function hasMethod(value: unknown, name: string): boolean {
   return rule.object.accepts(value) && rule.function.accepts((value as Record<string, unknown>)[name])

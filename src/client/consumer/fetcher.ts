@@ -19,7 +19,7 @@ export class Fetcher {
   #mustRoute = true
 
   /** `onReset` is called when ListOffsets has supplied a position. */
-  constructor(context: ConsumerContext, topics: TopicWatcher, onReset: () => void) {
+  constructor(context: ConsumerContext, topics: TopicWatcher, onReset: (state: PartitionState) => void) {
     this.#context = context
     this.#topics = topics
     this.#updates = new PartitionUpdates(context, { onMoved: () => this.onChanged(), onReset })
@@ -151,7 +151,7 @@ export class Fetcher {
       state.committedOffset = committed?.offset ?? -1
       if (!state.isAssigned || state.lookup !== 'committed') continue
       if (committed !== undefined && committed.offset >= 0) assignment.seek(state, committed)
-      else this.#updates.reset(state, 'OFFSET_OUT_OF_RANGE', 'there is no committed offset')
+      else this.#updates.reset(state, 'no-offset', 'there is no committed offset')
     }
     if (failure !== null) throw failure
   }

@@ -21,6 +21,8 @@ export class PartitionState implements TopicPartition {
   readonly name: string
   isAssigned = true
   isPaused = false
+  /** The application works on a batch, and may want a part of it again. Only set without prefetching. */
+  isHeld = false
 
   /** How to find the position. Null once it is known. */
   lookup: Exclude<SeekTarget, number> | 'committed' | null = 'committed'

@@ -9,10 +9,10 @@ import { errorCode } from '../../protocol/errors.ts'
 import type { FetchResponse } from '../../protocol/messages/fetch.ts'
 import type { ListOffsetsResponse } from '../../protocol/messages/list-offsets.ts'
 import { ZERO_UUID } from '../../protocol/uuid.ts'
-import { brokerError, ClientError, type ClientErrorCode } from '../client-error.ts'
+import { brokerError, ClientError } from '../client-error.ts'
 import type { Leadership } from '../cluster.ts'
 import { isRetriableError } from '../group/condition.ts'
-import type { ConsumerContext } from './consumer-context.ts'
+import type { ConsumerContext, ResetReason } from './consumer-context.ts'
 import { PartitionError, type PositionReset } from './consumer-record.ts'
 import type { SessionPartition } from './fetch-session.ts'
 import { NO_NODE, type PartitionState } from './partition-state.ts'
@@ -25,7 +25,7 @@ export interface UpdateListener {
   /** A partition needs another broker. */
   onMoved(): void
   /** The reset policy has chosen a position. */
-  onReset(): void
+  onReset(state: PartitionState): void
 }
 
 export class PartitionUpdates {
@@ -49,7 +49,7 @@ export class PartitionUpdates {
         if (state.lookup !== 'committed') {
           const offset = state.deliveredOffset
           this.#context.assignment.seek(state, 'earliest')
-          this.reset(state, 'OFFSET_OUT_OF_RANGE', 'the topic was deleted and created again')
+          this.reset(state, 'recreated', 'the topic was deleted and created again')
           if (offset >= 0) state.replaced = { offset, isRecreated: true, version: state.version }
         }
       }
@@ -66,16 +66,19 @@ export class PartitionUpdates {
   }
 
   /** Applies the reset policy to a partition without a valid position. */
-  reset(state: PartitionState, code: ClientErrorCode, problem: string): void {
+  reset(state: PartitionState, reason: ResetReason, problem: string): void {
     const { assignment, config, cluster } = this.#context
     const { topic, partition, deliveredOffset: offset } = state
     if (config.offsetReset === 'none') {
       if (offset < 0) state.lookup = 'committed'
-      assignment.fail(state, new PartitionError(code, state, offset, `${problem}, and offsetReset is 'none'`))
+      assignment.fail(
+        state,
+        new PartitionError('OFFSET_OUT_OF_RANGE', state, offset, `${problem}, and offsetReset is 'none'`),
+      )
       return
     }
     cluster.world.publish?.('consumer:reset', () => ({ topic, partition, offset, reason: problem }))
-    assignment.seek(state, config.offsetReset)
+    assignment.seek(state, this.#context.chooseStart?.(state, reason) ?? config.offsetReset)
     if (offset >= 0) state.replaced = { offset, isRecreated: false, version: state.version }
   }
 
@@ -91,7 +94,7 @@ export class PartitionUpdates {
     // No record is as recent as the timestamp.
     if (offset < 0n) this.#context.assignment.seek(state, 'latest')
     else this.#context.assignment.seek(state, { offset: Number(offset), leaderEpoch: -1 })
-    this.#listener.onReset()
+    this.#listener.onReset(state)
 
     if (replaced === null || this.#context.config.offsetReset === 'none') return
     const cause = offset > replaced.offset ? 'deleted' : 'truncated'
@@ -152,7 +155,7 @@ export class PartitionUpdates {
       // Deliver the buffered records first. The fetch then fails again.
       if (state.hasUndelivered)
         state.retryAtMs = this.#nowMs() + this.#context.cluster.retryDelayMs(++state.failures)
-      else this.reset(state, 'OFFSET_OUT_OF_RANGE', 'the offset is outside the log')
+      else this.reset(state, 'out-of-range', 'the offset is outside the log')
     } else if (currentLeader.leaderId >= 0 && currentLeader.leaderEpoch > state.leaderEpoch) {
       // The response names the new leader, which saves a Metadata request (KIP-951).
       state.leaderId = currentLeader.leaderId
@@ -180,7 +183,7 @@ export class PartitionUpdates {
     const { topic, partition, deliveredOffset: offset } = state
     const end = Math.min(Number(endOffset), offset)
     const reason = `the log was truncated, and diverges at offset ${end}`
-    if (config.offsetReset === 'none') this.reset(state, 'OFFSET_OUT_OF_RANGE', reason)
+    if (config.offsetReset === 'none') this.reset(state, 'out-of-range', reason)
     else {
       cluster.world.publish?.('consumer:reset', () => ({ topic, partition, offset, reason }))
       if (end < offset) {

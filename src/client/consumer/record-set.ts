@@ -23,6 +23,7 @@ import { controlTypeOf } from '../../protocol/records/control.ts'
 import { batchPayload, readRecordSet } from '../../protocol/records/record-set.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { TopicPartition } from '../types.ts'
+import { type BatchSummary, summarizeBatch } from './batch-summary.ts'
 import { type ConsumerRecord, PartitionError } from './consumer-record.ts'
 import { RecordDecoder } from './record-decoder.ts'
 
@@ -108,8 +109,11 @@ export class RecordSet {
     this.#at = 0
   }
 
-  /** Decodes whole batches until it has `recordsMin` records, and then any control batches that follow. */
-  decode(recordsMin: number, bytesMax = DECODE_BYTES_MAX): DecodedRecords {
+  /**
+   * Decodes whole batches until it has `recordsMin` records, and then any control batches that follow. Adds a summary of
+   * each batch to `summaries`.
+   */
+  decode(recordsMin: number, bytesMax = DECODE_BYTES_MAX, summaries?: BatchSummary[]): DecodedRecords {
     const records: ConsumerRecord[] = []
     const bytes = this.#bytes
     let error: PartitionError | null = null
@@ -127,6 +131,7 @@ export class RecordSet {
         error = new PartitionError('CORRUPT_MESSAGE', this.#source, this.#offset, problem)
         break
       }
+      summaries?.push(summarizeBatch(bytes, at, records.length - count))
       const next = positionAfter(bytes, at)
       if (next.offset > this.#offset) {
         this.#offset = next.offset

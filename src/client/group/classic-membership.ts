@@ -25,6 +25,8 @@ export interface GroupProtocol extends JoinProtocol {
   onFenced(): Promise<void>
   /** Reports each exchange with the coordinator: null, or the error that will be retried. */
   onContact?(error: ClientError | null): void
+  /** The coordinator has accepted a heartbeat. */
+  onHeartbeat?(): void
 }
 
 export interface ClassicMembershipOptions extends MemberOptions {
@@ -153,6 +155,7 @@ export class ClassicMembership {
         } else if (this.metadata.generation >= 0) {
           await this.#changed.race(this.#member.heartbeat())
           this.#protocol.onContact?.(null)
+          this.#protocol.onHeartbeat?.()
         }
         failures = 0
       } catch (error) {

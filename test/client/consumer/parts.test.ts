@@ -397,7 +397,7 @@ describe('updates of a partition', () => {
       },
     })
     state.deliveredOffset = 0
-    updates.reset(state, 'OFFSET_OUT_OF_RANGE', 'gone')
+    updates.reset(state, 'out-of-range', 'gone')
     expect([state.lookup, state.error.message]).toEqual([
       null,
       "t-0 at offset 0: gone, and offsetReset is 'none'",
