@@ -1,0 +1,189 @@
+/** The commits of one generation. They run one after another, so that an older offset never overwrites a newer one. */
+import { ClientError, type GroupMetadata, type OffsetToCommit } from '../../client/index.ts'
+import {
+  byTopic,
+  type Cluster,
+  Condition,
+  commitOffsets,
+  isMembershipError,
+  isRetriableError,
+  partitionName,
+} from '../../client/internal.ts'
+import { reportedElsewhere } from '../../common/errors.ts'
+import { protocolError, translateError } from '../error-translation.ts'
+import type { TopicOffsets } from '../types.ts'
+import { parseCommits } from './arguments.ts'
+import { CONSUMER_EVENTS } from './events.ts'
+import type { OwnedPartition } from './owned-partition.ts'
+import type { RunContext } from './run-context.ts'
+
+/** How long a stopping consumer waits for its coordinator in each step. */
+export const STOP_TIMEOUT_MS = 5_000
+
+export interface CommitterOptions {
+  readonly cluster: Cluster
+  /** It never changes, so the coordinator refuses the commits of a member that it has removed. */
+  readonly identity: GroupMetadata
+  readonly partitions: ReadonlyMap<string, OwnedPartition>
+  /** The coordinator has refused the identity. */
+  onRefused(): void
+}
+
+/** The partitions are strings at run time, as in kafkajs. */
+function topicOffsetsOf(partitions: readonly OwnedPartition[]): TopicOffsets[] {
+  return byTopic(partitions.map(({ state }) => state)).map(([topic, states]) => ({
+    topic,
+    partitions: states.map((state) => ({
+      partition: String(state.partition) as unknown as number,
+      offset: String(state.finishedOffset),
+    })),
+  }))
+}
+
+export class Committer {
+  readonly #context: RunContext
+  readonly #options: CommitterOptions
+  readonly #partitions: readonly OwnedPartition[]
+  readonly #stopping: Condition
+  #last: Promise<void> = Promise.resolve()
+  #lastCommitMs: number
+  #retryUntilMs = Number.POSITIVE_INFINITY
+
+  constructor(context: RunContext, options: CommitterOptions) {
+    this.#context = context
+    this.#options = options
+    this.#partitions = [...options.partitions.values()]
+    this.#stopping = new Condition(context.connections.world.clock)
+    this.#lastCommitMs = this.#nowMs()
+  }
+
+  get uncommitted(): TopicOffsets[] {
+    return topicOffsetsOf(this.#partitions.filter((one) => one.isUncommitted))
+  }
+
+  /** Resolves when the commits so far have ended. */
+  get settled(): Promise<void> {
+    return this.#last
+  }
+
+  /** Whether `autoCommitInterval` or `autoCommitThreshold` is reached. */
+  isDue(nowMs = this.#nowMs()): boolean {
+    const { commitIntervalMs, commitThreshold } = this.#context.config
+    if (nowMs - this.#lastCommitMs >= commitIntervalMs) return true
+    if (commitThreshold === Number.POSITIVE_INFINITY) return false
+    let count = 0
+    for (const one of this.#partitions)
+      if (one.isUncommitted) count += one.state.finishedOffset - one.committedOffset
+    return count >= commitThreshold
+  }
+
+  /** Commits the resolved offsets. */
+  commitResolved(): Promise<void> {
+    return this.#enqueue(() => this.#sendResolved((one) => one.isUncommitted || one.mustStore))
+  }
+
+  /** Commits only the positions that seeks and resets have set. */
+  commitJumps(): Promise<void> {
+    return this.#enqueue(() => this.#sendResolved((one) => one.mustStore))
+  }
+
+  /** Commits the application's offsets, also for partitions of other members. */
+  commit(topics: TopicOffsets[]): Promise<void> {
+    const offsets = parseCommits(topics).map((offset) => ({
+      ...offset,
+      topicId: this.#find(offset)?.state.assumedTopicId,
+    }))
+    return this.#enqueue(() => this.#send(offsets, topics))
+  }
+
+  markCommitted(offsets: readonly OffsetToCommit[]): void {
+    for (const offset of offsets) {
+      const owned = this.#find(offset)
+      if (owned !== undefined) owned.committedOffset = offset.offset
+    }
+  }
+
+  /** Limits the retries from now on, so that an absent coordinator does not hold up `stop`. */
+  onStopping(): void {
+    this.#retryUntilMs = Math.min(this.#retryUntilMs, this.#nowMs() + STOP_TIMEOUT_MS)
+    this.#stopping.notify()
+  }
+
+  #find(offset: OffsetToCommit): OwnedPartition | undefined {
+    return this.#options.partitions.get(partitionName(offset))
+  }
+
+  async #sendResolved(isWanted: (partition: OwnedPartition) => boolean): Promise<void> {
+    const { seeks, connections } = this.#context
+    // If the process died before a pending seek back, a commit past its target would skip records.
+    const wanted = this.#partitions.filter(
+      (one) => one.hasPosition && isWanted(one) && !seeks.has(one.state.name),
+    )
+    const jumpCounts = wanted.map((one) => one.jumpCount)
+    try {
+      await this.#send(
+        wanted.map(({ state }) => state.committable),
+        topicOffsetsOf(wanted.filter((one) => one.isUncommitted)),
+      )
+    } catch (error) {
+      if (!(error instanceof ClientError) || error.code !== 'UNKNOWN_TOPIC_OR_PARTITION') throw error
+      // The other topics are committed, and a rebalance removes the deleted one.
+      connections.logger.warn(error.message)
+      return
+    }
+    for (const [index, one] of wanted.entries()) {
+      if (one.jumpCount !== jumpCounts[index]) continue
+      one.mustStore = false
+      one.uncommittedSeek = null
+    }
+  }
+
+  async #send(wanted: readonly OffsetToCommit[], topics: TopicOffsets[]): Promise<void> {
+    const { cluster, identity } = this.#options
+    const { groupId, memberId, generation: groupGenerationId } = identity
+    // An offset of a deleted topic must not be committed for its successor.
+    const offsets = wanted.filter((offset) => !this.#find(offset)?.state.isReplaced(offset.topicId))
+    if (offsets.length > 0) await commitOffsets(cluster, identity, offsets)
+    this.markCommitted(offsets)
+    this.#lastCommitMs = this.#nowMs()
+    if (topics.length > 0)
+      this.#context.connections.emitter.emit(CONSUMER_EVENTS.COMMIT_OFFSETS, () => ({
+        groupId,
+        memberId,
+        groupGenerationId,
+        topics,
+      }))
+  }
+
+  #enqueue(attempt: () => Promise<void>): Promise<void> {
+    const committing = this.#last.then(() => this.#retrying(attempt))
+    this.#last = reportedElsewhere(committing)
+    return committing
+  }
+
+  async #retrying(attempt: () => Promise<void>): Promise<void> {
+    const { retry } = this.#context.connections
+    for (let retryCount = 0; ; retryCount++) {
+      try {
+        return await attempt()
+      } catch (error) {
+        if (isMembershipError(error)) throw this.#onRefused(error as ClientError)
+        if (!isRetriableError(error)) throw translateError(error)
+        if (retryCount >= retry.retries || this.#nowMs() >= this.#retryUntilMs)
+          throw retry.exhausted(translateError(error))
+      }
+      await this.#stopping.wait(Math.min(retry.delayMs(retryCount), this.#retryUntilMs - this.#nowMs()))
+    }
+  }
+
+  #onRefused({ code, message }: ClientError): Error {
+    this.#options.onRefused()
+    // kafkajs knows only these three.
+    const isKnown = code === 'REBALANCE_IN_PROGRESS' || code === 'UNKNOWN_MEMBER_ID'
+    return protocolError(isKnown ? code : 'ILLEGAL_GENERATION', message)
+  }
+
+  #nowMs(): number {
+    return this.#context.connections.world.clock.monotonicMs()
+  }
+}
