@@ -50,6 +50,25 @@ export type {
   SASLOptions,
   SaslAuthenticateArgs,
 } from './connections/sasl.ts'
+export { AssignerProtocol } from './consumer/assigners/assigner-protocol.ts'
+export { PartitionAssigners } from './consumer/assigners/round-robin.ts'
+export type * from './consumer/assigners/types.ts'
+export type {
+  ConsumerCommitOffsetsEvent,
+  ConsumerCrashEvent,
+  ConsumerEndBatchProcessEvent,
+  ConsumerEvents,
+  ConsumerFetchEvent,
+  ConsumerFetchStartEvent,
+  ConsumerGroupJoinEvent,
+  ConsumerHeartbeatEvent,
+  ConsumerRebalancingEvent,
+  ConsumerReceivedUnsubcribedTopicsEvent,
+  ConsumerStartBatchProcessEvent,
+  IBatchProcessEvent,
+  IMemberAssignment,
+} from './consumer/events.ts'
+export type * from './consumer/types.ts'
 export * from './errors.ts'
 export type {
   ConnectEvent,

@@ -82,6 +82,13 @@ export class Committer {
     return this.#enqueue(() => this.#sendResolved((one) => one.isUncommitted || one.mustStore))
   }
 
+  /** Like `commitResolved`, but it keeps what the application has committed by hand since the partition's last record. */
+  commitFinal(): Promise<void> {
+    return this.#enqueue(() =>
+      this.#sendResolved((one) => (one.isUncommitted && !one.isOverridden) || one.mustStore),
+    )
+  }
+
   /** Commits only the positions that seeks and resets have set. */
   commitJumps(): Promise<void> {
     return this.#enqueue(() => this.#sendResolved((one) => one.mustStore))
@@ -93,13 +100,14 @@ export class Committer {
       ...offset,
       topicId: this.#find(offset)?.state.assumedTopicId,
     }))
+    for (const offset of offsets) this.#find(offset)?.override()
     return this.#enqueue(() => this.#send(offsets, topics))
   }
 
   markCommitted(offsets: readonly OffsetToCommit[]): void {
     for (const offset of offsets) {
       const owned = this.#find(offset)
-      if (owned !== undefined) owned.committedOffset = offset.offset
+      owned?.onCommitted(offset.offset)
     }
   }
 

@@ -81,9 +81,9 @@ export class Dispatcher implements BatchHost {
     return this.#isRevoked
   }
 
-  /** A record that is sent after this must not lie before the end of the log that a partition starts from. */
+  /** Waits for the start positions, so that a partition that starts at its end misses no record that is sent after this. */
   awaitStart(): Promise<void> {
-    return this.#awaitPositions(({ state }) => !this.#isRevoked && !this.context.topics.get(state.topic))
+    return this.#awaitPositions(() => !this.#isRevoked)
   }
 
   /** Dispatches until `close`. */
@@ -164,7 +164,7 @@ export class Dispatcher implements BatchHost {
     this.notify()
     while (this.#busyCount > 0) await this.#changed.wait()
     await this.#awaitPositions((owned) => owned.mustStore)
-    await this.autoCommit()
+    if (this.context.config.autoCommit) await this.#guard(this.committer.commitFinal())
     await this.committer.settled
 
     for (const [name, { uncommittedSeek }] of this.#partitions)
@@ -223,7 +223,7 @@ export class Dispatcher implements BatchHost {
   }
 
   #onPosition(owned: OwnedPartition, offset: number): void {
-    owned.committedOffset = offset
+    owned.onCommitted(offset)
     if (owned.mustStore) void this.#guard(this.committer.commitJumps())
   }
 

@@ -13,6 +13,7 @@ export class OwnedPartition {
   /** It is repeated in the next generation unless it is committed in this one. */
   uncommittedSeek: SeekTarget | null = null
   #committedOffset: number | null = null
+  #overriddenAt: number | null = null
   #failedOffset = -1
   #failureCount = 0
 
@@ -25,16 +26,25 @@ export class OwnedPartition {
     return this.#committedOffset ?? this.state.committedOffset
   }
 
-  set committedOffset(offset: number) {
-    this.#committedOffset = offset
-  }
-
   get hasPosition(): boolean {
     return this.state.finishedOffset >= 0
   }
 
   get isUncommitted(): boolean {
     return this.hasPosition && this.state.finishedOffset !== this.committedOffset
+  }
+
+  get isOverridden(): boolean {
+    return this.#overriddenAt === this.state.finishedOffset
+  }
+
+  onCommitted(offset: number): void {
+    this.#committedOffset = offset
+  }
+
+  /** The application commits an offset of its own choice. */
+  override(): void {
+    this.#overriddenAt = this.state.finishedOffset
   }
 
   /** Returns the number of earlier failures at the same offset. */
