@@ -150,7 +150,7 @@ describe.concurrent('in a group, a consumer', () => {
     compare(async (stage) => {
       const topic = await topicWith(stage, [0])
       const member = await join(stage, 'a', topic, stage.library, { metadataMaxAge: 50 })
-      await stage.client.admin.createPartitions([{ name: topic, partitions: 2 }])
+      await stage.client.admin.createPartitions([{ topic, count: 2 }])
       await member.awaitEvent('GROUP_JOIN', 2)
       return lastAssignment(member)
     }))

@@ -267,7 +267,7 @@ describe.concurrent('without fromBeginning, kafkajs skips a record that the repl
 
   it('in a new partition', () =>
     expectCured(async (stage, member, topic) => {
-      await stage.client.admin.createPartitions([{ name: topic, partitions: 2 }])
+      await stage.client.admin.createPartitions([{ topic, count: 2 }])
       await append(stage, topic, 1, 1)
       await rebalance(stage, member, topic)
       return 1

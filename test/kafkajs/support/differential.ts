@@ -3,8 +3,10 @@
  *
  * Each run has a cluster of its own. With `KAFKA_BOOTSTRAP`, the programs that need no special cluster use that one.
  */
+
 import { randomBytes } from 'node:crypto'
 import kafkajs from 'kafkajs'
+import createSocketFactory from 'kafkajs/src/network/socketFactory.js'
 import { expect, vi } from 'vitest'
 import { Client } from '../../../src/client/index.ts'
 import { type StartOptions, startCluster } from '../../../src/embedded/testing.ts'
@@ -57,6 +59,14 @@ function comparable(value, library, prefix: string) {
   return convert({ ...fields, name: value.name, classes: classes.sort(), cause: value.cause })
 }
 
+/** When kafkajs connects again at once, the end of its old socket would close the new one. */
+function isolatedSocket(target) {
+  const socket = createSocketFactory()(target)
+  const end = socket.end.bind(socket)
+  socket.end = () => end().removeAllListeners('end')
+  return socket
+}
+
 function createStage(library: typeof kafkajs, cluster, prefix: string, cleanUps: (() => Promise<void>)[]) {
   const { brokers, ...security } = cluster?.clientOptions() ?? {
     brokers: process.env.KAFKA_BOOTSTRAP.split(','),
@@ -87,6 +97,7 @@ function createStage(library: typeof kafkajs, cluster, prefix: string, cleanUps:
         brokers,
         ...structuredClone(security),
         logCreator: () => (entry) => logs.push(entry),
+        ...(Kafka === kafkajs.Kafka && { socketFactory: isolatedSocket }),
         ...config,
       })
       for (const role of ['producer', 'consumer', 'admin'])
