@@ -2,7 +2,12 @@
 
 import { type OptionRules, rule } from '../common/options.ts'
 import type { TlsClientOptions } from '../runtime/tls.ts'
-import type { OAuthBearerOptions, PasswordOptions, SaslOptions } from '../security/sasl/sasl-options.ts'
+import type {
+  CustomSaslOptions,
+  OAuthBearerOptions,
+  PasswordOptions,
+  SaslOptions,
+} from '../security/sasl/sasl-options.ts'
 import type { ClusterOptions } from './cluster.ts'
 import { checkOptions, invalidOption, requireOptions } from './options.ts'
 
@@ -20,6 +25,8 @@ export interface SslOptions extends Omit<TlsClientOptions, 'ca' | 'cert' | 'key'
 export interface ClientOptions {
   /** `host:port` of one or more brokers, as a list or separated by commas. */
   readonly bootstrap: string | readonly string[]
+  /** Returns new addresses for `bootstrap` whenever no known broker can be reached. With it, `bootstrap` may be `[]`. */
+  readonly discoverBrokers?: (() => readonly string[] | Promise<readonly string[]>) | undefined
   /** Names the client in the broker's logs and quotas. Default: `sluice`. */
   readonly clientId?: string | undefined
   /** Default: 5,000. */
@@ -31,6 +38,8 @@ export interface ClientOptions {
   /** Connects with TLS. `true` trusts the authorities that Node.js trusts. */
   readonly ssl?: boolean | SslOptions | undefined
   readonly sasl?: SaslOptions | undefined
+  /** A SASL mechanism of your own, instead of `sasl`. */
+  readonly customSasl?: CustomSaslOptions | undefined
   /** `false` creates no spans and adds no headers, although the program has registered an OpenTelemetry SDK. */
   readonly tracing?: boolean | undefined
 }
@@ -40,6 +49,7 @@ const CLIENT_ID_LENGTH_MAX = 1_024
 
 const RULES: OptionRules<ClientOptions> = {
   bootstrap: rule.anyOf(rule.text, rule.arrayOf(rule.text)),
+  discoverBrokers: rule.function,
   clientId: {
     expected: `a string of 1 to ${CLIENT_ID_LENGTH_MAX} characters`,
     accepts: (value) => rule.text.accepts(value) && (value as string).length <= CLIENT_ID_LENGTH_MAX,
@@ -49,6 +59,7 @@ const RULES: OptionRules<ClientOptions> = {
   retryMs: rule.integer(0),
   ssl: rule.anyOf(rule.boolean, rule.object),
   sasl: rule.object,
+  customSasl: rule.object,
   tracing: rule.boolean,
 }
 
@@ -95,9 +106,10 @@ function textOf(value: Pem): string {
   return typeof value === 'string' ? value : Buffer.from(value).toString()
 }
 
-function addressesOf(bootstrap: ClientOptions['bootstrap']): string[] {
+function addressesOf({ bootstrap, discoverBrokers }: ClientOptions): string[] {
   const addresses = [bootstrap].flat().flatMap((list) => list.split(',').map((address) => address.trim()))
-  if (addresses.length === 0) throw invalidOption('bootstrap of Client must name at least one broker')
+  if (addresses.length === 0 && discoverBrokers === undefined)
+    throw invalidOption('bootstrap of Client must name at least one broker')
   for (const [index, address] of addresses.entries()) {
     const match = ADDRESS.exec(address)
     const port = Number(match?.[1] ?? 1)
@@ -146,11 +158,16 @@ function checkSasl(sasl: SaslOptions): void {
 export function clusterOptionsOf(options: ClientOptions): ClusterOptions {
   checkOptions('Client', options, RULES, FOREIGN_NAMES)
   requireOptions('Client', options, 'bootstrap')
-  const { bootstrap, ssl, sasl } = options
+  const { ssl, sasl, customSasl } = options
   if (sasl !== undefined) checkSasl(sasl)
+  if (customSasl !== undefined) {
+    if (sasl !== undefined) throw invalidOption('Client takes either sasl or customSasl')
+    checkOptions('customSasl', customSasl, { mechanism: rule.text, authenticate: rule.function })
+    requireOptions('customSasl', customSasl, 'mechanism', 'authenticate')
+  }
   return {
     ...options,
-    bootstrap: addressesOf(bootstrap),
+    bootstrap: addressesOf(options),
     ssl: typeof ssl === 'object' ? tlsOptionsOf(ssl) : ssl,
   }
 }

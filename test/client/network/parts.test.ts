@@ -51,12 +51,12 @@ describe('a throttle', () => {
 })
 
 describe('a SASL session', () => {
-  function start(lifetimeMs, sasl = { mechanism: 'plain', username: 'u', password: 'p' }) {
+  function start(lifetimeMs, sasl = { mechanism: 'plain', username: 'u', password: 'p' }, marginMs = 0) {
     const clock = manualClock()
     const test = { clock, events: [], failures: [], code: 0 }
     const session = new Session({
       broker: { host: 'b', port: 1 },
-      marginMs: 0,
+      marginMs,
       sasl,
       world: { clock, random: { below: () => 5 } },
       async request({ name }) {
@@ -85,6 +85,19 @@ describe('a SASL session', () => {
     await Promise.all([send('a'), send('b')])
     await send('c')
     expect(events).toEqual(['login', 'early', 'login', 'a', 'b', 'c'])
+  })
+
+  it.each([
+    [300, 700],
+    [5_000, 500],
+  ])('with a margin of %i ms logs in again after %i ms', async (marginMs, dueMs) => {
+    const { clock, session, send, events } = start(1_000, undefined, marginMs)
+    await session.logIn()
+    await clock.advance(dueMs - 1)
+    await send('early')
+    await clock.advance(1)
+    await send('due')
+    expect(events).toEqual(['login', 'early', 'login', 'due'])
   })
 
   it('without a lifetime never logs in again', async () => {

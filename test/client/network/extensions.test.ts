@@ -1,0 +1,40 @@
+import { expect, it } from 'vitest'
+import { Client } from '../../../src/client/index.ts'
+import { startCluster } from '../../../src/embedded/testing.ts'
+
+it('discovers brokers at first, and then only while none can be reached', async () => {
+  await using first = await startCluster({ topics: ['first'] })
+  await using second = await startCluster({ topics: ['second'] })
+  const results = [first.bootstrap, null, second.bootstrap]
+  const discoverBrokers = () => results.shift() ?? Promise.reject(new Error('down'))
+  await using client = new Client({ bootstrap: [], discoverBrokers })
+
+  await Promise.all([client.admin.listTopics(), client.admin.listTopics()])
+  expect([await client.admin.listTopics(), results.length]).toEqual([['first'], 2])
+  await first.close()
+  expect(await client.admin.listTopics()).toEqual(['second'])
+})
+
+it('logs in with a custom mechanism', async () => {
+  await using cluster = await startCluster({ users: { ada: 'secret' } })
+  const logIn = async (password: string) => {
+    const authenticate = ({ exchange }) => exchange(Buffer.from(`\0ada\0${password}`))
+    await using client = new Client({
+      bootstrap: cluster.bootstrap,
+      customSasl: { mechanism: 'plain', authenticate },
+    })
+    return await client.admin.listTopics()
+  }
+  expect(await logIn('secret')).toEqual([])
+  await expect(logIn('wrong')).rejects.toMatchObject({ code: 'SASL_AUTHENTICATION_FAILED' })
+})
+
+it.each([
+  [{ customSasl: { mechanism: 'x' } }, 'needs authenticate'],
+  [
+    { customSasl: {}, sasl: { mechanism: 'plain', username: 'u', password: 'p' } },
+    'either sasl or customSasl',
+  ],
+])('refuses %j', (options, message) => {
+  expect(() => new Client({ bootstrap: 'localhost', ...options })).toThrow(message)
+})
