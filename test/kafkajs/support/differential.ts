@@ -95,6 +95,7 @@ function createStage(library: typeof kafkajs, cluster, prefix: string, cleanUps:
     kafka(config = {}, { Kafka } = library) {
       const kafka = new Kafka({
         brokers,
+        connectionTimeout: 20_000,
         ...structuredClone(security),
         logCreator: () => (entry) => logs.push(entry),
         ...(Kafka === kafkajs.Kafka && { socketFactory: isolatedSocket }),
