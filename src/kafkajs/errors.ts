@@ -239,6 +239,10 @@ export class KafkaJSUnsupportedMagicByteInMessageSet extends KafkaJSNonRetriable
 
 export class KafkaJSInvariantViolation extends KafkaJSNonRetriableError {
   override readonly name: string = 'KafkaJSInvariantViolation'
+
+  constructor(source: Source) {
+    super(`${messageOf(source)} (an invariant does not hold)`)
+  }
 }
 
 export class KafkaJSLockTimeout extends KafkaJSTimeout {

@@ -2,8 +2,9 @@ import { connect, Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { describe, expect, it } from 'vitest'
 import { loginOptionsOf } from '../../src/kafkajs/connections/sasl.ts'
+import { IdentityProvider } from '../security/sasl/identity-provider.ts'
 import { retryOf } from './support/consumers.ts'
-import { compare, outcomeOf, runOn, until } from './support/differential.ts'
+import { compare, outcomeOf, runOn, runOnBoth, until } from './support/differential.ts'
 
 /** Connects, and makes one call. */
 function attempt({ kafka }, config) {
@@ -35,8 +36,12 @@ describe.concurrent('connect', () => {
       ),
     ))
 
-  it('rejects if the function for the brokers throws', () =>
-    compare((stage) => attempt(stage, { brokers: () => Promise.reject(new Error('down')) })))
+  it('retries a function for the brokers that throws, unlike kafkajs', async () => {
+    const results = await runOnBoth((stage) =>
+      attempt(stage, { brokers: () => Promise.reject(new Error('down')) }),
+    )
+    expect(results.replacement.error).toMatchObject({ retryCount: 1, cause: results.kafkajs.error })
+  })
 
   it('calls the function for the brokers again after a failure', async () => {
     const result = await compare(async (stage) => {
@@ -162,6 +167,25 @@ describe.concurrent('SASL', () => {
       return [await attempt(stage, { sasl: { mechanism: 'plain', authenticationProvider } }), seen]
     }, USERS),
   )
+
+  it('logs in with the token of an oauthBearerProvider', async ({ onTestFinished }) => {
+    const provider = await IdentityProvider.start()
+    onTestFinished(() => provider.close())
+    const providers = [
+      async () => ({ value: await provider.token(), extensions: { logicalCluster: 'a' } }),
+      async () => ({}),
+      () => Promise.reject(new RangeError('down')),
+      undefined,
+    ]
+    const outcomes = await logIn(
+      providers.map((oauthBearerProvider) => ({ mechanism: 'oauthbearer', oauthBearerProvider })),
+      {
+        ...USERS,
+        configs: { ...provider.brokerConfigs, 'sasl.enabled.mechanisms': 'PLAIN,SCRAM-SHA-512,OAUTHBEARER' },
+      },
+    )
+    expect(outcomes[0]).toEqual({ value: [] })
+  })
 
   it.for([undefined, 'token'])(
     'sends the same message for aws, with the session token %s',

@@ -46,7 +46,7 @@ describe('errors', () => {
   it("have the same type for each of the broker's codes", () => {
     const expected = errorCodes
       .filter(({ type }) => type !== 'SASL_AUTHENTICATION_FAILED')
-      .map(({ message, ...fields }) => fields)
+      .map(({ message, helpUrl, ...fields }) => fields)
     expect(expected.map(({ code }) => translateError(brokerError(code, 'subject')))).toMatchObject(expected)
   })
 

@@ -82,11 +82,12 @@ export class Connections {
     return { metadata: clusterId ? { clusterId } : null }
   }
 
-  /** Resolves when a broker has accepted a connection, and emits CONNECT. */
+  /** Resolves when a broker has accepted a connection, and emits CONNECT. Only the `Kafka`'s own `retry` applies. */
   async connect(): Promise<void> {
     await this.retrying(
       (cluster) => cluster.connection(null),
       (error) => isRetriableError(error) && !(error instanceof ProviderError),
+      new RetryPolicy(this.kafka.config.retry ?? {}, this.world.random),
     )
     this.emitter.emit(this.#events.CONNECT)
   }
@@ -103,8 +104,9 @@ export class Connections {
   async retrying<T>(
     attempt: (cluster: Cluster) => Promise<T>,
     isRetriable: (error: unknown) => boolean = isRetriableError,
+    retry: RetryPolicy = this.retry,
   ): Promise<T> {
-    const { cluster, retry } = this
+    const { cluster } = this
     for (let retryCount = 0; ; retryCount++) {
       try {
         return await attempt(cluster)
