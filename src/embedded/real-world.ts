@@ -14,6 +14,7 @@ import { nodeMetricsExporter } from '../runtime/node/metrics/exporter.ts'
 import { nodeNetwork } from '../runtime/node/network.ts'
 import { nodeRandom } from '../runtime/node/random.ts'
 import { temporaryDirectory } from '../runtime/node/temporary-directory.ts'
+import { realWallMs } from '../runtime/node/timers/real-timers.ts'
 import { nodeTls } from '../runtime/node/tls.ts'
 import { MemoryStore } from '../runtime/objects/memory-store.ts'
 import { SeededRandom } from '../runtime/seeded-random.ts'
@@ -63,7 +64,7 @@ export class RealWorld implements ClusterWorld {
 
   constructor(options: TestClusterOptions & SecurityOptions, storage: StorageKind) {
     const clock = this.#clock
-    this.security = new ClusterSecurity(options, nodeRandom, clock.wallMs())
+    this.security = new ClusterSecurity(options, nodeRandom, realWallMs())
     const settings = this.security.brokerConfigs(brokerConfigs(options))
     const random = new SeededRandom(options.seed ?? nodeRandom.below(SEED_LIMIT))
     this.history = new EventHistory(() => clock.monotonicMs() - this.#startedMs + this.#calendar.aheadMs)

@@ -1,4 +1,11 @@
 /** Starts a cluster of real brokers in this process. Any Kafka client can connect to it over loopback. */
+
+import {
+  preloadTimerUsers,
+  requireRealTicks,
+  requireRealTimers,
+  requireWorkingStreams,
+} from '../runtime/node/timers/real-timers.ts'
 import type { RunningService } from '../services/common/service.ts'
 import type { StorageKind, TestClusterOptions } from './cluster-options.ts'
 import { ControlledCluster } from './controlled-cluster.ts'
@@ -6,6 +13,8 @@ import { RealWorld } from './real-world.ts'
 import type { ClientOptions, PasswordMechanism, SecurityOptions } from './security/security-options.ts'
 import type { TestCluster } from './test-cluster.ts'
 import { validateOptions } from './validate-options.ts'
+
+preloadTimerUsers()
 
 export interface StartOptions extends TestClusterOptions, SecurityOptions {
   /** Default: `'memory'`. */
@@ -52,6 +61,7 @@ class RealCluster extends ControlledCluster implements StartedCluster {
   }
 
   override async close(): Promise<void> {
+    if (this.#registry !== null) requireRealTicks('Closing the registry')
     await this.#registry?.close()
     await super.close()
   }
@@ -64,6 +74,10 @@ class RealCluster extends ControlledCluster implements StartedCluster {
 /** Resolves when all nodes are ready and the initial topics and records exist. */
 export async function startCluster(options: StartOptions = {}): Promise<StartedCluster> {
   validateOptions(options)
+  requireRealTimers('startCluster')
+  if (options.registry) requireRealTicks('The registry')
+  await requireWorkingStreams('startCluster')
+
   const world = new RealWorld(options, options.storage ?? 'memory')
   const cluster = new RealCluster(world)
   try {

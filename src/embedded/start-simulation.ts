@@ -5,6 +5,7 @@
  * calls produce the same history.
  */
 import { hostTurn } from '../runtime/node/host-turn.ts'
+import { requireRealTimers } from '../runtime/node/timers/real-timers.ts'
 import type { TestClusterOptions } from './cluster-options.ts'
 import type { SimulatedCluster } from './test-cluster.ts'
 import { openSimulation } from './virtual/open-simulation.ts'
@@ -13,5 +14,6 @@ export type { SimulatedCluster }
 
 /** Like `startCluster`, but without sockets. The default `seed` is 1. */
 export async function startSimulation(options: TestClusterOptions = {}): Promise<SimulatedCluster> {
+  requireRealTimers('startSimulation')
   return (await openSimulation(options, hostTurn)).cluster
 }

@@ -387,10 +387,17 @@ describe.each([
           await cluster.close()
         })`,
       )
+      cpSync(join(ROOT, 'test/embedded/fake-timers/scenarios.cjs'), join(shell.cwd, 'scenarios.cjs'))
+      shell.write(
+        'fake-timers.test.js',
+        `jest.useFakeTimers()
+        const library = { ...require('kafkajs'), ...require('sluice/testing'), ...require('sluice/client') }
+        test.each(Object.entries(require('./scenarios.cjs')))('%s', (_, scenario) => scenario(library, () => {}))`,
+      )
       const report = await shell.run(
         `node ${tools}/node_modules/jest/bin/jest.js --json --runInBand --testTimeout 60000`,
       )
-      expect(JSON.parse(report)).toMatchObject({ numPassedTests: 9, numFailedTests: 0 })
+      expect(JSON.parse(report)).toMatchObject({ numPassedTests: 13, numFailedTests: 0 })
     })
 
     it.each([

@@ -1,11 +1,13 @@
 /**
- * `Clock` on the system's clocks and timers.
+ * `Clock` on the system's clocks and timers. A test's fake timers affect only `wallMs`.
  *
  * All `endOfTurn` callbacks of a turn share one `setImmediate`, which runs after the sockets were read. It
  * drains the queue completely, so an append, its acknowledgement and the response can complete in one turn.
  */
+import { performance } from 'node:perf_hooks'
 import type { Clock, Timer } from '../clock.ts'
 import { TimerHeap } from '../timer-heap.ts'
+import { realTimers } from './timers/real-timers.ts'
 
 const TIMER_MS_MAX = 2 ** 31 - 1
 
@@ -37,12 +39,12 @@ class MultiplexedTimer {
     if (this.#heap.size === 0) return
     this.#armedForMs = this.#heap.earliestMs
     const remainingMs = Math.max(0, Math.ceil(this.#armedForMs - performance.now()))
-    this.#handle = setTimeout(this.#fire, Math.min(remainingMs, TIMER_MS_MAX))
+    this.#handle = realTimers().setTimeout(this.#fire, Math.min(remainingMs, TIMER_MS_MAX))
     if (!this.#keepsAlive) this.#handle.unref()
   }
 
   #disarm(): void {
-    if (this.#handle !== null) clearTimeout(this.#handle)
+    if (this.#handle !== null) realTimers().clearTimeout(this.#handle)
     this.#handle = null
     this.#armedForMs = Number.POSITIVE_INFINITY
   }
@@ -85,7 +87,7 @@ export function createNodeClock(options: NodeClockOptions = {}): Clock {
       queue.push(callback)
       if (scheduled) return
       scheduled = true
-      setImmediate(drain)
+      realTimers().setImmediate(drain)
     },
   }
 }

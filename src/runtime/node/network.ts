@@ -11,6 +11,7 @@ import type { FileRegion } from '../disk.ts'
 import type { Connection, HttpHandler, Listener, Network, Receiver } from '../network.ts'
 import { listeningInterface } from './listening-interface.ts'
 import { RegionSender } from './sendfile/region-sender.ts'
+import { realTimers } from './timers/real-timers.ts'
 
 /** Undocumented fields of a socket's native handle, checked before use. */
 interface NativeHandle {
@@ -277,7 +278,7 @@ function connect(host: string, port: number, timeoutMs: number): Promise<Connect
   return new Promise((resolve, reject) => {
     const socket = new Socket()
     socket.pause()
-    const expire = setTimeout(() => {
+    const expire = realTimers().setTimeout(() => {
       socket.destroy(
         Object.assign(new Error(`connecting to ${host}:${port} timed out after ${timeoutMs} ms`), {
           code: 'ETIMEDOUT',
@@ -285,12 +286,12 @@ function connect(host: string, port: number, timeoutMs: number): Promise<Connect
       )
     }, timeoutMs)
     const fail = (error: Error): void => {
-      clearTimeout(expire)
+      realTimers().clearTimeout(expire)
       reject(error)
     }
     socket.once('error', fail)
     socket.connect({ host, port }, () => {
-      clearTimeout(expire)
+      realTimers().clearTimeout(expire)
       socket.off('error', fail)
       // `close` follows every error.
       socket.on('error', () => {})

@@ -3,6 +3,7 @@ import type { Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import type { Connection, Network, Receiver } from '../network.ts'
 import { copyInto, nodeNetwork } from './network.ts'
+import { realTimers } from './timers/real-timers.ts'
 
 /** Returns the socket at once, and calls `onConnect` when it is ready for Kafka's protocol. */
 export type SocketFactory = (target: {
@@ -99,8 +100,8 @@ async function connect(
     socket.on('timeout', expire)
   })
 
-  const timer = setTimeout(expire, timeoutMs)
-  await connected.promise.finally(() => clearTimeout(timer))
+  const timer = realTimers().setTimeout(expire, timeoutMs)
+  await connected.promise.finally(() => realTimers().clearTimeout(timer))
   return new StreamConnection(socket, closed)
 }
 

@@ -8,6 +8,7 @@
 import type { Socket } from 'node:net'
 import type { FileRegion } from '../../disk.ts'
 import { limits } from '../../limits.ts'
+import { realQueueMicrotask } from '../timers/real-timers.ts'
 
 const WAITING_WRITE_BYTES = 16 * 1024
 
@@ -136,7 +137,7 @@ export class RegionSender {
     const write = this.#writes.shift()
     this.#partIndex = 0
     // As with an ordinary write, the callback never runs inside the call that queued it.
-    queueMicrotask(() => this.#owner.onWritten(write?.sent))
+    realQueueMicrotask(() => this.#owner.onWritten(write?.sent))
   }
 
   #dropAll(): void {

@@ -4,6 +4,7 @@ import { isIP } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { checkServerIdentity, connect, TLSSocket } from 'node:tls'
 import type { TlsClientOptions, TlsServerOptions } from '../../tls.ts'
+import { realTimers } from '../timers/real-timers.ts'
 import { secureContextOf } from './secure-context.ts'
 
 export async function connectHandshake(
@@ -77,11 +78,11 @@ function completion(secure: TLSSocket, peer: Peer, timeoutMs: number): Promise<v
   if (peer === 'client') (secure as unknown as ServerSocket)._releaseControl()
   return new Promise((resolve, reject) => {
     const fail = (error: Error): void => {
-      clearTimeout(timer)
+      realTimers().clearTimeout(timer)
       reject(error)
       secure.destroy()
     }
-    const timer = setTimeout(() => {
+    const timer = realTimers().setTimeout(() => {
       const message = `the TLS handshake timed out after ${timeoutMs} ms`
       fail(Object.assign(new Error(message), { code: 'ETIMEDOUT' }))
     }, timeoutMs)
@@ -91,8 +92,8 @@ function completion(secure: TLSSocket, peer: Peer, timeoutMs: number): Promise<v
     secure.on('close', onClosed).on('end', onClosed)
     secure.once(peer === 'client' ? 'secure' : 'secureConnect', () => {
       // This event fires inside SSL_read. A caller that closed both sockets now would free OpenSSL's state under it.
-      setImmediate(() => {
-        clearTimeout(timer)
+      realTimers().setImmediate(() => {
+        realTimers().clearTimeout(timer)
         secure.off('close', onClosed).off('end', onClosed)
         resolve()
       })

@@ -4,6 +4,7 @@ import { limits } from '../../limits.ts'
 import type { Connection } from '../../network.ts'
 import type { Tls } from '../../tls.ts'
 import { socketOf } from '../network.ts'
+import { realNextTick } from '../timers/real-timers.ts'
 import { acceptHandshake, connectHandshake } from './handshake.ts'
 import { TlsConnection } from './tls-connection.ts'
 
@@ -51,7 +52,7 @@ function streamPair(): [Duplex, Duplex] {
       read() {},
       write(chunk: Buffer, _encoding, done) {
         const copy = Buffer.from(chunk)
-        process.nextTick(() => other().push(copy))
+        realNextTick(() => other().push(copy))
         done()
       },
     })

@@ -2,6 +2,7 @@
 import { constants, X509Certificate } from 'node:crypto'
 import { createSecureContext, type SecureContext } from 'node:tls'
 import type { TlsClientOptions, TlsServerOptions } from '../../tls.ts'
+import { realWallMs } from '../timers/real-timers.ts'
 
 type Options = TlsClientOptions | TlsServerOptions
 
@@ -44,7 +45,7 @@ function asAnchor(pem: string, store: readonly X509Certificate[]): string {
   const certificate = new X509Certificate(pem)
   if (!certificate.ca || store.some((issuer) => certificate.checkIssued(issuer))) return pem
 
-  const nowMs = Date.now()
+  const nowMs = realWallMs()
   const isCurrent = Date.parse(certificate.validFrom) <= nowMs && nowMs <= Date.parse(certificate.validTo)
   const purposes = PURPOSES.filter(({ oid }) => certificate.keyUsage?.includes(oid) ?? true)
   if (!isCurrent || purposes.length === 0) return pem

@@ -8,6 +8,7 @@ import type { TLSSocket } from 'node:tls'
 import { limits } from '../../limits.ts'
 import type { Connection, Receiver } from '../../network.ts'
 import { kernelProgressOf } from '../network.ts'
+import { realNextTick } from '../timers/real-timers.ts'
 import { explained } from './handshake.ts'
 import { TlsReader } from './tls-reader.ts'
 
@@ -62,7 +63,7 @@ export class TlsConnection implements Connection {
     if (this.#receiver !== null) throw new Error('the connection is already started')
     this.#receiver = receiver
     this.#reader = new TlsReader(this.#socket, receiver, () => this.#reportClose())
-    if (this.#state === 'closed') process.nextTick(() => this.#reportClose())
+    if (this.#state === 'closed') realNextTick(() => this.#reportClose())
   }
 
   write(buffers: readonly Buffer[], sent?: () => void): void {
@@ -111,7 +112,7 @@ export class TlsConnection implements Connection {
   destroy(): void {
     this.#reader?.stop()
     this.#socket.destroy()
-    if (this.#state === 'closed') process.nextTick(() => this.#reportClose())
+    if (this.#state === 'closed') realNextTick(() => this.#reportClose())
   }
 
   abort(): void {

@@ -6,6 +6,7 @@
  */
 import type { TLSSocket } from 'node:tls'
 import type { Receiver } from '../../network.ts'
+import { realNextTick } from '../timers/real-timers.ts'
 
 /** Takes a record while the receiver cannot. Its content is copied at once, so all sockets share it. */
 const spillBuffer = Buffer.allocUnsafeSlow(16 * 1024)
@@ -50,7 +51,7 @@ export class TlsReader {
     this.#isPaused = false
     this.#socket.resume()
     // A receiver does not expect data from within its own call.
-    if (this.hasBacklog || this.#socket.destroyed) process.nextTick(() => this.#deliverBacklog())
+    if (this.hasBacklog || this.#socket.destroyed) realNextTick(() => this.#deliverBacklog())
   }
 
   /** Drops the backlog and all later data. */
