@@ -156,6 +156,11 @@ function checkSasl(sasl: SaslOptions): void {
 
 /** Throws INVALID_OPTION. */
 export function clusterOptionsOf(options: ClientOptions): ClusterOptions {
+  // Each copy of the library recognizes only its own errors, so it cannot use the connections of another.
+  if (rule.object.accepts(options) && 'world' in options)
+    throw invalidOption(
+      "a simulation's client() works only with the Client of the same package: import it from 'sluice/client', in the same way as 'sluice/testing'",
+    )
   checkOptions('Client', options, RULES, FOREIGN_NAMES)
   requireOptions('Client', options, 'bootstrap')
   const { ssl, sasl, customSasl } = options

@@ -17,3 +17,8 @@ export function requireOptions<Options extends object>(
   const missing = names.find((name) => options[name] === undefined)
   if (missing !== undefined) throw invalidOption(`${subject} needs ${missing}`)
 }
+
+/** The equivalent of kafkajs's `fromBeginning`. */
+export function offsetResetAdvice(fromBeginning: unknown): string {
+  return `offsetReset: '${fromBeginning ? 'earliest' : 'latest'}'`
+}

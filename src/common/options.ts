@@ -45,8 +45,8 @@ export const rule = {
   }),
 }
 
-/** Maps the names that other libraries use to ours. */
-export type ForeignNames = Readonly<Record<string, string>>
+/** Maps the names that other libraries use to ours. A function's advice depends on the value. */
+export type ForeignNames = Readonly<Record<string, string | ((value: unknown) => string)>>
 
 export type CheckOptions = <Options extends object>(
   subject: string,
@@ -68,7 +68,7 @@ export function optionChecker(invalid: (message: string) => Error): CheckOptions
       const found = known.get(name)
       if (found === undefined) {
         const names = [...known.keys()]
-        const intended = intendedOption(name, names, foreignNames)
+        const intended = intendedOption(name, names, foreignNames, value)
         const remedy = intended === null ? `its options are ${names.join(', ')}` : `use ${intended}`
         throw invalid(`${subject} has no option "${name}"; ${remedy}`)
       }
@@ -83,8 +83,10 @@ export function intendedOption(
   name: string,
   names: readonly string[],
   foreignNames: ForeignNames = {},
+  value?: unknown,
 ): string | null {
-  if (Object.hasOwn(foreignNames, name)) return foreignNames[name] as string
+  const advice = Object.hasOwn(foreignNames, name) ? foreignNames[name] : undefined
+  if (advice !== undefined) return typeof advice === 'string' ? advice : advice(value)
   return closestName(name, names, (text) => text.toLowerCase().replace(/[._-]|(in)?ms$/g, ''))
 }
 

@@ -3,7 +3,7 @@
  *
  * They nest several levels deep, so these checks walk them and name the path, where `optionChecker` takes one level.
  */
-import { closestName, type ForeignNames, intendedOption, rule } from '../common/options.ts'
+import { closestName, intendedOption, rule } from '../common/options.ts'
 import { aclOperation } from '../coordination/acls/acl.ts'
 import { brokerDefinitions } from '../coordination/configs/definition.ts'
 import type { InitialRecord, TestClusterOptions, TopicOptions } from './cluster-options.ts'
@@ -12,7 +12,7 @@ import type { AclOptions, SecurityOptions } from './security/security-options.ts
 type Check = (value: unknown, path: string) => void
 
 /** What other Kafka libraries call our options. */
-const FOREIGN_NAMES: ForeignNames = {
+const FOREIGN_NAMES: Readonly<Record<string, string>> = {
   brokers: 'nodes',
   topic: 'name',
   numPartitions: 'partitions',

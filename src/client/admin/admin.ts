@@ -3,6 +3,7 @@
 import { rule } from '../../common/options.ts'
 import type { CallOptions } from '../abort.ts'
 import type { Cluster } from '../cluster.ts'
+import { warnOfIgnoredFields } from '../ignored-options.ts'
 import type { PartitionOffset } from '../types.ts'
 import { type Acl, type AclFilter, aclOf, bindingOf, type NewAcl, wireFilterOf } from './acl-names.ts'
 import * as acls from './acls.ts'
@@ -146,6 +147,7 @@ export class Admin extends GroupAdmin {
     resources: readonly configs.ConfigResource[],
     options: configs.DescribeConfigsOptions = {},
   ): Promise<configs.ResourceConfigs[]> {
+    warnOfIgnoredFields(this.#runner.world, 'resource', resources)
     return this.#runner.call(
       'describeConfigs',
       options,
@@ -468,6 +470,7 @@ export class Admin extends GroupAdmin {
 
   /** Promotes an observer of the quorum. */
   addVoter(voter: controller.NewVoter, options: BatchOptions = {}): Promise<void> {
+    warnOfIgnoredFields(this.#runner.world, 'voter', [voter])
     return this.#runner.retried('addVoter', options, (cluster) =>
       controller.addVoter(cluster, checkItem('the voter', voter, shapes.newVoter)),
     )

@@ -3,7 +3,7 @@
 import { type OptionRule, type OptionRules, rule } from '../../common/options.ts'
 import type { Assignor } from '../group/assignor.ts'
 import { assignors } from '../group/assignors.ts'
-import { checkOptions, invalidOption } from '../options.ts'
+import { checkOptions, invalidOption, offsetResetAdvice } from '../options.ts'
 import type { Serializer, Topic } from '../topic.ts'
 import type { TopicPartition } from '../types.ts'
 import type { DecodeError, PositionReset } from './consumer-record.ts'
@@ -148,7 +148,7 @@ export const CONSUMER_RULES: OptionRules<ConsumerOptions<unknown, unknown>> = {
 
 /** The names in kafkajs, Java and librdkafka that `checkOptions` would not guess. */
 const FOREIGN_NAMES = {
-  fromBeginning: "offsetReset: 'earliest'",
+  fromBeginning: offsetResetAdvice,
   autoOffsetReset: 'offsetReset',
   'auto.offset.reset': 'offsetReset',
   readUncommitted: 'isolation',

@@ -9,6 +9,7 @@ import type { Cluster } from '../cluster.ts'
 import { Condition, closedError, isRetriableError } from '../group/condition.ts'
 import { committedOffsets } from '../group/offsets.ts'
 import { partitionName, topicPartition, without } from '../group/partitions.ts'
+import { warnOfIgnoredFields, warnOfIgnoredOptions } from '../ignored-options.ts'
 import { checkOptions, invalidOption } from '../options.ts'
 import type { Topic } from '../topic.ts'
 import { ConsumerSpans } from '../tracing/consumer-spans.ts'
@@ -184,6 +185,7 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
 
   /** Replaces the assignment of a consumer without `topics`. Partitions that stay keep their position and buffer. */
   assign(partitions: readonly ManualAssignment<Key, Value>[]): void {
+    warnOfIgnoredFields(this.#context.cluster.world, 'position', partitions)
     const { assignment, config } = this.#context
     if (this.#closing !== null) throw closedError()
     if (config.topics !== undefined) throw invalidOption('assign needs a consumer without the topics option')
@@ -203,6 +205,7 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
 
   /** Moves the position of an assigned partition, and discards its undelivered records. */
   seek(position: SeekPosition): void {
+    warnOfIgnoredFields(this.#context.cluster.world, 'position', [position])
     const state = this.#requireAssigned(position)
     const { offset, leaderEpoch = -1 } = position
     checkSeekTarget(offset)
@@ -259,13 +262,16 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
    */
   async committed(
     partitions: readonly TopicPartition[] = this.assignment,
-    { signal }: Abortable = {},
+    options: Abortable = {},
   ): Promise<Required<PartitionOffset>[]> {
+    warnOfIgnoredOptions(this.#context.cluster.world, 'committed', options)
     const { groupId } = this.#requireGroup('committed').groupMetadata
     if (this.#lifetime.isClosed) throw closedError()
     if (partitions.length === 0) return []
     const fetching = committedOffsets(this.#context.cluster, groupId, partitions, true)
-    return (await this.#lifetime.race(fetching, undefined, signal)).filter(({ offset }) => offset >= 0)
+    return (await this.#lifetime.race(fetching, undefined, options.signal)).filter(
+      ({ offset }) => offset >= 0,
+    )
   }
 
   /**
@@ -273,7 +279,10 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
    * far, including the records in hand. Throws ILLEGAL_GENERATION if the member no longer owns a partition. An offset
    * of a deleted topic is never committed for a new topic of the same name.
    */
-  async commit(offsets?: readonly OffsetToCommit[], { signal }: Abortable = {}): Promise<void> {
+  async commit(offsets?: readonly OffsetToCommit[], options: Abortable = {}): Promise<void> {
+    warnOfIgnoredOptions(this.#context.cluster.world, 'commit', options)
+    warnOfIgnoredFields(this.#context.cluster.world, 'position', offsets)
+    const { signal } = options
     const committer = this.#requireGroup('commit')
     if (offsets === undefined) {
       const states = this.#context.assignment.states.filter(({ deliveredOffset }) => deliveredOffset >= 0)

@@ -3,7 +3,7 @@
 import { type OptionRules, rule } from '../../common/options.ts'
 import { type ConsumerOptions, consumerConfig } from '../consumer/consumer-options.ts'
 import type { ConsumerRecord } from '../consumer/consumer-record.ts'
-import { checkOptions, invalidOption, requireOptions } from '../options.ts'
+import { checkOptions, invalidOption, offsetResetAdvice, requireOptions } from '../options.ts'
 import type { ProducerOptions } from '../producer/producer-options.ts'
 
 /** The consumer's options that processing sets itself. */
@@ -96,7 +96,7 @@ const FOREIGN_NAMES = {
   deadLetterTopic: 'deadLetter',
   retries: 'retry',
   partitionsConsumedConcurrently: 'concurrency',
-  fromBeginning: 'consumer.offsetReset',
+  fromBeginning: (value: unknown) => `consumer.${offsetResetAdvice(value)}`,
   ...Object.fromEntries(
     ['offsetReset', 'protocol', 'isolation', 'instanceId', 'sessionTimeoutMs', 'maxPollIntervalMs'].map(
       (name) => [name, `consumer.${name}`],

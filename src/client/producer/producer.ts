@@ -12,6 +12,7 @@ import type { Tracer } from '../../runtime/tracing/tracer.ts'
 import { abortable, type CallOptions } from '../abort.ts'
 import { AbortableTransactionError, ClientError, ProducerFencedError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
+import { warnOfIgnoredOptions, warnOfIgnoredRecordFields } from '../ignored-options.ts'
 import { invalidOption } from '../options.ts'
 import type { Topic } from '../topic.ts'
 import { traceSend } from '../tracing/send-spans.ts'
@@ -174,6 +175,7 @@ export class Producer {
 
   /** Resolves when the buffer has room. A caller that does not await each send should await this instead. */
   async ready(options?: CallOptions): Promise<void> {
+    warnOfIgnoredOptions(this.#cluster.world, 'ready', options)
     while (this.#closing === null && !this.hasRoom)
       await abortable(this.#sender.waitForRoom(), options?.signal)
     if (this.#closing !== null) throw closedError()
@@ -181,6 +183,7 @@ export class Producer {
 
   /** Sends the buffered records at once, and resolves when each has its outcome. Their sends report any failures. */
   flush(options?: CallOptions): Promise<void> {
+    warnOfIgnoredOptions(this.#cluster.world, 'flush', options)
     const flushed = this.#sender.flush()
     // A traced send settles one microtask later. Its handlers must still run before the caller of `flush` continues.
     return abortable(this.#tracer?.isEnabled ? flushed.then() : flushed, options?.signal)
@@ -193,6 +196,7 @@ export class Producer {
 
   /** Fences earlier producers with the same `transactionalId` and ends their transaction. The first transaction does it too. */
   async initTransactions(options?: CallOptions): Promise<void> {
+    warnOfIgnoredOptions(this.#cluster.world, 'a transaction', options)
     if (this.#closing !== null) throw closedError()
     await abortable(this.#transactionManager.init(), options?.signal)
   }
@@ -203,7 +207,12 @@ export class Producer {
     const manager = this.#transactionManager
     const beginning = manager.begin()
     try {
-      return new Transaction(manager, await abortable(beginning, options?.signal), this.#send)
+      return new Transaction(
+        manager,
+        await abortable(beginning, options?.signal),
+        this.#send,
+        this.#cluster.world,
+      )
     } catch (error) {
       // After an abort by the signal, the caller has no way to end the transaction.
       void bestEffort(beginning.then((state) => manager.abort(state)))
@@ -242,6 +251,7 @@ export class Producer {
 
   /** Flushes, aborts an open transaction and disconnects. When `signal` aborts, the remaining sends fail with CLOSED. */
   close(options?: CallOptions): Promise<void> {
+    warnOfIgnoredOptions(this.#cluster.world, 'close', options)
     this.#closing ??= this.#sender
       .flush()
       .then(() => this.#transactions?.close())
@@ -266,6 +276,8 @@ export class Producer {
     records: AnyRecord | readonly AnyRecord[],
     options?: CallOptions,
   ): Promise<RecordMetadata | RecordMetadata[]> => {
+    warnOfIgnoredOptions(this.#cluster.world, 'send', options)
+    warnOfIgnoredRecordFields(this.#cluster.world, topic, records)
     if (!this.#tracer?.isEnabled) return this.#enqueue(topic, records, options)
     const name = typeof topic === 'string' ? topic : topic?.name
     return traceSend(this.#tracer, name, records, (traced) => this.#enqueue(topic, traced, options))

@@ -1,5 +1,7 @@
 /** One transaction of a producer. Once it has ended, it refuses every write. */
 import { abortable, type CallOptions } from '../abort.ts'
+import type { ClientWorld } from '../cluster.ts'
+import { warnOfIgnoredFields, warnOfIgnoredOptions } from '../ignored-options.ts'
 import type { Topic } from '../topic.ts'
 import type { OffsetToCommit } from '../types.ts'
 import type { AnyRecord, AnyTopic, Bytes, ProducerRecord, RecordMetadata } from './records.ts'
@@ -16,12 +18,14 @@ export class Transaction {
   readonly #manager: TransactionManager
   readonly #state: TransactionState
   readonly #send: Send
+  readonly #world: ClientWorld
 
   /** @internal Use `Producer.beginTransaction`. */
-  constructor(manager: TransactionManager, state: TransactionState, send: Send) {
+  constructor(manager: TransactionManager, state: TransactionState, send: Send, world: ClientWorld) {
     this.#manager = manager
     this.#state = state
     this.#send = send
+    this.#world = world
   }
 
   /** Like `Producer.send`. It need not be awaited: `commit` waits for it, and fails if it has failed. */
@@ -58,17 +62,21 @@ export class Transaction {
     group: ConsumerGroup,
     options?: CallOptions,
   ): Promise<void> {
+    warnOfIgnoredOptions(this.#world, 'sendOffsets', options)
+    warnOfIgnoredFields(this.#world, 'position', offsets)
     const work = (): Promise<void> => this.#manager.sendOffsets(this.#state, offsets, group)
     return abortable(this.#manager.write(this.#state, work), options?.signal)
   }
 
   /** After an `AbortableTransactionError`, call `abort`. After a retriable error the outcome is unknown: call it again. */
   commit(options?: CallOptions): Promise<void> {
+    warnOfIgnoredOptions(this.#world, 'commit', options)
     return abortable(this.#manager.commit(this.#state), options?.signal)
   }
 
   /** After a retriable error, call it again. */
   abort(options?: CallOptions): Promise<void> {
+    warnOfIgnoredOptions(this.#world, 'abort', options)
     return abortable(this.#manager.abort(this.#state), options?.signal)
   }
 

@@ -5,6 +5,7 @@ import type { CallOptions } from '../abort.ts'
 import type { Cluster } from '../cluster.ts'
 import { DecodeError } from '../consumer/consumer-record.ts'
 import { closedError } from '../group/condition.ts'
+import { warnOfIgnoredOptions } from '../ignored-options.ts'
 import { checkOptions } from '../options.ts'
 import { blameOfFailure } from '../processing/failed-records.ts'
 import { ConsumerSpans } from '../tracing/consumer-spans.ts'
@@ -76,6 +77,7 @@ export class ShareConsumer<Key = Buffer, Value = Buffer> implements AsyncIterabl
 
   /** Sends the pending acknowledgements, releases all other records and leaves the group. */
   close(options: CallOptions = {}): Promise<void> {
+    warnOfIgnoredOptions(this.#fetcher.cluster.world, 'close', options)
     this.#closing ??= this.#fetcher.close(options.signal)
     return this.#closing
   }

@@ -3,7 +3,7 @@
 import { type OptionRules, rule } from '../../common/options.ts'
 import { CONSUMER_RULES, type ConsumerOptions } from '../consumer/consumer-options.ts'
 import type { DecodeError } from '../consumer/consumer-record.ts'
-import { checkOptions, invalidOption, requireOptions } from '../options.ts'
+import { checkOptions, invalidOption, offsetResetAdvice, requireOptions } from '../options.ts'
 import type { Topic } from '../topic.ts'
 import type { ShareRecord } from './share-record.ts'
 
@@ -73,7 +73,7 @@ const RULES: OptionRules<AnyOptions> = {
 const FOREIGN_NAMES = {
   topic: 'topics',
   queue: 'topics',
-  fromBeginning: "offsetReset: 'earliest'",
+  fromBeginning: offsetResetAdvice,
   'share.acquire.mode': 'acquireMode',
   isolation: 'the group config share.isolation.level',
   attempts: 'the group config share.delivery.count.limit',

@@ -1,5 +1,6 @@
 /** The methods of `Admin` for groups. */
 import { rule } from '../../../common/options.ts'
+import { warnOfIgnoredFields } from '../../ignored-options.ts'
 import type { PartitionOffset } from '../../types.ts'
 import { checkItems, checkValue, shapes, texts } from '../arguments.ts'
 import type { BatchOptions } from '../batch.ts'
@@ -50,6 +51,7 @@ export class GroupAdmin {
     members: readonly groups.MemberIdentity[],
     options: BatchOptions = {},
   ): Promise<void> {
+    warnOfIgnoredFields(this.#runner.world, 'member', members)
     return this.#runner.call('removeGroupMembers', options, BATCH, (cluster) =>
       groups.removeGroupMembers(
         cluster,
@@ -86,6 +88,7 @@ export class GroupAdmin {
     positions: readonly PartitionOffset[],
     options: BatchOptions = {},
   ): Promise<void> {
+    warnOfIgnoredFields(this.#runner.world, 'position', positions)
     return this.#runner.call('alterGroupOffsets', options, BATCH, (cluster) =>
       groupOffsets.alterGroupOffsets(
         cluster,

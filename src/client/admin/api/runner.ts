@@ -2,7 +2,7 @@
 
 import { rule } from '../../../common/options.ts'
 import { abortable, type CallOptions } from '../../abort.ts'
-import type { Cluster } from '../../cluster.ts'
+import type { ClientWorld, Cluster } from '../../cluster.ts'
 import { checkOptions } from '../../options.ts'
 import type { TopicPartition } from '../../types.ts'
 import { checkItems, checkValue, type Rules, shapes } from '../arguments.ts'
@@ -21,6 +21,10 @@ export class AdminRunner {
 
   constructor(cluster: Cluster) {
     this.#cluster = cluster
+  }
+
+  get world(): ClientWorld {
+    return this.#cluster.world
   }
 
   async call<T>(
