@@ -23,7 +23,6 @@ export {
   requestBucket,
   verifyRestorePoint,
 } from './admin/backups.ts'
-export { callBalancer } from './admin/balancer.ts'
 export { byTopicAndPartition, existingOnly, mayHaveApplied, numberOrNull, ONCE } from './admin/batch.ts'
 export {
   alterReassignments,
@@ -81,6 +80,7 @@ export {
 export { deleteRecords, type ListOffsetsOptions, listOffsets } from './admin/offsets.ts'
 export { awaitPropagation } from './admin/propagation.ts'
 export { alterEntityQuotas, listQuotas } from './admin/quotas.ts'
+export { callBalancer } from './admin/reassignment/balancer.ts'
 export { formatReassignments, parseReassignments } from './admin/reassignment/file.ts'
 export {
   type PartitionMove,

@@ -1,6 +1,5 @@
 /** The admin's methods for brokers, the quorum, features, replicas, quotas and usage. */
 import { expect, it } from 'vitest'
-import { callBalancer } from '../../../src/client/admin/balancer.ts'
 import { unfinished } from '../../../src/client/admin/cluster.ts'
 import { clusterHealth, healthProblems } from '../../../src/client/admin/health.ts'
 import {
@@ -10,6 +9,7 @@ import {
   removeNode,
   replicationFactorPlan,
 } from '../../../src/client/admin/node-changes.ts'
+import { callBalancer } from '../../../src/client/admin/reassignment/balancer.ts'
 import { at, startAdmin } from './support.ts'
 
 const NO_BALANCER = {

@@ -1,7 +1,7 @@
 /** Every flow of the console in Chromium, on three broker processes. The tests share the cluster, and run in order. */
 import { readFileSync } from 'node:fs'
 import { afterAll, afterEach, beforeAll, describe, expect, it, vi } from 'vitest'
-import { callBalancer } from '../../../src/client/admin/balancer.ts'
+import { callBalancer } from '../../../src/client/admin/reassignment/balancer.ts'
 import { launchBrowser, Visit } from './browser.ts'
 import { CURRENCY, FIRST_ORDER_MS, ORDER_COUNT, order, paymentSchema, startShop } from './shop.ts'
 

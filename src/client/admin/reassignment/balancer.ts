@@ -1,7 +1,7 @@
 /** Admin operations on Sluice's balancer. */
-import { type BalanceResponse, balance, balanceAction } from '../../protocol/extensions/balance.ts'
-import { brokerError, ClientError } from '../client-error.ts'
-import type { Cluster } from '../cluster.ts'
+import { type BalanceResponse, balance, balanceAction } from '../../../protocol/extensions/balance.ts'
+import { brokerError, ClientError } from '../../client-error.ts'
+import type { Cluster } from '../../cluster.ts'
 
 /** Returns the plan and the progress after the action. Every action can be repeated safely. */
 export function callBalancer(
