@@ -49,7 +49,8 @@ const ITEMS = {
     foreignNames: { groupInstanceId: 'instanceId' },
     isOpen: true,
   },
-  voter: { names: ['listener'], isOpen: true },
+  // A voter from `describeQuorum` has `listeners`.
+  voter: { names: ['listener', 'listeners'], isOpen: true },
 } satisfies Record<string, Vocabulary>
 
 /** The unknown names that each client has passed. */

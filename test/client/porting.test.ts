@@ -74,7 +74,7 @@ it('warns of mistaken fields in positions and in the items of admin calls', asyn
   await admin.describeConfigs([{ type: 'topic', name: 't', configNames: ['retention.ms'] }])
   await expect(admin.removeGroupMembers('g', [{ groupInstanceId: 'i' }])).rejects.toThrow()
   await expect(
-    admin.addVoter({ id: 1, directoryId: 'x', host: 'node-1', port: 1, listeners: 'A' }),
+    admin.addVoter({ id: 1, directoryId: 'x', host: 'node-1', port: 1, listeners: [], listner: 'A' }),
   ).rejects.toThrow()
   expect(names()).toEqual([
     'fromBeginning',
@@ -84,7 +84,7 @@ it('warns of mistaken fields in positions and in the items of admin calls', asyn
     'metdata',
     'configNames',
     'groupInstanceId',
-    'listeners',
+    'listner',
   ])
 })
 
