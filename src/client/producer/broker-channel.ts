@@ -138,9 +138,11 @@ export class BrokerChannel {
     const { acks } = settings ?? config
     const timeoutMs = settings?.timeoutMs ?? config.requestTimeoutMs
     const body = { transactionalId: config.transactionalId, acks, timeoutMs, topicData }
-    const hasIds = sent.every(({ topicId }) => topicId !== NO_TOPIC_ID)
+    // An atomic send may have acks=0, and would vanish if it had the id of a topic that was created again.
+    const usesIds =
+      (settings === null || config.idempotent) && sent.every(({ topicId }) => topicId !== NO_TOPIC_ID)
     const versionMax = Math.min(
-      hasIds ? produce.versions.max : VERSION_BY_NAME,
+      usesIds ? produce.versions.max : VERSION_BY_NAME,
       epochs()?.produceVersionMax ?? produce.versions.max,
     )
     const startedMs = cluster.world.clock.monotonicMs()
@@ -171,13 +173,16 @@ export class BrokerChannel {
   }
 
   #onResponse({ responses }: ProduceResponse, sent: readonly SentBatch[]): void {
-    const results = new Map<string, PartitionResponse>()
-    for (const { name, topicId, partitionResponses } of responses)
-      for (const result of partitionResponses) results.set(`${name || topicId} ${result.index}`, result)
+    const results = new Map<string, PartitionResponse[]>()
+    for (const { name, topicId, partitionResponses } of responses) {
+      const byIndex = results.get(name || topicId) ?? []
+      results.set(name || topicId, byIndex)
+      for (const result of partitionResponses) byIndex[result.index] = result
+    }
+
     for (const each of sent) {
       const { queue, batch, topicId } = each
-      const result =
-        results.get(`${topicId} ${queue.partition}`) ?? results.get(`${queue.topic} ${queue.partition}`)
+      const result = (results.get(topicId) ?? results.get(queue.topic))?.[queue.partition]
       if (result === undefined)
         this.#onFailed(each, new ClientError('BAD_ANSWER', `the Produce response omits ${queue.name}`, false))
       else if (result.errorCode === 0)

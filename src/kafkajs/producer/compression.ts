@@ -24,7 +24,10 @@ function builtIn(name: CodecName): () => Codec {
   })
 }
 
-/** Programs may register codecs here, but the producer and the consumer always use the built-in ones. */
+/**
+ * Programs may register codecs here, but the producer and the consumer always use the built-in ones. A registered codec
+ * cannot have a format of its own, because the broker decompresses every batch to validate it.
+ */
 export const CompressionCodecs: Record<Exclude<CompressionTypes, 0>, () => Codec> = {
   [CompressionTypes.GZIP]: builtIn('gzip'),
   [CompressionTypes.Snappy]: builtIn('snappy'),

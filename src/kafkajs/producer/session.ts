@@ -8,7 +8,7 @@ import { Producer, type RetrySchedule } from '../../client/internal.ts'
 import type { Connections } from '../connections/connections.ts'
 import { KafkaJSNonRetriableError } from '../errors.ts'
 import { connectionEventNames } from '../events.ts'
-import { integerOption, numberOption } from '../options.ts'
+import { INT32_MAX, integerOption, numberOption } from '../options.ts'
 import type { ProducerConfig, ProducerEvents } from './types.ts'
 
 export const PRODUCER_EVENTS: ProducerEvents = connectionEventNames('producer')
@@ -92,7 +92,8 @@ export class Session {
       allowAutoTopicCreation: Boolean(allowAutoTopicCreation),
       metadataMaxAgeMs: integerOption(metadataMaxAge, 300_000),
       maxInFlightRequests: integerOption(maxInFlightRequests, IN_FLIGHT_MAX, IN_FLIGHT_MAX),
-      deliveryTimeoutMs: Number.POSITIVE_INFINITY,
+      // Only the retries limit a send.
+      deliveryTimeoutMs: INT32_MAX,
       retries: retry.retries,
       retrySchedule: retryScheduleOf(this.#connections),
       onBacklog: (broker, queueSize) =>

@@ -93,6 +93,14 @@ it('writes each send with acks=0 as its own batch, all in one turn', async () =>
   expect((await storedValues(world, 't')).filter((value) => value !== 'first')).toEqual(numbers(50))
 })
 
+it('reaches a topic that was created again, even with acks=0', async () => {
+  const { world, admin, send, outcomes } = await start()
+  await admin.deleteTopics(['t'])
+  await admin.createTopics([{ name: 't' }])
+  await outcomes(send(['a'], { acks: 0 }))
+  expect(await storedValues(world, 't')).toEqual(['a'])
+})
+
 it('ignores bufferBytes, but refuses what no request can hold', async () => {
   const { send, outcomes } = await start({ bufferBytes: 1 })
   const { results } = await outcomes(send(['a']), send(Array(101).fill(Buffer.alloc(2 ** 20))), send(['b']))
