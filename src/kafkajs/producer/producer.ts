@@ -20,12 +20,20 @@ export interface ProducerHooks {
   readonly createSender?: SenderFactory
 }
 
+/** In an outage, every partition retries about once a second. */
+const RETRY_LOG_INTERVAL_MS = 10_000
+
 function logFailures(cluster: Connections): void {
+  let quietUntilMs = 0
   cluster.onDiagnostic = (event, message) => {
     if (event !== 'producer:retry' && event !== 'producer:error') return
     const { error, ...partition } = message() as { readonly error: Error }
-    if (event === 'producer:retry') cluster.logger.warn(`Retrying a send: ${error.message}`, partition)
-    else cluster.logger.error(`A send failed: ${error.message}`, partition)
+    const nowMs = cluster.world.clock.monotonicMs()
+    if (event === 'producer:error') cluster.logger.error(`A send failed: ${error.message}`, partition)
+    else if (nowMs >= quietUntilMs) {
+      quietUntilMs = nowMs + RETRY_LOG_INTERVAL_MS
+      cluster.logger.warn(`Retrying a send: ${error.message}`, partition)
+    }
   }
 }
 
@@ -51,7 +59,7 @@ export function createProducer(
   })
 
   const requireSession = (): Session => {
-    if (disconnecting !== null) throw new KafkaJSNonRetriableError('The producer is disconnecting')
+    if (disconnecting !== null) throw new KafkaJSNonRetriableError('cannot send after a call of disconnect()')
     // Programs match on this text to reconnect.
     if (session === null) throw new KafkaJSError('The producer is disconnected')
     return session

@@ -45,7 +45,7 @@ it.each([
   expect([schedule, schedule.delayMs(0)]).toMatchObject([{ outageMs, missingTopicMs }, 1_000])
 })
 
-it('logs retries and failures, and rejects only when every topic has its outcome', async () => {
+it('logs the first retry and the failure, and rejects only when every topic has its outcome', async () => {
   const result = await runOn(
     'replacement',
     async (stage) => {
@@ -60,7 +60,7 @@ it('logs retries and failures, and rejects only when every topic has its outcome
     },
     {},
   )
-  expect(result).toEqual(['INVALID_TOPIC_EXCEPTION', 'WARN topic-0', 'WARN topic-0', 'ERROR topic-0'])
+  expect(result).toEqual(['INVALID_TOPIC_EXCEPTION', 'WARN topic-0', 'ERROR topic-0'])
 })
 
 it('needs only the right to write, and reports a forbidden topic', () =>
