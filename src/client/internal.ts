@@ -145,7 +145,6 @@ export { failuresIn, refusalsIn } from './producer/delivery-error.ts'
 export { partitionOfKey, roundRobinPartitioner } from './producer/partitioner.ts'
 export { Producer } from './producer/producer.ts'
 export type { RetrySchedule, SendSettings } from './producer/producer-options.ts'
-export type { PartitionResult } from './producer/receipt.ts'
 export {
   type ConsumerGroup,
   type TransactionProtocol,
