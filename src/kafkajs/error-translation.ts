@@ -26,9 +26,18 @@ const PREDECESSORS: Partial<Record<ErrorName, ErrorName>> = {
   UNKNOWN_TOPIC_ID: 'UNKNOWN_TOPIC_OR_PARTITION',
 }
 
-export function protocolError(current: ErrorName, message: string): KafkaJSProtocolError {
+/** Apache Kafka's texts, by which applications recognize these errors. */
+const MATCHED_TEXTS: Partial<Record<ErrorName, string>> = {
+  ILLEGAL_GENERATION: 'Specified group generation id is not valid',
+  REBALANCE_IN_PROGRESS: 'The group is rebalancing, so a rejoin is needed',
+  UNKNOWN_MEMBER_ID: 'The coordinator is not aware of this member',
+  UNKNOWN_TOPIC_OR_PARTITION: 'This server does not host this topic-partition',
+}
+
+export function protocolError(current: ErrorName, detail: string): KafkaJSProtocolError {
   const name = PREDECESSORS[current] ?? current
   const code = errorCode[name]
+  const message = name in MATCHED_TEXTS ? `${MATCHED_TEXTS[name]}: ${detail}` : detail
   const fields = { name, message, type: OLD_NAMES[name] ?? name, code, retriable: isRetriable(code) }
   return new KafkaJSProtocolError(fields)
 }

@@ -5,12 +5,18 @@
  * Each name is spelt out, because an application's bundler may rename the classes.
  */
 import { messageOf, stackOf } from '../common/errors.ts'
+import type { PartitionMetadata } from './connections/metadata.ts'
 
 type Source = Error | string
+type Optional<Fields> = { [Name in keyof Fields]?: Fields[Name] | undefined }
 
 export interface KafkaJSErrorMetadata {
   retriable?: boolean | undefined
   cause?: unknown
+  /** These three are ignored, as in kafkajs. */
+  topic?: string
+  partitionId?: number
+  metadata?: PartitionMetadata
 }
 
 export class KafkaJSError extends Error {
@@ -19,7 +25,7 @@ export class KafkaJSError extends Error {
   readonly helpUrl?: string | undefined
   declare readonly cause?: Error
 
-  constructor(source: Source, { retriable = true, cause }: KafkaJSErrorMetadata = {}) {
+  constructor(source: Source = '', { retriable = true, cause }: KafkaJSErrorMetadata = {}) {
     super(messageOf(source), { cause })
     this.retriable = retriable
     this.helpUrl = (source as Partial<KafkaJSError> | undefined)?.helpUrl
@@ -29,7 +35,7 @@ export class KafkaJSError extends Error {
 export class KafkaJSNonRetriableError extends KafkaJSError {
   override readonly name: string = 'KafkaJSNonRetriableError'
 
-  constructor(source: Source, { cause }: { cause?: unknown } = {}) {
+  constructor(source?: Source, { cause }: { cause?: unknown } = {}) {
     super(source, { retriable: false, cause })
   }
 }
@@ -49,8 +55,8 @@ export class KafkaJSProtocolError extends KafkaJSError {
 }
 
 export interface KafkaJSOffsetOutOfRangeMetadata {
-  topic?: string | undefined
-  partition?: number | undefined
+  topic: string
+  partition: number
 }
 
 export class KafkaJSOffsetOutOfRange extends KafkaJSProtocolError {
@@ -58,7 +64,7 @@ export class KafkaJSOffsetOutOfRange extends KafkaJSProtocolError {
   readonly topic: string
   readonly partition: number
 
-  constructor(source: Source, metadata: KafkaJSOffsetOutOfRangeMetadata = {}) {
+  constructor(source: Source, metadata: Optional<KafkaJSOffsetOutOfRangeMetadata> = {}) {
     super(source)
     this.topic = metadata.topic as string
     this.partition = metadata.partition as number
@@ -66,30 +72,31 @@ export class KafkaJSOffsetOutOfRange extends KafkaJSProtocolError {
 }
 
 export interface KafkaJSMemberIdRequiredMetadata {
-  memberId?: string | undefined
+  memberId: string
 }
 
 export class KafkaJSMemberIdRequired extends KafkaJSProtocolError {
   override readonly name: string = 'KafkaJSMemberIdRequired'
   readonly memberId: string
 
-  constructor(source: Source, metadata: KafkaJSMemberIdRequiredMetadata = {}) {
+  constructor(source: Source, metadata: Optional<KafkaJSMemberIdRequiredMetadata> = {}) {
     super(source)
     this.memberId = metadata.memberId as string
   }
 }
 
 export interface KafkaJSNumberOfRetriesExceededMetadata {
-  retryCount?: number | undefined
-  retryTime?: number | undefined
+  retryCount: number
+  retryTime: number
 }
 
 export class KafkaJSNumberOfRetriesExceeded extends KafkaJSNonRetriableError {
   override readonly name: string = 'KafkaJSNumberOfRetriesExceeded'
+  declare readonly stack: string
   readonly retryCount: number
   readonly retryTime: number
 
-  constructor(source: Source, metadata: KafkaJSNumberOfRetriesExceededMetadata = {}) {
+  constructor(source: Source, metadata: Optional<KafkaJSNumberOfRetriesExceededMetadata> = {}) {
     super(source, { cause: source })
     this.retryCount = metadata.retryCount as number
     this.retryTime = metadata.retryTime as number
@@ -105,18 +112,18 @@ export interface KafkaJSConnectionErrorMetadata {
 export class KafkaJSConnectionError extends KafkaJSError {
   override readonly name: string = 'KafkaJSConnectionError'
   readonly broker: string
-  readonly code: string
+  readonly code?: string | undefined
 
   constructor(source: Source, metadata: KafkaJSConnectionErrorMetadata = {}) {
     super(source)
     this.broker = metadata.broker as string
-    this.code = metadata.code as string
+    this.code = metadata.code
   }
 }
 
 export interface KafkaJSConnectionClosedErrorMetadata {
-  host?: string | undefined
-  port?: number | undefined
+  host: string
+  port: number
 }
 
 export class KafkaJSConnectionClosedError extends KafkaJSConnectionError {
@@ -124,7 +131,7 @@ export class KafkaJSConnectionClosedError extends KafkaJSConnectionError {
   readonly host: string
   readonly port: number
 
-  constructor(source: Source, metadata: KafkaJSConnectionClosedErrorMetadata = {}) {
+  constructor(source: Source, metadata: Optional<KafkaJSConnectionClosedErrorMetadata> = {}) {
     super(source, { broker: `${metadata.host}:${metadata.port}` })
     this.host = metadata.host as string
     this.port = metadata.port as number
@@ -132,11 +139,12 @@ export class KafkaJSConnectionClosedError extends KafkaJSConnectionError {
 }
 
 export interface KafkaJSRequestTimeoutErrorMetadata {
-  broker?: string | undefined
-  correlationId?: number | undefined
-  createdAt?: number | undefined
-  sentAt?: number | undefined
-  pendingDuration?: number | undefined
+  broker: string
+  clientId: string
+  correlationId: number
+  createdAt: number
+  sentAt: number
+  pendingDuration: number
 }
 
 export class KafkaJSRequestTimeoutError extends KafkaJSError {
@@ -147,7 +155,7 @@ export class KafkaJSRequestTimeoutError extends KafkaJSError {
   readonly sentAt: number
   readonly pendingDuration: number
 
-  constructor(source: Source, metadata: KafkaJSRequestTimeoutErrorMetadata = {}) {
+  constructor(source: Source, metadata: Optional<KafkaJSRequestTimeoutErrorMetadata> = {}) {
     super(source)
     this.broker = metadata.broker as string
     this.correlationId = metadata.correlationId as number
@@ -162,39 +170,40 @@ export class KafkaJSMetadataNotLoaded extends KafkaJSError {
 }
 
 export interface KafkaJSTopicMetadataNotLoadedMetadata {
-  topic?: string | undefined
+  topic: string
 }
 
 export class KafkaJSTopicMetadataNotLoaded extends KafkaJSMetadataNotLoaded {
   override readonly name: string = 'KafkaJSTopicMetadataNotLoaded'
   readonly topic: string
 
-  constructor(source: Source, metadata: KafkaJSTopicMetadataNotLoadedMetadata = {}) {
+  constructor(source: Source, metadata: Optional<KafkaJSTopicMetadataNotLoadedMetadata> = {}) {
     super(source)
     this.topic = metadata.topic as string
   }
 }
 
 export interface KafkaJSStaleTopicMetadataAssignmentMetadata {
-  topic?: string | undefined
-  unknownPartitions?: number | undefined
+  topic: string
+  unknownPartitions: PartitionMetadata[]
 }
 
 export class KafkaJSStaleTopicMetadataAssignment extends KafkaJSError {
   override readonly name: string = 'KafkaJSStaleTopicMetadataAssignment'
   readonly topic: string
+  /** The constructor's array at run time, as in kafkajs. */
   readonly unknownPartitions: number
 
-  constructor(source: Source, metadata: KafkaJSStaleTopicMetadataAssignmentMetadata = {}) {
+  constructor(source: Source, metadata: Optional<KafkaJSStaleTopicMetadataAssignmentMetadata> = {}) {
     super(source)
     this.topic = metadata.topic as string
-    this.unknownPartitions = metadata.unknownPartitions as number
+    this.unknownPartitions = metadata.unknownPartitions as unknown as number
   }
 }
 
 export interface KafkaJSServerDoesNotSupportApiKeyMetadata {
-  apiKey?: number | undefined
-  apiName?: string | undefined
+  apiKey: number
+  apiName: string
 }
 
 export class KafkaJSServerDoesNotSupportApiKey extends KafkaJSNonRetriableError {
@@ -202,7 +211,7 @@ export class KafkaJSServerDoesNotSupportApiKey extends KafkaJSNonRetriableError 
   readonly apiKey: number
   readonly apiName: string
 
-  constructor(source: Source, metadata: KafkaJSServerDoesNotSupportApiKeyMetadata = {}) {
+  constructor(source: Source, metadata: Optional<KafkaJSServerDoesNotSupportApiKeyMetadata> = {}) {
     super(source)
     this.apiKey = metadata.apiKey as number
     this.apiName = metadata.apiName as string
@@ -297,13 +306,19 @@ export class KafkaJSAlterPartitionReassignmentsError extends KafkaJSProtocolErro
 
 export type DeleteGroupsResult = { groupId: string; errorCode?: number; error?: KafkaJSProtocolError }
 
+export interface KafkaJSDeleteGroupsErrorGroups {
+  error: KafkaJSError
+  errorCode: number
+  groupId: string
+}
+
 export class KafkaJSDeleteGroupsError extends KafkaJSError {
   override readonly name: string = 'KafkaJSDeleteGroupsError'
   readonly groups: DeleteGroupsResult[]
 
-  constructor(source: Source, groups: DeleteGroupsResult[] = []) {
+  constructor(source: Source, groups: (KafkaJSDeleteGroupsErrorGroups | DeleteGroupsResult)[] = []) {
     super(source)
-    this.groups = groups
+    this.groups = groups as DeleteGroupsResult[]
   }
 }
 
@@ -311,6 +326,11 @@ export interface KafkaJSDeleteTopicRecordsErrorPartition {
   partition: number
   offset: string
   error: KafkaJSError
+}
+
+export interface KafkaJSDeleteTopicRecordsErrorTopic {
+  partitions: KafkaJSDeleteTopicRecordsErrorPartition[]
+  topic: string
 }
 
 export class KafkaJSDeleteTopicRecordsError extends KafkaJSError {

@@ -1,38 +1,40 @@
-/** The entry point of kafkajs's API. */
-
-import { ADMIN_EVENTS, type Admin, type AdminConfig, createAdmin } from './admin/admin.ts'
-import { Connections } from './connections/connections.ts'
+/** The entry point of kafkajs's API. The tarball has its own copy of this class, in tools/kafkajs-package/src/index.js. */
+import { type Admin, type AdminConfig, createAdmin } from './admin/admin.ts'
 import { type KafkaConfig, KafkaContext } from './connections/kafka-context.ts'
-import { CONSUMER_EVENTS, createConsumer } from './consumer/consumer.ts'
+import { createConsumer } from './consumer/consumer.ts'
 import type { Consumer, ConsumerConfig } from './consumer/types.ts'
 import type { Logger } from './logger.ts'
-import { createProducer, PRODUCER_EVENTS } from './producer/producer.ts'
+import { createProducer } from './producer/producer.ts'
 import type { Producer, ProducerConfig } from './producer/types.ts'
+import { adminOptions, consumerOptions, producerOptions } from './role-options.ts'
+
+/** Unlike a private field, it can be read through a proxy. It is not enumerable, so logging a `Kafka` shows no password. */
+export const CONTEXT = Symbol('context')
+
+export function attachContext(kafka: object, config: KafkaConfig): void {
+  Object.defineProperty(kafka, CONTEXT, { value: new KafkaContext(config), configurable: true })
+}
 
 export class Kafka {
-  readonly #context: KafkaContext
+  declare private readonly [CONTEXT]: KafkaContext
 
   constructor(config: KafkaConfig) {
-    this.#context = new KafkaContext(config)
+    attachContext(this, config)
   }
 
-  producer(config: ProducerConfig = {}): Producer {
-    const options = { namespace: 'Producer', events: PRODUCER_EVENTS, retry: config.retry }
-    return createProducer({ ...config, cluster: new Connections(this.#context, options) })
-  }
-
-  admin(config: AdminConfig = {}): Admin {
-    const options = { namespace: 'Admin', events: ADMIN_EVENTS, retry: config.retry }
-    return createAdmin({ ...config, cluster: new Connections(this.#context, options) })
+  producer(config?: ProducerConfig): Producer {
+    return createProducer(producerOptions(this[CONTEXT], config))
   }
 
   consumer(config: ConsumerConfig): Consumer {
-    // As in kafkajs, a consumer without its own `retry` has five retries, whatever the `Kafka`'s option says.
-    const options = { namespace: 'Consumer', events: CONSUMER_EVENTS, retry: config?.retry ?? { retries: 5 } }
-    return createConsumer({ ...config, cluster: new Connections(this.#context, options) })
+    return createConsumer(consumerOptions(this[CONTEXT], config))
+  }
+
+  admin(config?: AdminConfig): Admin {
+    return createAdmin(adminOptions(this[CONTEXT], config))
   }
 
   logger(): Logger {
-    return this.#context.logger
+    return this[CONTEXT].logger
   }
 }

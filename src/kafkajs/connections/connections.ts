@@ -48,6 +48,7 @@ export class Connections {
   onDiagnostic: ClientWorld['publish']
   readonly #events: ConnectionEventNames<Role>
   #cluster: Cluster | null = null
+  #firstRefresh: Promise<unknown> | null = null
 
   constructor(kafka: KafkaContext, { namespace, events, retry }: ConnectionsOptions) {
     this.kafka = kafka
@@ -80,6 +81,18 @@ export class Connections {
   get brokerPool(): { readonly metadata: { readonly clusterId: string } | null } {
     const clusterId = this.#cluster?.clusterId
     return { metadata: clusterId ? { clusterId } : null }
+  }
+
+  /**
+   * Datadog delays a send with this while `brokerPool` has no metadata. Concurrent calls share one request, so that their
+   * sends keep their order. It does not connect a disconnected producer.
+   */
+  async refreshMetadataIfNecessary(): Promise<void> {
+    if (this.#cluster?.clusterId !== null) return
+    this.#firstRefresh ??= this.#cluster.refresh([]).finally(() => {
+      this.#firstRefresh = null
+    })
+    await this.#firstRefresh
   }
 
   /** Resolves when a broker has accepted a connection, and emits CONNECT. Only the `Kafka`'s own `retry` applies. */

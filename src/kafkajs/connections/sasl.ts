@@ -38,7 +38,8 @@ export type AuthenticationProviderArgs = {
   host: string
   port: number
   logger: Logger
-  saslAuthenticate: <Result>(step: SaslAuthenticateArgs<Result>) => Promise<Result | undefined>
+  // biome-ignore lint/suspicious/noConfusingVoidType: a provider that is typed for kafkajs must be assignable.
+  saslAuthenticate: <Result>(step: SaslAuthenticateArgs<Result>) => Promise<Result | void>
 }
 
 export type Authenticator = { authenticate: () => Promise<void> }

@@ -258,10 +258,7 @@ export class Runner implements DispatcherHost {
     const { dispatcher } = this
     if (!dispatcher?.isRevoked || this.#stopping !== null) return
     await dispatcher.autoCommit()
-    throw protocolError(
-      'REBALANCE_IN_PROGRESS',
-      'The group is rebalancing, and waits for this handler to return',
-    )
+    throw protocolError('REBALANCE_IN_PROGRESS', 'it waits for this handler to return')
   }
 
   async #commitIfNecessary(offsets: Offsets | undefined): Promise<void> {

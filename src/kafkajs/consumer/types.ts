@@ -91,7 +91,7 @@ export interface EachMessagePayload extends TopicPartition, HandlerControls {
   message: KafkaMessage
 }
 
-export type OffsetsByTopicPartition = Offsets
+export interface OffsetsByTopicPartition extends Offsets {}
 
 export interface EachBatchPayload extends HandlerControls {
   batch: Batch

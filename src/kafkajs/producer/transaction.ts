@@ -24,15 +24,18 @@ function offsetsOf(topics: readonly TopicOffsets[]): OffsetToCommit[] {
 }
 
 export async function beginTransaction(
-  { kafka, retry }: Connections,
+  connections: Connections,
   session: Session,
   partitioner: Partitioner,
   createSender: SenderFactory,
 ): Promise<Transaction> {
+  const { kafka, retry } = connections
   const fail = (error: unknown): never => {
     throw producerErrorOf(error, retry)
   }
   const { producer, transaction } = await session.beginTransaction().catch(fail)
+  // OpenTelemetry reads the cluster id before the first send, which reports any failure itself.
+  await bestEffort(connections.refreshMetadataIfNecessary())
   let state: 'active' | 'ended' | 'aborted-by-commit' = 'active'
 
   const isActive = (): boolean => state === 'active' && session.isOpen

@@ -40,7 +40,7 @@ export type OffsetsQuery = {
 }
 
 /** What an assigner can learn about the cluster. */
-export type Cluster = {
+export type AssignerCluster = {
   /** It knows the topics of all members, and those that were added as targets. */
   findTopicPartitionMetadata(topic: string): PartitionMetadata[]
   findLeaderForPartitions(topic: string, partitions: number[]): { [leader: string]: number[] }
@@ -53,3 +53,6 @@ export type Cluster = {
   defaultOffset(options: { fromBeginning: boolean }): number
   fetchTopicsOffset(topics: OffsetsQuery[]): Promise<TopicOffsets[]>
 }
+
+/** The published declarations add kafkajs's internal methods to this name. */
+export type Cluster = AssignerCluster
