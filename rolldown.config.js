@@ -6,6 +6,7 @@ const FALLBACKS = fileURLToPath(new URL('src/runtime/es2024-fallbacks.ts', impor
 const EXPORTS = {
   client: 'src/client/index.ts',
   connect: 'src/services/connect/api/index.ts',
+  kafkajs: 'src/kafkajs/index.ts',
   serde: 'src/serde/index.ts',
   streams: 'src/streams/index.ts',
   testing: 'src/embedded/testing.ts',
@@ -26,38 +27,40 @@ const shared = {
   },
 }
 
-export default defineConfig([
-  {
-    ...shared,
-    input: {
-      main: 'src/main.ts',
-      'filter-process': 'src/services/console/records/filter-process.ts',
-      'transfer-thread': 'src/broker/object-store/transfer-thread.ts',
-      ...EXPORTS,
-    },
-    output: {
-      dir: 'dist',
-      format: 'esm',
-      sourcemap: true,
-      // Stack traces need only the positions. The sources would triple the size of the maps.
-      sourcemapExcludeSources: true,
-      chunkFileNames: '[name]-[hash].js',
-      cleanDir: true,
-    },
+const esModules = {
+  ...shared,
+  input: {
+    main: 'src/main.ts',
+    'filter-process': 'src/services/console/records/filter-process.ts',
+    'transfer-thread': 'src/broker/object-store/transfer-thread.ts',
+    ...EXPORTS,
+    kafkajs: 'src/kafkajs/es-module.ts',
   },
-  // Without flags, jest can load neither an ES module nor a dynamic import.
-  {
-    ...shared,
-    input: EXPORTS,
-    // The broker imports some modules lazily for `sluice start`, which is not in this build.
-    checks: { ineffectiveDynamicImport: false },
-    output: {
-      dir: 'dist',
-      format: 'cjs',
-      strict: true,
-      entryFileNames: '[name].cjs',
-      chunkFileNames: '[name]-[hash].cjs',
-      dynamicImportInCjs: false,
-    },
+  output: {
+    dir: 'dist',
+    format: 'esm',
+    sourcemap: true,
+    // Stack traces need only the positions. The sources would triple the size of the maps.
+    sourcemapExcludeSources: true,
+    chunkFileNames: '[name]-[hash].js',
+    cleanDir: true,
   },
-])
+}
+
+/** Without flags, jest can load neither an ES module nor a dynamic import. */
+export const commonJs = {
+  ...shared,
+  input: EXPORTS,
+  // The broker imports some modules lazily for `sluice start`, which is not in this build.
+  checks: { ineffectiveDynamicImport: false },
+  output: {
+    dir: 'dist',
+    format: 'cjs',
+    strict: true,
+    entryFileNames: '[name].cjs',
+    chunkFileNames: '[name]-[hash].cjs',
+    dynamicImportInCjs: false,
+  },
+}
+
+export default defineConfig([esModules, commonJs])

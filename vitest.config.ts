@@ -32,6 +32,7 @@ export default defineConfig({
     alias: {
       'sluice/client': pathOf('src/client/index.ts'),
       'sluice/connect': pathOf('src/services/connect/api/index.ts'),
+      'sluice/kafkajs': pathOf('src/kafkajs/es-module.ts'),
       'sluice/serde': pathOf('src/serde/index.ts'),
       'sluice/streams': pathOf('src/streams/index.ts'),
       'sluice/testing': pathOf('src/embedded/testing.ts'),

@@ -100,6 +100,21 @@ describe.each([
   })
 })
 
+it('offers the names of kafkajs in sluice/kafkajs: by name, as a writable default, and to require', async () => {
+  const program = `import { createRequire } from 'node:module'
+    import stock from 'kafkajs'
+    import all, * as namespace from 'sluice/kafkajs'
+    all.Kafka = class extends namespace.Kafka {}
+    const { default: _, ...named } = namespace
+    for (const api of [stock, all, named, createRequire(import.meta.url)('sluice/kafkajs')])
+      console.log(Object.keys(api).sort().join())`
+  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], {
+    cwd: ROOT,
+  })
+  const [stock, ...ours] = stdout.trim().split('\n')
+  expect(ours).toEqual([stock, stock, stock])
+})
+
 describe('the launcher', () => {
   function scratchDirectory(): string {
     const folder = temporaryDirectory('sluice-launcher-')

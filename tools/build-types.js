@@ -5,6 +5,7 @@ import { writeDeclarations } from './declarations.js'
 writeDeclarations(resolve(import.meta.dirname, '../dist/types'), [
   'client/index',
   'services/connect/api/index',
+  'kafkajs/index',
   'serde/index',
   'streams/index',
   'embedded/testing',

@@ -1,10 +1,17 @@
 import { execFileSync } from 'node:child_process'
-import { readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { copyFileSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join, resolve } from 'node:path'
+import { flattenDeclarations } from './flat-declarations.js'
 
 const ROOT = resolve(import.meta.dirname, '..')
 const IMPORT = /(?:from|import\()\s*['"](\.[^'"]+)\.ts['"]/g
+
+function flattenKafkajs(directory) {
+  const entry = join(directory, 'kafkajs/entry.d.ts')
+  copyFileSync(join(ROOT, 'tools/kafkajs-entry.d.ts'), entry)
+  writeFileSync(join(directory, 'kafkajs/index.d.ts'), flattenDeclarations(entry))
+}
 
 /** Writes the declarations of `entries`, which are paths in src/ without an extension, and of what their public types import. */
 export function writeDeclarations(directory, entries) {
@@ -13,6 +20,7 @@ export function writeDeclarations(directory, entries) {
     cwd: ROOT,
     stdio: 'inherit',
   })
+  flattenKafkajs(directory)
 
   const needed = new Set(entries.map((entry) => join(directory, `${entry}.d.ts`)))
   for (const file of needed)

@@ -13,7 +13,8 @@ beforeAll(() => {
 
 it('has a page for each library that the package exports, and no other', () => {
   const libraries = Object.entries<{ types?: string }>(JSON.parse(read('package.json')).exports)
-    .filter(([, { types }]) => types !== undefined)
+    // kafkajs has its own manual, and ours lists only the differences.
+    .filter(([path, { types }]) => types !== undefined && path !== './kafkajs')
     .map(([path]) => `${path.slice('./'.length)}.md`)
     .sort()
   expect(pages.map(({ file }) => file).sort()).toEqual(libraries)

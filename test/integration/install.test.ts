@@ -1,19 +1,19 @@
 /** Follows the README's Install section outside the checkout, on the oldest supported Node.js and on 24. Needs git and the npm registry. */
-import { execFile, spawn } from 'node:child_process'
+import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { cpSync, existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { delimiter, dirname, join, resolve } from 'node:path'
+import { cpSync, existsSync, readFileSync } from 'node:fs'
+import { dirname, join, resolve } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { startCluster } from '../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
 import { freePort } from '../cluster/support/free-port.ts'
+import { Shell as BaseShell, OLDEST_NODE, OLDEST_NODE_PACKAGE } from '../support/shell.ts'
 import { expectWorkingConsole } from './console/smoke.ts'
 
 vi.setConfig({ testTimeout: 300_000, hookTimeout: 300_000 })
 
 const ROOT = resolve(import.meta.dirname, '../..')
 const README = readFileSync(join(ROOT, 'README.md'), 'utf8')
-const OLDEST_NODE = '20.19.0'
 /** Includes the optional RocksDB binding and koffi. */
 const SLUICE_BUDGET = { megabytes: 112, packages: 180 }
 const CLIENT_BUDGET = { megabytes: 8, packages: 12 }
@@ -27,54 +27,12 @@ const oldestNodeBin = join(tools, 'node_modules/oldest-node/bin')
 const currentNodeBin = dirname(process.execPath)
 let cloneInstallOutput: string
 
-/** A user's shell: its own directory and Node.js, and nothing from the npm script that runs this test. */
-class Shell {
-  readonly cwd: string
-  readonly #env: NodeJS.ProcessEnv
-
-  constructor(cwd: string, nodeBin: string) {
-    this.cwd = cwd
-    mkdirSync(cwd, { recursive: true })
-    const fromRunner =
-      /^(npm_(?!config_(registry|cache|userconfig))|NODE_(ENV|OPTIONS|COMPILE_CACHE)$|GIT_|FORCE_COLOR)/
-    const systemPath = (process.env.PATH ?? '')
-      .split(delimiter)
-      .filter((entry) => !entry.includes('node_modules'))
-    this.#env = {
-      ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !fromRunner.test(name))),
-      PATH: [nodeBin, ...systemPath].join(delimiter),
-      NO_COLOR: '1',
-      npm_config_audit: 'false',
-      npm_config_prefer_offline: 'true',
-    }
-  }
-
-  read(name: string): string {
-    return readFileSync(join(this.cwd, name), 'utf8')
-  }
-
-  write(name: string, text: string): void {
-    writeFileSync(join(this.cwd, name), text)
-  }
-
-  /** Resolves to the trimmed standard output; rejects with all output if the command fails. */
-  run(command: string): Promise<string> {
-    return new Promise((resolve, reject) => {
-      execFile(
-        'sh',
-        ['-ec', command],
-        { cwd: this.cwd, env: this.#env, timeout: 280_000 },
-        (error, stdout) =>
-          error === null ? resolve(stdout.trim()) : reject(new Error(`${error.message}\n${stdout}`)),
-      )
-    })
-  }
-
+class Shell extends BaseShell {
   /** Runs a broker until the test ends. Resolves when it accepts clients. */
   async serve(command: string): Promise<{ bootstrap: string; output: () => string }> {
     const child = spawn('sh', ['-c', `${command} --listen 127.0.0.1:0 2>&1`], {
       cwd: this.cwd,
-      env: this.#env,
+      env: this.env,
       detached: true,
     })
     const closed = once(child, 'close')
@@ -104,11 +62,21 @@ function testingExample(markdown: string): string {
   )
 }
 
-async function compile(shell: Shell, module: string, files: string[]): Promise<void> {
-  const options = `--strict --target es2022 --lib es2022 --typeRoots ${tools}/node_modules/@types --types node`
-  await shell.run(
-    `node ${tools}/node_modules/typescript/bin/tsc ${options} --module ${module} ${files.join(' ')}`,
-  )
+/** The compiler's output, by file name and source. It does not depend on the version of Node.js, so each is compiled once. */
+const compiled = new Map<string, string>()
+
+/** Writes `program` to each of `files`, and its JavaScript beside it. */
+async function compile(shell: Shell, module: string, files: string[], program: string): Promise<void> {
+  const outputs = files.map((file) => file.replace(/ts$/, 'js'))
+  if (!outputs.every((output) => compiled.has(output + program))) {
+    for (const file of files) shell.write(file, program)
+    const options = `--strict --target es2022 --lib es2022 --skipDefaultLibCheck --typeRoots ${tools}/node_modules/@types --types node`
+    await shell.run(
+      `node ${tools}/node_modules/typescript/bin/tsc ${options} --module ${module} ${files.join(' ')}`,
+    )
+    for (const output of outputs) compiled.set(output + program, shell.read(output))
+  }
+  for (const output of outputs) shell.write(output, compiled.get(output + program))
 }
 
 async function expectWithinBudget(shell: Shell, budget: typeof SLUICE_BUDGET): Promise<void> {
@@ -136,12 +104,10 @@ async function expectRoundTrip(
 }
 
 beforeAll(async () => {
-  const platform = `${process.platform}-${process.arch}`
-  const nodePackage = platform === 'darwin-arm64' ? `node-bin-${platform}` : `node-${platform}`
   const toolShell = new Shell(tools, currentNodeBin)
   toolShell.write('package.json', '{}')
   await toolShell.run(
-    `npm install --ignore-scripts oldest-node@npm:${nodePackage}@${OLDEST_NODE} jest@30 typescript@5.9 @types/node@20`,
+    `npm install --ignore-scripts ${OLDEST_NODE_PACKAGE} jest@30 typescript@5.9 @types/node@20`,
   )
 
   // Copies the working tree, so that uncommitted changes are tested too.
@@ -178,8 +144,9 @@ describe(`a checkout on Node.js ${OLDEST_NODE}`, () => {
   })
 
   it('runs tests that need Node.js 24 with npm test', async () => {
+    // The flag skips only `pretest`, the same build that `npm start` has run.
     const output = await new Shell(clone, oldestNodeBin).run(
-      'npm test -- test/runtime/es2024-fallbacks.test.ts',
+      'npm test --ignore-scripts -- test/runtime/es2024-fallbacks.test.ts',
     )
     expect(output).toMatch(/Test Files +1 passed/)
   })
@@ -292,19 +259,22 @@ describe.each([
     ])('has types for --module %s in %j', async (module, files) => {
       await using cluster = await startCluster({ topics: ['sizes'] })
       const program = `import { Client, defineTopic, serializers } from 'sluice-client'
+        import { Kafka } from 'sluice-client/kafkajs'
         const sizes = defineTopic('sizes', { value: serializers.json<{ nodes: number }>() })
         // @ts-expect-error
         const mistyped = (client: Client) => client.producer().send(sizes, { value: { nodes: 'one' } })
         async function main() {
-          await using client = new Client({ bootstrap: '${cluster.bootstrap}' })
+          await using client = new Client({ bootstrap: process.argv[2] })
+          const admin = new Kafka({ brokers: [process.argv[2]] }).admin()
+          await admin.listTopics().finally(admin.disconnect)
           const { brokers } = await client.admin.describeCluster()
           await client.producer().send(sizes, { value: { nodes: brokers.length } })
           console.log(brokers.length)
         }
         void main()`
-      for (const file of files) shell.write(file, program)
-      await compile(shell, module, files)
-      for (const file of files) expect(await shell.run(`node ${file.replace(/ts$/, 'js')}`)).toBe('1')
+      await compile(shell, module, files, program)
+      for (const file of files)
+        expect(await shell.run(`node ${file.replace(/ts$/, 'js')} ${cluster.bootstrap}`)).toBe('1')
     })
   })
 
@@ -363,6 +333,10 @@ describe.each([
         testingExample(readFileSync(join(ROOT, 'docs/build/testing.md'), 'utf8')),
       )
       shell.write(
+        'replacement.test.js',
+        shell.read('example.test.js').replace("'kafkajs'", "'sluice/kafkajs'"),
+      )
+      shell.write(
         'on-disk.test.js',
         `const { startCluster } = require('sluice/testing')
         test.each(['gzip', 'snappy', 'lz4', 'zstd'])('recompresses to %s on disk and restarts', async (codec) => {
@@ -397,7 +371,7 @@ describe.each([
       const report = await shell.run(
         `node ${tools}/node_modules/jest/bin/jest.js --json --runInBand --testTimeout 60000`,
       )
-      expect(JSON.parse(report)).toMatchObject({ numPassedTests: 13, numFailedTests: 0 })
+      expect(JSON.parse(report)).toMatchObject({ numPassedTests: 14, numFailedTests: 0 })
     })
 
     it.each([
@@ -405,12 +379,14 @@ describe.each([
       ['node16', ['types.cts', 'types.mts']],
     ])('has types for --module %s in %j', async (module, files) => {
       const program = `import { Client, defineTopic, serializers } from 'sluice/client'
+        import { Kafka, logLevel } from 'sluice/kafkajs'
         import { StreamsBuilder } from 'sluice/streams'
         import { startCluster } from 'sluice/testing'
         async function main() {
           await using cluster = await startCluster({ nodes: 3 })
           await using client = new Client({ bootstrap: cluster.bootstrap })
           const sizes = defineTopic('sizes', { value: serializers.json<{ nodes: number }>() })
+          new Kafka({ brokers: [...cluster.bootstrap], logLevel: logLevel.WARN }).logger().info('hidden')
           new StreamsBuilder().stream(sizes).nonNull().mapValues(({ nodes }) => nodes.toFixed())
           const { brokers } = await client.admin.describeCluster()
           await client.producer().send(sizes, { value: { nodes: brokers.length } })
@@ -421,8 +397,7 @@ describe.each([
           })
         }
         void main()`
-      for (const file of files) shell.write(file, program)
-      await compile(shell, module, files)
+      await compile(shell, module, files, program)
       for (const file of files) expect(await shell.run(`node ${file.replace(/ts$/, 'js')}`)).toBe('3')
     })
   })

@@ -1,0 +1,50 @@
+/** Runs commands as a user would, outside the checkout. */
+import { execFile } from 'node:child_process'
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { delimiter, dirname, join } from 'node:path'
+
+const PLATFORM = `${process.platform}-${process.arch}`
+
+export const OLDEST_NODE = '20.19.0'
+/** An argument of `npm install`, which puts that Node.js in node_modules/oldest-node/bin. */
+export const OLDEST_NODE_PACKAGE = `oldest-node@npm:node-${PLATFORM === 'darwin-arm64' ? 'bin-' : ''}${PLATFORM}@${OLDEST_NODE}`
+
+/** A user's shell: its own directory and Node.js, and nothing from the npm script that runs this test. */
+export class Shell {
+  readonly cwd: string
+  readonly env: NodeJS.ProcessEnv
+
+  constructor(cwd: string, nodeBin = dirname(process.execPath)) {
+    this.cwd = cwd
+    mkdirSync(cwd, { recursive: true })
+    const fromRunner =
+      /^(npm_(?!config_(registry|cache|userconfig))|NODE_(ENV|OPTIONS|COMPILE_CACHE)$|GIT_|FORCE_COLOR)/
+    const systemPath = (process.env.PATH ?? '')
+      .split(delimiter)
+      .filter((entry) => !entry.includes('node_modules'))
+    this.env = {
+      ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !fromRunner.test(name))),
+      PATH: [nodeBin, ...systemPath].join(delimiter),
+      NO_COLOR: '1',
+      npm_config_audit: 'false',
+      npm_config_prefer_offline: 'true',
+    }
+  }
+
+  read(name: string): string {
+    return readFileSync(join(this.cwd, name), 'utf8')
+  }
+
+  write(name: string, text: string): void {
+    writeFileSync(join(this.cwd, name), text)
+  }
+
+  /** Resolves to the trimmed standard output; rejects with all output if the command fails. */
+  run(command: string): Promise<string> {
+    return new Promise((resolve, reject) => {
+      execFile('sh', ['-ec', command], { cwd: this.cwd, env: this.env, timeout: 280_000 }, (error, stdout) =>
+        error === null ? resolve(stdout.trim()) : reject(new Error(`${error.message}\n${stdout}`)),
+      )
+    })
+  }
+}
