@@ -55,8 +55,21 @@ export interface ConnectionEvents {
   REQUEST_QUEUE_SIZE: RequestQueueSizeEvent
 }
 
-/** The type of `on`. */
-export type AddListener<Names extends Record<keyof Types, string>, Types> = <Name extends Names[keyof Types]>(
+/** The type of `on`. Only with an overload for each event is it assignable to the one that kafkajs declares. */
+export type AddListener<Names extends Record<keyof Types, string>, Types> = AddAnyListener<Names, Types> &
+  Intersection<
+    {
+      [Key in keyof Types]: (name: Names[Key], listener: (event: Types[Key]) => void) => () => void
+    }[keyof Types]
+  >
+
+type Intersection<Union> = (Union extends unknown ? (member: Union) => void : never) extends (
+  all: infer All,
+) => void
+  ? All
+  : never
+
+type AddAnyListener<Names extends Record<keyof Types, string>, Types> = <Name extends Names[keyof Types]>(
   name: Name,
   listener: (
     event: { [Key in keyof Types]: Names[Key] extends Name ? Types[Key] : never }[keyof Types],
