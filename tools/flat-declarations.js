@@ -121,7 +121,6 @@ function print(module, root, include) {
 /** A declaration in `entryFile` replaces every other of the same name. All must lie in that file's directory or below. */
 export function flattenDeclarations(entryFile) {
   const entry = new Module(entryFile)
-  const exported = new Set(entry.exportedNames())
   const origins = new Map()
   const imports = []
   const declarations = []
@@ -138,8 +137,8 @@ export function flattenDeclarations(entryFile) {
     if (!origin.startsWith(dirname(entryFile)))
       throw new Error(`${referrer.file} exposes ${name} of ${origin}`)
 
-    const add = (statement, text) =>
-      declarations.push(`${module.docOf(statement)}${exported.has(name) ? 'export ' : ''}${text}`)
+    // Helper types are exported too, because a program that emits declarations must be able to name what it infers.
+    const add = (statement, text) => declarations.push(`${module.docOf(statement)}export ${text}`)
     const asEnum = enumOf(name, statements)
     if (asEnum) add(statements[0], asEnum)
     else
@@ -147,7 +146,6 @@ export function flattenDeclarations(entryFile) {
         add(statement, print(module, statement.declaration ?? statement, include))
   }
 
-  for (const name of exported) include(entry, name)
-  // Without the empty export, a declaration file exports all its names.
-  return `${['/// <reference types="node" />', imports.join('\n'), ...declarations, 'export {};'].join('\n\n')}\n`
+  for (const name of entry.exportedNames()) include(entry, name)
+  return `${['/// <reference types="node" />', imports.join('\n'), ...declarations].join('\n\n')}\n`
 }

@@ -11,7 +11,7 @@ export interface ITopicMetadata {
   partitions: PartitionMetadata[]
 }
 
-export interface ClusterDescription {
+export type ClusterDescription = {
   clusterId: string
   controller: number | null
   brokers: { nodeId: number; host: string; port: number }[]

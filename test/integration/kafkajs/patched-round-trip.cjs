@@ -16,16 +16,20 @@ function patch(path, wrap) {
   require.cache[file].exports = wrapped
 }
 
-patch('consumer/runner.js', (Runner) => class extends Runner {
-  constructor(options) {
-    const { eachMessage } = options
-    options.eachMessage = (payload) => {
-      calls.push(`eachMessage ${payload.message.value}`)
-      return eachMessage(payload)
-    }
-    super(options)
-  }
-})
+patch(
+  'consumer/runner.js',
+  (Runner) =>
+    class extends Runner {
+      constructor(options) {
+        const { eachMessage } = options
+        options.eachMessage = (payload) => {
+          calls.push(`eachMessage ${payload.message.value}`)
+          return eachMessage(payload)
+        }
+        super(options)
+      }
+    },
+)
 
 const clusters = {}
 for (const role of ['producer', 'consumer'])
@@ -35,18 +39,25 @@ for (const role of ['producer', 'consumer'])
   })
 const recordClusterId = (role) => calls.push(`${role} of ${clusters[role].brokerPool.metadata.clusterId}`)
 
-patch('index.js', (Base) => class extends Base {
-  constructor(config) {
-    super(config)
-    calls.push(`new ${Base.name}`)
-  }
-})
+patch(
+  'index.js',
+  (Base) =>
+    class extends Base {
+      constructor(config) {
+        super(config)
+        calls.push(`new ${Base.name}`)
+      }
+    },
+)
 
 async function main() {
   const { CompressionTypes, Kafka, logLevel } = require('kafkajs')
   const socketFactory = require('kafkajs/src/network/socketFactory')()
   // Some containers for dependency injection hand out proxies.
-  const kafka = new Proxy(new Kafka({ brokers: [process.argv[2]], logLevel: logLevel.NOTHING, socketFactory }), {})
+  const kafka = new Proxy(
+    new Kafka({ brokers: [process.argv[2]], logLevel: logLevel.NOTHING, socketFactory }),
+    {},
+  )
   const records = (value) => ({ topic: 'orders', messages: [{ value, partition: 0 }] })
 
   const producer = kafka.producer({ transactionalId: 'checkout', idempotent: true })
@@ -62,7 +73,9 @@ async function main() {
 
   const { subscribe, run, disconnect } = kafka.consumer({ groupId: 'billing' })
   await subscribe({ topic: 'orders', fromBeginning: true })
-  await new Promise((resolve) => run({ eachMessage: async ({ message }) => String(message.value) === 'c' && resolve() }))
+  await new Promise((resolve) =>
+    run({ eachMessage: async ({ message }) => String(message.value) === 'c' && resolve() }),
+  )
   recordClusterId('consumer')
   await disconnect()
 

@@ -134,6 +134,11 @@ export async function configure(admin: Admin): Promise<void> {
   return admin.alterConfigs({ validateOnly: false, resources })
 }
 
+// Its own declarations must be able to name the inferred type.
+export const copies = (admin: Admin, consumer: Consumer) => [{ ...admin }, { ...consumer }] as const
+
+export const health = (admin: Admin): Promise<Record<string, unknown>> => admin.describeCluster()
+
 export class SharedKafka extends Kafka {
   override producer(): Producer {
     return super.producer({ idempotent: true })
