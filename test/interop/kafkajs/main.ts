@@ -13,6 +13,7 @@ import { PROJECTS } from './projects.ts'
 
 const ROOT = resolve(import.meta.dirname, '../../..')
 const README = readFileSync(join(ROOT, 'tools/kafkajs-package/README.md'), 'utf8')
+const YARN_CONFIG = 'ignore-scripts true\nignore-engines true\ndisable-self-update-check true\n'
 
 const { values: options } = parseArgs({
   options: {
@@ -35,10 +36,7 @@ async function install({ name, dependencies }, manager: string): Promise<Shell> 
   cpSync(join(import.meta.dirname, 'programs'), shell.cwd, { recursive: true })
   shell.write('package.json', JSON.stringify({ dependencies: { ...dependencies, kafkajs: '2.2.4' } }))
   shell.write('.npmrc', 'ignore-scripts=true\n')
-  shell.write(
-    '.yarnrc',
-    `ignore-scripts true\nignore-engines true\nregistry "${await shell.run('npm config get registry')}"\n`,
-  )
+  shell.write('.yarnrc', `${YARN_CONFIG}registry "${await shell.run('npm config get registry')}"\n`)
   await shell.run(`${manager} install`)
   return shell
 }
