@@ -1,6 +1,6 @@
 /** What the CLI, Streams, the services and the simulator need of the client beyond `index.ts`. It is not public. */
 
-export { type ErrorName, errorCode, errorName, isRetriable } from '../protocol/errors.ts'
+export { type ErrorName, errorCode, isRetriable } from '../protocol/errors.ts'
 export { codecOfCode, compress, decompress } from '../protocol/records/compression.ts'
 export { abortable, sharedAbortController } from './abort.ts'
 export { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from './admin/acl-names.ts'
