@@ -11,11 +11,18 @@ async function createLag() {
   const kafka = new Kafka({ brokers })
   const producer = kafka.producer()
   await producer.connect()
-  await producer.send({ topic: 'orders', messages: [0, 0, 0, 1].map((partition) => ({ partition, value: 'tea' })) })
+  await producer.send({
+    topic: 'orders',
+    messages: [0, 0, 0, 1].map((partition) => ({ partition, value: 'tea' })),
+  })
   await producer.disconnect()
 
   const admin = kafka.admin()
-  await admin.setOffsets({ groupId: 'billing', topic: 'orders', partitions: [0, 1].map((partition) => ({ partition, offset: '1' })) })
+  await admin.setOffsets({
+    groupId: 'billing',
+    topic: 'orders',
+    partitions: [0, 1].map((partition) => ({ partition, offset: '1' })),
+  })
   await admin.disconnect()
 }
 

@@ -9,7 +9,14 @@ const directory = dirname(process.env.RESULT_FILE)
 
 async function esbuild(name, options) {
   const outfile = join(directory, name)
-  const { warnings } = await require('esbuild').build({ entryPoints: [entry], outfile, bundle: true, minify: true, platform: 'node', ...options })
+  const { warnings } = await require('esbuild').build({
+    entryPoints: [entry],
+    outfile,
+    bundle: true,
+    minify: true,
+    platform: 'node',
+    ...options,
+  })
   return { file: outfile, warnings }
 }
 
@@ -19,12 +26,22 @@ const BUNDLERS = {
   'esbuild-esm': () =>
     esbuild('bundle.mjs', {
       format: 'esm',
-      banner: { js: 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);' },
+      banner: {
+        js: 'import { createRequire } from "node:module"; const require = createRequire(import.meta.url);',
+      },
     }),
   async webpack() {
     const output = { path: directory, filename: 'bundle.cjs', library: { type: 'commonjs2' } }
-    const { compilation } = await promisify(require('webpack'))({ entry, output, mode: 'production', target: 'node' })
-    return { file: join(directory, output.filename), warnings: [...compilation.errors, ...compilation.warnings].map(String) }
+    const { compilation } = await promisify(require('webpack'))({
+      entry,
+      output,
+      mode: 'production',
+      target: 'node',
+    })
+    return {
+      file: join(directory, output.filename),
+      warnings: [...compilation.errors, ...compilation.warnings].map(String),
+    }
   },
 }
 

@@ -27,7 +27,8 @@ report(async () => {
   })
 
   await broker.start()
-  for (const item of ['tea', 'coffee', 'milk']) await broker.sendToChannel('orders', { item }, { key: 'alice' })
+  for (const item of ['tea', 'coffee', 'milk'])
+    await broker.sendToChannel('orders', { item }, { key: 'alice' })
   await until(() => deadLetters.length > 0)
   await broker.stop()
   return { attempts, deadLetters }

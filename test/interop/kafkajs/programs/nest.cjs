@@ -25,7 +25,14 @@ class Calculator {
     await context.getHeartbeat()()
     const message = context.getMessage()
     const { key, headers, offset } = message
-    events.push({ order, key, headers, offset, partition: context.getPartition(), fields: Object.keys(message).sort() })
+    events.push({
+      order,
+      key,
+      headers,
+      offset,
+      partition: context.getPartition(),
+      fields: Object.keys(message).sort(),
+    })
   }
 }
 
@@ -59,7 +66,10 @@ async function connectClient() {
 const request = (client, pattern, numbers) => lastValueFrom(client.send(pattern, { numbers }).pipe(toArray()))
 
 report(async () => {
-  const service = await NestFactory.createMicroservice(Application, { transport: nest.Transport.KAFKA, options: options() })
+  const service = await NestFactory.createMicroservice(Application, {
+    transport: nest.Transport.KAFKA,
+    options: options(),
+  })
   await service.listen()
   const first = await connectClient()
   assert.deepEqual(await request(first, 'sum', [1, 2]), [{ sum: 3 }])

@@ -12,5 +12,9 @@ report(async () => {
   await workload((role, client) => exporter[`monitorKafkaJS${role}`](client, registry))
   return (await registry.getMetricsAsJSON())
     .filter(({ name, values }) => values.length > 0 && !OCCASIONAL.test(name))
-    .map(({ name, values: [{ labels, value }] }) => ({ name, labels: Object.keys(labels), isNumber: Number.isFinite(value) }))
+    .map(({ name, values: [{ labels, value }] }) => ({
+      name,
+      labels: Object.keys(labels),
+      isNumber: Number.isFinite(value),
+    }))
 })

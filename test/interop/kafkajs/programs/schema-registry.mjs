@@ -5,7 +5,12 @@ import { Kafka } from 'kafkajs'
 import { brokers, report, until } from './support.cjs'
 
 const SCHEMAS = {
-  AVRO: JSON.stringify({ type: 'record', name: 'Order', namespace: 'shop', fields: [{ name: 'item', type: 'string' }] }),
+  AVRO: JSON.stringify({
+    type: 'record',
+    name: 'Order',
+    namespace: 'shop',
+    fields: [{ name: 'item', type: 'string' }],
+  }),
   JSON: JSON.stringify({ type: 'object', properties: { item: { type: 'string' } } }),
   PROTOBUF: 'syntax = "proto3"; package shop; message Order { string item = 1; }',
 }
@@ -17,7 +22,10 @@ await report(async () => {
   await producer.connect()
   for (const [type, schema] of Object.entries(SCHEMAS)) {
     const { id } = await writer.register({ type, schema }, { subject: type })
-    await producer.send({ topic: 'orders', messages: [{ key: 'alice', value: await writer.encode(id, { item: type }) }] })
+    await producer.send({
+      topic: 'orders',
+      messages: [{ key: 'alice', value: await writer.encode(id, { item: type }) }],
+    })
   }
 
   const orders = []
@@ -28,6 +36,9 @@ await report(async () => {
   await until(() => orders.length === 3)
 
   await Promise.all([producer.disconnect(), consumer.disconnect()])
-  assert.deepEqual(orders.map(({ item }) => item), Object.keys(SCHEMAS))
+  assert.deepEqual(
+    orders.map(({ item }) => item),
+    Object.keys(SCHEMAS),
+  )
   return orders
 })

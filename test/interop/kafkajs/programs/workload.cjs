@@ -3,7 +3,10 @@ const assert = require('node:assert/strict')
 const { CompressionTypes, Kafka } = require('kafkajs')
 const { brokers, until } = require('./support.cjs')
 
-const records = (topic, ...keys) => ({ topic, messages: keys.map((key) => ({ key, value: 'tea', partition: 0 })) })
+const records = (topic, ...keys) => ({
+  topic,
+  messages: keys.map((key) => ({ key, value: 'tea', partition: 0 })),
+})
 
 async function produce(kafka, observe) {
   const producer = kafka.producer()
@@ -11,7 +14,12 @@ async function produce(kafka, observe) {
   await producer.connect()
   await producer.send({ ...records('orders', 'a', 'b'), compression: CompressionTypes.GZIP })
   await producer.sendBatch({ topicMessages: [records('orders', 'c'), records('invoices', 'd', 'e')] })
-  await assert.rejects(producer.send({ topic: 'orders', messages: [{ key: 'large', partition: 0, value: 'x'.repeat(2_000_000) }] }))
+  await assert.rejects(
+    producer.send({
+      topic: 'orders',
+      messages: [{ key: 'large', partition: 0, value: 'x'.repeat(2_000_000) }],
+    }),
+  )
   await producer.disconnect()
 
   const transactional = kafka.producer({ transactionalId: 'checkout', idempotent: true })
