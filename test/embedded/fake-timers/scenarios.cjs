@@ -19,7 +19,9 @@ module.exports = {
 
     const consumer = kafka.consumer({ groupId: 'g', maxWaitTimeInMs: 20 })
     await consumer.subscribe({ topic: 't', fromBeginning: true })
-    const { message } = await new Promise((resolve) => consumer.run({ eachMessage: async (one) => resolve(one) }))
+    const { message } = await new Promise((resolve) =>
+      consumer.run({ eachMessage: async (one) => resolve(one) }),
+    )
     await Promise.all([producer.disconnect(), consumer.disconnect()])
     await cluster.close()
     assert.equal(String(message.value), 'v')
