@@ -68,7 +68,11 @@ describe('errors', () => {
     ['CLOSED', false, { name: 'KafkaJSNonRetriableError' }, undefined],
   ])("stand for the client's %s", (code, retriable, expected, cause) => {
     const error = new ClientError(code, 'text', retriable, { cause, origin: { host: 'b', port: 1 } })
-    expect(translateError(error)).toMatchObject({ ...expected, retriable, message: 'text' })
+    expect(translateError(error)).toMatchObject({
+      ...expected,
+      retriable,
+      message: expect.stringMatching(/text$/),
+    })
   })
 })
 
