@@ -219,6 +219,7 @@ export class BrokerConnection {
     this.#session = new Session({
       broker: { host: this.host, port: this.port },
       marginMs: this.#options.reauthenticationMarginMs ?? 0,
+      timeoutMs: this.#options.requestTimeoutMs,
       sasl,
       world: { clock: this.#clock, random },
       request: (api, body) =>
@@ -411,6 +412,7 @@ export class BrokerConnection {
       pending.onError(error)
     }
     this.#pending.clear()
+    this.#session?.onConnectionLost(error)
     this.#throttle.release()
     this.#onLost()
     if (!this.#isEstablished) return

@@ -7,7 +7,12 @@
 import { messageOf } from '../../common/errors.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Random } from '../../runtime/random.ts'
-import { authenticate, authenticateCustom, type SaslRequest } from '../../security/sasl/authenticate.ts'
+import {
+  authenticate,
+  authenticateCustom,
+  type SaslRequest,
+  type SaslSession,
+} from '../../security/sasl/authenticate.ts'
 import { SaslError } from '../../security/sasl/sasl-error.ts'
 import type { CustomSaslOptions, SaslOptions } from '../../security/sasl/sasl-options.ts'
 import { ClientError } from '../client-error.ts'
@@ -17,6 +22,8 @@ export interface SessionOptions {
   readonly broker: Address
   /** Renews at least this long before the session ends, but not in its first half. */
   readonly marginMs: number
+  /** Limits a whole login, because the application's provider may never return. */
+  readonly timeoutMs: number
   readonly sasl: SaslOptions | CustomSaslOptions
   readonly world: { readonly clock: Clock; readonly random: Random }
   /** Bypasses the session. */
@@ -34,6 +41,7 @@ export class Session {
   #renewAtMs = Number.POSITIVE_INFINITY
   /** Not null during a re-authentication. */
   #waiting: (() => void)[] | null = null
+  #failLogin: ((error: Error) => void) | undefined
 
   constructor(options: SessionOptions) {
     this.#options = options
@@ -41,12 +49,10 @@ export class Session {
 
   /** Rejects with a `ClientError`, which is not retriable if the credentials were refused. */
   async logIn(): Promise<void> {
-    const { broker, marginMs, sasl, world, request } = this.#options
+    const { broker, marginMs, world } = this.#options
     const startMs = world.clock.monotonicMs()
     try {
-      const { sessionLifetimeMs } = await ('authenticate' in sasl
-        ? authenticateCustom(request, sasl, broker)
-        : authenticate(request, sasl, world))
+      const { sessionLifetimeMs } = await this.#authenticate()
       const share = (RENEW_PERCENT_MIN + world.random.below(RENEW_PERCENT_JITTER)) / 100
       const latestMs = Math.max(sessionLifetimeMs / 2, sessionLifetimeMs - marginMs)
       const usableMs = Math.min(share * sessionLifetimeMs, latestMs)
@@ -70,6 +76,31 @@ export class Session {
     }
     const waiting = this.#waiting
     return new Promise((resolve) => waiting.push(() => resolve(send())))
+  }
+
+  /** Ends a login that waits for its provider. */
+  onConnectionLost(error: ClientError): void {
+    this.#failLogin?.(error)
+  }
+
+  #authenticate(): Promise<SaslSession> {
+    const { broker, timeoutMs, sasl, world, request } = this.#options
+    const { clock } = world
+    const { promise, resolve, reject } = Promise.withResolvers<SaslSession>()
+    let timer = clock.schedule(timeoutMs, () => reject(new Error(`the login took more than ${timeoutMs} ms`)))
+    // A broker closes the connection right after a refusal, and the caller must receive the refusal.
+    this.#failLogin = (error) => {
+      timer.cancel()
+      timer = clock.schedule(0, () => reject(error))
+    }
+
+    const login =
+      'authenticate' in sasl ? authenticateCustom(request, sasl, broker) : authenticate(request, sasl, world)
+    login.then(resolve, reject)
+    return promise.finally(() => {
+      timer.cancel()
+      this.#failLogin = undefined
+    })
   }
 
   async #renew(waiting: readonly (() => void)[]): Promise<void> {

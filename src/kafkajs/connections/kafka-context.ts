@@ -19,7 +19,7 @@ export interface KafkaConfig {
   socketFactory?: ISocketFactory
   /** Default: 1,000. */
   connectionTimeout?: number
-  /** Has no effect: `requestTimeout` also limits each step of a login. */
+  /** Has no effect: `requestTimeout` also limits a login. */
   authenticationTimeout?: number
   /** Logs in again at least this long before a SASL session ends. Default: 10,000. */
   reauthenticationThreshold?: number

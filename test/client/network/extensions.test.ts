@@ -1,4 +1,4 @@
-import { expect, it } from 'vitest'
+import { expect, it, vi } from 'vitest'
 import { Client } from '../../../src/client/index.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
 
@@ -27,6 +27,30 @@ it('logs in with a custom mechanism', async () => {
   }
   expect(await logIn('secret')).toEqual([])
   await expect(logIn('wrong')).rejects.toMatchObject({ code: 'SASL_AUTHENTICATION_FAILED' })
+})
+
+it('repeats a login whose provider hangs, and does not wait for one when it closes', async () => {
+  await using cluster = await startCluster({ users: { ada: 'secret' } })
+  const clientWith = (authenticate, requestTimeoutMs: number) =>
+    new Client({
+      bootstrap: cluster.bootstrap,
+      requestTimeoutMs,
+      customSasl: { mechanism: 'plain', authenticate },
+    })
+  const hang = () => new Promise(() => {})
+
+  const hangsOnce = vi
+    .fn(({ exchange }) => exchange(Buffer.from('\0ada\0secret')))
+    .mockImplementationOnce(hang)
+  await using client = clientWith(hangsOnce, 500)
+  expect(await client.admin.listTopics()).toEqual([])
+
+  const hangs = vi.fn(hang)
+  const stuck = clientWith(hangs, 600_000)
+  const listing = stuck.admin.listTopics().catch(({ code }) => code)
+  await vi.waitUntil(() => hangs.mock.calls.length, 30_000)
+  await stuck.close()
+  expect(await listing).toBe('CLOSED')
 })
 
 it.each([

@@ -57,6 +57,7 @@ describe('a SASL session', () => {
     const session = new Session({
       broker: { host: 'b', port: 1 },
       marginMs,
+      timeoutMs: 30_000,
       sasl,
       world: { clock, random: { below: () => 5 } },
       async request({ name }) {
