@@ -458,6 +458,7 @@ export class Cluster {
 
   async close(): Promise<void> {
     this.#closed = true
+    this.#bootstrap.close()
     for (const end of this.#pauses) end()
     await Promise.all([this.#pool, ...this.#lanePools].map((pool) => pool.close()))
   }
@@ -498,7 +499,7 @@ export class Cluster {
 
   async #discover(): Promise<void> {
     try {
-      await this.#bootstrap.discover()
+      await this.#bootstrap.discover(this.world.clock, this.#connectionOptions.requestTimeoutMs)
     } catch (error) {
       // The known brokers may be back, although the discovery service is not.
       if (this.#bootstrap.addresses.length === 0) throw error

@@ -1,5 +1,6 @@
 /** The addresses at which a client looks for its cluster: a fixed list, or those that the application discovers. */
 import { messageOf } from '../../common/errors.ts'
+import type { Clock } from '../../runtime/clock.ts'
 import { ClientError } from '../client-error.ts'
 import { type Address, parseAddress } from './address.ts'
 
@@ -10,6 +11,8 @@ export class Bootstrap {
   #addresses: readonly Address[]
   #isStale = false
   #discovering: Promise<void> | null = null
+  #abandon: ((error: Error) => void) | undefined
+  #closed: ClientError | null = null
 
   constructor(addresses: readonly string[], discover: Discover | undefined) {
     this.#addresses = addresses.map(parseAddress)
@@ -31,22 +34,37 @@ export class Bootstrap {
   }
 
   /** Concurrent callers share one call of the application's function. */
-  discover(): Promise<void> {
-    this.#discovering ??= this.#replace().finally(() => {
+  discover(clock: Clock, timeoutMs: number): Promise<void> {
+    this.#discovering ??= this.#replace(clock, timeoutMs).finally(() => {
       this.#discovering = null
       this.#isStale = this.#addresses.length === 0
     })
     return this.#discovering
   }
 
-  async #replace(): Promise<void> {
+  /** Stops waiting for the application's function. */
+  close(): void {
+    this.#closed = new ClientError('CLOSED', 'the client is closed', false)
+    this.#abandon?.(this.#closed)
+  }
+
+  async #replace(clock: Clock, timeoutMs: number): Promise<void> {
+    if (this.#closed !== null) throw this.#closed
+    const { promise: abandoned, reject } = Promise.withResolvers<never>()
+    const timer = clock.schedule(timeoutMs, () => reject(new Error(`no result within ${timeoutMs} ms`)))
+    this.#abandon = reject
+
     let found: unknown
     try {
-      found = await this.#discover?.()
+      found = await Promise.race([this.#discover?.(), abandoned])
     } catch (cause) {
+      if (this.#closed !== null) throw this.#closed
       throw new ClientError('CONNECTION_FAILED', `cannot discover the brokers: ${messageOf(cause)}`, true, {
         cause,
       })
+    } finally {
+      timer.cancel()
+      this.#abandon = undefined
     }
     if (!Array.isArray(found) || found.length === 0 || found.some((one) => typeof one !== 'string'))
       throw new ClientError('INVALID_OPTION', 'the brokers must be a non-empty array of host:port', false)

@@ -15,6 +15,23 @@ it('discovers brokers at first, and then only while none can be reached', async 
   expect(await client.admin.listTopics()).toEqual(['second'])
 })
 
+it('repeats a discovery that hangs, and does not wait for one when it closes', async () => {
+  await using cluster = await startCluster()
+  const results = [new Promise(() => {}), cluster.bootstrap]
+  await using client = new Client({
+    bootstrap: [],
+    discoverBrokers: () => results.shift(),
+    requestTimeoutMs: 500,
+  })
+  expect(await client.admin.listTopics()).toEqual([])
+
+  const discoverBrokers = () => new Promise(() => {})
+  const stuck = new Client({ bootstrap: [], discoverBrokers, requestTimeoutMs: 600_000 })
+  const listing = stuck.admin.listTopics().catch(({ code }) => code)
+  await stuck.close()
+  expect(await listing).toBe('CLOSED')
+})
+
 it('logs in with a custom mechanism', async () => {
   await using cluster = await startCluster({ users: { ada: 'secret' } })
   const logIn = async (password: string) => {
