@@ -3,7 +3,7 @@ import { Duplex } from 'node:stream'
 import { describe, expect, it } from 'vitest'
 import { loginOptionsOf } from '../../src/kafkajs/connections/sasl.ts'
 import { IdentityProvider } from '../security/sasl/identity-provider.ts'
-import { retryOf } from './support/consumers.ts'
+import { memberOf, once, retryOf, topicWith } from './support/consumers.ts'
 import { compare, outcomeOf, runOn, runOnBoth, until } from './support/differential.ts'
 
 /** Connects, and makes one call. */
@@ -167,6 +167,31 @@ describe.concurrent('SASL', () => {
       return [await attempt(stage, { sasl: { mechanism: 'plain', authenticationProvider } }), seen]
     }, USERS),
   )
+
+  it('restarts a consumer although its provider fails meanwhile, unlike kafkajs', async () => {
+    const results = await runOnBoth(async (stage) => {
+      const fail = () => Promise.reject(new Error('down'))
+      const failOnce = once(fail)
+      let hasCrashed = false
+      const authenticationProvider = ({ saslAuthenticate }) => ({
+        async authenticate() {
+          if (hasCrashed) await failOnce()
+          await saslAuthenticate({ request: { encode: () => Buffer.from('\0\0\0\x0b\0ada\0secret') } })
+        },
+      })
+      const kafka = stage.kafka({ sasl: { mechanism: 'plain', authenticationProvider } })
+      const member = await memberOf(stage, await topicWith(stage, [1]), { kafka, retry: retryOf(0) })
+      member.consumer.on(member.consumer.events.CRASH, () => {
+        hasCrashed = true
+      })
+      await member.run(once(fail))
+      await until(
+        () => member.offsets.length === 2 || member.payloads('CRASH').some(({ restart }) => !restart),
+      )
+      return member.offsets
+    }, USERS)
+    expect(results).toEqual({ kafkajs: [0], replacement: [0, 0] })
+  })
 
   it('logs in with the token of an oauthBearerProvider', async ({ onTestFinished }) => {
     const provider = await IdentityProvider.start()

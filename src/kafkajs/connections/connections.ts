@@ -96,10 +96,10 @@ export class Connections {
   }
 
   /** Resolves when a broker has accepted a connection, and emits CONNECT. Only the `Kafka`'s own `retry` applies. */
-  async connect(): Promise<void> {
+  async connect({ retriesProvider = false } = {}): Promise<void> {
     await this.retrying(
       (cluster) => cluster.connection(null),
-      (error) => isRetriableError(error) && !(error instanceof ProviderError),
+      (error) => isRetriableError(error) && (retriesProvider || !(error instanceof ProviderError)),
       new RetryPolicy(this.kafka.config.retry ?? {}, this.world.random),
     )
     this.emitter.emit(this.#events.CONNECT)

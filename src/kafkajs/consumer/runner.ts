@@ -104,7 +104,8 @@ export class Runner implements DispatcherHost {
     connections.onDiagnostic = (event, message) => this.#reporter.onDiagnostic(event, message)
     connections.kafka.offsetsListeners.add(this.#onTransactionOffsets)
     try {
-      await connections.connect()
+      // The outage that caused a restart may affect the SASL provider too, whose error would end the consumer.
+      await connections.connect({ retriesProvider: true })
       await this.#membership.run()
     } catch (error) {
       if (this.#stopping === null) this.crash(toError(translateError(error)))
