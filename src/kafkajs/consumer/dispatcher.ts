@@ -223,6 +223,8 @@ export class Dispatcher implements BatchHost {
   }
 
   #onPosition(owned: OwnedPartition, offset: number): void {
+    // A second look-up of the log's end would skip the records in between.
+    if (owned.uncommittedSeek === 'latest') owned.uncommittedSeek = offset
     owned.onCommitted(offset)
     if (owned.mustStore) void this.#guard(this.committer.commitJumps())
   }

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { append, committed, memberOf, once, topicWith } from '../support/consumers.ts'
+import { append, committed, memberOf, once, retryOf, topicWith } from '../support/consumers.ts'
 import { compare, runOn, runOnBoth, until } from '../support/differential.ts'
 
 /** Another member joins, and leaves again without having finished a record. */
@@ -151,6 +151,30 @@ describe.concurrent('seek', () => {
         await rebalance(stage, member, topic)
         await member.awaitFetches()
         expect(member.offsets).toEqual([0, 1, 1])
+      },
+      {},
+    ))
+
+  it('to the end is repeated with the offset that it found', () =>
+    runOn(
+      'replacement',
+      async (stage) => {
+        const topic = await topicWith(stage, [1])
+        const member = await memberOf(stage, topic, { retry: { ...retryOf(0), restartOnFailure } })
+        await member.run()
+        await member.awaitEvent('COMMIT_OFFSETS')
+        const fault = stage.cluster.fail('OffsetCommit', { code: 'REQUEST_TIMED_OUT' })
+        async function restartOnFailure() {
+          fault.end()
+          await append(stage, topic, 1)
+          return true
+        }
+
+        member.consumer.seek({ topic, partition: 0, offset: '-1' })
+        await member.awaitEvent('GROUP_JOIN', 2)
+        await append(stage, topic, 1)
+        await until(() => member.offsets.includes(2))
+        expect(member.offsets).toEqual([0, 1, 2])
       },
       {},
     ))
