@@ -110,8 +110,8 @@ export class BatchRun {
       this.#logFailure('eachBatch', this.#batch.firstOffset(), error)
       throw error
     }
-    // A handler that has learnt of the stop has probably left records out.
-    if (context.config.autoResolve && !hasSeenStop) this.#finish(this.#read.nextOffset)
+    // A handler that has learnt of the stop, or of a seek, has probably left records out.
+    if (context.config.autoResolve && !hasSeenStop && !this.#isStale()) this.#finish(this.#read.nextOffset)
   }
 
   readonly #heartbeat = async (): Promise<void> => {

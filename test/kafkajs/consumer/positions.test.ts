@@ -66,6 +66,27 @@ describe.concurrent('seek', () => {
     ])
   })
 
+  it('leaves the rest of a stale batch unresolved, unlike in kafkajs', async () => {
+    const results = await runOnBoth(async (stage) => {
+      const topic = await topicWith(stage, [3])
+      const { consumer, awaitEvent } = await memberOf(stage, topic)
+      await consumer.run({
+        autoCommit: false,
+        eachBatch: once(async ({ resolveOffset, commitOffsetsIfNecessary, uncommittedOffsets }) => {
+          consumer.on(
+            consumer.events.END_BATCH_PROCESS,
+            once(() => commitOffsetsIfNecessary(uncommittedOffsets())),
+          )
+          resolveOffset('0')
+          consumer.seek({ topic, partition: 0, offset: '1' })
+        }),
+      })
+      await awaitEvent('COMMIT_OFFSETS')
+      return committed(stage, topic)
+    })
+    expect(results).toEqual({ kafkajs: [3], replacement: [1] })
+  })
+
   it('waits until its partition is assigned', async () => {
     const offsets = await compare(async (stage) => {
       const topic = await topicWith(stage, [0, 0])
