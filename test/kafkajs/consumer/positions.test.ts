@@ -335,6 +335,22 @@ describe.concurrent('without fromBeginning, the replacement', () => {
       {},
     ))
 
+  it('reads the other partitions while one has no position', () =>
+    runOn(
+      'replacement',
+      async (stage) => {
+        const topic = await topicWith(stage, [1, 1])
+        const member = await memberOf(stage, topic, { fromBeginning: false })
+        await stage.client.admin.alterGroupOffsets(stage.name('group'), [{ topic, partition: 0, offset: 0 }])
+        const fault = stage.cluster.fail('ListOffsets', { code: 'OFFSET_NOT_AVAILABLE' })
+        await member.run()
+        await member.awaitRecords(1)
+        fault.end()
+        expect(member.offsets).toEqual([0])
+      },
+      {},
+    ))
+
   it('reads the other topics while one is deleted, and then its successor from the start', () =>
     runOn('replacement', async (stage) => {
       const topics = [await topicWith(stage, [5]), await topicWith(stage, [8], 'other')]
