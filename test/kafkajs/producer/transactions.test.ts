@@ -83,6 +83,16 @@ it.each(['commit', 'abort'])('cannot %s once a newer producer has fenced it', (e
   }),
 )
 
+it('requests metadata only for its first transaction', () =>
+  runOn('replacement', async (stage) => {
+    const { producer, begin } = await setUpTransactions(stage)
+    await (await begin('first')).commit()
+    const apis = []
+    producer.on(producer.events.REQUEST, ({ payload }) => apis.push(payload.apiName))
+    await producer.transaction()
+    expect(apis).not.toContain('Metadata')
+  }))
+
 it('tries again after its transactional id was refused', () =>
   compare(async (stage) => {
     const { producer } = await setUpTransactions(stage)
