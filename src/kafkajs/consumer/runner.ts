@@ -52,6 +52,8 @@ export class Runner implements DispatcherHost {
   #failingSinceMs: number | null = null
   #stopping: Promise<void> | null = null
   #leaving: Promise<void> | null = null
+  /** The handler that asked may leave records out and commit the batch's end, which kafkajs ignores. */
+  #hasReportedStop = false
 
   constructor(context: RunContext, listener: RunnerListener) {
     const { connections, group, fetching } = context
@@ -86,7 +88,10 @@ export class Runner implements DispatcherHost {
       onHeartbeat: () => this.#onHeartbeat(),
     })
     this.controls = {
-      isRunning: () => this.#stopping === null,
+      isRunning: () => {
+        this.#hasReportedStop = this.#stopping !== null
+        return !this.#hasReportedStop
+      },
       heartbeat: () => this.#heartbeat(),
       setPaused: listener.setPaused,
       commitIfNecessary: (offsets) => this.#commitIfNecessary(offsets),
@@ -121,7 +126,8 @@ export class Runner implements DispatcherHost {
   /** During a join, it waits for the next generation. */
   async commit(topics: TopicOffsets[]): Promise<void> {
     while (this.#generation === null && !this.#changed.isClosed) await this.#changed.wait()
-    if (this.dispatcher !== undefined) await this.dispatcher.committer.commit(topics)
+    if (this.dispatcher !== undefined && !this.#hasReportedStop)
+      await this.dispatcher.committer.commit(topics)
     else
       this.#context.connections.logger.warn(
         'The offsets were not committed, because the consumer has stopped',

@@ -330,6 +330,23 @@ describe.concurrent('unlike kafkajs, a consumer', () => {
     expect(results).toEqual({ kafkajs: [3], replacement: [1] })
   })
 
+  it("ignores the commit of a batch's end by a handler that has learnt of the stop", async () => {
+    const results = await runOnBoth(async (stage) => {
+      const topic = await topicWith(stage, [3])
+      const { consumer, awaitEvent } = await memberOf(stage, topic)
+      await consumer.run({
+        autoCommit: false,
+        async eachBatch({ isRunning }) {
+          void consumer.stop()
+          if (!isRunning()) await consumer.commitOffsets([{ topic, partition: 0, offset: '3' }])
+        },
+      })
+      await awaitEvent('STOP')
+      return committed(stage, topic)
+    })
+    expect(results).toEqual({ kafkajs: [-1], replacement: [-1] })
+  })
+
   it("executes a handler's commitOffsets while it stops", async () => {
     const results = await runOnBoth(async (stage) => {
       const topic = await topicWith(stage, [1])
