@@ -1,7 +1,7 @@
 /** A range of one partition's records that is uploaded as a whole: one object for each directory that the records go to. */
 import type { SinkRecord } from '../../api/index.ts'
+import { type Extent, Spool } from '../common/spool.ts'
 import type { Block, Encoder } from './formats/format.ts'
-import { type Extent, Spool } from './spool.ts'
 
 /** What a small Buffer costs beside its bytes. */
 const BUFFER_OVERHEAD_BYTES = 128

@@ -16,7 +16,7 @@ export class Spool {
   /** After a failure, the same bytes can be appended again. */
   async append(bytes: Buffer): Promise<Extent> {
     if (this.#file === null) {
-      const path = join(tmpdir(), `sluice-s3-${randomUUID()}`)
+      const path = join(tmpdir(), `sluice-spool-${randomUUID()}`)
       this.#file = await open(path, 'wx+', 0o600)
       await unlink(path)
     }
@@ -30,7 +30,7 @@ export class Spool {
   async read({ position, length }: Extent): Promise<Buffer> {
     const buffer = Buffer.allocUnsafe(length)
     const result = await this.#file?.read(buffer, 0, length, position)
-    if (result?.bytesRead !== length) throw new Error('The temporary file of the S3 sink was truncated')
+    if (result?.bytesRead !== length) throw new Error('A temporary file was truncated')
     return buffer
   }
 
