@@ -118,6 +118,7 @@ export class Connectors {
       keys = [
         statusKeys.connector(name),
         ...this.get(name).tasks.map((_, task) => statusKeys.task(name, task)),
+        ...(this.#worker.statuses.verificationOf(name) ? [statusKeys.verification(name)] : []),
       ]
       return configs.deletionOf(name)
     })

@@ -1,4 +1,5 @@
 /** Kafka Connect's REST API. */
+
 import type { FastifyRequest } from 'fastify'
 import { SOFTWARE_VERSION } from '../../../protocol/software-version.ts'
 import * as s from '../../common/http/api/schema.ts'
@@ -12,6 +13,7 @@ import { alterOffsets, listOffsets } from './offsets.ts'
 import type { Router } from './router.ts'
 import * as api from './schemas.ts'
 import { describeKey, describeValidation, validateConnector } from './validation.ts'
+import { addVerificationRoutes } from './verification.ts'
 
 /** A text that is no number names an unknown task, which is not a bad request. */
 const TASK = { task: s.custom(s.natural.json, 'a task', String) }
@@ -288,5 +290,6 @@ export function addRoutes(router: Router, worker: WorkerContext): void {
   addConfigRoutes(router, connectors)
   addStateRoutes(router, connectors)
   addProgressRoutes(router, connectors, worker)
+  addVerificationRoutes(router, connectors, worker)
   addPluginRoutes(router, connectors, worker)
 }

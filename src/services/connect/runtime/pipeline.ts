@@ -13,6 +13,7 @@ import type {
   Transform,
   TransformContext,
 } from '../api/index.ts'
+import type { RecordCodec } from '../api/verification.ts'
 import type { ConnectorConfig, Stage } from '../config/connector-config.ts'
 import type { ConverterRole } from '../config/worker-config.ts'
 
@@ -36,10 +37,11 @@ function transformOf({ plugin, config, predicate, negate }: Stage, context: Tran
   return test === undefined ? transform : (record) => (test(record) === negate ? record : transform(record))
 }
 
-export class Pipeline {
+export class Pipeline implements RecordCodec {
   /** The step that is running, or that has just failed. */
   step: Step
-  readonly #converters: Readonly<Record<ConverterRole, Converter>>
+  readonly converters: Readonly<Record<ConverterRole, Converter>>
+  readonly hasSchemaIds: boolean
   readonly #steps: Readonly<Record<ConverterRole, Step>>
   readonly #transforms: readonly { readonly step: Step; readonly apply: Transform }[]
   readonly #isRaw: boolean
@@ -54,7 +56,8 @@ export class Pipeline {
       className: config.converters[role].plugin.name,
       unclaimed: 'record',
     })
-    this.#converters = converters
+    this.converters = converters
+    this.hasSchemaIds = config.converters.key.plugin.name.startsWith('io.confluent.connect.')
     this.#steps = { key: stepOf('key'), value: stepOf('value'), header: stepOf('header') }
     this.#transforms = config.stages.map((stage) => ({
       step: { stage: 'TRANSFORMATION', className: stage.plugin.name, unclaimed: 'record' },
@@ -82,7 +85,7 @@ export class Pipeline {
 
   readonly encode = (given: ConnectRecord): Awaitable<EncodedRecord | null> => {
     if (this.#isRaw) return given as EncodedRecord
-    const record = this.#transform(given)
+    const record = this.transform(given)
     if (record === null) return null
     const key = this.#use('key').serialize(record.topic, record.keySchema ?? null, record.key ?? null)
     return key instanceof Promise
@@ -98,15 +101,15 @@ export class Pipeline {
   }
 
   close(): void {
-    for (const converter of Object.values(this.#converters)) converter.close?.()
+    for (const converter of Object.values(this.converters)) converter.close?.()
   }
 
   #use(role: ConverterRole): Converter {
     this.step = this.#steps[role]
-    return this.#converters[role]
+    return this.converters[role]
   }
 
-  #transform(given: ConnectRecord): ConnectRecord | null {
+  transform(given: ConnectRecord): ConnectRecord | null {
     let record: ConnectRecord | null = given
     for (const { step, apply } of this.#transforms) {
       this.step = step
@@ -184,7 +187,7 @@ export class Pipeline {
       headers,
       original,
     }
-    const result = this.#transform(record)
+    const result = this.transform(record)
     // A transform cannot change which offset is committed.
     return result === record || result === null
       ? (result as SinkRecord | null)

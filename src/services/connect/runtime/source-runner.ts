@@ -16,15 +16,16 @@ import {
   type SourceConnector,
   type SourceRecord,
   type SourceTask,
-  type SourceTaskContext,
 } from '../api/index.ts'
 import { describeFields } from '../api/records.ts'
+import { type CodecContext, ENCODED, type VerifiableTask } from '../api/verification.ts'
 import { createDeadLetterTopic, deadLetterTopicOf } from './dead-letters.ts'
 import type { EncodedRecord, Step } from './pipeline.ts'
 import type { Part, SourceBatch } from './source-batch.ts'
 import { SourceFailures } from './source-failures.ts'
 import type { TaskEnvironment } from './task-environment.ts'
 import { createIfMissing, newTopicOf } from './topic-creator.ts'
+import { serveVerifications } from './verifications.ts'
 import { transactionalIdOf } from './worker-context.ts'
 
 /** Polling pauses above it. Records that wait longer survive more garbage collections. */
@@ -92,7 +93,7 @@ class SourceRunner {
     const convert = (record: SourceRecord, index: number): Awaitable<EncodedRecord | null> => {
       if (batch.isDiscarded(index)) return null
       if (record.error !== undefined) throw record.error
-      return pipeline.encode(record)
+      return ENCODED in record ? (record as EncodedRecord) : pipeline.encode(record)
     }
     batch.encoded = await errors.convertAll(batch.records, convert, (record, error, index) =>
       this.#failures.handle(this.#task, batch, index, record.error ? pollStep : pipeline.step, error),
@@ -296,8 +297,9 @@ export async function runSource(plugin: SourceConnector, env: TaskEnvironment): 
   const transactionalId = transactionalIdOf(worker.config, context.connectorName, context.taskId)
   const producer = context.client.producer({ ...config.producer, ...(isExactlyOnce && { transactionalId }) })
   const failures = new SourceFailures(env)
-  const taskContext: SourceTaskContext = {
+  const taskContext: CodecContext = {
     ...context,
+    codec: env.pipeline,
     isExactlyOnce,
     halt: (partition, error) => run.health.onHalted(describeFields(partition), error),
     resume: (partition) => failures.resume(partition),
@@ -316,6 +318,7 @@ export async function runSource(plugin: SourceConnector, env: TaskEnvironment): 
   }
   const task = await run.health.watch('the task to start', start())
   run.health.onRunning()
+  if ('isVerifiable' in plugin) serveVerifications(env, task as VerifiableTask)
   await new SourceRunner(env, task, producer, failures).run().catch(run.fail)
 
   await task.stop?.()

@@ -1,4 +1,5 @@
 /** The connectors and their tasks, as the records of Kafka Connect's config topic describe them. */
+import type { VerificationRequest } from '../../../formats/connector-verification.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'
 import type { Properties } from '../api/index.ts'
 
@@ -21,7 +22,8 @@ export interface RestartRequest {
   readonly onlyFailed: boolean
 }
 
-const KEY = /^(connector|tasks-fencing|task|commit|target-state|restart-connector|restart-task)-(.*)$/s
+const KEY =
+  /^(connector|tasks-fencing|task|commit|target-state|restart-connector|restart-task|verification)-(.*)$/s
 
 export const taskKey = (connector: string, task: number): string => `${connector}-${task}`
 
@@ -45,6 +47,9 @@ export const configRecords = {
     record(`commit-${name}`, { tasks: tasks.length }),
   ],
   taskCount: (name: string, count: number) => record(`tasks-fencing-${name}`, { 'task-count': count }),
+  /** Null cancels it. */
+  verification: (name: string, request: VerificationRequest | null) =>
+    record(`verification-${name}`, request),
   restart: ({ connector, task, includeTasks, onlyFailed }: RestartRequest) =>
     task === undefined
       ? record(`restart-connector-${connector}`, { 'include-tasks': includeTasks, 'only-failed': onlyFailed })
@@ -53,6 +58,9 @@ export const configRecords = {
 
 export class ConfigState {
   readonly connectors = new Map<string, StoredConnector>()
+  /** The last one that was requested for each connector. */
+  readonly verifications = new Map<string, VerificationRequest>()
+  readonly verificationListeners = new Set<() => void>()
   onChange: () => void = () => {}
   onRestart: (request: RestartRequest) => void = () => {}
   readonly #targetStates = new Map<string, TargetState>()
@@ -86,6 +94,7 @@ export class ConfigState {
       `target-state-${name}`,
       `commit-${name}`,
       ...tasks.map((key) => `task-${key}`),
+      ...(this.verifications.has(name) ? [`verification-${name}`] : []),
     ]
     return keys.map((key) => record(key, null))
   }
@@ -93,7 +102,8 @@ export class ConfigState {
   readonly apply = ({ key, value }: StateRecord): void => {
     const [, type, name = ''] = KEY.exec(key) ?? []
     const fields = value === null ? null : JSON.parse(value)
-    if (fields === null) this.#remove(type, name)
+    if (type === 'verification') this.#setVerification(name, fields)
+    else if (fields === null) this.#remove(type, name)
     else if (type === 'connector') this.#putConnector(name, fields.properties)
     else if (type === 'task') this.#taskConfigs.set(name, fields.properties)
     else if (type === 'commit') this.#commitTasks(name, fields.tasks)
@@ -111,6 +121,12 @@ export class ConfigState {
     else if (type === 'restart-task')
       this.onRestart({ ...splitTaskKey(name), includeTasks: true, onlyFailed: false })
     this.onChange()
+  }
+
+  #setVerification(name: string, request: VerificationRequest | null): void {
+    if (request === null) this.verifications.delete(name)
+    else this.verifications.set(name, request)
+    for (const listener of this.verificationListeners) listener()
   }
 
   #remove(type: string | undefined, name: string): void {

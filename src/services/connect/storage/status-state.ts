@@ -1,4 +1,5 @@
 /** The states of connectors and tasks and the topics they use, in the records of Kafka Connect's status topic. */
+import type { VerificationReport } from '../../../formats/connector-verification.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'
 import { taskKey } from './config-state.ts'
 
@@ -25,7 +26,10 @@ export interface Status {
   readonly version: string | null
 }
 
+const VERIFICATION_PREFIX = 'status-verification-'
+
 export const statusKeys = {
+  verification: (name: string): string => VERIFICATION_PREFIX + name,
   connector: (name: string): string => `status-connector-${name}`,
   task: (name: string, task: number): string => `status-task-${taskKey(name, task)}`,
   topic: (name: string, topic: string): string => `status-topic-${topic}:connector-${name}`,
@@ -37,10 +41,15 @@ export class StatusState {
   readonly statuses = new Map<string, Status>()
   /** The statuses of what this worker runs. They are true even while the status topic cannot be written. */
   readonly own = new Map<string, Status>()
+  readonly #verifications = new Map<string, VerificationReport>()
   readonly #topics = new Map<string, Set<string>>()
 
   get(key: string): Status | undefined {
     return this.own.get(key) ?? this.statuses.get(key)
+  }
+
+  verificationOf(connector: string): VerificationReport | undefined {
+    return this.#verifications.get(statusKeys.verification(connector))
   }
 
   topicsOf(connector: string): ReadonlySet<string> {
@@ -55,7 +64,10 @@ export class StatusState {
       else topics.add(topic)
       if (topics.size === 0) this.#topics.delete(connector)
       else this.#topics.set(connector, topics)
-    } else if (value === null) this.statuses.delete(key)
-    else this.statuses.set(key, JSON.parse(value))
+      return
+    }
+    const entries = key.startsWith(VERIFICATION_PREFIX) ? this.#verifications : this.statuses
+    if (value === null) entries.delete(key)
+    else entries.set(key, JSON.parse(value))
   }
 }

@@ -8,6 +8,7 @@ import { commonConfig } from '../../../../src/services/connect/connectors/cdc/co
 import { EventBuilder } from '../../../../src/services/connect/connectors/cdc/common/events.ts'
 import { Filters } from '../../../../src/services/connect/connectors/cdc/common/filters.ts'
 import { IncrementalSnapshots } from '../../../../src/services/connect/connectors/cdc/common/incremental-snapshots.ts'
+import { Ledger } from '../../../../src/services/connect/connectors/cdc/common/ledger.ts'
 import { ChangeQueue } from '../../../../src/services/connect/connectors/cdc/common/queue.ts'
 import { CapturedTable, UNCHANGED } from '../../../../src/services/connect/connectors/cdc/common/table.ts'
 
@@ -70,9 +71,13 @@ describe('an incremental snapshot', () => {
   const context = { log: silentLog, setWarning: (_, message) => warnings.push(message) }
 
   function opened() {
-    const snapshots = new IncrementalSnapshots(context, null)
+    const snapshots = new IncrementalSnapshots(context, null, new Ledger(context, null))
     snapshots.onSignal('execute-snapshot', '{"data-collections":["shop.ord.*"]}', [ORDERS])
-    snapshots.open({ table, rows: ['1', '2', '3', '4'].map((id) => [id, 'old', 'large']), lastKey: ['4'] })
+    snapshots.open(snapshots.next, {
+      table,
+      rows: ['1', '2', '3', '4'].map((id) => [id, 'old', 'large']),
+      lastKey: ['4'],
+    })
     return snapshots
   }
 
@@ -111,7 +116,7 @@ describe('an incremental snapshot', () => {
     ['{"data-collections":["other"]}', /match no captured table/],
     ['{"data-collections":["shop.orders"],"type":"blocking"}', /only incremental/],
   ])('warns of the signal %s', (data, message) => {
-    const snapshots = new IncrementalSnapshots(context, null)
+    const snapshots = new IncrementalSnapshots(context, null, new Ledger(context, null))
     snapshots.onSignal('execute-snapshot', data, [ORDERS])
     expect([snapshots.next, warnings.at(-1)]).toEqual([undefined, expect.stringMatching(message)])
   })

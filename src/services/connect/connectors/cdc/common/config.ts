@@ -63,6 +63,15 @@ export const commonConfig = defineConfig({
   'signal.data.collection': optionalText(
     'The table (id, type, data) whose rows request incremental snapshots.',
   ),
+  'signal.enabled.channels': key.list({
+    doc: 'With kafka, the records of signal.kafka.topic are signals too.',
+    default: ['source'],
+    check: (list) =>
+      list.every((name) => /^(source|kafka)$/.test(name)) ? undefined : 'only source and kafka are supported',
+  }),
+  'signal.kafka.topic': optionalText(
+    "A topic in the worker's cluster. The default is topic.prefix with -signal.",
+  ),
   'incremental.snapshot.chunk.size': key.int({
     doc: 'The rows in one read of an incremental snapshot.',
     default: 1024,
@@ -93,6 +102,8 @@ export const ACCEPTED_KEYS = [
   /^snapshot\.(max\.threads|delay\.ms|lock\.timeout\.ms)$/,
   /^(poll\.interval\.ms|query\.fetch\.size|errors\.max\.retries|retriable\.restart\.connector\.wait\.ms)$/,
   /^(custom\.metric\.tags|read\.only|incremental\.snapshot\.watermarking\.strategy)$/,
+  // The worker's own client reads the signals, and the status says so if its cluster lacks their topic.
+  /^signal\.(kafka\.(bootstrap\.servers|groupId|poll\.timeout\.ms)$|consumer\.|poll\.interval\.ms$)/,
   // Debezium 2 replaced it with topic.prefix, and ignores it.
   'database.server.name',
 ]
@@ -111,7 +122,6 @@ export const UNSUPPORTED_KEYS = {
     ],
   },
   'topic.delimiter': { reason: 'rename topics with a transform', allowed: ['.'] },
-  'signal.enabled.channels': { reason: 'signals are rows of signal.data.collection', allowed: ['source'] },
   'notification.enabled.channels': { reason: "the connector's log reports the progress of snapshots" },
   'event.processing.failure.handling.mode': { reason: 'use errors.tolerance', allowed: ['fail'] },
   'skip.messages.without.change': { reason: 'every update has an event', allowed: ['false'] },

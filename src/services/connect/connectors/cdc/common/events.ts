@@ -2,9 +2,11 @@
 
 import { randomUuidBytes } from '../../../../../runtime/random.ts'
 import {
+  type Data,
   DataError,
   type Field,
   type Header,
+  isStruct,
   type Schema,
   type SourceRecord,
   type Struct,
@@ -83,6 +85,13 @@ function contextHeadersOf(prefix: string, connector: string, context: TaskContex
   }))
 }
 
+/** The qualified name of the table that an envelope is from. Null for any other value. */
+export function tableOfEvent(value: Data): string | null {
+  if (!isStruct(value) || !('after' in value && 'op' in value) || !isStruct(value.source)) return null
+  const { schema, db, table } = value.source
+  return `${schema ?? db}.${table}`
+}
+
 export class EventBuilder {
   readonly sourceSchema: StructSchema
   readonly headers: readonly Header[]
@@ -91,6 +100,8 @@ export class EventBuilder {
   readonly #filters: Filters
   #transaction: { total: bigint; readonly counts: Map<string, bigint> } | null = null
   #nextHeartbeatMs = 0
+  /** The first table of each topic. */
+  readonly #topicOwners = new Map<string, string>()
 
   /** `sourceFields` follow `ts_ns` in the `source` block. */
   constructor(
@@ -115,6 +126,14 @@ export class EventBuilder {
     const { name, unmasked } = table
     const warning = `The events of ${name} show ${unmasked.join(', ')}, because a mask hides only text. Use column.exclude.list`
     this.#context.setWarning(`the masks of ${name}`, unmasked.length > 0 ? warning : null)
+
+    const owner = this.#topicOwners.get(table.topic) ?? name
+    this.#topicOwners.set(table.topic, owner)
+    if (owner !== name)
+      this.#context.setWarning(
+        `the topic of ${name}`,
+        `${owner} and ${name} share the topic ${table.topic}, where equal keys overwrite each other. Capture one of them with another topic.prefix`,
+      )
     return table
   }
 
@@ -150,6 +169,16 @@ export class EventBuilder {
       if (!(error instanceof DataError)) throw error
       return [{ topic: table.topic, value: null, error }]
     }
+  }
+
+  /** An event to compare with, which belongs to no transaction. Absent cells are zeros, also in the key. Throws a DataError. */
+  sample<Raw>(change: Change<Raw>): SourceRecord {
+    return this.#envelop(
+      change,
+      change.table.sampleKeyOf(change.after ?? change.before ?? []),
+      null,
+      this.headers,
+    )
   }
 
   /** Starts to number the events. A reader that resumes inside a transaction builds and discards its earlier records. */
@@ -212,18 +241,27 @@ export class EventBuilder {
   }
 
   #record<Raw>(change: Change<Raw>, transactionId: string, headers: readonly Header[]): SourceRecord {
+    const row = change.after ?? change.before
+    return this.#envelop(change, row && change.table.keyOf(row), transactionId, headers)
+  }
+
+  #envelop<Raw>(
+    change: Change<Raw>,
+    key: Struct | null,
+    transactionId: string | null,
+    headers: readonly Header[],
+  ): SourceRecord {
     const { table, op, before, after, source } = change
-    const row = after ?? before
     const nowMs = BigInt(Math.floor(this.#context.clock.wallMs()))
     return {
       topic: table.topic,
-      key: row && table.keyOf(row),
-      keySchema: row && table.keySchema,
+      key,
+      keySchema: key && table.keySchema,
       value: {
         before: before && table.rowValueOf(before),
         after: after && table.rowValueOf(after),
         source,
-        transaction: this.count(table.name, transactionId),
+        transaction: transactionId === null ? null : this.count(table.name, transactionId),
         op,
         ts_ms: nowMs,
         ts_us: nowMs * 1000n,

@@ -9,6 +9,7 @@
 import { messageOf } from '../../../../../common/errors.ts'
 import type { SourceOffset, TaskContext } from '../../../api/index.ts'
 import { matcherOf, qualifiedName, type TableId } from './filters.ts'
+import type { Ledger } from './ledger.ts'
 import { type CapturedTable, type Row, type TableDescription, UNCHANGED } from './table.ts'
 
 export interface ChunkRequest extends TableId {
@@ -16,6 +17,8 @@ export interface ChunkRequest extends TableId {
   readonly filter?: string | undefined
   /** The primary key of the last row that was read. */
   readonly after?: readonly string[] | undefined
+  /** The gap that the table had before its first chunk. */
+  readonly gapId?: number | undefined
 }
 
 export interface Chunk<Raw> {
@@ -24,6 +27,15 @@ export interface Chunk<Raw> {
   readonly rows: readonly Row<Raw>[]
   /** Null after the table's last chunk. */
   readonly lastKey: readonly string[] | null
+}
+
+/** A chunk for a verification. It is not part of the offset. */
+interface Scan<Raw> {
+  readonly request: ChunkRequest
+  /** Selects the rows that become events, by `identityOf`. */
+  readonly isSent: ((identity: string) => boolean) | undefined
+  resolve(chunk: Chunk<Raw>): void
+  reject(error: Error): void
 }
 
 interface Signal {
@@ -36,9 +48,10 @@ interface Signal {
 }
 
 const OFFSET_FIELD = 'incremental_snapshots'
+const SIGNALS_FIELD = 'signal_offsets'
 const SIGNAL_WARNING = 'the last signal'
 
-function identityOf<Raw>({ columns, primaryKey }: TableDescription<Raw>, row: Row<Raw>): string {
+export function identityOf<Raw>({ columns, primaryKey }: TableDescription<Raw>, row: Row<Raw>): string {
   const cells = primaryKey.map((key) => row[columns.findIndex(({ name }) => name === key)])
   return JSON.stringify(cells.map((cell) => (Buffer.isBuffer(cell) ? cell.toString('hex') : String(cell))))
 }
@@ -58,10 +71,20 @@ export class IncrementalSnapshots<Raw> {
   readonly #context: TaskContext
   #requests: readonly ChunkRequest[] = []
   #offsetFields: SourceOffset = {}
-  #window: { readonly chunk: Chunk<Raw>; readonly rows: Map<string, Row<Raw>> } | null = null
+  readonly #ledger: Ledger
+  #signalOffsets: Readonly<Record<string, number>>
+  #scan: Scan<Raw> | null = null
+  #window: {
+    readonly request: ChunkRequest
+    readonly gapId: number | undefined
+    readonly chunk: Chunk<Raw>
+    readonly rows: Map<string, Row<Raw>>
+  } | null = null
 
-  constructor(context: TaskContext, offset: SourceOffset | null) {
+  constructor(context: TaskContext, offset: SourceOffset | null, ledger: Ledger) {
     this.#context = context
+    this.#ledger = ledger
+    this.#signalOffsets = JSON.parse(String(offset?.[SIGNALS_FIELD] ?? '{}'))
     this.#setRequests(requestsIn(offset))
     if (offset?.incremental_snapshot_collections)
       context.setWarning(
@@ -77,10 +100,27 @@ export class IncrementalSnapshots<Raw> {
 
   /** The chunk to read now, if any. */
   get next(): ChunkRequest | undefined {
-    return this.#window === null ? this.#requests[0] : undefined
+    return this.#window === null ? (this.#scan?.request ?? this.#requests[0]) : undefined
   }
 
-  /** Handles a row inserted into the signal table. `tables` are the captured ones. */
+  /** How far each partition of the signal topic has been read. They are stored with the snapshots that its signals requested. */
+  get signalOffsets(): Readonly<Record<string, number>> {
+    return this.#signalOffsets
+  }
+
+  set signalOffsets(offsets: Readonly<Record<string, number>>) {
+    this.#signalOffsets = offsets
+    this.#setRequests(this.#requests)
+  }
+
+  /** Resolves with all rows as they were read, once every change before that read has been queued. It replaces a pending scan. */
+  scan(request: ChunkRequest, isSent?: (identity: string) => boolean): Promise<Chunk<Raw>> {
+    return new Promise((resolve, reject) => {
+      this.#scan = { request, isSent, resolve, reject }
+    })
+  }
+
+  /** Handles a row of the signal table, or a record of the signal topic. `tables` are the captured ones. */
   onSignal(type: string, data: string | null, tables: readonly TableId[]): void {
     // Debezium writes its watermarks to the same table.
     if (type.startsWith('snapshot-window-')) return
@@ -89,7 +129,7 @@ export class IncrementalSnapshots<Raw> {
       this.#context.setWarning(SIGNAL_WARNING, null)
     } catch (error) {
       const reason = error instanceof SyntaxError ? 'its data is not JSON' : messageOf(error)
-      this.#context.setWarning(SIGNAL_WARNING, `A signal was ignored: ${reason}. Insert a corrected one`)
+      this.#context.setWarning(SIGNAL_WARNING, `A signal was ignored: ${reason}. Send a corrected one`)
     }
   }
 
@@ -99,20 +139,26 @@ export class IncrementalSnapshots<Raw> {
       this.#setRequests([...this.#requests, { namespace, name }])
   }
 
-  /** Gives up the `next` table, such as one without a primary key. */
-  abandon(reason: string): void {
-    const [request, ...rest] = this.#requests
-    if (request === undefined) return
+  /** Gives up the table of a request from `next`, such as one without a primary key. */
+  abandon(request: ChunkRequest, reason: string): void {
+    this.#takeScan(request)?.reject(new Error(reason))
+    if (!this.#requests.includes(request)) return
     this.#context.setWarning(
       SIGNAL_WARNING,
       `The snapshot of ${qualifiedName(request)} has stopped: ${reason}`,
     )
-    this.#setRequests(rest)
+    this.#setRequests(this.#requests.filter((one) => one !== request))
   }
 
-  open(chunk: Chunk<Raw>): void {
+  open(request: ChunkRequest, chunk: Chunk<Raw>): void {
     const rows = new Map(chunk.rows.map((row) => [identityOf(chunk.table.description, row), row]))
-    this.#window = { chunk, rows }
+    const isWhole = request.after === undefined && request.filter === undefined
+    this.#window = {
+      request,
+      gapId: isWhole ? this.#ledger.gapIdOf(chunk.table.name) : request.gapId,
+      chunk,
+      rows,
+    }
   }
 
   /** Both rows are null for a truncation. */
@@ -142,15 +188,35 @@ export class IncrementalSnapshots<Raw> {
 
   /** Push all rows in one call, with the new `offsetFields`. Null if no chunk is open. */
   close(): Chunk<Raw> | null {
-    const [request, ...rest] = this.#requests
-    if (this.#window === null || request === undefined) return null
-    const { chunk, rows } = this.#window
+    if (this.#window === null) return null
+    const { request, gapId, chunk, rows } = this.#window
     this.#window = null
 
-    this.#setRequests(chunk.lastKey === null ? rest : [{ ...request, after: chunk.lastKey }, ...rest])
-    if (chunk.lastKey === null)
+    const scan = this.#takeScan(request)
+    if (scan !== null) {
+      scan.resolve(chunk)
+      return {
+        ...chunk,
+        rows: [...rows].filter(([identity]) => scan.isSent?.(identity)).map(([, row]) => row),
+      }
+    }
+    // A signal from Kafka can stop a snapshot while its chunk is being read.
+    if (!this.#requests.includes(request)) return null
+
+    const rest = chunk.lastKey === null ? [] : [{ ...request, after: chunk.lastKey, gapId }]
+    this.#setRequests(this.#requests.flatMap((one) => (one === request ? rest : one)))
+    if (chunk.lastKey === null) {
+      this.#ledger.closeGap(chunk.table.name, gapId, 'rows')
       this.#context.log.info(`Finished the incremental snapshot of ${chunk.table.name}`)
+    }
     return { ...chunk, rows: [...rows.values()] }
+  }
+
+  #takeScan(request: ChunkRequest): Scan<Raw> | null {
+    const scan = this.#scan
+    if (scan?.request !== request) return null
+    this.#scan = null
+    return scan
   }
 
   #apply(type: string, signal: Signal, tables: readonly TableId[]): void {
@@ -180,6 +246,11 @@ export class IncrementalSnapshots<Raw> {
 
   #setRequests(requests: readonly ChunkRequest[]): void {
     this.#requests = requests
-    this.#offsetFields = requests.length === 0 ? {} : { [OFFSET_FIELD]: JSON.stringify(requests) }
+    this.#offsetFields = {
+      ...(requests.length > 0 && { [OFFSET_FIELD]: JSON.stringify(requests) }),
+      ...(Object.keys(this.#signalOffsets).length > 0 && {
+        [SIGNALS_FIELD]: JSON.stringify(this.#signalOffsets),
+      }),
+    }
   }
 }

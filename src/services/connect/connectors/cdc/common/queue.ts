@@ -46,8 +46,8 @@ export class ChangeQueue {
     if (this.#isClosed) throw new Error('The task has stopped')
   }
 
-  /** Returns null once the queue is closed and empty. */
-  async take(): Promise<Batch | null> {
+  /** Returns null once the queue is closed and empty. `complete` runs before the reader can push again. */
+  async take(complete = (batch: Batch): Batch => batch): Promise<Batch | null> {
     while (!this.#isReady && !this.#isClosed) await this.#changed.promise
     if (!this.#isReady) return null
 
@@ -57,7 +57,7 @@ export class ChangeQueue {
     this.#bytes = 0
     this.#isReady = false
     this.#notify()
-    return batch
+    return complete(batch)
   }
 
   close(): void {

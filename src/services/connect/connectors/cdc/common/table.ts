@@ -163,6 +163,10 @@ export class CapturedTable<Raw> {
     )
   }
 
+  sampleKeyOf(row: Row<Raw>): Struct | null {
+    return this.keySchema && this.#convert(this.#keyCells, row)
+  }
+
   rowValueOf(row: Row<Raw>): Struct {
     return this.#convert(this.#valueCells, row)
   }

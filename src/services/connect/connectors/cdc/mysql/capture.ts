@@ -3,6 +3,7 @@
 import type { SourceTaskContext } from '../../../api/index.ts'
 import type { Database } from '../../jdbc/database/database.ts'
 import type { Filters } from '../common/filters.ts'
+import type { CaptureHost } from '../common/live-stream.ts'
 import type { ChangeQueue } from '../common/queue.ts'
 import type { MysqlConfig } from './config.ts'
 import type { Server } from './server.ts'
@@ -15,6 +16,7 @@ export interface Capture {
   readonly filters: Filters
   readonly events: MysqlEvents
   readonly queue: ChangeQueue
+  readonly host: CaptureHost
   readonly server: Server
   readonly tables: Tables
   /** The second connection. It holds the snapshot's lock, and later receives the binlog. */

@@ -58,14 +58,14 @@ export class ChunkReader {
       )) as Cells[]
       const last = rows[size - 1]
       this.#end = await server.fetchStatus()
-      this.#snapshots.open({
+      this.#snapshots.open(request, {
         table: tables.build(definition, true),
         rows,
         lastKey: last ? range.keyOf(last) : null,
       })
     } catch (error) {
       if (isRetriable(error)) throw error
-      this.#snapshots.abandon(messageOf(error))
+      this.#snapshots.abandon(request, messageOf(error))
     }
   }
 }

@@ -1,18 +1,17 @@
 /** Change data capture from MySQL and MariaDB, under the names of Debezium's connectors. */
 
 import { messageOf } from '../../../../../common/errors.ts'
-import {
-  type ConfigProblems,
-  defineSource,
-  type PluginContext,
-  type SourceConnector,
-  type SourceOffset,
-  type SourceTask,
-  type SourceTaskContext,
+import type {
+  ConfigProblems,
+  PluginContext,
+  SourceConnector,
+  SourceOffset,
+  SourceTask,
+  SourceTaskContext,
 } from '../../../api/index.ts'
 import { Database } from '../../jdbc/database/database.ts'
 import { Filters } from '../common/filters.ts'
-import { startCapture } from '../common/task.ts'
+import { defineCapture, startCapture } from '../common/task.ts'
 import type { Capture } from './capture.ts'
 import { connectionOf, type MysqlConfig, mysqlConfig } from './config.ts'
 import { LostPositionError, offsetOf, positionOf } from './position.ts'
@@ -87,28 +86,27 @@ function startTask(flavor: Flavor, config: MysqlConfig, context: SourceTaskConte
   }
   context.signal.addEventListener('abort', close)
 
-  return startCapture(config, context, async (offset, queue, isRetry) => {
+  return startCapture(config, context, async (offset, queue, isRetry, host) => {
     try {
       const server = await Server.connect(database, context.signal)
       const events = new MysqlEvents(config, context, filters, flavor)
       const tables = new Tables(server, config, filters, events)
-      await run({ config, context, filters, events, queue, server, tables, replica }, offset, isRetry)
+      await run({ config, context, filters, events, queue, host, server, tables, replica }, offset, isRetry)
     } finally {
       close()
     }
   })
 }
 
-function defineCapture(name: string, flavor: Flavor): SourceConnector<MysqlConfig> {
-  return defineSource({
+function defineFlavor(name: string, flavor: Flavor): SourceConnector<MysqlConfig> {
+  return defineCapture({
     name,
     config: mysqlConfig,
     validate,
     startTask: (config, context) => startTask(flavor, config, context),
-    supportsExactlyOnce: () => true,
     checkOffset: (_config, _partition, offset) => void (offset && positionOf(offset)),
   })
 }
 
-export const mysqlSource = defineCapture('io.debezium.connector.mysql.MySqlConnector', 'mysql')
-export const mariadbSource = defineCapture('io.debezium.connector.mariadb.MariaDbConnector', 'mariadb')
+export const mysqlSource = defineFlavor('io.debezium.connector.mysql.MySqlConnector', 'mysql')
+export const mariadbSource = defineFlavor('io.debezium.connector.mariadb.MariaDbConnector', 'mariadb')

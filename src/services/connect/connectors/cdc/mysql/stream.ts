@@ -90,15 +90,38 @@ async function openBinlog(capture: Capture, start: Position): Promise<() => Prom
   }
 }
 
+/** `wake` makes the pending or the next call return without events. */
+function wakeable(read: () => Promise<Buffer[]>): { receive(): Promise<Buffer[]>; wake(): void } {
+  let reading: Promise<Buffer[]> | null = null
+  let isWoken = false
+  let interrupt = (): void => {}
+  return {
+    async receive() {
+      const woken = Promise.withResolvers<null>()
+      interrupt = () => woken.resolve(null)
+      if (isWoken) interrupt()
+      reading ??= read()
+      const events = await Promise.race([reading, woken.promise])
+      isWoken = false
+      if (events !== null) reading = null
+      return events ?? []
+    },
+    wake() {
+      isWoken = true
+      interrupt()
+    },
+  }
+}
+
 /** Ends only with an error, also when the task stops. */
 export async function streamChanges(capture: Capture, offset: SourceOffset): Promise<never> {
   const { server, events, queue, config, context } = capture
   const stored = positionOf(offset)
   const start = server.hasGtids ? stored : { ...stored, gtids: null }
-  const receive = await openBinlog(capture, start)
+  const { receive, wake } = wakeable(await openBinlog(capture, start))
 
   const parser = new EventParser()
-  const snapshots = new IncrementalSnapshots<Cell>(context, offset)
+  const snapshots = new IncrementalSnapshots<Cell>(context, offset, capture.host.ledger)
   const reader = new TransactionReader(capture, snapshots, start, offset)
   const chunks = new ChunkReader(capture, snapshots)
   let nextTickMs = 0
@@ -106,7 +129,17 @@ export async function streamChanges(capture: Capture, offset: SourceOffset): Pro
   for (let isFirst = true; ; isFirst = false) {
     const received = await receive()
     // A poll that returns shows the worker that the connection works again.
-    if (isFirst) queue.push([], null)
+    if (isFirst) {
+      queue.push([], null)
+      capture.host.attach({
+        snapshots,
+        events,
+        listTables: () => capture.tables.list(),
+        sourceOf: (table) =>
+          events.source(events.queryOrigin(positionOf(reader.offset())), table, 'incremental'),
+        wake,
+      })
+    }
     for (const bytes of received) {
       const pending = reader.handle(parser.parse(bytes))
       if (pending) await pending

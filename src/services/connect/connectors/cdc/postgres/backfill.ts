@@ -35,7 +35,7 @@ export class Backfill {
 
   constructor(session: Session, offset: SourceOffset | null) {
     this.#session = session
-    this.snapshots = new IncrementalSnapshots(session.context, offset)
+    this.snapshots = new IncrementalSnapshots(session.context, offset, session.host.ledger)
   }
 
   /** A table is read only once its changes are streamed. */
@@ -52,7 +52,7 @@ export class Backfill {
 
   /** As in Debezium, the columns are `id`, `type` and `data`, by position. */
   async onSignal([, type, data]: Row<string>): Promise<void> {
-    this.snapshots.onSignal(String(type), typeof data === 'string' ? data : null, await this.#fetchCaptured())
+    this.snapshots.onSignal(String(type), typeof data === 'string' ? data : null, await this.fetchCaptured())
   }
 
   /** A table is published only once the request for its snapshot is `stored`. A crash in between would otherwise lose its rows. */
@@ -82,14 +82,14 @@ export class Backfill {
     await context.watch('streamed transactions to become visible', this.#awaitVisibility())
     try {
       const isRequested = (table: CatalogTable): boolean => qualifiedName(table) === qualifiedName(request)
-      if (request.after === undefined || !this.#tables.some(isRequested)) await this.#fetchCaptured()
+      if (request.after === undefined || !this.#tables.some(isRequested)) await this.fetchCaptured()
       const listed = this.#tables.find(isRequested)
       if (listed === undefined) throw new Error('it is no longer captured')
       const table = await describeTable(this.#session, listed)
-      this.snapshots.open(await readChunk(this.#session, { listed, table }, request))
+      this.snapshots.open(request, await readChunk(this.#session, { listed, table }, request))
     } catch (error) {
       if (isRetriable(error)) throw error
-      this.snapshots.abandon(messageOf(error))
+      this.snapshots.abandon(request, messageOf(error))
     }
     this.#watermark = parseLsn(String((await sql.query(`SELECT ${END_OF_WAL}`)).rows[0]?.[0]))
   }
@@ -99,7 +99,7 @@ export class Backfill {
     return lsn >= this.#watermark ? this.snapshots.close() : null
   }
 
-  async #fetchCaptured(): Promise<readonly CatalogTable[]> {
+  async fetchCaptured(): Promise<readonly CatalogTable[]> {
     const { sql, config, filters } = this.#session
     this.#tables = (await fetchTables(sql, config)).filter((table) => filters.hasTable(table))
     return this.#tables

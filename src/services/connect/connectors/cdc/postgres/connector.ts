@@ -1,17 +1,11 @@
 /** Change data capture from PostgreSQL, with the events of Debezium's connector. */
 
 import { messageOf } from '../../../../../common/errors.ts'
-import {
-  type ConfigProblems,
-  defineSource,
-  type PluginContext,
-  type SourceTask,
-  type SourceTaskContext,
-} from '../../../api/index.ts'
+import type { ConfigProblems, PluginContext, SourceTask, SourceTaskContext } from '../../../api/index.ts'
 import { AdaptiveDeadline } from '../../jdbc/database/deadline.ts'
 import { EventBuilder } from '../common/events.ts'
 import { Filters } from '../common/filters.ts'
-import { startCapture } from '../common/task.ts'
+import { defineCapture, startCapture } from '../common/task.ts'
 import { capture, captureSnapshotOnly } from './capture.ts'
 import { type PostgresConfig, postgresConfig } from './config.ts'
 import { type Connection, connect } from './connection.ts'
@@ -34,7 +28,7 @@ async function validate(config: PostgresConfig, context: PluginContext): Promise
 function startTask(config: PostgresConfig, context: SourceTaskContext): Promise<SourceTask> {
   const filters = new Filters(context.properties, 'schema')
   const deadline = new AdaptiveDeadline()
-  return startCapture(config, context, async (offset, queue, isRetry) => {
+  return startCapture(config, context, async (offset, queue, isRetry, host) => {
     const events = new EventBuilder(config, context, filters, 'postgresql', SOURCE_FIELDS)
     const ending = new AbortController()
     const open = async (kind: 'sql' | 'replication'): Promise<Connection> => {
@@ -50,6 +44,7 @@ function startTask(config: PostgresConfig, context: SourceTaskContext): Promise<
         filters,
         events,
         queue,
+        host,
         sql: await open('sql'),
         signal: ending.signal,
       }
@@ -61,12 +56,11 @@ function startTask(config: PostgresConfig, context: SourceTaskContext): Promise<
   })
 }
 
-export const postgresSource = defineSource<PostgresConfig>({
+export const postgresSource = defineCapture<PostgresConfig>({
   name: 'io.debezium.connector.postgresql.PostgresConnector',
   config: postgresConfig,
   validate,
   startTask,
-  supportsExactlyOnce: () => true,
   checkOffset(config, partition, offset) {
     if (offset === null) return
     if (partition.server !== config['topic.prefix'])

@@ -3,6 +3,7 @@
 import { type SourceTaskContext, type Struct, schemas } from '../../../api/index.ts'
 import { DEBEZIUM_VERSION, type EventBuilder, type SnapshotMarker } from '../common/events.ts'
 import { type Filters, qualifiedName, type TableId } from '../common/filters.ts'
+import type { CaptureHost } from '../common/live-stream.ts'
 import type { ChangeQueue } from '../common/queue.ts'
 import { type CapturedTable, fieldsOf } from '../common/table.ts'
 import { type CatalogColumn, fetchColumns, fetchTypes } from './catalog.ts'
@@ -17,6 +18,7 @@ export interface Session {
   readonly filters: Filters
   readonly events: EventBuilder
   readonly queue: ChangeQueue
+  readonly host: CaptureHost
   readonly sql: Connection
   /** Aborts when the attempt ends. */
   readonly signal: AbortSignal

@@ -71,6 +71,13 @@ export class ChangeStream {
     // The server takes feedback only once it has started to copy.
     const first = await this.#replication.receive()
     this.#feedback.receivedLsn = this.#lsn
+    this.#session.host.attach({
+      snapshots: this.#backfill.snapshots,
+      events: this.#session.events,
+      listTables: () => this.#backfill.fetchCaptured(),
+      sourceOf: (table) => sourceOf(this.#session.config, table, this.#placeOf(this.#lsn), 'incremental'),
+      wake: () => this.#feedback.send(true),
+    })
     await Promise.race([this.#feedback.run(this.#lsn), this.#read(first)])
   }
 

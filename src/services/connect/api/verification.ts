@@ -1,0 +1,39 @@
+/** Between the worker and a built-in source that can compare its tables with its topics. It is not part of `sluice/connect`. */
+
+import type { ProducerRecord } from '../../../client/index.ts'
+import type { VerificationRequest, VerificationResult } from '../../../formats/connector-verification.ts'
+import type { Awaitable, SourceConnector, SourceTask, SourceTaskContext } from './connector.ts'
+import type { ConnectRecord, SourceRecord } from './records.ts'
+import type { Converter } from './transform.ts'
+
+/** The connector's transforms and converters. */
+export interface RecordCodec {
+  readonly converters: { readonly key: Converter; readonly value: Converter }
+  /** The keys start with the id of a schema in a registry. */
+  readonly hasSchemaIds: boolean
+  transform(record: ConnectRecord): ConnectRecord | null
+  /** Includes `transform`. */
+  encode(record: ConnectRecord): Awaitable<(ProducerRecord & { readonly topic: string }) | null>
+}
+
+export interface CodecContext extends SourceTaskContext {
+  /** A test harness has none. */
+  readonly codec?: RecordCodec
+}
+
+export const ENCODED: unique symbol = Symbol('encoded')
+
+/** Its key, value and headers are bytes, and bypass the transforms and converters. */
+export interface EncodedSourceRecord extends SourceRecord {
+  readonly [ENCODED]: true
+}
+
+export interface VerifiableTask extends SourceTask {
+  /** Runs beside the polls, and updates `result` as it goes. */
+  verify(request: VerificationRequest, result: VerificationResult, signal: AbortSignal): Promise<void>
+}
+
+/** It has one task, which is a `VerifiableTask`. */
+export interface VerifiableConnector<Config> extends SourceConnector<Config> {
+  readonly isVerifiable: true
+}

@@ -1,0 +1,141 @@
+/** Verifies a capture topic by topic. A table that cannot be compared is reported, and costs only its own topic. */
+
+import { messageOf } from '../../../../../common/errors.ts'
+import {
+  type Counts,
+  noCounts,
+  type TopicResult,
+  unrepairedCount,
+} from '../../../../../formats/connector-verification.ts'
+import { qualifiedName, type TableId } from '../common/filters.ts'
+import { Comparison, type ComparisonListener, type Finding } from './comparison.ts'
+import { Repair } from './repair.ts'
+import { profileTable, type TableProfile } from './table-scan.ts'
+import { addNote, type VerifyContext } from './verify-context.ts'
+
+/** These keep the report within the size of a record. */
+const LISTED_MAX = { topics: 500, tables: 5, differences: 500, perTopic: 100, keyLength: 200, columns: 5 }
+
+function skip(verify: VerifyContext, tables: readonly string[], error: unknown): void {
+  verify.signal.throwIfAborted()
+  verify.result.totals.skipped += tables.length
+  for (const table of tables) addNote(verify, `${table} was not verified: ${messageOf(error)}`)
+}
+
+/** Adds what the first comparison of a topic finds to the result. */
+class Tally implements ComparisonListener {
+  readonly own: TopicResult
+  readonly #result: VerifyContext['result']
+
+  constructor({ result }: VerifyContext, topic: string, tables: readonly string[]) {
+    this.own = { topic, tables: tables.slice(0, LISTED_MAX.tables), ...noCounts() }
+    this.#result = result
+    // A topic without differences gives way.
+    const clean = result.topics.findLastIndex((one) => one.missing + one.stale + one.surplus === 0)
+    if (result.topics.length >= LISTED_MAX.topics) result.topics.splice(clean, 1)
+    result.topics.push(this.own)
+  }
+
+  count(name: keyof Counts, count: number): void {
+    this.own[name] += count
+    this.#result.totals[name] += count
+  }
+
+  onFinding({ kind, key, columns }: Finding): void {
+    const { differences } = this.#result
+    this.count(kind, 1)
+    if (differences.length < LISTED_MAX.differences && this.own[kind] <= LISTED_MAX.perTopic)
+      differences.push({
+        topic: this.own.topic,
+        kind,
+        key: key.slice(0, LISTED_MAX.keyLength),
+        columns: columns.slice(0, LISTED_MAX.columns),
+      })
+  }
+}
+
+/** A repair counts only once a further comparison has confirmed it, because the error policy may skip its events. */
+async function verifyTopic(
+  verify: VerifyContext,
+  topic: string,
+  profiles: readonly TableProfile[],
+  knowsAllTables: boolean,
+): Promise<void> {
+  const { ledger, request } = verify
+  const names = profiles.map(({ table }) => table.name)
+  const gapIds = names.map((name) => ledger.gapIdOf(name))
+  const tally = new Tally(verify, topic, names)
+
+  for (let isFirst = true; ; isFirst = false) {
+    const repair = request.repair ? new Repair(verify, topic, profiles, knowsAllTables) : null
+    let remaining = 0
+    const comparison = new Comparison(verify, topic, profiles, {
+      count: (name, count) => tally.count(name, isFirst ? count : 0),
+      onFinding(finding) {
+        remaining++
+        repair?.add(finding)
+        if (isFirst) tally.onFinding(finding)
+      },
+    })
+    await comparison.run()
+
+    const repaired = Math.max(0, unrepairedCount(tally.own) - remaining)
+    tally.count('repaired', repaired)
+    if (remaining === 0) break
+    if (!isFirst && repaired === 0)
+      return addNote(
+        verify,
+        `${topic} still differs after its repair. Look at the connector's status and log`,
+      )
+    if (!(await repair?.run(comparison.tail))) return
+  }
+  for (const [index, name] of names.entries()) ledger.closeGap(name, gapIds[index], 'deletes')
+}
+
+async function listTables({ stream, request, context }: VerifyContext): Promise<readonly TableId[]> {
+  const isOutbox = Object.entries(context.properties).some(
+    ([name, value]) => /^transforms\..*\.type$/.test(name) && /\bEventRouter\b/.test(value),
+  )
+  if (isOutbox)
+    throw new Error('An outbox cannot be verified: its topics hold events, and not the state of a table')
+
+  const tables = await stream.listTables()
+  const unknown = request.tables.find((name) => !tables.some((table) => qualifiedName(table) === name))
+  if (unknown !== undefined)
+    throw new Error(`The connector captures no table ${unknown}. Name it with its schema or database`)
+  if (tables.length === 0) throw new Error('The connector captures no table')
+  return tables
+}
+
+export async function verifyTables(verify: VerifyContext): Promise<void> {
+  const { request, result, ledger, gate, signal } = verify
+  const isWanted = (name: string): boolean => request.tables.length === 0 || request.tables.includes(name)
+  const tables = await listTables(verify)
+
+  const captured = new Set(tables.map(qualifiedName))
+  for (const name of ledger.tables.filter((one) => isWanted(one) && !captured.has(one))) {
+    addNote(verify, `${name} had a gap, but is no longer captured. Its topic stays as it is`)
+    if (request.repair) ledger.closeGap(name, ledger.gapIdOf(name), 'deletes')
+  }
+
+  // Any table may share a topic with a wanted one.
+  const profiles: TableProfile[] = []
+  for (const table of tables)
+    await profileTable(verify, table).then(
+      (profile) => profiles.push(profile),
+      (error: unknown) => skip(verify, [qualifiedName(table)].filter(isWanted), error),
+    )
+
+  for (const [topic, own] of Map.groupBy(profiles, (profile) => profile.topic)) {
+    const names = own.map(({ table }) => table.name)
+    if (!names.some(isWanted)) continue
+    try {
+      await verifyTopic(verify, topic, own, profiles.length === tables.length)
+      result.totals.tables += own.length
+    } catch (error) {
+      skip(verify, names, error)
+    }
+  }
+  // This passes the closed gaps to the worker, with an offset.
+  await gate.hold(signal)
+}
