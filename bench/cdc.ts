@@ -5,7 +5,9 @@
  *
  *   npm run bench:cdc [-- postgres|mysql…]
  */
+
 import { setTimeout as sleep } from 'node:timers/promises'
+import { parseArgs } from 'node:util'
 import { Client } from '../src/client/index.ts'
 import { startBroker } from '../test/cluster/support/broker-process.ts'
 import { captureOf } from '../test/integration/connectors/cdc-kills.ts'
@@ -137,7 +139,41 @@ async function watchMemory(setting, name: string, starting): Promise<void> {
   )
 }
 
-const named = process.argv.slice(2)
+/** Each size has a new worker, so that its peak memory is that of the verifications. */
+async function measureVerification(setting, name: string, start): Promise<void> {
+  let worker = await start()
+  const capture = await startCapture(setting, worker, name)
+  const path = `/connectors/${name}/verification`
+  for (const rows of [ROUND_ROWS, 10 * ROUND_ROWS]) {
+    while (capture.rows < rows) await capture.insert(setting.session, 5000)
+    await capture.caughtUp()
+    worker.child.kill('SIGTERM')
+    await worker.exited
+    worker = await start()
+    await capture.insert(setting.session, 1)
+    await capture.caughtUp()
+
+    const rate = await threeRounds(async () => {
+      const before = cpuSeconds(worker)
+      let { body: report } = await worker.call(`POST ${path}`, { rowsPerSecond: 1e9 })
+      while (/PENDING|RUNNING/.test(report.state))
+        report = (await sleep(500).then(() => worker.call(`GET ${path}`))).body
+      if (report.totals?.rows !== capture.rows || report.differences.length > 0)
+        throw new Error(JSON.stringify(report))
+      return Math.round(capture.rows / (cpuSeconds(worker) - before))
+    })
+    console.log(
+      `${name}: ${rows} rows, verified per CPU second ${rate}, peak RSS ${megabytes(worker, 'VmHWM')} MB`,
+    )
+  }
+  await worker[Symbol.asyncDispose]()
+}
+
+const { values: flags, positionals: named } = parseArgs({
+  allowPositionals: true,
+  options: { only: { type: 'string' } },
+})
+const runs = (part: string) => flags.only?.split(',').includes(part) ?? true
 for (const database of named.length > 0 ? named : ['postgres', 'mysql']) {
   await using cleanup = new AsyncDisposableStack()
   const keep = (started) => cleanup.adopt(started, started.close)
@@ -149,11 +185,13 @@ for (const database of named.length > 0 ? named : ['postgres', 'mysql']) {
 
   const sluice = (group: string) => spawnWorker([broker.bootstrap], { ...WORKER, 'group.id': group })
   const spawnJava = database === 'postgres' ? spawnDebezium : spawnMysqlDebezium
-  await measure(setting, `${database}_sluice`, sluice('rates'))
-  await measure(
-    setting,
-    `${database}_debezium`,
-    spawnJava(broker.bootstrap, { ...WORKER, 'group.id': 'java' }),
-  )
-  await watchMemory(setting, `${database}_memory`, sluice('memory'))
+  if (runs('stream')) await measure(setting, `${database}_sluice`, sluice('rates'))
+  if (runs('debezium'))
+    await measure(
+      setting,
+      `${database}_debezium`,
+      spawnJava(broker.bootstrap, { ...WORKER, 'group.id': 'java' }),
+    )
+  if (runs('verify')) await measureVerification(setting, `${database}_verify`, () => sluice('verify'))
+  if (runs('memory')) await watchMemory(setting, `${database}_memory`, sluice('memory'))
 }

@@ -2,7 +2,30 @@
 const SOURCE = 'src/services/connect'
 const TESTS = 'test/services/connect'
 
+const CAPTURE_SEEDS = ['test/integration/capture/seeds.test.ts']
+
 export const bugs = [
+  {
+    name: 'a change of the key does not delete the old key',
+    file: `${SOURCE}/connectors/cdc/common/events.ts`,
+    from: '!table.hasKeyChanged(before, after)',
+    to: 'true',
+    tests: CAPTURE_SEEDS,
+  },
+  {
+    name: 'a snapshot closes a gap in the deletes',
+    file: `${SOURCE}/connectors/cdc/common/ledger.ts`,
+    from: "(supplied === 'deletes' || gap.kind === 'rows')",
+    to: 'true',
+    tests: CAPTURE_SEEDS,
+  },
+  {
+    name: 'a repair deletes a key that was written again after the comparison',
+    file: `${SOURCE}/connectors/cdc/verify/repair.ts`,
+    from: '(this.#surplus.has(key) ? own : [])',
+    to: 'own',
+    tests: [`${TESTS}/capture/verify.test.ts`],
+  },
   {
     name: 'a sink commits offsets without flushing its task',
     file: `${SOURCE}/runtime/sink-runner.ts`,

@@ -8,6 +8,7 @@ import { type CliContext, collectPair, outputOption } from '../context.ts'
 import { escapeControls, type OutputFormat, printResult, printRows, type Row } from '../output.ts'
 import { readText } from '../schema/schema-file.ts'
 import { type CallConnect, type ConnectFlags, connectOf, withConnectFlags } from './connect-client.ts'
+import { addVerifyCommand } from './verify.ts'
 
 interface Flags extends ConnectFlags {
   readonly output: OutputFormat
@@ -277,6 +278,7 @@ export function addConnectorCommands(program: Command, context: CliContext): voi
     'make a stopped connector start over',
     simple('DELETE', '/offsets', 'reset-offsets', 'Reset the offsets of'),
   )
+  addVerifyCommand(connector, context)
   add('plugins [plugin]', "list the connector plugins, or one plugin's configs", plugins).option(
     '--all',
     'also converters, transforms and predicates',

@@ -108,7 +108,7 @@ const connect = [
   [/^GET \/(health)?$/, []],
   [/^GET \/connector(s|-plugins)$/, VIEWER],
   [/^GET \/connector-plugins/, VIEWER, { name: 'FileStreamSink' }],
-  [/^GET .*offsets$/, ALTER, { fails: 404 }],
+  [/^GET .*(offsets|verification)$/, ALTER, { fails: 404 }],
   [/^GET /, VIEWER, { fails: 404 }],
   [/./, ALTER, { input: { name: '$', config: {} }, fails: [400, 404] }],
 ]

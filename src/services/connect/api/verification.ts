@@ -4,13 +4,20 @@ import type { ProducerRecord } from '../../../client/index.ts'
 import type { VerificationRequest, VerificationResult } from '../../../formats/connector-verification.ts'
 import type { Awaitable, SourceConnector, SourceTask, SourceTaskContext } from './connector.ts'
 import type { ConnectRecord, SourceRecord } from './records.ts'
+import type { Data, Schema } from './schema.ts'
 import type { Converter } from './transform.ts'
+
+/** A converter whose bytes start with the id of a schema in a registry. */
+export interface FramingConverter extends Converter {
+  /** Encodes a changed copy of what `original` has decoded to, under the same id. */
+  rewrite(topic: string, original: Buffer, schema: Schema, value: Data): Promise<Buffer>
+}
+
+export const isFraming = (converter: Converter): converter is FramingConverter => 'rewrite' in converter
 
 /** The connector's transforms and converters. */
 export interface RecordCodec {
   readonly converters: { readonly key: Converter; readonly value: Converter }
-  /** The keys start with the id of a schema in a registry. */
-  readonly hasSchemaIds: boolean
   transform(record: ConnectRecord): ConnectRecord | null
   /** Includes `transform`. */
   encode(record: ConnectRecord): Awaitable<(ProducerRecord & { readonly topic: string }) | null>

@@ -1,17 +1,14 @@
 /** The routes that compare a connector's tables with its topics. Kafka Connect has none like them. */
 import type { FastifyRequest } from 'fastify'
 import {
-  DEFAULT_ROWS_PER_SECOND,
-  DIFFERENCE_KINDS,
   emptyResult,
   isActive,
   topicsIn,
-  VERIFICATION_STATES,
   type VerificationReport,
 } from '../../../formats/connector-verification.ts'
 import { randomUuid } from '../../../runtime/random.ts'
 import { timeoutSignal } from '../../../runtime/waiting.ts'
-import * as s from '../../common/http/api/schema.ts'
+import { verificationOptions, verificationReport } from '../../common/http/api/verification.ts'
 import { callerOf } from '../../common/http/caller.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { INTERRUPTED } from '../runtime/verifications.ts'
@@ -21,42 +18,7 @@ import { statusKeys } from '../storage/status-state.ts'
 import type { Connectors } from './connectors.ts'
 import type { Router } from './router.ts'
 
-const TABLES_MAX = 100
-const TABLE_LENGTH_MAX = 200
 const CATCH_UP_MS = 10_000
-
-const strings = s.array(s.string)
-const tableName = s.custom({ type: 'string', maxLength: TABLE_LENGTH_MAX }, 'the name of a table', (value) =>
-  typeof value === 'string' && value.length <= TABLE_LENGTH_MAX ? value : undefined,
-)
-const options = s.object({
-  repair: s.withDefault(s.boolean, false),
-  rowsPerSecond: s.withDefault(s.between(1), DEFAULT_ROWS_PER_SECOND),
-  tables: s.withDefault(s.array(tableName, TABLES_MAX), []),
-})
-const counts = {
-  rows: s.natural,
-  changing: s.natural,
-  missing: s.natural,
-  stale: s.natural,
-  surplus: s.natural,
-  repaired: s.natural,
-}
-const report = s.named(
-  'Verification',
-  s.object({
-    id: s.string,
-    ...options.fields,
-    state: s.choice(VERIFICATION_STATES),
-    error: s.nullable(s.string),
-    totals: s.object({ ...counts, tables: s.natural, skipped: s.natural }),
-    topics: s.array(s.object({ topic: s.string, tables: strings, ...counts })),
-    differences: s.array(
-      s.object({ topic: s.string, kind: s.choice(DIFFERENCE_KINDS), key: s.string, columns: strings }),
-    ),
-    notes: strings,
-  }),
-)
 
 /** A task with a halted partition is FAILED, but has problems and still runs. */
 function isTaskRunning({ statuses }: WorkerContext, name: string): boolean {
@@ -105,8 +67,8 @@ export function addVerificationRoutes(
     {
       id: 'startVerification',
       summary: 'Compare its tables with its topics',
-      body: options,
-      response: report,
+      body: verificationOptions,
+      response: verificationReport,
       statuses: [202],
     },
     async ({ params: { name }, body, request, term }) => {
@@ -118,18 +80,20 @@ export function addVerificationRoutes(
       return { ...(reportOf(worker, name) as VerificationReport), ...emptyResult() }
     },
   )
-  reads
-    .requiring('cluster:ALTER')
-    .add(
-      'GET /connectors/:name/verification',
-      { id: 'getVerification', summary: 'Get the progress or the result of that', response: report },
-      async ({ params: { name }, request }) => {
-        const found = reportOf(worker, connectors.get(name).name)
-        if (found === undefined) throw new HttpError(404, `Connector ${name} has not been verified`)
-        await requireRead(request, name, topicsIn(found))
-        return found
-      },
-    )
+  reads.requiring('cluster:ALTER').add(
+    'GET /connectors/:name/verification',
+    {
+      id: 'getVerification',
+      summary: 'Get the progress or the result of that',
+      response: verificationReport,
+    },
+    async ({ params: { name }, request }) => {
+      const found = reportOf(worker, connectors.get(name).name)
+      if (found === undefined) throw new HttpError(404, `Connector ${name} has not been verified`)
+      await requireRead(request, name, topicsIn(found))
+      return found
+    },
+  )
   writes.add(
     'DELETE /connectors/:name/verification',
     { id: 'cancelVerification', summary: 'Cancel it' },

@@ -41,7 +41,6 @@ export class Pipeline implements RecordCodec {
   /** The step that is running, or that has just failed. */
   step: Step
   readonly converters: Readonly<Record<ConverterRole, Converter>>
-  readonly hasSchemaIds: boolean
   readonly #steps: Readonly<Record<ConverterRole, Step>>
   readonly #transforms: readonly { readonly step: Step; readonly apply: Transform }[]
   readonly #isRaw: boolean
@@ -57,7 +56,6 @@ export class Pipeline implements RecordCodec {
       unclaimed: 'record',
     })
     this.converters = converters
-    this.hasSchemaIds = config.converters.key.plugin.name.startsWith('io.confluent.connect.')
     this.#steps = { key: stepOf('key'), value: stepOf('value'), header: stepOf('header') }
     this.#transforms = config.stages.map((stage) => ({
       step: { stage: 'TRANSFORMATION', className: stage.plugin.name, unclaimed: 'record' },

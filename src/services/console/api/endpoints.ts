@@ -1,5 +1,7 @@
 /** The console's API: the input and the output of each endpoint under `/api`. Names are parameters, never part of a path. */
+
 import * as s from '../../common/http/api/schema.ts'
+import { verificationReport } from '../../common/http/api/verification.ts'
 import { consoleLimits } from '../limits.ts'
 import * as connect from './connect.ts'
 import { COMPATIBILITY_LEVELS } from './constants.ts'
@@ -222,6 +224,13 @@ export const ENDPOINTS = {
   'connector/restart': command('Restart a connector and its tasks', { ...named, onlyFailed: s.flag }),
   'connector/restart-task': command('Restart a task', { ...named, task: s.natural }),
   'connector/reset-offsets': command("Reset a stopped connector's offsets", named),
+  'connector/verification': query(
+    "Get the progress or the result of a connector's last verification",
+    named,
+    s.nullable(verificationReport),
+  ),
+  'connector/verify': command("Compare a connector's tables with its topics", { ...named, repair: s.flag }),
+  'connector/cancel-verification': command('Cancel that', named),
   'connector/delete': command('Delete a connector', named),
 
   users: query('List the SCRAM credentials', {}, s.array(s.object({ ...credential, iterations: s.integer }))),

@@ -1,9 +1,42 @@
 /** Connectors and plugins. Connect sees only the console, so the rights that it asks of its callers are checked here. */
+
 import { connectorPath } from '../../../formats/connect-client.ts'
+import { topicsIn, type VerificationReport } from '../../../formats/connector-verification.ts'
+import { HttpError } from '../../common/http/errors.ts'
 import { printExactJson } from '../../connect/console-entry.ts'
 import type { CallConnect } from '../connect/connect-client.ts'
 import type { Connectors } from '../connect/connectors.ts'
 import type { Router } from './router.ts'
+
+/** A report quotes keys, so it needs the right to read the connector's topics. */
+function addVerificationRoutes(router: Router, call: CallConnect): void {
+  const manage = router.requiring('cluster:ALTER')
+  const pathOf = (name: string): string => connectorPath(name, '/verification')
+  const fetchTopics = async (name: string): Promise<string[]> =>
+    (await call<Record<string, { topics: string[] }>>('GET', connectorPath(name, '/topics')))[name]?.topics ??
+    []
+
+  manage('connector/verification', async ({ input: { name }, session }) => {
+    router.refuseIfMasked("A connector's verification")
+    const report = await call<VerificationReport>('GET', pathOf(name)).catch(async (error: unknown) => {
+      if (!(error instanceof HttpError) || error.status !== 404) throw error
+      // This fails too if the connector does not exist.
+      await call('GET', connectorPath(name, '/status'))
+      return null
+    })
+    const topics = [...(await fetchTopics(name)), ...(report === null ? [] : topicsIn(report))]
+    await session.rights.requireOnTopics('READ', topics, `verify connector ${name}`)
+    return report
+  })
+  manage('connector/verify', async ({ input: { name, repair }, session }) => {
+    await session.rights.requireOnTopics('READ', await fetchTopics(name), `verify connector ${name}`)
+    await call('POST', pathOf(name), { repair })
+  })
+  manage(
+    'connector/cancel-verification',
+    async ({ input }) => void (await call('DELETE', pathOf(input.name))),
+  )
+}
 
 export function addConnectRoutes(router: Router, call: CallConnect, connectors: Connectors): void {
   const read = router.requiring('cluster:DESCRIBE_CONFIGS')
@@ -51,4 +84,5 @@ export function addConnectRoutes(router: Router, call: CallConnect, connectors: 
   manage('connector/restart-task', ({ input }) => send('POST', input.name, `/tasks/${input.task}/restart`))
   manage('connector/reset-offsets', ({ input }) => send('DELETE', input.name, '/offsets'))
   manage('connector/delete', ({ input }) => send('DELETE', input.name))
+  addVerificationRoutes(router, call)
 }

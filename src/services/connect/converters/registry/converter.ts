@@ -11,7 +11,6 @@ import { registryClientOf } from '../../../common/registry-client.ts'
 import { nodeServiceWorld } from '../../../common/world.ts'
 import {
   type ConfigOf,
-  type Converter,
   type ConverterPlugin,
   type Data,
   DataError,
@@ -21,6 +20,7 @@ import {
   type Schema,
   type SchemaAndValue,
 } from '../../api/index.ts'
+import type { FramingConverter } from '../../api/verification.ts'
 import { NULL_VALUE } from '../simple.ts'
 import { cached, perSchema } from '../values.ts'
 
@@ -66,7 +66,7 @@ const definition = defineConfig(
   },
 )
 
-class RegistryConverter implements Converter {
+class RegistryConverter implements FramingConverter {
   readonly #format: Format
   readonly #registry: RegistryClient
   readonly #config: ConfigOf<typeof definition>
@@ -111,6 +111,13 @@ class RegistryConverter implements Converter {
           return cached(this.#decoders, id, () => this.#format.reader(writer))(payload)
         })
     )
+  }
+
+  async rewrite(topic: string, original: Buffer, schema: Schema, value: Data): Promise<Buffer> {
+    const { id, payload } = readFrame(original)
+    const writer = await schemaOfFrame(this.#registry, id, `${topic}-${this.#field}`)
+    const header = original.subarray(0, original.length - payload.length)
+    return Buffer.concat([header, writer.codec().encode(this.#format.writer(schema).toValue(value))])
   }
 
   async #encoder(topic: string, schema: Schema): Promise<(data: Data) => Buffer> {

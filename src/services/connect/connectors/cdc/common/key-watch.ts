@@ -14,7 +14,7 @@ import {
   type SourceRecord,
   type TaskContext,
 } from '../../../api/index.ts'
-import type { RecordCodec } from '../../../api/verification.ts'
+import { isFraming, type RecordCodec } from '../../../api/verification.ts'
 import { tableOfEvent } from './events.ts'
 import type { Ledger } from './ledger.ts'
 import { TopicTail } from './topic-tail.ts'
@@ -71,7 +71,8 @@ export class KeyWatch {
 
   /** Returns false if the record will not be written. */
   async #compare(table: string, original: SourceRecord): Promise<boolean> {
-    const { converters, hasSchemaIds } = this.#codec
+    const { converters } = this.#codec
+    const hasSchemaIds = isFraming(converters.key)
     let record: SourceRecord | null
     let key: Buffer
     try {

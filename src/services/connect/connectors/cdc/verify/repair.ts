@@ -6,13 +6,13 @@
  */
 
 import { type ConsumerRecord, headerText } from '../../../../../client/index.ts'
-import type { Struct } from '../../../api/index.ts'
-import { ENCODED, type EncodedSourceRecord } from '../../../api/verification.ts'
+import type { Awaitable, Struct } from '../../../api/index.ts'
+import { ENCODED, type EncodedSourceRecord, isFraming } from '../../../api/verification.ts'
 import { printExactJson } from '../../../converters/exact-json.ts'
 import { tableOfEvent } from '../common/events.ts'
 import { TopicTail } from '../common/topic-tail.ts'
 import type { Finding, RecordPlace } from './comparison.ts'
-import { decodeImage, type Image, shapeOf } from './row-image.ts'
+import { decodeImage, type Image, rowOf, shapeOf } from './row-image.ts'
 import { scanTable, type TableProfile } from './table-scan.ts'
 import { addNote, type VerifyContext } from './verify-context.ts'
 
@@ -119,14 +119,21 @@ export class Repair {
     const profile = this.#findOwner(record, await decodeImage(codec, topic, record.key, record.value))
     if (profile === null) return []
 
-    const { schema, value: last } = await codec.converters.value.deserialize(topic, record.value)
+    const converter = codec.converters.value
+    const { schema, value: last } = await converter.deserialize(topic, record.value)
+    // A schema that was read back may be registered as a new version.
+    const serialize = (value: Struct): Awaitable<Buffer | string | null> =>
+      isFraming(converter) && schema !== null
+        ? converter.rewrite(topic, record.value as Buffer, schema, value)
+        : converter.serialize(topic, schema, value)
     const key = Buffer.from(record.key as Buffer)
     const deletes: EncodedSourceRecord[] = []
     for (const event of profile.deleteEvents) {
       const model = await codec.encode(event)
-      const value = model?.value
-        ? await codec.converters.value.serialize(topic, schema, this.#deleteValueOf(profile, last as Struct))
-        : null
+      const marked = codec.transform(event)?.value ? this.#deleteValueOf(profile, last as Struct) : null
+      // A flat record from before the connector marked its deletes has no field for that.
+      if (rowOf(marked) !== null) continue
+      const value = marked === null ? model?.value : await serialize(marked)
       deletes.push({ ...model, topic, partition, key, value, [ENCODED]: true } as EncodedSourceRecord)
     }
     return deletes

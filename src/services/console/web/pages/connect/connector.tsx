@@ -1,4 +1,5 @@
 /** The page of one connector. */
+
 import type { ConnectorOffset, ConnectorView, UnitState } from '../../../api/connect.ts'
 import { useApi } from '../../lib/api.ts'
 import { UNKNOWN, visible } from '../../lib/format.ts'
@@ -8,6 +9,7 @@ import { Empty, Loaded, Notice } from '../../ui/states.tsx'
 import { type Column, Table } from '../../ui/table.tsx'
 import { ConnectorActions, ResetOffsets, RestartTask } from './actions.tsx'
 import { runningTasks, StateBadge, shortName } from './states.tsx'
+import { isVerifiable, Verification } from './verification.tsx'
 
 type Props = { readonly connector: ConnectorView }
 
@@ -135,6 +137,9 @@ export function ConnectorPage({ name, tab }: { readonly name: string; readonly t
                 { id: '', title: 'Tasks', content: <Tasks connector={connector} /> },
                 { id: 'config', title: 'Config', content: <Config connector={connector} /> },
                 { id: 'offsets', title: 'Offsets', content: <Offsets connector={connector} /> },
+                ...(isVerifiable(connector)
+                  ? [{ id: 'verification', title: 'Verification', content: <Verification name={name} /> }]
+                  : []),
               ]}
             />
           </>

@@ -1,0 +1,157 @@
+/** One database's tables and their connector, with a comparison that shares no code with `verify`. */
+import { expect, vi } from 'vitest'
+import { binlogConfig } from '../connectors/cdc-mysql-support.ts'
+import { captureConfig, readTopics } from '../connectors/cdc-support.ts'
+import { PASSWORD } from '../connectors/servers.ts'
+import { COLUMNS } from './disturbances.ts'
+
+export const TABLES = ['t1', 't2', 't3', 't4']
+export const WAIT = { timeout: 60_000, interval: 100 }
+const IDS = 24
+
+export class Capture {
+  #marks = 0
+
+  /** `name` is that of the connector, its user, and its schema or database. `stage` has the current worker. */
+  constructor(stage, server, name: string, random) {
+    Object.assign(this, { stage, server, name, random })
+  }
+
+  sql = (text: string) =>
+    this.server.flavor
+      ? this.server.asRoot(`USE ${this.name}; ${text}`).then((results) => results.at(-1))
+      : this.server.sql(`SET ROLE ${this.name}; SET search_path = ${this.name}; ${text}`)
+
+  rename = (from: string, to: string) => `ALTER TABLE ${from} RENAME TO ${to}`
+
+  /** Inserts, updates and deletes in one transaction, as the administrator. */
+  write = (table: string) => {
+    const id = () => this.random.below(IDS)
+    const statements = Array.from({ length: 12 }, () => {
+      const [own, n] = [id(), this.random.below(1_000)]
+      const remove = `DELETE FROM ${table} WHERE id = ${own}`
+      const insert = `${remove}; INSERT INTO ${table} (id, n, note) VALUES (${own}, ${n}, ${n % 4 ? `'é${n}'` : 'NULL'})`
+      return [
+        insert,
+        insert,
+        insert,
+        remove,
+        `UPDATE ${table} SET n = ${n} WHERE id % 7 = ${own % 7}`,
+        `${remove}; UPDATE ${table} SET id = ${own} WHERE id = ${id()}`,
+      ][this.random.below(6)]
+    })
+    return this.#asAdministrator(`BEGIN; ${statements.join(';')}; COMMIT`)
+  }
+
+  async create(more = {}) {
+    const { server, name } = this
+    await (server.flavor
+      ? server.asRoot(
+          `CREATE DATABASE ${name} CHARACTER SET utf8mb4; CREATE USER ${name} IDENTIFIED BY '${PASSWORD}'; GRANT RELOAD, LOCK TABLES, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO ${name}`,
+        )
+      : server.sql(
+          `CREATE ROLE ${name} LOGIN REPLICATION PASSWORD '${PASSWORD}'; GRANT CREATE ON DATABASE postgres TO ${name}; CREATE SCHEMA ${name} AUTHORIZATION ${name}`,
+        ))
+    for (const table of [...TABLES, 'marks'])
+      await this.sql(`CREATE TABLE ${table} ${COLUMNS}; GRANT SELECT ON ${table} TO ${name}`)
+    for (const table of [...TABLES, ...TABLES]) await this.write(table)
+
+    const config = {
+      'database.user': name,
+      'table.include.list': [...TABLES, 'marks'].map((table) => `${name}.${table}`).join(),
+      'incremental.snapshot.chunk.size': 10,
+      'key.converter': 'JsonConverter',
+      'value.converter': 'JsonConverter',
+      'value.converter.replace.null.with.default': false,
+      ...more,
+    }
+    await this.stage.worker.create(
+      name,
+      server.flavor
+        ? binlogConfig(server, name, config)
+        : captureConfig(server, name, {
+            ...config,
+            'publication.name': name,
+            'status.update.interval.ms': 200,
+          }),
+    )
+    // The first mark may be part of the snapshot.
+    await this.catchUp()
+    await this.catchUp()
+  }
+
+  async catchUp() {
+    await this.sql(`INSERT INTO marks (id) VALUES (${++this.#marks})`)
+    await vi.waitFor(
+      async () => expect((await this.#fold('marks')).has(this.#marks), await this.status()).toBe(true),
+      WAIT,
+    )
+  }
+
+  /** Empty if all is well. */
+  async status(): Promise<string> {
+    const [{ state, trace, problems = [] } = {}] = (await this.stage.worker.status(this.name)).tasks
+    return [state === 'RUNNING' ? '' : `${state} ${trace}`, ...problems.map(({ message }) => message)].join(
+      '\n',
+    )
+  }
+
+  async records(table: string) {
+    return Object.values(
+      await readTopics(this.stage.client, new RegExp(`^${this.name}\\.${this.name}\\.${table}$`)),
+    ).flat()
+  }
+
+  /** Such as `t1 stale 7`. */
+  async differences(): Promise<string[]> {
+    const differences = []
+    for (const table of TABLES) {
+      const columns = (
+        await this.#asAdministrator(
+          `SELECT column_name FROM information_schema.columns WHERE table_schema = '${this.name}' AND table_name = '${table}'`,
+        )
+      ).flat()
+      const rows = await this.#asAdministrator(`SELECT id, ${columns} FROM ${table}`)
+      const folded = await this.#fold(table)
+      for (const [id, ...values] of rows) {
+        const row = folded.get(Number(id))
+        folded.delete(Number(id))
+        if (row === undefined) differences.push(`${table} missing ${id}`)
+        else if (columns.some((column, index) => String(row[column] ?? null) !== String(values[index])))
+          differences.push(`${table} stale ${id}`)
+      }
+      differences.push(...[...folded.keys()].map((id) => `${table} surplus ${id}`))
+    }
+    return differences.sort()
+  }
+
+  /** Returns the same form as `differences`. */
+  async verify(repair = false): Promise<string[]> {
+    const { call } = this.stage.worker
+    const path = `/connectors/${this.name}/verification`
+    expect(await call(`POST ${path}`, { repair })).toMatchObject({ status: 202 })
+    const report = await vi.waitUntil(async () => {
+      const { body } = await call(`GET ${path}`)
+      return !/PENDING|RUNNING/.test(body.state) && body
+    }, WAIT)
+    expect(report).toMatchObject({ state: 'DONE', error: null, notes: [] })
+    return report.differences
+      .map(({ topic, kind, key }) => `${topic.split('.')[2]} ${kind} ${JSON.parse(key).id}`)
+      .sort()
+  }
+
+  async #fold(table: string) {
+    const folded = new Map()
+    for (const { key, value } of await this.records(table)) {
+      const { id } = JSON.parse(key).payload
+      const after = JSON.parse(value)?.payload.after
+      if (after) folded.set(id, after)
+      else folded.delete(id)
+    }
+    return folded
+  }
+
+  #asAdministrator(text: string) {
+    return this.sql(this.server.flavor ? text : `RESET ROLE; ${text}`)
+  }
+}
