@@ -189,9 +189,14 @@ export interface Plugin<Config = unknown> {
   readonly config: ConfigDefinition<Config>
 }
 
+export interface ValidationContext extends PluginContext {
+  /** Reports a problem with a config that does not refuse it. */
+  warn(key: string, message: string): void
+}
+
 interface ConnectorBase<Config> extends Plugin<Config> {
   /** Checks that need I/O, such as a login. Called with a valid config, before it is stored. */
-  validate?(config: Config, context: PluginContext): Awaitable<ConfigProblems>
+  validate?(config: Config, context: ValidationContext): Awaitable<ConfigProblems>
   /** Without it, a source has one task and a sink has `tasks.max`. */
   start?(config: Config, context: ConnectorContext): Awaitable<ConnectorInstance>
   /** Keys, values and headers are Buffers or null, and bypass the converters. */

@@ -35,6 +35,7 @@ export {
   type SourceTask,
   type SourceTaskContext,
   type TaskContext,
+  type ValidationContext,
 } from './connector.ts'
 export { ConfigError, DataError, isRetriable, RetriableError } from './errors.ts'
 export { type HarnessOptions, type SinkHarness, type SourceHarness, testSink, testSource } from './harness.ts'

@@ -16,6 +16,7 @@ const VALIDATION_TIMEOUT_MS = 20_000
 async function connectorProblems(
   worker: WorkerContext,
   config: ConnectorConfig,
+  warn: (key: string, message: string) => void,
 ): Promise<[string, string | undefined][]> {
   const { plugin, common } = config
   if (plugin.type === 'source' && config.source['exactly.once.support'] === 'required') {
@@ -31,7 +32,8 @@ async function connectorProblems(
   const connection = { ...worker.connections.admin, clientId: `connector-adminclient-${common.name}` }
   return await withPluginContext(worker, config, run, connection, async (context) =>
     Object.entries(
-      (await abortable(Promise.resolve(plugin.validate?.(config.config, context)), signal)) ?? {},
+      (await abortable(Promise.resolve(plugin.validate?.(config.config, { ...context, warn })), signal)) ??
+        {},
     ),
   ).catch((error: unknown) => [
     [
@@ -50,12 +52,14 @@ export async function validateConnector(worker: WorkerContext, submitted: Proper
 
   const inspection = await inspectConnector(resolved.properties, worker)
   const { problems, config } = inspection
-  for (const [name, problem] of config === null ? [] : await connectorProblems(worker, config))
+  const secrets = [...resolved.secrets, ...secretsOf(inspection).valuesIn(resolved.properties)]
+  const warnings = new Map(inspection.warnings)
+  const warn = (name: string, message: string): void => void warnings.set(name, scrub(message, secrets))
+  for (const [name, problem] of config === null ? [] : await connectorProblems(worker, config, warn))
     if (problem !== undefined) problems.set(name, problem)
 
-  const secrets = [...resolved.secrets, ...secretsOf(inspection).valuesIn(resolved.properties)]
   for (const [name, problem] of problems) problems.set(name, scrub(problem, secrets))
-  return inspection
+  return { ...inspection, warnings }
 }
 
 export function requireNoProblems({ problems }: Inspection): void {
