@@ -34,10 +34,11 @@ function helpersOf(server) {
     released,
     start: (more = {}, offsets = undefined) =>
       released().then(() => testSource(postgresSource, configOf(more), { offsets })),
-    validate(more = {}) {
+    validate(more = {}, warn = (_key, _message) => {}) {
       const properties = configOf(more)
       const context = {
         properties,
+        warn,
         clock: createNodeClock({ keepsAlive: true }),
         signal: new AbortController().signal,
       }
@@ -193,7 +194,7 @@ function gapCases({ sql, start, released }): void {
     await expect(second.take(1)).rejects.toThrow(message)
     await using third = await start({ 'snapshot.mode': 'when_needed' }, first.offsets)
     expect((await third.take(7)).map(summaryOf).at(-1)).toBe('r 7')
-    expect(third.warnings.get('a gap')).toMatch(message)
+    expect(third.warnings.get('a gap in cdc.orders')).toMatch(message)
   })
 
   it('continues after a lost connection, and names a value that its type cannot hold', async () => {

@@ -23,7 +23,7 @@ const LIST_KEY =
 export const qualifiedName = ({ namespace, name }: TableId): string => `${namespace}.${name}`
 
 /** A comma inside an expression is escaped with a backslash. */
-function splitPatterns(list: string): string[] {
+export function splitPatterns(list: string): string[] {
   return list
     .split(/(?<!\\),/)
     .map((pattern) => pattern.trim().replaceAll('\\,', ','))

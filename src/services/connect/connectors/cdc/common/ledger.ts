@@ -70,6 +70,12 @@ export class Ledger {
     return this.#facts.get(name)
   }
 
+  /** The facts whose names start with `prefix`, by the rest of their names. */
+  recallAll(prefix: string): Map<string, string> {
+    const facts = [...this.#facts].filter(([name]) => name.startsWith(prefix))
+    return new Map(facts.map(([name, value]) => [name.slice(prefix.length), value]))
+  }
+
   /** Null forgets the fact. */
   remember(name: string, value: string | null): void {
     if (value === (this.recall(name) ?? null)) return

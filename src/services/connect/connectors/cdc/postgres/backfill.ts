@@ -1,22 +1,22 @@
-/** Runs incremental snapshots between the stream's transactions: on a signal, and for tables that the publication lacks. */
+/** Runs incremental snapshots between the stream's transactions: on a signal, and for tables whose rows were never sent. */
 
 import { messageOf } from '../../../../../common/errors.ts'
 import { pause } from '../../../../../runtime/waiting.ts'
-import { isRetriable, type SourceOffset } from '../../../api/index.ts'
+import { isRetriable } from '../../../api/index.ts'
 import { qualifiedName } from '../common/filters.ts'
 import {
   type Chunk,
   type ChunkRequest,
-  IncrementalSnapshots,
+  type IncrementalSnapshots,
   isRequestedIn,
 } from '../common/incremental-snapshots.ts'
-import type { Row } from '../common/table.ts'
-import { type CatalogTable, fetchTables } from './catalog.ts'
+import type { CapturedTable, Row } from '../common/table.ts'
+import { type CatalogTable, fetchCatalog, fetchColumns } from './catalog.ts'
 import { select } from './connection.ts'
-import { parseLsn } from './pgoutput.ts'
-import { findUnpublished, publish } from './publication.ts'
-import { describeTable, type Session } from './session.ts'
-import { END_OF_WAL } from './slot.ts'
+import type { Coverage } from './coverage/coverage.ts'
+import { describeTable } from './descriptions.ts'
+import type { Session } from './session.ts'
+import { fetchEndOfWal } from './slot.ts'
 import { readChunk } from './snapshot.ts'
 
 /** More than can commit at the same time. */
@@ -28,70 +28,68 @@ export class Backfill {
   readonly #session: Session
   readonly #recentXids = new Uint32Array(RECENT_TRANSACTIONS)
   #transactionCount = 0
-  #tables: readonly CatalogTable[] = []
-  #unpublished: readonly CatalogTable[] = []
+  readonly #coverage: Coverage
+  #nextCheckMs = 0
+  /** The last chunk's table, and the columns that it was made from. */
+  #described: { readonly layout: string; readonly table: CapturedTable<string> } | null = null
   /** The open chunk is current once the stream has reached it. */
   #watermark = 0n
 
-  constructor(session: Session, offset: SourceOffset | null) {
+  constructor(session: Session, coverage: Coverage, snapshots: IncrementalSnapshots<string>) {
     this.#session = session
-    this.snapshots = new IncrementalSnapshots(session.context, offset, session.host.ledger)
+    this.#coverage = coverage
+    this.snapshots = snapshots
   }
 
-  /** A table is read only once its changes are streamed. */
-  get next(): ChunkRequest | undefined {
-    const { next } = this.snapshots
-    return next && this.#unpublished.some((table) => qualifiedName(table) === qualifiedName(next))
-      ? undefined
-      : next
+  get isCheckDue(): boolean {
+    return this.#session.context.clock.monotonicMs() >= this.#nextCheckMs
   }
 
   onTransaction(xid: number): void {
     this.#recentXids[this.#transactionCount++ % RECENT_TRANSACTIONS] = xid
   }
 
-  /** As in Debezium, the columns are `id`, `type` and `data`, by position. */
-  async onSignal([, type, data]: Row<string>): Promise<void> {
-    this.snapshots.onSignal(String(type), typeof data === 'string' ? data : null, await this.fetchCaptured())
+  async onSignal(row: Row<string>): Promise<void> {
+    this.#coverage.signals.apply(row, await this.fetchCaptured())
   }
 
-  /** A table is published only once the request for its snapshot is `stored`. A crash in between would otherwise lose its rows. */
-  async publishNewTables(stored: SourceOffset | null): Promise<void> {
-    const { config, filters, context } = this.#session
-    const needsRows = (table: CatalogTable): boolean =>
-      filters.isInSnapshot(table) && !['no_data', 'never'].includes(config['snapshot.mode'])
-    this.#unpublished = await findUnpublished(this.#session)
-    for (const table of this.#unpublished.filter(needsRows)) this.snapshots.request(table)
+  /** Checks the tables, and requests the snapshots that close their gaps. `pushOffset` queues `lsn` with the requests. */
+  async check(lsn: bigint, pushOffset: () => void): Promise<void> {
+    const { config, context, host } = this.#session
+    const coverage = this.#coverage
+    // The key memory forgets what only changes before `lsn` need, so no older offset may be stored with it.
+    pushOffset()
+    // The interval starts after the check, or a slow one would run between all transactions.
+    this.#nextCheckMs = Number.POSITIVE_INFINITY
+    await coverage.check(lsn)
+    await coverage.signals.catchUp(coverage.captured, pushOffset)
 
-    const ready = this.#unpublished.filter((table) => !needsRows(table) || isRequestedIn(stored, table))
-    try {
-      await publish(this.#session, ready, true)
-      this.#unpublished = this.#unpublished.filter((table) => !ready.includes(table))
-      context.setWarning('new tables', null)
-    } catch (error) {
-      // The other tables continue, and the next check tries again.
-      context.setWarning(
-        'new tables',
-        `A new table cannot be added to the publication yet: ${messageOf(error)}`,
-      )
+    // A pending snapshot may be older than the gap, so the table waits for its end.
+    for (const table of coverage.unread.filter((one) => !isRequestedIn(this.snapshots.offsetFields, one))) {
+      if (host.ledger.gapIdOf(qualifiedName(table)) !== undefined) this.snapshots.request(table)
+      coverage.history.markRead(qualifiedName(table))
     }
+    pushOffset()
+    this.#nextCheckMs = Math.min(
+      this.#nextCheckMs,
+      context.clock.monotonicMs() + config['status.update.interval.ms'],
+    )
   }
 
   async openChunk(request: ChunkRequest): Promise<void> {
     const { sql, context } = this.#session
     await context.watch('streamed transactions to become visible', this.#awaitVisibility())
     try {
-      const isRequested = (table: CatalogTable): boolean => qualifiedName(table) === qualifiedName(request)
-      if (request.after === undefined || !this.#tables.some(isRequested)) await this.fetchCaptured()
-      const listed = this.#tables.find(isRequested)
+      const listed = this.#coverage.captured.find((table) => qualifiedName(table) === qualifiedName(request))
       if (listed === undefined) throw new Error('it is no longer captured')
-      const table = await describeTable(this.#session, listed)
+      if (!listed.isPublished) throw new Error('the publication lacks it')
+      const table = await this.#describe(listed, request)
       this.snapshots.open(request, await readChunk(this.#session, { listed, table }, request))
     } catch (error) {
       if (isRetriable(error)) throw error
       this.snapshots.abandon(request, messageOf(error))
     }
-    this.#watermark = parseLsn(String((await sql.query(`SELECT ${END_OF_WAL}`)).rows[0]?.[0]))
+    this.#watermark = await fetchEndOfWal(sql)
   }
 
   /** `lsn` is how far the stream has come. */
@@ -99,10 +97,20 @@ export class Backfill {
     return lsn >= this.#watermark ? this.snapshots.close() : null
   }
 
+  /** A snapshot or a verification follows. The check before its first chunk finds the gaps that it can close. */
   async fetchCaptured(): Promise<readonly CatalogTable[]> {
-    const { sql, config, filters } = this.#session
-    this.#tables = (await fetchTables(sql, config)).filter((table) => filters.hasTable(table))
-    return this.#tables
+    const { tables } = await fetchCatalog(this.#session)
+    this.#nextCheckMs = 0
+    return tables.filter((table) => this.#session.filters.hasTable(table))
+  }
+
+  async #describe(listed: CatalogTable, { after }: ChunkRequest): Promise<CapturedTable<string>> {
+    const columns = await fetchColumns(this.#session, listed.id)
+    if (columns.length === 0) throw new Error('it was dropped')
+    const layout = JSON.stringify([listed.id, qualifiedName(listed), columns])
+    if (after === undefined || this.#described?.layout !== layout)
+      this.#described = { layout, table: await describeTable(this.#session, listed, columns) }
+    return this.#described.table
   }
 
   /** A commit is streamed before queries see it, and long before if it waits for a standby. A chunk read then would undo it. */

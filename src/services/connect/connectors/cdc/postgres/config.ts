@@ -36,7 +36,7 @@ const keys = {
     min: 0,
   }),
   'status.update.interval.ms': key.int({
-    doc: 'How often the stored offset is confirmed to the slot, and new tables are looked for.',
+    doc: 'How often the stored offset is confirmed to the slot, and the tables and the publication are checked.',
     default: 10_000,
     min: 1,
   }),

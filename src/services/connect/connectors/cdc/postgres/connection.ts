@@ -50,9 +50,12 @@ const TLS_MODES = {
   require: 'required',
 } as const
 
-/** Snapshot and stream must print values alike. Without row security, a policy causes an error instead of hiding rows. */
+/**
+ * Snapshot and stream must print values alike. Without row security, a policy causes an error instead of hiding rows. Compiling a
+ * catalog query would take far longer than running it.
+ */
 const SESSION_SETUP = `SET IntervalStyle = 'iso_8601'; SET lc_monetary = 'C'; SET standard_conforming_strings = on;
-  SET row_security = off; SET wal_sender_timeout = '60s';
+  SET row_security = off; SET jit = off; SET wal_sender_timeout = '60s';
   SELECT set_config(name, '0', false) FROM pg_settings WHERE name ~ '^(statement|transaction|idle_.*session)_timeout$'`
 
 export const { quote, literal } = postgresDialect

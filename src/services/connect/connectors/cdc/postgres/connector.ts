@@ -1,7 +1,7 @@
 /** Change data capture from PostgreSQL, with the events of Debezium's connector. */
 
 import { messageOf } from '../../../../../common/errors.ts'
-import type { ConfigProblems, PluginContext, SourceTask, SourceTaskContext } from '../../../api/index.ts'
+import type { ConfigProblems, SourceTask, SourceTaskContext, ValidationContext } from '../../../api/index.ts'
 import { AdaptiveDeadline } from '../../jdbc/database/deadline.ts'
 import { EventBuilder } from '../common/events.ts'
 import { Filters } from '../common/filters.ts'
@@ -9,15 +9,19 @@ import { defineCapture, startCapture } from '../common/task.ts'
 import { capture, captureSnapshotOnly } from './capture.ts'
 import { type PostgresConfig, postgresConfig } from './config.ts'
 import { type Connection, connect } from './connection.ts'
+import { fetchSurvey } from './coverage/survey.ts'
 import { parseOffset } from './offsets.ts'
 import { SOURCE_FIELDS } from './session.ts'
-import { findProblems } from './validation.ts'
+import { findProblems, findWarnings } from './validation.ts'
 
-async function validate(config: PostgresConfig, context: PluginContext): Promise<ConfigProblems> {
+async function validate(config: PostgresConfig, context: ValidationContext): Promise<ConfigProblems> {
   let sql: Connection | undefined
   try {
     sql = await connect(config, context, new AdaptiveDeadline(), 'sql')
-    return await findProblems(sql, config, new Filters(context.properties, 'schema'))
+    const scope = { sql, config, context, filters: new Filters(context.properties, 'schema') }
+    const survey = await fetchSurvey(scope)
+    for (const [key, message] of findWarnings(scope, survey)) context.warn(key, message)
+    return await findProblems(scope, survey)
   } catch (error) {
     return { 'database.hostname': messageOf(error) }
   } finally {

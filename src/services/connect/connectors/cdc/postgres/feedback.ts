@@ -1,7 +1,6 @@
 /** Reports to the server how far the connector has come. The slot advances only to an offset that was read back from Kafka. */
 
 import { pause, repeat } from '../../../../../runtime/waiting.ts'
-import type { SourceOffset } from '../../../api/index.ts'
 import { partitionOf } from '../common/task.ts'
 import type { Connection } from './connection.ts'
 import { parseOffset } from './offsets.ts'
@@ -14,7 +13,6 @@ const PING_INTERVAL_MS_MAX = 10_000
 export class Feedback {
   /** The end of what the stream has handled. */
   receivedLsn = 0n
-  stored: SourceOffset | null = null
   readonly #session: Session
   readonly #replication: Connection
 
@@ -38,8 +36,8 @@ export class Feedback {
     signal.addEventListener('abort', () => pings.cancel())
 
     for (; !signal.aborted; await pause(context.clock, intervalMs, signal)) {
-      this.stored = await context.readOffset(partitionOf(config))
-      const lsn = this.stored && parseOffset(this.stored).commitLsn
+      const stored = await context.readOffset(partitionOf(config))
+      const lsn = stored && parseOffset(stored).commitLsn
       // Until its first offset is stored, a new snapshot still has the offset from before the gap.
       if (lsn === null || lsn < startLsn || lsn > this.receivedLsn) continue
       this.send(false, lsn)

@@ -25,11 +25,18 @@ export interface SnapshotProgress {
   readonly key: Readonly<Record<string, string>> | null
 }
 
+/** The last transaction that the server has sent. Until there is one, it is the start of the stream, without a time. */
+export interface Commit {
+  readonly lsn: bigint
+  readonly timeUs: bigint | null
+}
+
 export interface Position {
   /** The slot must not be past it. */
   readonly lsn: bigint
   /** Null if Debezium had not yet seen a commit. The stream then starts at the slot. */
   readonly commitLsn: bigint | null
+  readonly lastCommit: Commit | null
   readonly progress: Progress | null
   readonly isInSnapshot: boolean
   readonly snapshot: SnapshotProgress | null
@@ -46,6 +53,7 @@ export function parseOffset(offset: SourceOffset): Position {
   const lsn = integerOf(offset, 'lsn')
   if (lsn === null) throw new Error('The offset needs an lsn, as an integer')
   const commitLsn = integerOf(offset, 'lsn_commit')
+  const lastLsn = integerOf(offset, 'last_commit_lsn')
   const xid = integerOf(offset, 'txId')
   const rowCount = Number(integerOf(offset, 'lsn_events_processed') ?? 1)
   const { messageType = 'COMMIT', snapshot, snapshot_table: table, snapshot_key: key } = offset
@@ -54,6 +62,7 @@ export function parseOffset(offset: SourceOffset): Position {
   return {
     lsn: commitLsn ?? lsn,
     commitLsn,
+    lastCommit: lastLsn === null ? null : { lsn: lastLsn, timeUs: integerOf(offset, 'last_commit_usec') },
     progress:
       messageType === 'COMMIT' || xid === null
         ? null
@@ -63,9 +72,20 @@ export function parseOffset(offset: SourceOffset): Position {
   }
 }
 
-export function streamOffset(commitLsn: bigint, progress: Progress | null): SourceOffset {
+export function streamOffset(
+  commitLsn: bigint,
+  progress: Progress | null,
+  last: Commit = { lsn: commitLsn, timeUs: null },
+): SourceOffset {
   if (progress === null)
-    return { lsn: commitLsn, lsn_proc: commitLsn, lsn_commit: commitLsn, messageType: 'COMMIT' }
+    return {
+      lsn: commitLsn,
+      lsn_proc: commitLsn,
+      lsn_commit: commitLsn,
+      messageType: 'COMMIT',
+      last_commit_lsn: last.lsn,
+      last_commit_usec: last.timeUs,
+    }
   const { xid, lsn, type, rowCount } = progress
   return {
     lsn,
@@ -74,18 +94,20 @@ export function streamOffset(commitLsn: bigint, progress: Progress | null): Sour
     messageType: type,
     txId: xid,
     lsn_events_processed: rowCount,
+    last_commit_lsn: last.lsn,
+    last_commit_usec: last.timeUs,
   }
 }
 
 /** `lsn` is where the stream will start. */
-export function snapshotOffset(lsn: bigint, { table, key }: SnapshotProgress): SourceOffset {
+export function snapshotOffset(lsn: bigint, progress: SnapshotProgress | null): SourceOffset {
   return {
     lsn,
     lsn_commit: lsn,
     snapshot: 'INITIAL',
     snapshot_completed: false,
-    snapshot_table: table,
-    snapshot_key: key && JSON.stringify(key),
+    snapshot_table: progress?.table ?? null,
+    snapshot_key: progress?.key ? JSON.stringify(progress.key) : null,
   }
 }
 

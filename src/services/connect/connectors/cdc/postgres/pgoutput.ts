@@ -14,7 +14,8 @@ export interface Relation {
   readonly id: number
   readonly namespace: string
   readonly name: string
-  readonly isIdentityFull: boolean
+  /** The replica identity, as `relreplident`: default, full, index or nothing. */
+  readonly identity: string
   readonly columns: readonly RelationColumn[]
 }
 
@@ -48,6 +49,7 @@ export type Message =
 const EPOCH_US = 946_684_800_000_000n
 const XLOG_HEADER_BYTES = 25
 const KEEPALIVE_REPLY_OFFSET = 17
+const COMMIT_END_OFFSET = 10
 
 class Reader {
   readonly #bytes: Buffer
@@ -121,14 +123,14 @@ function readRelation(reader: Reader): Relation {
   const id = reader.uint32()
   const namespace = reader.name()
   const name = reader.name()
-  const isIdentityFull = reader.tag() === 'f'
+  const identity = reader.tag()
   const columns = Array.from({ length: reader.uint16() }, () => ({
     isIdentity: (reader.byte() & 1) === 1,
     name: reader.name(),
     typeId: reader.uint32(),
     modifier: reader.uint32() | 0,
   }))
-  return { id, namespace, name, isIdentityFull, columns }
+  return { id, namespace, name, identity, columns }
 }
 
 /** Where a change starts, where a commit or a logical message ends, or how far a keepalive's sender has read. */
@@ -168,6 +170,12 @@ export function decodeMessage(bytes: Buffer): Message {
     default:
       throw new Error(`pgoutput has sent a message of the unknown type ${JSON.stringify(tag)}`)
   }
+}
+
+/** Reads a commit as the SQL functions return it, without the replication protocol's header. */
+export function decodeCommit(bytes: Buffer): { readonly lsn: bigint; readonly timeUs: bigint } {
+  const reader = new Reader(bytes, COMMIT_END_OFFSET)
+  return { lsn: reader.int64(), timeUs: reader.int64() + EPOCH_US }
 }
 
 /** The slot advances to `flushed`, unless that is 0. */

@@ -2,8 +2,10 @@
 
 import { qualifiedName } from '../common/filters.ts'
 import { type CapturedTable, type Row, UNCHANGED } from '../common/table.ts'
+import type { Coverage } from './coverage/coverage.ts'
+import { describeRelation } from './descriptions.ts'
 import type { Relation, RowMessage } from './pgoutput.ts'
-import { describeRelation, type Session } from './session.ts'
+import type { Session } from './session.ts'
 
 interface Entry {
   readonly relation: Relation
@@ -14,17 +16,41 @@ interface Entry {
 export class Relations {
   readonly #session: Session
   readonly #entries = new Map<number, Entry>()
+  readonly #coverage: Coverage
+  readonly #announced: Relation[] = []
 
-  constructor(session: Session) {
+  constructor(session: Session, coverage: Coverage) {
     this.#session = session
+    this.#coverage = coverage
+  }
+
+  /** If so, call `resolve` before handling a change. */
+  get hasAnnounced(): boolean {
+    return this.#announced.length > 0
   }
 
   /** The server describes a table before its first change, and again after it was altered. */
-  async add(relation: Relation): Promise<void> {
-    const table = this.#session.filters.hasTable(relation)
-      ? await describeRelation(this.#session, relation)
-      : null
-    this.#entries.set(relation.id, { relation, table })
+  announce(relation: Relation): void {
+    this.#announced.push(relation)
+  }
+
+  /** `changedIds` are the tables of the next change. Any other relation is the partition of the root that precedes it. */
+  async resolve(changedIds: readonly number[], xid: bigint): Promise<void> {
+    let root: Relation | undefined
+    for (const relation of this.#announced.splice(0)) {
+      if (root !== undefined && !changedIds.includes(relation.id)) {
+        await this.#coverage.onPartitionChange(root, relation)
+        continue
+      }
+
+      root = relation
+      this.#coverage.history.onRows(relation, Number(xid))
+      const successor = this.#coverage.captured.find((one) => qualifiedName(one) === qualifiedName(relation))
+      const table = this.#session.filters.hasTable(relation)
+        ? await describeRelation(this.#session, relation, successor?.columns)
+        : null
+      this.#entries.set(relation.id, { relation, table })
+    }
   }
 
   tableOf(id: number): CapturedTable<string> | null {
@@ -43,8 +69,11 @@ export class Relations {
     const entry = this.#entryOf(message.relationId)
     if (entry.table === null) return null
     let { before, after } = message
+    // A column of the root's identity is null if the row's partition has another identity.
     if (before !== null && message.isBeforePartial)
-      before = before.map((cell, index) => (entry.relation.columns[index]?.isIdentity ? cell : undefined))
+      before = before.map((cell, index) =>
+        entry.relation.columns[index]?.isIdentity ? (cell ?? undefined) : undefined,
+      )
     if (before !== null && after !== null)
       after = after.map((cell, index) => (cell === UNCHANGED ? (before?.[index] ?? cell) : cell))
 

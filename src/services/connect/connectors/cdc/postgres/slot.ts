@@ -21,8 +21,12 @@ export interface Slot {
   readonly safeBytes: number | null
 }
 
-export const END_OF_WAL =
+const END_OF_WAL =
   'CASE WHEN pg_is_in_recovery() THEN pg_last_wal_replay_lsn() ELSE pg_current_wal_flush_lsn() END'
+
+export async function fetchEndOfWal(sql: Connection): Promise<bigint> {
+  return parseLsn(String((await sql.query(`SELECT ${END_OF_WAL}`)).rows[0]?.[0]))
+}
 
 export const dropStatement = (config: PostgresConfig): string =>
   `SELECT pg_drop_replication_slot('${config['slot.name']}')`

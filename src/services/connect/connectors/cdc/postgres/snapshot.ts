@@ -1,16 +1,18 @@
 /** Reads the existing rows: all tables in one transaction, or one chunk of an incremental snapshot. */
 
-import { RetriableError } from '../../../api/index.ts'
+import { RetriableError, type SourceOffset } from '../../../api/index.ts'
 import { snapshotQueryOf } from '../common/config.ts'
-import { qualifiedName } from '../common/filters.ts'
+import { type Filters, qualifiedName } from '../common/filters.ts'
 import type { Chunk, ChunkRequest } from '../common/incremental-snapshots.ts'
 import { SnapshotWriter } from '../common/snapshot-writer.ts'
 import type { CapturedTable } from '../common/table.ts'
-import { type CatalogTable, fetchTables, quoteTable } from './catalog.ts'
+import { type CatalogTable, fetchCatalog, fetchColumns, quoteTable } from './catalog.ts'
 import { literal, quote, select, type TextRow } from './connection.ts'
+import type { TableHistory } from './coverage/table-history.ts'
+import { describeTable } from './descriptions.ts'
 import { type SnapshotProgress, snapshotOffset, streamOffset } from './offsets.ts'
 import { listNames } from './publication.ts'
-import { describeTable, type Session, sourceOf } from './session.ts'
+import { type Session, sourceOf } from './session.ts'
 
 export interface SnapshotPlan {
   /** Where the stream starts afterwards. */
@@ -18,6 +20,9 @@ export interface SnapshotPlan {
   /** The exported view of the database at `lsn`. Without it, the view is newer, and the stream replays some of what it shows. */
   readonly snapshotName: string | null
   readonly progress: SnapshotProgress | null
+  /** The stream's part of the offset, which must survive the snapshot. */
+  readonly offsetFields?: SourceOffset
+  readonly history?: TableHistory
 }
 
 interface Scan {
@@ -25,13 +30,25 @@ interface Scan {
   readonly table: CapturedTable<string>
 }
 
-function selectRows({ listed, table }: Scan, after: readonly string[] | undefined, filter = 'true'): string {
+const rowsOf = (table: CatalogTable): string => `${table.kind === 'p' ? '' : 'ONLY '}${quoteTable(table)}`
+
+/** A column that no event has is not read, so it needs no privilege. */
+function selectRows(
+  filters: Filters,
+  { listed, table }: Scan,
+  after: readonly string[] | undefined,
+  filter = 'true',
+): string {
   const { columns, primaryKey } = table.description
   const key = primaryKey.map(quote).join()
-  const source = `${listed.isPartitioned ? '' : 'ONLY '}${quoteTable(listed)}`
+  const names = columns.map(({ name }) => name)
+  const keys = [...primaryKey, ...filters.keyColumnsOf(listed, names)]
+  const cells = names.map((name) =>
+    keys.includes(name) || filters.hasColumn(listed, name) ? quote(name) : 'NULL',
+  )
   const start = after === undefined ? '' : `AND (${key}) > (${after.map(literal).join()})`
   const order = key === '' ? '' : `ORDER BY ${key}`
-  return `SELECT ${columns.map(({ name }) => quote(name)).join()} FROM ${source} WHERE (${filter}) ${start} ${order}`
+  return `SELECT ${cells.join()} FROM ${rowsOf(listed)} WHERE (${filter}) ${start} ${order}`
 }
 
 /** Returns a function that extracts a row's primary key. */
@@ -45,7 +62,8 @@ function keyReaderOf({ description }: CapturedTable<string>): (row: TextRow) => 
 /** A table that TRUNCATE or ALTER TABLE rewrites after the snapshot's start would look empty. */
 async function lockTables({ sql }: Session, tables: readonly CatalogTable[]): Promise<void> {
   if (tables.length === 0) return
-  await sql.query(`LOCK TABLE ${tables.map(quoteTable).join()} IN ACCESS SHARE MODE`)
+  // A query takes the same lock as LOCK TABLE, which column privileges do not allow.
+  await sql.query(tables.map((table) => `SELECT FROM ${rowsOf(table)} LIMIT 0`).join(';'))
   const rewritten = await select<{ id: number }>(
     sql,
     'SELECT oid::int8 AS id FROM pg_class WHERE relfilenode <> 0 AND relfilenode <> pg_relation_filenode(oid)',
@@ -61,7 +79,7 @@ async function readTable(
   plan: SnapshotPlan,
   writer: SnapshotWriter<string>,
 ): Promise<void> {
-  const { sql, config, context, queue } = session
+  const { sql, config, context, filters, queue } = session
   const { table } = scan
   const { columns, primaryKey } = table.description
   const override = snapshotQueryOf(config, context.properties, table.name)
@@ -70,7 +88,7 @@ async function readTable(
   const after = primaryKey.flatMap((name) => lastKey?.[name] ?? [])
   const canResume = isOrdered && after.length === primaryKey.length
   await sql.query(
-    `DECLARE sluice NO SCROLL CURSOR FOR ${override ?? selectRows(scan, canResume ? after : undefined)}`,
+    `DECLARE sluice NO SCROLL CURSOR FOR ${override ?? selectRows(filters, scan, canResume ? after : undefined)}`,
   )
 
   const readKey = keyReaderOf(table)
@@ -80,6 +98,7 @@ async function readTable(
     for (const cells of result.rows) {
       const row = override === null ? cells : indexes.map((index) => cells[index])
       const offset = snapshotOffset(plan.lsn, { table: table.name, key: isOrdered ? readKey(cells) : null })
+      Object.assign(offset, plan.offsetFields)
       writer.add({ table, row, offset, bytes: cells.reduce((sum, cell) => sum + (cell?.length ?? 0), 0) })
       if (queue.isFull) await queue.room()
     }
@@ -89,10 +108,10 @@ async function readTable(
 }
 
 export async function readSnapshot(session: Session, plan: SnapshotPlan): Promise<void> {
-  const { sql, config, context, filters, events, queue } = session
+  const { sql, config, context, filters, events, queue, host } = session
   const view = plan.snapshotName === null ? '' : `SET TRANSACTION SNAPSHOT '${plan.snapshotName}'`
   await sql.query(`BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY; ${view}`)
-  const tables = (await fetchTables(sql, config))
+  const tables = (await fetchCatalog(session)).tables
     .filter((table) => filters.isInSnapshot(table))
     .filter(
       (table) =>
@@ -109,15 +128,27 @@ export async function readSnapshot(session: Session, plan: SnapshotPlan): Promis
   )
   for (const listed of tables) {
     context.log.info(`Reading the snapshot of ${qualifiedName(listed)}`)
-    await readTable(session, { listed, table: await describeTable(session, listed) }, plan, writer)
+    plan.history?.onRows(listed, Number(BigInt.asUintN(32, place.xid - 1n)))
+    // The publication's column list does not apply to this snapshot.
+    const columns = (await fetchColumns(session, listed.id)).map((column) => ({
+      ...column,
+      isPublished: true,
+    }))
+    await readTable(session, { listed, table: await describeTable(session, listed, columns) }, plan, writer)
   }
 
   await sql.query('COMMIT')
-  writer.finish(streamOffset(plan.lsn, null))
+  writer.finish({ ...streamOffset(plan.lsn, null), ...plan.offsetFields })
+  // No check runs during the snapshot, so every gap in rows is older than it.
+  for (const name of tables.map(qualifiedName)) {
+    if (name === plan.progress?.table || snapshotQueryOf(config, context.properties, name) !== null) continue
+    host.ledger.closeGap(name, host.ledger.gapIdOf(name), 'rows')
+    plan.history?.markRead(name)
+  }
 }
 
 export async function readChunk(
-  { sql, config }: Session,
+  { sql, config, filters }: Session,
   scan: Scan,
   request: ChunkRequest,
 ): Promise<Chunk<string>> {
@@ -125,7 +156,9 @@ export async function readChunk(
   const { primaryKey } = table.description
   const size = config['incremental.snapshot.chunk.size']
   if (primaryKey.length === 0) throw new Error('it has no primary key')
-  const rows = await sql.queryReadOnly(`${selectRows(scan, request.after, request.filter)} LIMIT ${size}`)
+  const rows = await sql.queryReadOnly(
+    `${selectRows(filters, scan, request.after, request.filter)} LIMIT ${size}`,
+  )
   const last = rows.length === size ? rows.at(-1) : undefined
   const key = last && keyReaderOf(table)(last)
   return { table, rows, lastKey: key ? primaryKey.map((name) => String(key[name])) : null }

@@ -1,13 +1,20 @@
 /** Turns the slot's messages into events and offsets. */
 
 import { messageOf } from '../../../../../common/errors.ts'
-import type { SourceOffset, SourceRecord, Struct } from '../../../api/index.ts'
+import type { SourceRecord, Struct } from '../../../api/index.ts'
 import type { TableId } from '../common/filters.ts'
-import { Backfill } from './backfill.ts'
+import type { Backfill } from './backfill.ts'
 import { type Connection, quote } from './connection.ts'
 import { Feedback } from './feedback.ts'
 import { messageBuilderOf } from './logical-messages.ts'
-import { isDelivered, type MessageType, type Progress, parseOffset, streamOffset } from './offsets.ts'
+import {
+  type Commit,
+  isDelivered,
+  type MessageType,
+  type Position,
+  type Progress,
+  streamOffset,
+} from './offsets.ts'
 import {
   decodeMessage,
   formatLsn,
@@ -16,7 +23,7 @@ import {
   type Message,
   type RowMessage,
 } from './pgoutput.ts'
-import { Relations } from './relations.ts'
+import type { Relations } from './relations.ts'
 import { type Place, type Session, sourceOf } from './session.ts'
 
 const MESSAGE_TYPES = { c: 'INSERT', u: 'UPDATE', d: 'DELETE' } as const
@@ -29,6 +36,14 @@ interface Transaction {
   /** The last message. */
   progress: Progress
   hasRecords: boolean
+}
+
+export interface StreamStart {
+  readonly lsn: bigint
+  /** Null unless the stream continues from it. */
+  readonly position: Position | null
+  readonly relations: Relations
+  readonly backfill: Backfill
 }
 
 export class ChangeStream {
@@ -44,19 +59,22 @@ export class ChangeStream {
   /** The part of the next transaction that an earlier attempt has queued. */
   #delivered: Progress | null
   #transaction: Transaction | null = null
-  #nextCheckMs = 0
+  #lastCommit: Commit
 
-  /** `offset` is null unless the stream continues from it. */
-  constructor(session: Session, replication: Connection, lsn: bigint, offset: SourceOffset | null) {
-    const position = offset && parseOffset(offset)
+  constructor(
+    session: Session,
+    replication: Connection,
+    { lsn, position, relations, backfill }: StreamStart,
+  ) {
     this.#session = session
     this.#replication = replication
     this.#feedback = new Feedback(session, replication)
-    this.#relations = new Relations(session)
-    this.#backfill = new Backfill(session, offset)
+    this.#relations = relations
+    this.#backfill = backfill
     this.#buildMessage = messageBuilderOf(session)
     this.#lsn = lsn
     this.#previousCommit = position?.commitLsn ?? null
+    this.#lastCommit = position?.lastCommit ?? { lsn, timeUs: null }
     this.#delivered = position?.progress ?? null
   }
 
@@ -96,9 +114,11 @@ export class ChangeStream {
   #handle(message: Message, lsn: bigint, size: number): Promise<void> | undefined {
     switch (message.type) {
       case 'row':
+        if (this.#relations.hasAnnounced) return this.#resolve([message.relationId], message, lsn, size)
         return this.#onRow(message, lsn, size)
       case 'relation':
-        return this.#relations.add(message.relation)
+        this.#relations.announce(message.relation)
+        break
       case 'begin':
         this.#onBegin(message.xid, message.timeUs, lsn)
         break
@@ -106,6 +126,7 @@ export class ChangeStream {
         this.#onCommit(lsn)
         break
       case 'truncate':
+        if (this.#relations.hasAnnounced) return this.#resolve(message.relationIds, message, lsn, size)
         this.#onTruncate(message.relationIds, lsn)
         break
       case 'message':
@@ -120,6 +141,11 @@ export class ChangeStream {
         break
     }
     return undefined
+  }
+
+  async #resolve(relationIds: readonly number[], change: Message, lsn: bigint, size: number): Promise<void> {
+    await this.#relations.resolve(relationIds, this.#open.xid)
+    await this.#handle(change, lsn, size)
   }
 
   get #open(): Transaction {
@@ -156,8 +182,16 @@ export class ChangeStream {
   }
 
   #onTruncate(relationIds: readonly number[], lsn: bigint): void {
+    const { config, host } = this.#session
     this.#step('TRUNCATE', lsn)
     const tables = relationIds.flatMap((id) => this.#relations.tableOf(id) ?? [])
+    if (config['skipped.operations'].includes('t'))
+      host.ledger.openGap(
+        tables.map(({ name }) => name),
+        'deletes',
+        'it was truncated, which has no event unless skipped.operations is none',
+      )
+
     const records = tables.flatMap((table) => {
       const source = this.#sourceOf(table.description, lsn)
       this.#backfill.snapshots.onChange(table, null, null)
@@ -185,13 +219,14 @@ export class ChangeStream {
     const records = this.#session.events.end(this.#transactionId(lsn), timeUs / 1000n)
     this.#transaction = null
     this.#delivered = null
+    this.#lastCommit = { lsn, timeUs }
     this.#previousCommit = lsn
     this.#advance(lsn)
     if (hasRecords || records.length > 0) this.#push(records, null, 0)
   }
 
   async #betweenTransactions(): Promise<void> {
-    const { config, context, events } = this.#session
+    const { config, events } = this.#session
     const chunk = this.#backfill.closeChunk(this.#lsn)
     if (chunk !== null) {
       const { table, rows } = chunk
@@ -200,17 +235,14 @@ export class ChangeStream {
       this.#push(records, this.#delivered, 0)
     }
 
-    if (context.clock.monotonicMs() >= this.#nextCheckMs) {
-      this.#nextCheckMs = context.clock.monotonicMs() + config['status.update.interval.ms']
-      await this.#backfill.publishNewTables(this.#feedback.stored)
-      // This lets the slot advance while the captured tables are quiet.
-      this.#push([], this.#delivered, 0)
-    }
-
     const heartbeat = events.heartbeat()
     if (heartbeat.length > 0) await this.#beat(heartbeat)
 
-    const request = this.#backfill.next
+    // The check's offset also lets the slot advance while the captured tables are quiet.
+    while (this.#backfill.isCheckDue)
+      await this.#backfill.check(this.#lsn, () => this.#push([], this.#delivered, 0))
+
+    const request = this.#backfill.snapshots.next
     if (request === undefined) return
     await this.#backfill.openChunk(request)
     this.#feedback.send(true)
@@ -250,7 +282,10 @@ export class ChangeStream {
   }
 
   #push(records: readonly SourceRecord[], progress: Progress | null, size: number): void {
-    const offset = Object.assign(streamOffset(this.#lsn, progress), this.#backfill.snapshots.offsetFields)
+    const offset = Object.assign(
+      streamOffset(this.#lsn, progress, this.#lastCommit),
+      this.#backfill.snapshots.offsetFields,
+    )
     this.#session.queue.push(records, offset, size)
   }
 

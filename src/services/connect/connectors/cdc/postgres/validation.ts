@@ -1,11 +1,13 @@
 /** Checks the server's settings and the user's privileges. Each problem comes with the statement that fixes it. */
 
 import type { ConfigProblems } from '../../../api/index.ts'
-import type { Filters } from '../common/filters.ts'
-import { type CatalogTable, fetchTables } from './catalog.ts'
+import type { CatalogTable, Scope } from './catalog.ts'
 import type { PostgresConfig } from './config.ts'
-import { type Connection, literal, quote, select } from './connection.ts'
-import { identityProblem, isWanted, listNames } from './publication.ts'
+import { type Connection, quote, select } from './connection.ts'
+import { findOmissions, takesSnapshot, unreadableColumnsOf } from './coverage/omissions.ts'
+import type { Survey } from './coverage/survey.ts'
+import { keyProblem } from './keys.ts'
+import { describeUnpublished, identityProblem, isWanted, listNames } from './publication.ts'
 import { fetchSlot, foreignSlotProblem } from './slot.ts'
 
 interface Server {
@@ -17,15 +19,13 @@ interface Server {
   readonly isSuperuser: boolean
   readonly canReplicate: boolean
   readonly canCreate: boolean
-  /** Null if the publication does not exist. */
-  readonly ownsPublication: boolean | null
 }
 
 /** Earlier servers do not send logical messages. */
 const VERSION_MIN = 140_000
 const FAILOVER_VERSION = 170_000
 
-async function fetchServer(sql: Connection, config: PostgresConfig): Promise<Server> {
+async function fetchServer(sql: Connection): Promise<Server> {
   // Amazon RDS grants these rights through roles of its own.
   const isMemberOf = (role: string): string =>
     `EXISTS (SELECT FROM pg_roles managed WHERE managed.rolname = '${role}' AND pg_has_role(managed.oid, 'MEMBER'))`
@@ -35,9 +35,7 @@ async function fetchServer(sql: Connection, config: PostgresConfig): Promise<Ser
        current_setting('max_replication_slots')::int AS "slotsMax", (SELECT count(*) FROM pg_replication_slots) AS "slotCount",
        current_setting('max_wal_senders')::int AS "sendersMax", rolsuper OR ${isMemberOf('rds_superuser')} AS "isSuperuser",
        rolsuper OR rolreplication OR ${isMemberOf('rds_replication')} AS "canReplicate",
-       has_database_privilege(current_database(), 'CREATE') AS "canCreate",
-       (SELECT pg_has_role(pubowner, 'USAGE') FROM pg_publication
-        WHERE pubname = ${literal(config['publication.name'])}) AS "ownsPublication"
+       has_database_privilege(current_database(), 'CREATE') AS "canCreate"
      FROM pg_roles WHERE rolname = current_user`,
   )
   return server as Server
@@ -46,8 +44,7 @@ async function fetchServer(sql: Connection, config: PostgresConfig): Promise<Ser
 const sentences = (...problems: (string | false | undefined)[]): string | undefined =>
   problems.filter(Boolean).join('. ') || undefined
 
-function readProblem(user: string, tables: readonly CatalogTable[]): string | undefined {
-  const unreadable = tables.filter(({ isReadable }) => !isReadable)
+function readProblem(user: string, unreadable: readonly CatalogTable[]): string | undefined {
   const schemas = [...new Set(unreadable.map(({ namespace }) => quote(namespace)))].join(', ')
   if (unreadable.length === 0) return undefined
   return `The user cannot read all captured tables. Run: GRANT USAGE ON SCHEMA ${schemas} TO ${user}; GRANT SELECT ON ${listNames(unreadable)} TO ${user}`
@@ -56,18 +53,18 @@ function readProblem(user: string, tables: readonly CatalogTable[]): string | un
 function publicationProblem(
   config: PostgresConfig,
   server: Server,
-  all: CatalogTable[],
+  { publication, tables: all }: Survey,
   wanted: CatalogTable[],
 ): string | undefined {
   const { 'publication.autocreate.mode': mode } = config
   const name = quote(config['publication.name'])
-  const exists = server.ownsPublication !== null
+  const exists = publication !== null
   const missing = wanted.filter(({ isPublished }) => !isPublished)
   const tables = missing.length > 0 ? ` ${exists ? 'ADD' : 'FOR'} TABLE ${listNames(missing)}` : ''
   const advice = `Run as the tables' owner: ${exists ? 'ALTER' : 'CREATE'} PUBLICATION ${name}${tables}`
 
   if (mode === 'filtered') {
-    const mayPublish = (server.ownsPublication ?? server.canCreate) && missing.every(({ isOwned }) => isOwned)
+    const mayPublish = (publication?.isOwned ?? server.canCreate) && missing.every(({ isOwned }) => isOwned)
     const isComplete = exists && missing.length === 0
     return sentences(
       identityProblem(missing),
@@ -85,21 +82,32 @@ function publicationProblem(
   return sentences(identityProblem(missing), `The publication does not exist. ${advice}`)
 }
 
-export async function findProblems(
-  sql: Connection,
-  config: PostgresConfig,
-  filters: Filters,
-): Promise<ConfigProblems> {
+/** By config. These do not refuse it: a table may be created later, and a filter may be intended. */
+export function findWarnings(scope: Scope, survey: Survey): Map<string, string> {
+  const { config, filters } = scope
+  const found: { key: string; message: string }[] = findOmissions(scope, survey)
+  const mode = config['publication.autocreate.mode']
+  const willPublish = mode === 'filtered' || (mode === 'all_tables' && survey.publication === null)
+  const missing = survey.tables.filter((table) => !table.isPublished && isWanted(config, filters, table))
+  if (missing.length > 0 && !willPublish && config['snapshot.mode'] !== 'initial_only')
+    found.push({ key: 'publication.name', message: describeUnpublished(config, missing) })
+
+  const groups = Map.groupBy(found, ({ key }) => key)
+  return new Map([...groups].map(([key, own]) => [key, own.map(({ message }) => message).join('. ')]))
+}
+
+export async function findProblems(scope: Scope, survey: Survey): Promise<ConfigProblems> {
+  const { sql, config, filters } = scope
   const { 'snapshot.mode': mode } = config
   const user = quote(config['database.user'])
-  const tables = await fetchTables(sql, config)
-  const read =
-    mode === 'no_data' || mode === 'never' ? [] : tables.filter((table) => filters.isInSnapshot(table))
-  if (mode === 'initial_only') return { 'database.user': readProblem(user, read) }
+  const unreadable = survey.captured.filter(
+    (table) => takesSnapshot(scope, table) && unreadableColumnsOf(scope, table).length > 0,
+  )
+  if (mode === 'initial_only') return { 'database.user': readProblem(user, unreadable) }
 
-  const server = await fetchServer(sql, config)
+  const server = await fetchServer(sql)
   const slot = await fetchSlot(sql, config)
-  const wanted = tables.filter((table) => isWanted(config, filters, table))
+  const wanted = survey.tables.filter((table) => isWanted(config, filters, table))
   const change = (setting: string, value: string | number): string =>
     `Run ALTER SYSTEM SET ${setting} = ${value}, and restart the server`
   return {
@@ -111,7 +119,7 @@ export async function findProblems(
     ),
     'database.user': sentences(
       !server.canReplicate && `The user may not replicate. Run: ALTER ROLE ${user} REPLICATION`,
-      readProblem(user, read),
+      readProblem(user, unreadable),
     ),
     'slot.name': sentences(
       foreignSlotProblem(config, slot),
@@ -122,6 +130,9 @@ export async function findProblems(
     'slot.failover': sentences(
       config['slot.failover'] && server.version < FAILOVER_VERSION && 'needs PostgreSQL 17',
     ),
-    'publication.name': publicationProblem(config, server, tables, wanted),
+    'publication.name': publicationProblem(config, server, survey, wanted),
+    'message.key.columns': sentences(
+      ...survey.captured.map((table) => keyProblem(filters, table, table.columns)),
+    ),
   }
 }
