@@ -51,13 +51,14 @@ async function captured(server, table: string, columns = 'note TEXT', more = {})
   return { offsets, start, take, dropGtids }
 }
 
-async function validate(server, more = {}) {
+async function validate(server, more = {}, warn = (_key: string, _message: string) => {}) {
   const { 'connector.class': _, ...properties } = binlogConfig(server, 'db', more)
   const connector = CONNECTORS[server.flavor]
   const context = {
     properties,
     clock: createNodeClock({ keepsAlive: true }),
     signal: new AbortController().signal,
+    warn,
   }
   return (await connector.validate(parseConfig(connector.config, properties), context))['database.hostname']
 }
@@ -157,10 +158,10 @@ describe.each(['mysql', 'mariadb'])('a capture of %s', (flavor) => {
     const { take } = await captured(
       server,
       'unfit',
-      'big BIGINT UNSIGNED, day DATE, wide VARCHAR(5) CHARACTER SET utf32',
+      'big BIGINT UNSIGNED, day DATE, wide VARCHAR(5) CHARACTER SET ucs2',
     )
     await server.sql(`SET sql_mode = ''; INSERT INTO unfit VALUES (2, 9223372036854775808, NULL, NULL),
-      (3, NULL, '0000-00-00', NULL), (4, NULL, '2024-02-00', NULL), (5, NULL, NULL, 'a')`)
+      (3, NULL, '0000-00-00', NULL), (4, NULL, '2024-02-00', NULL), (5, NULL, NULL, X'D800')`)
     expect((await take(4)).map(({ error }) => error?.message)).toEqual([
       expect.stringMatching(/column big of shop.unfit \(id=2\).*bigint.unsigned.handling.mode=precise/),
       expect.stringMatching(/column day of shop.unfit \(id=3\).*zero date/),
@@ -205,7 +206,7 @@ describe.each(['mysql', 'mariadb'])('a capture of %s', (flavor) => {
 
       await using task = await start({ 'snapshot.mode': 'when_needed' })
       expect(changesOf(await takeUntil(task, hasSnapshot))).toEqual(['r 1', 'r 2'])
-      expect(task.warnings.get('a gap')).toMatch(/some changes have no events/)
+      expect(task.warnings.get(`a gap in shop.${table}`)).toMatch(/some changes have no events/)
     },
   )
 

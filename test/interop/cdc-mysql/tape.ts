@@ -4,6 +4,8 @@ import { mysqlDialect } from '../../../src/services/connect/connectors/jdbc/data
 /** The responses to each call, in order. It can be stored as JSON. */
 export type Tape = Record<string, unknown[]>
 
+const COM_BINLOG_DUMP = 0x12
+
 const encode = (value) =>
   JSON.parse(JSON.stringify(value ?? null), (_, one) =>
     one?.type === 'Buffer' ? { base64: Buffer.from(one.data).toString('base64') } : one,
@@ -13,11 +15,15 @@ const decode = (value) =>
     one?.base64 === undefined ? one : Buffer.from(one.base64, 'base64'),
   )
 
-/** The dump request holds the reader's id, which differs between runs. */
-const callOf = (method: string, parameters) =>
-  method === 'readBinlog' ? method : JSON.stringify([method, ...parameters]).replace(/(\\n| )+/g, ' ')
+/** The dump request holds the reader's id, which differs between runs. With the id 0, it only identifies a file. */
+function callOf(method: string, parameters): string {
+  if (method !== 'readBinlog') return JSON.stringify([method, ...parameters]).replace(/(\\n| )+/g, ' ')
+  const [request] = parameters
+  return request[0] === COM_BINLOG_DUMP && request.readUInt32LE(7) === 0 ? 'identifyFile' : method
+}
 
-function intercept(open): Disposable {
+/** `open` returns the function that responds to the calls of a new session. */
+export function intercept(open): Disposable {
   const { connect } = mysqlDialect
   mysqlDialect.connect = async (...login) => {
     const respond = await open(() => connect(...login))

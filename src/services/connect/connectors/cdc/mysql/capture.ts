@@ -5,6 +5,7 @@ import type { Database } from '../../jdbc/database/database.ts'
 import type { Filters } from '../common/filters.ts'
 import type { CaptureHost } from '../common/live-stream.ts'
 import type { ChangeQueue } from '../common/queue.ts'
+import type { Audit } from './audit/audit.ts'
 import type { MysqlConfig } from './config.ts'
 import type { Server } from './server.ts'
 import type { MysqlEvents } from './source-events.ts'
@@ -19,6 +20,7 @@ export interface Capture {
   readonly host: CaptureHost
   readonly server: Server
   readonly tables: Tables
+  readonly audit: Audit
   /** The second connection. It holds the snapshot's lock, and later receives the binlog. */
   readonly replica: Database
 }

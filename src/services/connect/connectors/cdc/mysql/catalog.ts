@@ -2,6 +2,7 @@
 
 import type { TableId } from '../common/filters.ts'
 import type { Server } from './server.ts'
+import { quoteTable } from './sql-text.ts'
 
 export interface ColumnDefinition {
   readonly name: string
@@ -23,6 +24,8 @@ export interface TableDefinition extends TableId {
   readonly columns: readonly ColumnDefinition[]
   /** The primary key, or else a unique one whose columns are NOT NULL. */
   readonly key: readonly string[]
+  /** The declared end of a system-versioned row's period. It is not part of `key`. */
+  readonly periodEnd?: string | undefined
 }
 
 export const NOW = Symbol('now')
@@ -59,18 +62,53 @@ export async function listTables(server: Server): Promise<TableId[]> {
   return rows.map(([namespace, name]) => ({ namespace: String(namespace), name: String(name) }))
 }
 
-async function fetchKey(server: Server, { namespace, name }: TableId): Promise<string[]> {
+/** Null if the table is missing, or the user may select only some of its columns. */
+export async function fetchCreateStatement(server: Server, id: TableId): Promise<string | null> {
+  const rows = await server.queryTable(`SHOW CREATE TABLE ${quoteTable(id)}`)
+  return rows && String(rows[0]?.[1])
+}
+
+async function fetchColumnsWhere(server: Server, id: TableId, condition: string): Promise<string[]> {
+  const rows = await server.query(
+    `SELECT column_name FROM information_schema.columns WHERE table_schema = ? AND table_name = ? AND ${condition}`,
+    [id.namespace, id.name],
+  )
+  return rows.map(([name]) => String(name))
+}
+
+/** The unique key that stands in for a missing primary key, also in table maps. Only SHOW INDEX has the server's order. */
+async function fetchPromotedKey(
+  server: Server,
+  id: TableId,
+  keys: ReadonlyMap<unknown, string[]>,
+): Promise<string[] | undefined> {
+  const promoted = await fetchColumnsWhere(server, id, "column_key = 'PRI'")
+  const parts = (await server.queryTable(`SHOW INDEX FROM ${quoteTable(id)}`)) ?? []
+  return parts
+    .map(([, , index]) => keys.get(index))
+    .find((key) => key?.every((column) => promoted.includes(column)))
+}
+
+async function fetchKey(server: Server, id: TableId): Promise<string[]> {
   const rows = await server.query(
     `SELECT index_name, column_name, nullable FROM information_schema.statistics
      WHERE table_schema = ? AND table_name = ? AND non_unique = 0 ORDER BY index_name <> 'PRIMARY', index_name, seq_in_index`,
-    [namespace, name],
+    [id.namespace, id.name],
   )
-  const names = [...new Set(rows.map(([index]) => index))]
-  const keys = names.map((index) => rows.filter(([own]) => own === index))
-  // A part of an index that is an expression has no column.
-  const key =
-    keys.find((parts) => parts.every(([, column, nullable]) => column !== null && nullable !== 'YES')) ?? []
-  return key.map(([, column]) => String(column))
+  const keys = new Map<unknown, string[]>()
+  for (const index of new Set(rows.map(([name]) => name))) {
+    const parts = rows.filter(([own]) => own === index)
+    // A part of an index that is an expression has no column.
+    if (parts.every(([, column, nullable]) => column !== null && nullable !== 'YES'))
+      keys.set(
+        index,
+        parts.map(([, column]) => String(column)),
+      )
+  }
+
+  const [first = []] = keys.values()
+  const isAmbiguous = keys.size > 1 && !keys.has('PRIMARY')
+  return isAmbiguous ? ((await fetchPromotedKey(server, id, keys)) ?? first) : first
 }
 
 /** A table that does not exist, or that the user may not read, has no columns. */
@@ -92,7 +130,13 @@ export async function describeTable(server: Server, id: TableId): Promise<TableD
       defaultText: fallback === null ? null : defaultOf(String(fallback), String(extra), server.isMariadb),
     }),
   )
-  return { namespace: id.namespace, name: id.name, columns, key: await fetchKey(server, id) }
+
+  const mayHavePeriod = server.isMariadb && rows.some((row) => /GENERATED/.test(String(row.at(-1))))
+  const [periodEnd] = mayHavePeriod
+    ? await fetchColumnsWhere(server, id, "generation_expression = 'ROW END'")
+    : []
+  const key = (await fetchKey(server, id)).filter((column) => column !== periodEnd)
+  return { namespace: id.namespace, name: id.name, columns, key, periodEnd }
 }
 
 /** MariaDB lists the collations that several character sets share only in the second table. */

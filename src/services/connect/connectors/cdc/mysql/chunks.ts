@@ -1,11 +1,13 @@
 /** Reads the chunks of incremental snapshots, and queues each when the stream has caught up with it. */
 
+import { isDeepStrictEqual } from 'node:util'
 import { messageOf } from '../../../../../common/errors.ts'
 import { isRetriable, type SourceRecord } from '../../../api/index.ts'
 import type { ChunkRequest, IncrementalSnapshots } from '../common/incremental-snapshots.ts'
+import type { CapturedTable } from '../common/table.ts'
 import type { Cell, Cells } from './binlog/rows.ts'
 import type { Capture } from './capture.ts'
-import { describeTable } from './catalog.ts'
+import { describeTable, type TableDefinition } from './catalog.ts'
 import { KeyRange } from './key-range.ts'
 import { type Coordinates, isBefore, type Position } from './position.ts'
 import { bytesOf } from './snapshot.ts'
@@ -15,6 +17,7 @@ export class ChunkReader {
   readonly #snapshots: IncrementalSnapshots<Cell>
   /** The end of the binlog after the last chunk was read. */
   #end: Coordinates | null = null
+  #last: { readonly definition: TableDefinition; readonly table: CapturedTable<Cell> } | null = null
 
   constructor(capture: Capture, snapshots: IncrementalSnapshots<Cell>) {
     this.#capture = capture
@@ -39,14 +42,24 @@ export class ChunkReader {
     }
   }
 
+  /** Converters cache by the identity of schemas. */
+  #tableOf(definition: TableDefinition): CapturedTable<Cell> {
+    if (this.#last === null || !isDeepStrictEqual(this.#last.definition, definition))
+      this.#last = { definition, table: this.#capture.tables.build(definition, true) }
+    return this.#last.table
+  }
+
   async #open(request: ChunkRequest, position: Position): Promise<void> {
-    const { server, tables, config } = this.#capture
+    const { server, tables, config, audit } = this.#capture
     // The binlog has a transaction before queries see it. An older row must not follow that transaction's event.
     const needsLock = !server.isMariadb && position.gtids === null
     if (!needsLock && !(await server.hasCommitted(position))) return
 
     try {
+      if (!tables.isCaptured(request)) throw new Error('it is no longer captured')
       const definition = await describeTable(server, request)
+      if (definition.columns.length === 0 || !(await audit.checkReadable(request)))
+        throw new Error('it does not exist, or the user may not select all of its captured columns')
       const range = KeyRange.of(definition)
       if (range === null) throw new Error('it needs a primary key without SET, BIT or spatial columns')
 
@@ -59,7 +72,7 @@ export class ChunkReader {
       const last = rows[size - 1]
       this.#end = await server.fetchStatus()
       this.#snapshots.open(request, {
-        table: tables.build(definition, true),
+        table: this.#tableOf(definition),
         rows,
         lastKey: last ? range.keyOf(last) : null,
       })

@@ -63,7 +63,7 @@ function fromText({ schema, decode }: ColumnType): ColumnType<Cell> {
     schema,
     decode(cell) {
       if (typeof cell === 'string') return decode(cell)
-      throw new DataError('its character set cannot be decoded. Convert the column to utf8mb4')
+      throw new DataError('its bytes are not valid in its character set. Correct the value')
     },
   }
 }

@@ -1,6 +1,7 @@
 /** Change data capture from MySQL and MariaDB, under the names of Debezium's connectors. */
 
 import { messageOf } from '../../../../../common/errors.ts'
+import type { ValidationContext } from '../../../api/connector.ts'
 import type {
   ConfigProblems,
   PluginContext,
@@ -12,8 +13,10 @@ import type {
 import { Database } from '../../jdbc/database/database.ts'
 import { Filters } from '../common/filters.ts'
 import { defineCapture, startCapture } from '../common/task.ts'
+import { Audit } from './audit/audit.ts'
 import type { Capture } from './capture.ts'
 import { connectionOf, type MysqlConfig, mysqlConfig } from './config.ts'
+import { identify } from './history.ts'
 import { LostPositionError, offsetOf, positionOf } from './position.ts'
 import { findProblems } from './requirements.ts'
 import { Server } from './server.ts'
@@ -21,17 +24,17 @@ import { isSnapshotUnfinished, takeSnapshot, writeDefinitions } from './snapshot
 import { type Flavor, MysqlEvents } from './source-events.ts'
 import { streamChanges } from './stream.ts'
 import { Tables } from './tables.ts'
+import { validateOn } from './validation.ts'
 
 function databaseOf(config: MysqlConfig, context: PluginContext): Database {
   return new Database(connectionOf(config, context.properties), context)
 }
 
-async function validate(config: MysqlConfig, context: PluginContext): Promise<ConfigProblems> {
+async function validate(config: MysqlConfig, context: ValidationContext): Promise<ConfigProblems> {
   const database = databaseOf(config, context)
   try {
-    const filters = new Filters(context.properties, 'database')
-    const problems = await findProblems(await Server.connect(database, context.signal), config, filters)
-    return { 'database.hostname': problems.join(' ') || undefined }
+    const server = await Server.connect(database, context.signal)
+    return { 'database.hostname': await validateOn(server, config, context) }
   } catch (error) {
     return { 'database.hostname': messageOf(error) }
   } finally {
@@ -46,21 +49,38 @@ async function prepareStream(
   isRetry: boolean,
 ): Promise<SourceOffset> {
   const mode = capture.config['snapshot.mode']
+  const hasNewLists = await capture.audit.start()
   if (mode !== 'no_data') {
-    if (stored !== null && isSnapshotUnfinished(stored)) return await takeSnapshot(capture, stored)
-    if (stored === null || (mode === 'always' && !isRetry)) return await takeSnapshot(capture, null)
+    if (stored === null) return await takeSnapshot(capture, null)
+    if (isSnapshotUnfinished(stored)) {
+      // The include list orders the tables, so with another list the snapshot starts at its first table again.
+      const unfinished = hasNewLists ? { ...stored, snapshot_table: null } : stored
+      if (hasNewLists) capture.queue.push([], unfinished)
+      return await takeSnapshot(capture, unfinished)
+    }
+    if (mode === 'always' && !isRetry) {
+      capture.audit.onChangesLost('snapshot.mode=always skips the deletes between two runs')
+      return await takeSnapshot(capture, null)
+    }
   }
   if (stored !== null) return stored
 
-  const position = await capture.server.fetchVisiblePosition()
+  const position = await identify(capture, await capture.server.fetchVisiblePosition())
   await writeDefinitions(capture, position, offsetOf(position))
   return offsetOf(position)
 }
 
 async function run(capture: Capture, stored: SourceOffset | null, isRetry: boolean): Promise<void> {
-  const { config, context, server, filters, tables, replica } = capture
+  const { config, context, server, filters, tables, replica, audit, queue, host } = capture
   const problems = await findProblems(server, config, filters)
-  if (problems.length > 0) throw new Error(`${server.database.label}: ${problems.join(' ')}`)
+  if (problems.message) {
+    audit.onChangesLost(
+      'the server did not write its changes to the binlog for a while',
+      problems.omitsDatabase,
+    )
+    if (host.ledger.hasChanged) queue.push([], null)
+    throw new Error(`${server.database.label}: ${problems.message}`)
+  }
   if ((await tables.list()).length === 0)
     context.log.warn('No table that the user may read matches the include and exclude lists')
 
@@ -70,7 +90,7 @@ async function run(capture: Capture, stored: SourceOffset | null, isRetry: boole
       await streamChanges(capture, offset)
     } catch (error) {
       if (!(error instanceof LostPositionError) || config['snapshot.mode'] !== 'when_needed') throw error
-      context.setWarning('a gap', `${error.reason}. A new snapshot was taken, so some changes have no events`)
+      audit.onChangesLost(`a new snapshot was taken, so some changes have no events, because ${error.reason}`)
       replica.close()
       offset = await takeSnapshot(capture, null)
     }
@@ -86,12 +106,14 @@ function startTask(flavor: Flavor, config: MysqlConfig, context: SourceTaskConte
   }
   context.signal.addEventListener('abort', close)
 
+  const warned = new Set<string>()
   return startCapture(config, context, async (offset, queue, isRetry, host) => {
     try {
       const server = await Server.connect(database, context.signal)
       const events = new MysqlEvents(config, context, filters, flavor)
       const tables = new Tables(server, config, filters, events)
-      await run({ config, context, filters, events, queue, host, server, tables, replica }, offset, isRetry)
+      const parts = { config, context, filters, events, queue, host, server, tables, replica }
+      await run({ ...parts, audit: new Audit(parts, warned) }, offset, isRetry)
     } finally {
       close()
     }

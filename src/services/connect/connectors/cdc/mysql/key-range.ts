@@ -1,13 +1,8 @@
 /** Selects a table's rows in the order of its key, so that a snapshot can continue after a row. */
 
-import { mysqlDialect } from '../../jdbc/database/mysql.ts'
-import type { TableId } from '../common/filters.ts'
 import type { Cells } from './binlog/rows.ts'
 import type { ColumnDefinition, TableDefinition } from './catalog.ts'
-
-const { quote } = mysqlDialect
-
-export const quoteTable = ({ namespace, name }: TableId): string => `${quote(namespace)}.${quote(name)}`
+import { quote, quoteTable } from './sql-text.ts'
 
 export function selectAll(table: TableDefinition): string {
   return `SELECT ${table.columns.map(({ name }) => quote(name)).join(', ')} FROM ${quoteTable(table)}`

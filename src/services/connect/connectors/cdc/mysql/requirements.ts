@@ -5,13 +5,12 @@ import { isSystemDatabase } from './catalog.ts'
 import type { MysqlConfig } from './config.ts'
 import type { Server } from './server.ts'
 
-/** A server that lacks one of the last three does not have that feature. */
+/** A server that lacks one of the last two does not have that feature. */
 const SETTINGS = {
   binlog_format: 'ROW',
   binlog_row_image: 'FULL',
   binlog_row_metadata: 'FULL',
   binlog_row_value_options: '',
-  binlog_transaction_compression: 'OFF',
   log_bin_compress: 'OFF',
 }
 
@@ -44,7 +43,7 @@ function settingProblems({ variables, isMariadb, hasGtids }: Server, config: Mys
 }
 
 async function privilegeProblems(server: Server, config: MysqlConfig): Promise<string[]> {
-  const grants = (await server.query('SHOW GRANTS')).map(([grant]) => String(grant))
+  const grants = await server.fetchGrants()
   const has = (names: string, scope: string): boolean =>
     grants.some((grant) =>
       new RegExp(`^GRANT .*\\b(ALL PRIVILEGES|${names})(,.*| \\(.*)? ON ${scope}`).test(grant),
@@ -66,27 +65,25 @@ async function privilegeProblems(server: Server, config: MysqlConfig): Promise<s
   return [`The user lacks privileges. Run: GRANT ${missing.join(', ')} ON *.* TO ${account};`]
 }
 
-async function unloggedDatabaseProblems(
-  server: Server,
-  isCaptured: (name: string) => boolean,
-): Promise<string[]> {
-  const { loggedDatabases, ignoredDatabases } = await server.fetchStatus()
-  const isLogged = (name: string): boolean =>
-    loggedDatabases.length > 0 ? loggedDatabases.includes(name) : !ignoredDatabases.includes(name)
-  return (await server.query('SHOW DATABASES'))
-    .map(([name]) => String(name))
-    .filter((name) => isCaptured(name) && !isLogged(name))
-    .map(
-      (name) =>
-        `The binlog omits the database ${name}. Change the server's binlog-do-db or binlog-ignore-db, or exclude the database.`,
-    )
+export interface Problems {
+  /** Empty if the capture can run. */
+  readonly message: string
+  /** Whether they keep a database's changes out of the binlog. */
+  omitsDatabase(name: string): boolean
 }
 
-export async function findProblems(server: Server, config: MysqlConfig, filters: Filters): Promise<string[]> {
+export async function findProblems(server: Server, config: MysqlConfig, filters: Filters): Promise<Problems> {
   const problems = [...settingProblems(server, config), ...(await privilegeProblems(server, config))]
-  if (problems.length > 0) return problems
-  return await unloggedDatabaseProblems(
-    server,
-    (name) => !isSystemDatabase(name) && filters.hasNamespace(name),
+  if (problems.length > 0)
+    return { message: problems.join(' '), omitsDatabase: () => server.variables.get('log_bin') !== 'ON' }
+
+  const { logsDatabase } = await server.fetchStatus()
+  const omitted = (await server.query('SHOW DATABASES'))
+    .map(([name]) => String(name))
+    .filter((name) => !isSystemDatabase(name) && filters.hasNamespace(name) && !logsDatabase(name))
+  const messages = omitted.map(
+    (name) =>
+      `The binlog omits the database ${name}. Change the server's binlog-do-db or binlog-ignore-db, or exclude the database.`,
   )
+  return { message: messages.join(' '), omitsDatabase: (name) => omitted.includes(name) }
 }

@@ -2,20 +2,22 @@
 
 import { RetriableError } from '../../../api/index.ts'
 import type { Database } from '../../jdbc/database/database.ts'
-import type { Result, SqlValue } from '../../jdbc/database/dialect.ts'
+import type { Result, Session, SqlValue } from '../../jdbc/database/dialect.ts'
+import type { TableId } from '../common/filters.ts'
 import { MariadbGtidSet } from './binlog/gtids.ts'
 import { type Coordinates, isBefore, type Position } from './position.ts'
 
 const VARIABLES =
   `version server_id read_only gtid_mode log_bin log_slave_updates log_replica_updates log_bin_compress
-  binlog_format binlog_row_image binlog_row_metadata binlog_row_value_options binlog_transaction_compression`.split(
-    /\s+/,
-  )
+  binlog_format binlog_row_image binlog_row_metadata binlog_row_value_options server_uuid lower_case_table_names
+  innodb_native_foreign_keys`.split(/\s+/)
+
+/** Access to the database, the table or a column is denied, or the database or table does not exist. */
+const TABLE_UNAVAILABLE = [1044, 1142, 1143, 1049, 1146]
 
 export interface BinlogStatus extends Position {
-  /** The server's `binlog-do-db` and `binlog-ignore-db`. */
-  readonly loggedDatabases: readonly string[]
-  readonly ignoredDatabases: readonly string[]
+  /** By the server's `binlog-do-db` and `binlog-ignore-db`. */
+  logsDatabase(name: string): boolean
 }
 
 const listOf = (value: SqlValue | undefined): string[] => (value ? String(value).split(',') : [])
@@ -31,7 +33,13 @@ export class Server {
   readonly variables: ReadonlyMap<string, string>
   readonly isMariadb: boolean
   readonly hasGtids: boolean
+  /** MariaDB has none. */
+  readonly uuid: string | undefined
+  /** Since 9.6, MySQL executes foreign keys above the storage engine, where their changes are logged. */
+  readonly logsCascades: boolean
   readonly #signal: AbortSignal
+  #lastCall: Promise<unknown> = Promise.resolve()
+  #needsLogin = false
 
   private constructor(database: Database, variables: ReadonlyMap<string, string>, signal: AbortSignal) {
     this.database = database
@@ -39,6 +47,8 @@ export class Server {
     this.variables = variables
     this.isMariadb = /mariadb/i.test(variables.get('version') ?? '')
     this.hasGtids = this.isMariadb || variables.get('gtid_mode') === 'ON'
+    this.uuid = variables.get('server_uuid')
+    this.logsCascades = variables.get('innodb_native_foreign_keys') === 'OFF'
   }
 
   static async connect(database: Database, signal: AbortSignal): Promise<Server> {
@@ -48,9 +58,42 @@ export class Server {
   }
 
   async query(sql: string, values?: readonly SqlValue[]): Promise<Result['rows']> {
-    // The database would connect again.
-    if (this.#signal.aborted) throw new RetriableError('The task is stopping')
-    return (await this.database.run((session) => session.query(sql, values))).rows
+    return (await this.#run((session) => session.query(sql, values))).rows
+  }
+
+  /** Returns null if the statement's table is missing, or the user may not read it. An open transaction then continues. */
+  queryTable(sql: string): Promise<Result['rows'] | null> {
+    return this.#run(async (session) => {
+      try {
+        return (await session.query(sql)).rows
+      } catch (error) {
+        if (TABLE_UNAVAILABLE.includes(errorNumberOf(error))) return null
+        throw error
+      }
+    })
+  }
+
+  /** A session keeps the global privileges and the roles of its login. The next query gets a new one. */
+  renewSession(): void {
+    this.#needsLogin = true
+  }
+
+  /** The name that the catalog and table maps have for a table that a statement names. */
+  storedIdOf(id: TableId): TableId {
+    if (this.variables.get('lower_case_table_names') !== '1') return id
+    return { namespace: id.namespace.toLowerCase(), name: id.name.toLowerCase() }
+  }
+
+  async fetchGrants(): Promise<string[]> {
+    return (await this.query('SHOW GRANTS')).map(([grant]) => String(grant))
+  }
+
+  /** The end of each file, oldest first. */
+  async listBinlogs(): Promise<Coordinates[]> {
+    return (await this.query('SHOW BINARY LOGS')).map(([file, size]) => ({
+      file: String(file),
+      pos: Number(size),
+    }))
   }
 
   /** The end of the binlog. No query has seen a later change. */
@@ -63,8 +106,7 @@ export class Server {
       file: String(file),
       pos: Number(pos),
       gtids: this.hasGtids && !this.isMariadb ? String(gtids).replace(/\s/g, '') : null,
-      loggedDatabases: listOf(logged),
-      ignoredDatabases: listOf(ignored),
+      logsDatabase: (name) => (logged ? listOf(logged).includes(name) : !listOf(ignored).includes(name)),
     }
   }
 
@@ -82,10 +124,7 @@ export class Server {
   /** Whether queries see every change before the position. MySQL can say so only for GTIDs. */
   async hasCommitted(position: Position): Promise<boolean> {
     if (this.isMariadb) return !isBefore(await this.#fetchMariadbCoordinates(), position)
-    const [[isSubset] = []] = await this.query('SELECT GTID_SUBSET(?, @@gtid_executed)', [
-      position.gtids ?? '',
-    ])
-    return Number(isSubset) === 1
+    return await this.#isSubset(position.gtids, '@@gtid_executed')
   }
 
   /** Whether the server has every transaction before the position. MySQL's may not count one that is just committing. */
@@ -94,6 +133,40 @@ export class Server {
     if (!this.isMariadb) return await this.hasCommitted(position)
     const [[logged] = []] = await this.query('SELECT @@gtid_binlog_pos')
     return new MariadbGtidSet(String(logged)).covers(new MariadbGtidSet(position.gtids))
+  }
+
+  async hasTransaction(gtid: string): Promise<boolean> {
+    if (!this.isMariadb) return await this.#isSubset(gtid, '@@gtid_executed')
+    // The state has the last GTID of each domain and server.
+    const [[state] = []] = await this.query('SELECT @@gtid_binlog_state')
+    const last = listOf(state).find((one) => one.startsWith(gtid.replace(/\d+$/, '')))
+    return new MariadbGtidSet(last ?? '').covers(new MariadbGtidSet(gtid))
+  }
+
+  /** Whether every transaction before the position precedes the oldest file. */
+  async hasPurged({ gtids }: Position, oldestFile: string): Promise<boolean> {
+    if (!this.isMariadb) return await this.#isSubset(gtids, '@@gtid_purged')
+    const [[purged] = []] = await this.query('SELECT BINLOG_GTID_POS(?, 4)', [oldestFile])
+    return new MariadbGtidSet(String(purged ?? '')).covers(new MariadbGtidSet(gtids ?? ''))
+  }
+
+  async #isSubset(gtids: string | null, variable: string): Promise<boolean> {
+    const [[isSubset] = []] = await this.query(`SELECT GTID_SUBSET(?, ${variable})`, [gtids ?? ''])
+    return Number(isSubset) === 1
+  }
+
+  /** Calls take turns, because verifications and signals list the tables while the reader queries. */
+  #run<T>(work: (session: Session) => Promise<T>): Promise<T> {
+    const start = (): Promise<T> => {
+      // The database would connect again.
+      if (this.#signal.aborted) throw new RetriableError('The task is stopping')
+      if (this.#needsLogin) this.database.close()
+      this.#needsLogin = false
+      return this.database.run(work)
+    }
+    const call = this.#lastCall.then(start, start)
+    this.#lastCall = call
+    return call
   }
 
   async #fetchMariadbCoordinates(): Promise<Coordinates> {

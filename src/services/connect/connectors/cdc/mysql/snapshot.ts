@@ -12,10 +12,12 @@ import { qualifiedName, type TableId } from '../common/filters.ts'
 import { SnapshotWriter } from '../common/snapshot-writer.ts'
 import type { Cell, Cells } from './binlog/rows.ts'
 import type { Capture } from './capture.ts'
-import { describeTable } from './catalog.ts'
-import { KeyRange, quoteTable, selectAll } from './key-range.ts'
+import { describeTable, fetchCreateStatement } from './catalog.ts'
+import { identify } from './history.ts'
+import { KeyRange, selectAll } from './key-range.ts'
 import { offsetOf, type Position, positionOf } from './position.ts'
 import { errorNumberOf } from './server.ts'
+import { quoteTable } from './sql-text.ts'
 
 const ACCESS_DENIED = [1045, 1227]
 const NO_SUCH_TABLE = 1146
@@ -76,10 +78,11 @@ export async function writeDefinitions(
   const { server, tables, events, queue, config } = capture
   const records = []
   for (const id of config['include.schema.changes'] ? await tables.list() : []) {
-    const [[, ddl] = []] = await server.query(`SHOW CREATE TABLE ${quoteTable(id)}`)
-    records.push(
-      ...events.schemaChange({ type: 'CREATE', ...id }, String(ddl), events.queryOrigin(position), 'true'),
-    )
+    const ddl = await fetchCreateStatement(server, id)
+    if (ddl !== null)
+      records.push(
+        ...events.schemaChange({ type: 'CREATE', ...id }, ddl, events.queryOrigin(position), 'true'),
+      )
   }
   queue.push(records, offset)
 }
@@ -122,9 +125,15 @@ async function readTable(
 
 /** `unfinished` is the offset of an interrupted snapshot. Returns the offset at which the stream starts. */
 export async function takeSnapshot(capture: Capture, unfinished: SourceOffset | null): Promise<SourceOffset> {
-  const { server, tables, filters, events, queue, context } = capture
-  const list = async (): Promise<TableId[]> => (await tables.list()).filter((id) => filters.isInSnapshot(id))
-  const position = unfinished ? positionOf(unfinished) : await beginAtPosition(capture, await list())
+  const { server, tables, filters, events, queue, config, context, audit, host } = capture
+  const resumed = unfinished?.snapshot_table
+  const isDue = (id: TableId): boolean =>
+    filters.isInSnapshot(id) && (!resumed || filters.compareTables(qualifiedName(id), String(resumed)) >= 0)
+  const list = async (): Promise<TableId[]> =>
+    (await tables.list()).filter((id) => isDue(id) && audit.isReadable(id))
+  const position = unfinished
+    ? positionOf(unfinished)
+    : await identify(capture, await beginAtPosition(capture, await list()))
   const start = unfinished ?? { ...offsetOf(position), snapshot: 'INITIAL', snapshot_completed: false }
   if (unfinished) await beginTransaction(capture)
   else await writeDefinitions(capture, position, start)
@@ -133,9 +142,13 @@ export async function takeSnapshot(capture: Capture, unfinished: SourceOffset | 
   const writer = new SnapshotWriter<Cell>(events, queue, (table, marker) =>
     events.source(origin, table.description, marker),
   )
-  for (const id of await list()) {
-    if (start.snapshot_table && filters.compareTables(qualifiedName(id), String(start.snapshot_table)) < 0)
-      continue
+  const ids = await list()
+  audit.onSnapshot(ids, isDue)
+  const gaps = ids
+    .map(qualifiedName)
+    .filter((name) => name !== resumed && snapshotQueryOf(config, context.properties, name) === null)
+    .map((name) => ({ name, gapId: host.ledger.gapIdOf(name) }))
+  for (const id of ids) {
     context.log.info(`Reading the rows of ${qualifiedName(id)}`)
     await readTable(capture, writer, id, start).catch((error) => {
       if (errorNumberOf(error) !== NO_SUCH_TABLE) throw error
@@ -143,6 +156,7 @@ export async function takeSnapshot(capture: Capture, unfinished: SourceOffset | 
     })
   }
 
+  for (const { name, gapId } of gaps) host.ledger.closeGap(name, gapId, 'rows')
   writer.finish(offsetOf(position))
   await server.query('COMMIT')
   context.log.info(`Finished the snapshot at ${position.file}:${position.pos}`)

@@ -1,17 +1,26 @@
 /**
  * The captured tables, as the catalog describes them for a snapshot and as the binlog does for the stream.
  *
- * The catalog may be ahead of the stream. So the stream takes from it only what table maps lack: defaults, and
- * MariaDB's types that are stored as BINARY.
+ * The catalog may be ahead of the stream. So the stream takes from it only what table maps lack: defaults, a unique key
+ * over a prefix, and MariaDB's periods and types that are stored as BINARY.
  */
 
 import type { EventBuilder } from '../common/events.ts'
 import { type Filters, qualifiedName, type TableId } from '../common/filters.ts'
 import type { CapturedTable } from '../common/table.ts'
 import { ByteReader } from './binlog/bytes.ts'
+import { BINARY, type Charset, loadCharset } from './binlog/charsets.ts'
+import type { RowsBody } from './binlog/events.ts'
 import { formatUuid } from './binlog/gtids.ts'
-import { type Cell, type CellReader, cellReaderOf, membersOf } from './binlog/rows.ts'
-import { type BinlogColumn, readTableId, readTableMap } from './binlog/table-map.ts'
+import {
+  type Cell,
+  type CellReader,
+  cellReaderOf,
+  membersOf,
+  type RowChange,
+  readRows,
+} from './binlog/rows.ts'
+import { type BinlogColumn, readTableId, readTableMap, type TableMap } from './binlog/table-map.ts'
 import {
   type ColumnDefinition,
   describeTable,
@@ -23,12 +32,20 @@ import {
 import { columnOf } from './column-types.ts'
 import type { MysqlConfig } from './config.ts'
 import type { Server } from './server.ts'
+import { periodOf, withoutHistory } from './versioning.ts'
 
 export interface LoggedTable {
   readonly table: CapturedTable<Cell>
-  readonly cellReaders: readonly CellReader[]
   /** The signal table is read even if it is not captured. */
   readonly isCaptured: boolean
+  /** Its previous table map had another key. */
+  readonly hasNewKey: boolean
+  readRows(body: RowsBody): RowChange[]
+}
+
+interface LoggedDefinition extends TableDefinition {
+  /** The catalog lacks columns that the events have. */
+  readonly hasHiddenColumns: boolean
 }
 
 /** MariaDB appends such a hidden column for a unique key that is too long for an index. */
@@ -41,8 +58,8 @@ function typeNameOf({ type, isPoint }: BinlogColumn, charset: string, currentTyp
   return type === 'char' && /^(uuid|inet[46])$/.test(currentType) ? currentType : 'binary'
 }
 
-function definitionOf(logged: BinlogColumn, charset: string, current?: ColumnDefinition): ColumnDefinition {
-  const type = typeNameOf(logged, charset, current?.type)
+function definitionOf(logged: BinlogColumn, charset: Charset, current?: ColumnDefinition): ColumnDefinition {
+  const type = typeNameOf(logged, charset.name, current?.type)
   const isSame = current?.type === type && (type !== 'bit' || current.size === logged.size)
   return {
     ...logged,
@@ -52,12 +69,21 @@ function definitionOf(logged: BinlogColumn, charset: string, current?: ColumnDef
   }
 }
 
+/** A table map has no key if the only unique ones are over a prefix or a hash. */
+function keyOf({ primaryKey, columns }: TableMap, current: TableDefinition): readonly string[] {
+  const isRequired = (name: string): boolean => columns.some((one) => one.name === name && !one.isNullable)
+  return primaryKey.length === 0 && current.key.every(isRequired) ? current.key : primaryKey
+}
+
 export class Tables {
   readonly #server: Server
   readonly #config: MysqlConfig
   readonly #filters: Filters
   readonly #events: EventBuilder
-  readonly #charsets = new Map<number | null, string>([[null, 'binary']])
+  /** By collation. */
+  readonly #charsets = new Map<number | null, Charset>([[null, BINARY]])
+  /** By qualified name. */
+  readonly #lastLogged = new Map<string, LoggedDefinition>()
   /** By the bytes of the table map. Null for a table that is not read. */
   readonly #logged = new Map<string, LoggedTable | null>()
 
@@ -115,9 +141,19 @@ export class Tables {
     this.#logged.clear()
   }
 
+  /** What the table's last table map described. */
+  lastLogged(id: TableId): LoggedDefinition | undefined {
+    return this.#lastLogged.get(qualifiedName(id))
+  }
+
+  forgetLastLogged(id: TableId): void {
+    this.#lastLogged.delete(qualifiedName(id))
+  }
+
   async #describe(id: TableId, reader: ByteReader): Promise<LoggedTable> {
     const logged = readTableMap(reader, this.#server.isMariadb)
     const current = await describeTable(this.#server, id)
+    const period = this.#server.isMariadb ? periodOf(logged, current) : null
     const columns: ColumnDefinition[] = []
     const cellReaders: CellReader[] = []
     for (const column of logged.columns) {
@@ -128,16 +164,36 @@ export class Tables {
         current.columns.find(({ name }) => name === column.name),
       )
       const read = cellReaderOf(column, charset)
-      if (!HASH_COLUMN.test(column.name)) columns.push(definition)
+      if (!HASH_COLUMN.test(column.name) && !period?.hidden.includes(column.name)) columns.push(definition)
       cellReaders.push(definition.type === 'uuid' ? (row) => formatUuid(read(row) as Buffer) : read)
     }
 
-    const table = this.build({ ...id, columns, key: logged.primaryKey }, false)
-    return { table, cellReaders, isCaptured: this.isCaptured(id) }
+    const key = keyOf(logged, current).filter((name) => name !== period?.end)
+    const hasNewKey = String(this.lastLogged(id)?.key ?? key) !== String(key)
+    const hasHiddenColumns = columns
+      .filter(({ name }) => key.includes(name) || this.#filters.hasColumn(id, name))
+      .some(({ name }) => !current.columns.some((one) => one.name === name))
+    const definition = { ...id, columns, key, hasHiddenColumns }
+    this.#lastLogged.set(qualifiedName(id), definition)
+
+    const names = logged.columns.map(({ name }) => name)
+    return {
+      table: this.build(definition, false),
+      isCaptured: this.isCaptured(id),
+      hasNewKey,
+      readRows(body) {
+        const changes = readRows(body, cellReaders)
+        return period === null ? changes : withoutHistory(changes, period, names)
+      },
+    }
   }
 
-  async #fetchCharset(collation: number | null): Promise<string> {
-    const charset = this.#charsets.get(collation) ?? (await fetchCharset(this.#server, Number(collation)))
+  async #fetchCharset(collation: number | null): Promise<Charset> {
+    const charset =
+      this.#charsets.get(collation) ??
+      (await loadCharset(await fetchCharset(this.#server, Number(collation)), (sql) =>
+        this.#server.query(sql),
+      ))
     this.#charsets.set(collation, charset)
     return charset
   }

@@ -23,9 +23,25 @@ const PACKET_TOO_LARGE = 1153
 /** At most what the protocol adds to a value, or to a statement. */
 const OVERHEAD_BYTES = 32
 
-/** Strict mode refuses a value instead of truncating it. A cursor waits for Kafka, so writes to it may block for long. */
+/**
+ * Strict mode refuses a value instead of truncating it, and replaces the two modes that alter text. A cursor waits for Kafka, so
+ * writes to it may block for long. The DEFAULT of `sql_select_limit` would be the server's limit.
+ */
 const SESSION_SETUP = `SET NAMES utf8mb4, time_zone = '+00:00', autocommit = 1, net_write_timeout = 3600,
-  sql_mode = CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'STRICT_ALL_TABLES', 'NO_AUTO_VALUE_ON_ZERO')`
+  sql_select_limit = 18446744073709551615,
+  sql_mode = REPLACE(REPLACE(CONCAT_WS(',', NULLIF(@@sql_mode, ''), 'STRICT_ALL_TABLES', 'NO_AUTO_VALUE_ON_ZERO'),
+    'PAD_CHAR_TO_FULL_LENGTH', 'STRICT_ALL_TABLES'), 'EMPTY_STRING_IS_NULL', 'STRICT_ALL_TABLES')`
+
+const COMMITTED_READS = ['READ-COMMITTED', 'REPEATABLE-READ', 'SERIALIZABLE']
+/** Inherited settings that change what a query returns, and their harmless values. Not every server has each. */
+const HARMLESS_SETTINGS = new Map([
+  ['transaction_isolation', COMMITTED_READS],
+  ['tx_isolation', COMMITTED_READS],
+  ['completion_type', ['NO_CHAIN']],
+  ['sql_auto_is_null', ['OFF']],
+  ['system_versioning_asof', ['DEFAULT']],
+  ['show_gipk_in_create_table_and_information_schema', ['ON']],
+])
 
 function columnTypeOf(field: FieldPacket): ColumnType {
   const { columnType, decimals, columnLength = 0 } = field
@@ -110,7 +126,19 @@ class MysqlSession implements Session {
   async start(): Promise<void> {
     await this.#connection.promise().connect()
     await this.query(SESSION_SETUP)
-    this.#packetBytesMax = Number((await this.query('SELECT @@max_allowed_packet')).rows[0]?.[0])
+
+    const names = ['max_allowed_packet', ...HARMLESS_SETTINGS.keys()]
+    const { rows } = await this.query(
+      `SHOW SESSION VARIABLES WHERE Variable_name IN ('${names.join("', '")}')`,
+    )
+    for (const [name, value] of rows) {
+      const harmless = HARMLESS_SETTINGS.get(String(name))
+      if (name === 'max_allowed_packet') this.#packetBytesMax = Number(value)
+      else if (harmless && !harmless.includes(String(value)))
+        await this.query(
+          `SET SESSION ${name} = ${harmless[0] === 'DEFAULT' ? 'DEFAULT' : `'${harmless[0]}'`}`,
+        )
+    }
   }
 
   async query(sql: string, values?: readonly SqlValue[]): Promise<Result> {

@@ -28,6 +28,8 @@ export type QueryBody = {
   readonly thread: number
   readonly database: string
   readonly sql: string
+  /** The session's `sql_mode` refused to truncate values. */
+  readonly isStrict: boolean
 }
 
 type Body =
@@ -37,7 +39,8 @@ type Body =
   | { readonly kind: 'table'; readonly tableId: number; readonly bytes: Buffer }
   | { readonly kind: 'rotate'; readonly file: string; readonly pos: number }
   | { readonly kind: 'unreadable'; readonly reason: string }
-  | { readonly kind: 'format' | 'commit' | 'heartbeat' | 'other' }
+  | { readonly kind: 'payload'; readonly bytes: Buffer }
+  | { readonly kind: 'format' | 'commit' | 'prepare' | 'heartbeat' | 'other' }
 
 export interface BinlogEvent {
   readonly seconds: number
@@ -46,13 +49,20 @@ export interface BinlogEvent {
   /** 0 if the server made the event up for this reader. MariaDB 11.4 also writes 0 inside transactions. */
   readonly endPos: number
   readonly body: Body
+  /** It is from a compressed transaction. */
+  readonly isUnpacked?: boolean
 }
 
-const HEADER_BYTES = 19
+export const HEADER_BYTES = 19
 const CHECKSUM_BYTES = 4
 const FORMAT_DESCRIPTION = 15
 const IGNORABLE_FLAG = 0x80
 const MARIADB_STANDALONE_FLAG = 1
+/** Among a statement's variables, `sql_mode` follows the session's flags. */
+const SQL_MODE = { at: 5, code: 1, strictBits: 3 << 21 }
+
+/** From the event that describes a file. It tells the file from others of the same name. */
+export const fileIdOf = ({ serverId, seconds }: BinlogEvent): string => `${serverId}-${seconds}`
 
 const rows =
   (op: RowsBody['op'], hasExtraData: boolean) =>
@@ -74,10 +84,11 @@ function readQuery(reader: ByteReader): Body {
   reader.skip(4)
   const databaseBytes = reader.uint(1)
   reader.skip(2)
-  reader.skip(reader.uint(2))
+  const variables = reader.bytes(reader.uint(2))
+  const mode = variables[SQL_MODE.at] === SQL_MODE.code ? variables.readUInt32LE(SQL_MODE.at + 1) : 0
   const database = reader.text(databaseBytes)
   reader.skip(1)
-  return { kind: 'query', thread, database, sql: reader.text() }
+  return { kind: 'query', thread, database, sql: reader.text(), isStrict: (mode & SQL_MODE.strictBits) !== 0 }
 }
 
 function readRotate(reader: ByteReader): Body {
@@ -141,8 +152,9 @@ const PARSERS: readonly [types: number[], (reader: ByteReader, serverId: number)
   [[2], readQuery],
   [[4], readRotate],
   [[FORMAT_DESCRIPTION], () => ({ kind: 'format' })],
-  // XID, and XA PREPARE.
-  [[16, 38], () => ({ kind: 'commit' })],
+  [[16], () => ({ kind: 'commit' })],
+  // XA PREPARE, or XA COMMIT ONE PHASE.
+  [[38], (reader) => ({ kind: reader.uint(1) === 0 ? 'prepare' : 'commit' })],
   [[19], readTableMap],
   [[23], rows('c', false)],
   [[24], rows('u', false)],
@@ -158,10 +170,7 @@ const PARSERS: readonly [types: number[], (reader: ByteReader, serverId: number)
   [[162], readMariadbGtid],
   [[17, 18], unreadable('LOAD DATA was logged as a statement. Set binlog_format=ROW in every session')],
   [[26], unreadable('the server reports an incident: it has made changes that the binlog lacks')],
-  [
-    [40],
-    unreadable('the transaction is compressed. Set binlog_transaction_compression=OFF in every session'),
-  ],
+  [[40], (reader) => ({ kind: 'payload', bytes: reader.bytes() })],
   [[165], unreadable('the statement is compressed. Set log_bin_compress=OFF')],
   // A shutdown, the context and text of a statement, lists of earlier GTIDs, and the marks of groups, checkpoints and encryption.
   [[3, 5, 13, 14, 28, 29, 35, 36, 37, 160, 161, 163, 164], () => ({ kind: 'other' })],

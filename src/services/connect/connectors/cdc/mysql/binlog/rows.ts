@@ -1,7 +1,7 @@
 /** Reads the rows of an event. Each cell has the form in which a query returns it, so one conversion serves snapshot and stream. */
 
 import { ByteReader, hasBit } from './bytes.ts'
-import { textReaderOf } from './charsets.ts'
+import type { Charset } from './charsets.ts'
 import type { RowsBody } from './events.ts'
 import { printJson } from './json.ts'
 import { readDate, readDatetime, readDecimal, readTime, readTimestamp } from './numbers-and-times.ts'
@@ -10,6 +10,11 @@ import type { BinlogColumn } from './table-map.ts'
 export type Cell = number | string | Buffer
 export type Cells = readonly (Cell | null)[]
 export type CellReader = (reader: ByteReader) => Cell
+
+export interface RowChange {
+  readonly before: Cells | null
+  readonly after: Cells | null
+}
 
 const INTEGER_BYTES = new Map([
   ['tinyint', 1],
@@ -23,23 +28,24 @@ const UNREADABLE: Partial<Record<RowsBody['op'], string>> = {
   compressed: 'the rows are compressed. Set log_bin_compress=OFF',
 }
 
-export function membersOf({ members }: BinlogColumn, charset: string): string[] {
-  return members.map((bytes) => String(textReaderOf(charset)(bytes)))
+export function membersOf({ members }: BinlogColumn, charset: Charset): string[] {
+  return members.map((bytes) => String(charset.read(bytes)))
 }
 
-function stringReaderOf({ type, size }: BinlogColumn, charset: string): CellReader {
-  const readText = textReaderOf(charset)
+function stringReaderOf({ type, size }: BinlogColumn, charset: Charset): CellReader {
+  const readText = charset.read
   const shortLengthBytes = size > 255 ? 2 : 1
   const lengthBytes = type.endsWith('char') ? shortLengthBytes : size
   const readBytes = (reader: ByteReader): Buffer => reader.bytes(reader.uint(lengthBytes))
 
   if (type === 'json') return (reader) => printJson(readBytes(reader))
   // The binlog omits the padding of a BINARY.
-  if (type === 'char' && charset === 'binary') return (reader) => Buffer.concat([readBytes(reader)], size)
+  if (type === 'char' && charset.name === 'binary')
+    return (reader) => Buffer.concat([readBytes(reader)], size)
   return (reader) => readText(readBytes(reader))
 }
 
-function memberReaderOf(column: BinlogColumn, charset: string): CellReader {
+function memberReaderOf(column: BinlogColumn, charset: Charset): CellReader {
   const members = membersOf(column, charset)
   // Without strict mode, an invalid value is stored as number 0.
   if (column.type === 'enum') return (reader) => members[reader.uint(column.size) - 1] ?? ''
@@ -49,7 +55,7 @@ function memberReaderOf(column: BinlogColumn, charset: string): CellReader {
   }
 }
 
-export function cellReaderOf(column: BinlogColumn, charset: string): CellReader {
+export function cellReaderOf(column: BinlogColumn, charset: Charset): CellReader {
   const { type, size, scale, isUnsigned } = column
   const bytes = INTEGER_BYTES.get(type)
   if (bytes !== undefined) return isUnsigned ? (reader) => reader.uint(bytes) : (reader) => reader.int(bytes)
@@ -87,10 +93,7 @@ export function cellReaderOf(column: BinlogColumn, charset: string): CellReader 
 }
 
 /** Returns each row before and after its change. */
-export function readRows(
-  { op, bytes }: RowsBody,
-  cellReaders: readonly CellReader[],
-): { before: Cells | null; after: Cells | null }[] {
+export function readRows({ op, bytes }: RowsBody, cellReaders: readonly CellReader[]): RowChange[] {
   if (UNREADABLE[op]) throw new Error(UNREADABLE[op])
 
   const reader = new ByteReader(bytes)
