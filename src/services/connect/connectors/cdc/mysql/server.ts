@@ -58,12 +58,12 @@ export class Server {
   }
 
   async query(sql: string, values?: readonly SqlValue[]): Promise<Result['rows']> {
-    return (await this.#run((session) => session.query(sql, values))).rows
+    return (await this.run((session) => session.query(sql, values))).rows
   }
 
   /** Returns null if the statement's table is missing, or the user may not read it. An open transaction then continues. */
   queryTable(sql: string): Promise<Result['rows'] | null> {
-    return this.#run(async (session) => {
+    return this.run(async (session) => {
       try {
         return (await session.query(sql)).rows
       } catch (error) {
@@ -156,7 +156,7 @@ export class Server {
   }
 
   /** Calls take turns, because verifications and signals list the tables while the reader queries. */
-  #run<T>(work: (session: Session) => Promise<T>): Promise<T> {
+  run<T>(work: (session: Session) => Promise<T>): Promise<T> {
     const start = (): Promise<T> => {
       // The database would connect again.
       if (this.#signal.aborted) throw new RetriableError('The task is stopping')

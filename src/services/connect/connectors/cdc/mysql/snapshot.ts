@@ -106,7 +106,7 @@ async function readTable(
   const { sql, values } = range?.select(after) ?? { sql: override ?? selectAll(definition), values: [] }
   const offset = { ...start, snapshot_table: name, snapshot_key: null }
 
-  await server.database.run(async (session) => {
+  await server.run(async (session) => {
     await session.openCursor(sql, values)
     for (let isDone = false; !isDone; ) {
       const { columns, rows } = await session.fetch(config['snapshot.fetch.size'])

@@ -224,7 +224,7 @@ export class TransactionReader {
     const { server, tables, audit } = this.#capture
     switch (statement.kind) {
       case 'dml':
-        if (statement.table !== null && !tables.isCaptured(statement.table)) break
+        if (statement.table !== null && !tables.isCaptured(server.storedIdOf(statement.table))) break
         throw this.#unreadable(
           `a change of ${statement.table ? qualifiedName(statement.table) : 'unknown tables'} was logged as its statement. Set binlog_format=ROW in every session`,
         )

@@ -136,10 +136,11 @@ export class Audit {
   /** Returns the tables that need an incremental snapshot. Queue their requests in the same turn. */
   settle(position: Coordinates): TableId[] {
     if (this.#pending === null || isBefore(position, this.#pending.end)) return []
-    const { tables, outdated } = this.#pending
+    const { tables, missing, outdated } = this.#pending
     this.#pending = null
 
     const isCurrent = (id: TableId): boolean => !outdated.has(qualifiedName(id))
+    for (const id of missing.filter(isCurrent)) this.#retire(id)
     const due = tables.filter(isCurrent).filter((table) => this.#settleTable(table))
     this.#roster.save()
     this.#warn(this.#roster.present.filter((id) => isCurrent(id) && !this.#surveyed.has(qualifiedName(id))))
@@ -149,7 +150,7 @@ export class Audit {
   async #survey(): Promise<void> {
     const { tables, context, server } = this.#capture
     const ids = await tables.list()
-    const survey = await this.#surveyor.survey(ids)
+    const survey = await this.#surveyor.survey(ids, this.#roster.present)
     this.#unmatched = await findUnmatchedEntries(server, context.properties, ids)
     this.#surveyed = new Map(survey.tables.map((table) => [qualifiedName(table), table]))
     this.#pending = { ...survey, outdated: new Set() }

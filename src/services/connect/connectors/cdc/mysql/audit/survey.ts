@@ -4,7 +4,7 @@ import { qualifiedName, type TableId } from '../../common/filters.ts'
 import { fetchCreateStatement } from '../catalog.ts'
 import type { Coordinates } from '../position.ts'
 import type { Server } from '../server.ts'
-import { hasCascade, normalize, quoteTable } from '../sql-text.ts'
+import { hasCascade, normalize, quote, quoteTable } from '../sql-text.ts'
 
 export interface SurveyedTable extends TableId {
   /** The columns that the user may select. */
@@ -16,6 +16,8 @@ export interface SurveyedTable extends TableId {
 export interface Survey {
   /** The catalog hides a table on which the user has no privilege. */
   readonly tables: readonly SurveyedTable[]
+  /** The expected tables that do not exist. Their DROP may be in a part of the binlog that the stream has skipped. */
+  readonly missing: readonly TableId[]
   /** The end of the binlog afterwards. */
   readonly end: Coordinates
 }
@@ -42,18 +44,26 @@ export class Surveyor {
     this.#cascades.delete(qualifiedName(id))
   }
 
-  async survey(ids: readonly TableId[]): Promise<Survey> {
+  /** `ids` are from the catalog. */
+  async survey(ids: readonly TableId[], expected: readonly TableId[] = []): Promise<Survey> {
     const scopes = selectableScopesOf(await this.#server.fetchGrants())
+    const isGranted = (id: TableId): boolean =>
+      ['*.*', `${quote(id.namespace)}.*`, quoteTable(id)].some((scope) => scopes.has(scope))
+    const listed = new Set(ids.map(qualifiedName))
+    const missing: TableId[] = []
+    for (const id of expected)
+      if (!listed.has(qualifiedName(id)) && isGranted(id) && (await this.probeAccess(id)) === 'none')
+        missing.push(id)
+
     const status = await this.#server.fetchStatus()
     const tables: SurveyedTable[] = []
     for (const id of ids) {
       // A probe can wait for a lock on the table, so it runs only if the grants leave a doubt.
-      const isGranted = ['*.*', `\`${id.namespace}\`.*`, quoteTable(id)].some((scope) => scopes.has(scope))
-      const access = isGranted ? 'all' : await this.probeAccess(id)
+      const access = isGranted(id) ? 'all' : await this.probeAccess(id)
       const cascade = (await this.#hasUnloggedCascade(id)) ? 'cascade' : null
       tables.push({ ...id, access, omission: status.logsDatabase(id.namespace) ? cascade : 'filter' })
     }
-    return { tables, end: status }
+    return { tables, missing, end: status }
   }
 
   async probeAccess(id: TableId): Promise<SurveyedTable['access']> {

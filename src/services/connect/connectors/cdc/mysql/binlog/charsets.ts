@@ -67,14 +67,17 @@ function selectCodes(form: string): string {
   return `SELECT ${code} code FROM ${bytes.join(', ')}`
 }
 
-/** Selects each code that is exactly one character, and what a query returns for it. */
+/**
+ * Selects each code, and its text if it is exactly one character. As a WHERE clause, that condition selects the wrong codes on MySQL.
+ */
 function selectCharacters(name: string): string {
   const nibbles = Array.from({ length: 16 }, (_, n) => `SELECT ${n} n`).join(' UNION ')
   const forms = SHORT_FORMS.concat(LONG_FORMS.get(name) ?? [])
   const character = `CHAR(code USING ${name})`
+  const isOne = `CHAR_LENGTH(${character}) = 1 AND HEX(${character}) = HEX(CHAR(code))`
   return `WITH nibbles AS (${nibbles}), octets AS (SELECT a.n * 16 + b.n n FROM nibbles a, nibbles b)
-    SELECT code, CONVERT(${character} USING utf8mb4) FROM (${forms.map(selectCodes).join(' UNION ALL ')}) codes
-    WHERE CHAR_LENGTH(${character}) = 1 AND HEX(${character}) = HEX(CHAR(code))`
+    SELECT code, IF(${isOne}, CONVERT(${character} USING utf8mb4), NULL)
+    FROM (${forms.map(selectCodes).join(' UNION ALL ')}) codes`
 }
 
 /** GB 18030 numbers the million characters above the basic plane in order, from 90308130 on. */
