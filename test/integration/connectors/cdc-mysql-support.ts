@@ -8,10 +8,10 @@ const BINLOG = [
 ]
 const CLASSES = { mysql: 'mysql.MySqlConnector', mariadb: 'mariadb.MariaDbConnector' }
 
-export async function startWithBinlog(flavor: string) {
+export async function startWithBinlog(flavor: string, options: string[] = []) {
   const server = await (flavor === 'mysql'
-    ? startMysql(undefined, [...BINLOG, '--gtid-mode=ON', '--enforce-gtid-consistency=ON'])
-    : startMariadb(undefined, [...BINLOG, '--log-slave-updates']))
+    ? startMysql(undefined, [...BINLOG, '--gtid-mode=ON', '--enforce-gtid-consistency=ON', ...options])
+    : startMariadb(undefined, [...BINLOG, '--log-slave-updates', ...options]))
   return { ...server, flavor, [Symbol.asyncDispose]: server.close }
 }
 

@@ -1,10 +1,11 @@
 /** Change data capture on real servers: the guards of MySQL and MariaDB, and a short run with kills for each database. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { createNodeClock } from '../../../src/runtime/node/clock.ts'
-import { parseConfig } from '../../../src/services/connect/api/index.ts'
-import { CONNECTORS, hasSnapshot, startTask, takeUntil } from '../../interop/cdc-mysql/comparison.ts'
+import { hasSnapshot, startTask, takeUntil } from '../../interop/cdc-mysql/comparison.ts'
 import { runCaptureKills } from './cdc-kills.ts'
+import { describeAudit } from './cdc-mysql-audit.ts'
+import { describeHistory } from './cdc-mysql-history.ts'
 import { binlogConfig, startWithBinlog } from './cdc-mysql-support.ts'
+import { captured, changesOf, onlyOffset, purgeBinlog, range, validate } from './cdc-mysql-tasks.ts'
 import { PASSWORD, startPostgres } from './servers.ts'
 
 const servers = {}
@@ -24,56 +25,6 @@ beforeAll(async () => {
 }, 240_000)
 
 afterAll(() => Promise.all(Object.values(servers).map((server) => server.close())))
-
-const changesOf = (records) =>
-  records
-    .filter(({ value }) => value?.op)
-    .map(({ value }) => `${value.op} ${(value.after ?? value.before).id}`)
-const range = (first: number, count: number) => Array.from({ length: count }, (_, index) => first + index)
-const onlyOffset = (offsets) => [...offsets.values()][0]
-
-/** Creates a table with the row 1, and takes its snapshot. Each `start` continues from the stored offset. */
-async function captured(server, table: string, columns = 'note TEXT', more = {}) {
-  await server.sql(
-    `CREATE TABLE ${table} (id INT PRIMARY KEY, ${columns}); INSERT INTO ${table} (id) VALUES (1)`,
-  )
-  const offsets = new Map()
-  const own = { 'table.include.list': `shop.${table}`, 'include.schema.changes': false, ...more }
-  const start = (changed = {}) => startTask(binlogConfig(server, 'db', { ...own, ...changed }), { offsets })
-  const take = async (count: number, changed = {}) => {
-    await using task = await start(changed)
-    return await task.take(count)
-  }
-  const dropGtids = () => {
-    for (const [partition, { gtids: _, ...rest }] of offsets) offsets.set(partition, rest)
-  }
-  expect(changesOf(await take(1))).toEqual(['r 1'])
-  return { offsets, start, take, dropGtids }
-}
-
-async function validate(server, more = {}, warn = (_key: string, _message: string) => {}) {
-  const { 'connector.class': _, ...properties } = binlogConfig(server, 'db', more)
-  const connector = CONNECTORS[server.flavor]
-  const context = {
-    properties,
-    clock: createNodeClock({ keepsAlive: true }),
-    signal: new AbortController().signal,
-    warn,
-  }
-  return (await connector.validate(parseConfig(connector.config, properties), context))['database.hostname']
-}
-
-/** MariaDB keeps a file until its transactions are durable. */
-async function purgeBinlog(server): Promise<void> {
-  await server.sql('FLUSH BINARY LOGS')
-  const purge = async () => {
-    await server.sql(
-      `FLUSH ENGINE LOGS; PURGE BINARY LOGS TO '${(await server.sql('SHOW BINARY LOGS')).at(-1)[0]}'`,
-    )
-    return await server.sql('SHOW BINARY LOGS')
-  }
-  await expect.poll(purge, { timeout: 50_000 }).toHaveLength(1)
-}
 
 describe.each(['mysql', 'mariadb'])('a capture of %s', (flavor) => {
   let server = null
@@ -257,6 +208,22 @@ describe('a capture of MySQL', () => {
     expect([first.body.length, first.document === document, second.id]).toEqual([17_000_000, true, 3])
   })
 
+  it.each(['GTIDs', 'a file'])('continues from %s inside a compressed transaction', async (mode) => {
+    const table = mode === 'GTIDs' ? 'packed_gtid' : 'packed_file'
+    const { take, dropGtids, offsets } = await captured(servers.mysql, table, 'note LONGTEXT', {
+      'max.batch.size': 1,
+    })
+    if (mode !== 'GTIDs') dropGtids()
+    const inserts = range(2, 3).map((id) => `INSERT INTO ${table} VALUES (${id}, REPEAT('x', 900000))`)
+    await servers.mysql.sql(`SET binlog_transaction_compression = ON; BEGIN; ${inserts.join(';')}; COMMIT;
+      INSERT INTO ${table} VALUES (5, REPEAT('x', 1000))`)
+
+    const records = await take(1)
+    expect(onlyOffset(offsets)).toMatchObject({ payload_event: 2 })
+    while (records.length < 4) records.push(...(await take(1)))
+    expect(changesOf(records)).toEqual(['c 2', 'c 3', 'c 4', 'c 5'])
+  })
+
   it('locks the tables if it may not lock the server', async () => {
     await servers.mysql.asRoot(`CREATE USER managed IDENTIFIED BY '${PASSWORD}';
       GRANT SELECT, LOCK TABLES, REPLICATION SLAVE, REPLICATION CLIENT ON *.* TO managed`)
@@ -267,6 +234,22 @@ describe('a capture of MySQL', () => {
 })
 
 describe('a capture of MariaDB', () => {
+  it.each([
+    ['implicit_period', 'n INT WITH SYSTEM VERSIONING'],
+    [
+      'declared_period',
+      `n INT WITH SYSTEM VERSIONING, s TIMESTAMP(6) AS ROW START, e TIMESTAMP(6) AS ROW END, PERIOD FOR SYSTEM_TIME (s, e)`,
+    ],
+  ])('captures only the current rows of a system-versioned table: %s', async (table, columns) => {
+    const { take, first } = await captured(servers.mariadb, table, columns)
+    await servers.mariadb.sql(`UPDATE ${table} SET n = 2; DELETE FROM ${table}; DELETE HISTORY FROM ${table};
+      INSERT INTO ${table} (id) VALUES (2)`)
+    const records = [first, ...(await take(4))]
+    expect(changesOf(records)).toEqual(['r 1', 'u 1', 'd 1', 'c 2'])
+    expect(records.map(({ key }) => key)).toEqual([1, 1, 1, 1, 2].map((id) => ({ id })))
+    expect(records[1].valueSchema).toEqual(first.valueSchema)
+  })
+
   it('omits the hidden column of a long unique key, and warns of a type that it omits', async () => {
     const { start } = await captured(servers.mariadb, 'hosts', 'address INET6, note TEXT, UNIQUE (note)')
     await servers.mariadb.sql("INSERT INTO hosts VALUES (2, '::1', 'a')")
@@ -275,6 +258,9 @@ describe('a capture of MariaDB', () => {
     expect([...task.warnings.values()]).toEqual([expect.stringMatching(/shop.hosts omit address, whose/)])
   })
 })
+
+describeAudit(servers)
+describeHistory(servers)
 
 describe('a capture that is killed', () => {
   it.concurrent.each(['mysql', 'postgres'])(

@@ -148,6 +148,7 @@ async function serveMysql(scheme: string, mysqld: string[], client: string, dire
     })
   return {
     ...server,
+    directory,
     port,
     connect,
     sql,

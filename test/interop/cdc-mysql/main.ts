@@ -1,6 +1,6 @@
 /**
  * Captures the same tables of MySQL and MariaDB with Debezium and with Sluice, and prints the differences. Then Sluice continues a
- * connector that Debezium was running, and follows a failover to a replica.
+ * connector that Debezium was running.
  *
  *   npm run interop:cdc-mysql [-- --record]
  *
@@ -28,7 +28,6 @@ import {
   toWire,
 } from './comparison.ts'
 import { HISTORY, spawnMysqlDebezium } from './debezium.ts'
-import { failOver } from './failover.ts'
 import { record } from './tape.ts'
 
 const TIMEOUT_MS = 180_000
@@ -162,5 +161,4 @@ for (const flavor of ['mysql', 'mariadb']) {
   if (process.argv.includes('--record'))
     writeFileSync(RECORDING, gzipSync(JSON.stringify(recordings), { level: 9 }))
   await handOver(server)
-  await failOver(server)
 }
