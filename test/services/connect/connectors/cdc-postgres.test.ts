@@ -2,7 +2,10 @@
 import pg from 'pg'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { parseConfig, testSource, validateConfig } from '../../../../src/services/connect/api/index.ts'
-import { columnTypeOf } from '../../../../src/services/connect/connectors/cdc/postgres/column-types.ts'
+import {
+  columnTypeOf,
+  defaultOf,
+} from '../../../../src/services/connect/connectors/cdc/postgres/column-types.ts'
 import { postgresSource } from '../../../../src/services/connect/connectors/cdc/postgres/connector.ts'
 import { isDelivered, parseOffset } from '../../../../src/services/connect/connectors/cdc/postgres/offsets.ts'
 import { CONFIGS } from '../../../interop/cdc/cases.ts'
@@ -133,7 +136,7 @@ describe('a restart', () => {
       { ...slot, confirmedLsn: '0/2' },
     )
     await source.take(1)
-    expect(source.warnings.get('a gap')).toMatch(/continues from the slot/)
+    expect(source.warnings.get('a gap in public.types')).toMatch(/continues from the slot/)
     expect(source.offsets.get(PARTITION).lsn_commit).toBe(2n)
   })
 })
@@ -176,6 +179,7 @@ it.each([
   ['date', 'infinity', /not a day of the calendar/],
   ['timestamp', '294276-12-31 00:00:00', /not a day of the calendar/],
   ['interval', 'P178000000Y', /does not fit in 64 bits/],
+  ['interval', 'infinity', /cannot be infinite/],
   ['int4[]', '{{1},{2}}', /several dimensions/],
   ['mood[]', '{sad,NULL}', /cannot hold NULL/],
 ])('refuses a %s of %s', (name, text, message) => {
@@ -187,6 +191,22 @@ it.each([
 })
 
 it.each([
+  ['timetz', "'00:00:00+01:02:03'::timetz", '22:57:57Z'],
+  ['interval', 'make_interval()', 0n],
+  ['jsonb', 'jsonb_build_array()', '{}'],
+  ['int4', '(1 + 1)', null],
+  ['date', "'infinity'::date", null],
+  ['bytea', "'\\x00'::bytea", null],
+])('converts the default of a %s, %s', (name, expression, expected) => {
+  const type = { name, labels: null, base: null, item: null }
+  const column = columnTypeOf(parseConfig(postgresSource.config, configOf('defaults')), type, -1)
+  expect(defaultOf(column, type, expression)).toEqual(expected)
+})
+
+it.each([
+  ['slot.name', 'Shop', /a-z/],
+  ['database.sslkey', 'key.pem', /together with database.sslcert/],
+  ['unavailable.value.placeholder', 'hex:00', /must be text/],
   ['plugin.name', 'decoderbufs', /pgoutput/],
   ['slot.drop.on.stop', 'true', /would lose changes/],
   ['column.mask.hash.SHA-256.with.salt.x', '.*', /unknown/],

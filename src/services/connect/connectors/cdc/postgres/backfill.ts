@@ -65,7 +65,8 @@ export class Backfill {
     await coverage.signals.catchUp(coverage.captured, pushOffset)
 
     // A pending snapshot may be older than the gap, so the table waits for its end.
-    for (const table of coverage.unread.filter((one) => !isRequestedIn(this.snapshots.offsetFields, one))) {
+    const unread = await coverage.fetchUnread()
+    for (const table of unread.filter((one) => !isRequestedIn(this.snapshots.offsetFields, one))) {
       if (host.ledger.gapIdOf(qualifiedName(table)) !== undefined) this.snapshots.request(table)
       coverage.history.markRead(qualifiedName(table))
     }

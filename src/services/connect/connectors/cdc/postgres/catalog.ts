@@ -70,6 +70,8 @@ export interface CatalogColumn {
   /** False if the publication has a column list without it. */
   readonly isPublished: boolean
   readonly typeId: number
+  /** Of an enum, also in an array or a domain, by their ids. */
+  readonly labels: Readonly<Record<string, string>> | null
   readonly modifier: number
   readonly isRequired: boolean
   readonly expression: string | null
@@ -173,6 +175,8 @@ export function columnsQuery(config: PostgresConfig, tableId: string): string {
     WHERE prrelid = ${tableId} AND pubname = ${literal(config['publication.name'])}`
   return `SELECT attname AS name, attnum AS number, a.xmin AS version, atttypid::int8 AS "typeId", atttypmod AS modifier,
       attnotnull AS "isRequired", pg_get_expr(adbin, adrelid) AS expression, attgenerated <> '' AS "isGenerated",
+      (SELECT json_object_agg(e.oid, enumlabel) FROM pg_type t JOIN pg_enum e ON enumtypid IN (t.oid, typelem, typbasetype)
+       WHERE t.oid = atttypid AND atttypid >= ${FIRST_USER_ID}) AS labels,
       has_column_privilege(attrelid, attnum, 'SELECT') IS NOT FALSE AS "isReadable",
       (ARRAY[attnum] <@ (${columnList})) IS NOT FALSE AS "isPublished",
       ${positionIn('indisprimary')} AS "keyPosition", ${positionIn('indisreplident')} AS "identityPosition"

@@ -62,6 +62,11 @@ export function rememberHistory({ host }: Session, { systemId, timeline, startTi
   host.ledger.remember(FACT, [systemId, timeline.id, timeline.startLsn, startTime].join(' '))
 }
 
+/** The end of the WAL that the events so far depend on. A transaction of which a part was delivered commits after the position. */
+function reachOf({ lsn, lastCommit }: Position): bigint {
+  return lastCommit?.timeUs != null && lastCommit.lsn >= lsn ? lastCommit.lsn + 1n : lsn
+}
+
 function timelineProblem(
   { timeline, ancestors }: History,
   stored: Timeline,
@@ -72,8 +77,8 @@ function timelineProblem(
   const ancestor = ancestors.find(isStored)
   if (ancestor === undefined)
     return `The server's timeline ${timeline.id} does not descend from timeline ${stored.id} of the stored offset`
-  if (position.lsn <= ancestor.endLsn && (position.progress?.lsn ?? 0n) <= ancestor.endLsn) return null
-  return `The server left timeline ${stored.id} at ${formatLsn(ancestor.endLsn)}, before the stored offset ${formatLsn(position.lsn)}`
+  if (reachOf(position) <= ancestor.endLsn) return null
+  return `The server left timeline ${stored.id} at ${formatLsn(ancestor.endLsn)}, before the stored offset ${formatLsn(reachOf(position))}`
 }
 
 /** The last transaction that the slot would send up to `lsn`. This does not advance the slot. */
@@ -89,25 +94,14 @@ async function fetchLastCommit({ sql, config, context }: Session, lsn: bigint): 
 }
 
 /** A server that starts from a copy of its files keeps its timeline. But its slot is as old as the copy, and shows what followed. */
-async function hasOtherCommits(
-  session: Session,
-  { lsn, lastCommit }: Position,
-  slotLsn: bigint,
-): Promise<boolean> {
+async function hasOtherCommits(session: Session, position: Position, slotLsn: bigint): Promise<boolean> {
+  const { lastCommit } = position
+  const lsn = reachOf(position)
   if (lastCommit === null || slotLsn >= lsn) return false
   const found = await fetchLastCommit(session, lsn)
-  if (lastCommit.timeUs === null || lastCommit.lsn <= slotLsn)
-    return found !== null && found.lsn > lastCommit.lsn
+  if (lastCommit.timeUs === null || lastCommit.lsn < slotLsn)
+    return found !== null && found.lsn >= lastCommit.lsn
   return found?.lsn !== lastCommit.lsn || found.timeUs !== lastCommit.timeUs
-}
-
-/** The stream has only the low 32 bits of a transaction's id. */
-async function isAborted(sql: Connection, xid: bigint): Promise<boolean> {
-  const { rows } = await sql.query(
-    `SELECT pg_xact_status(greatest(latest - ((latest - ${xid}) & 4294967295), 0)::text::xid8)
-     FROM (SELECT pg_snapshot_xmax(pg_current_snapshot())::text::int8 - 1) known (latest)`,
-  )
-  return rows[0]?.[0] === 'aborted'
 }
 
 /** Says how the server has diverged from the position. An offset of Debezium's or of an earlier release has no history. */
@@ -128,9 +122,6 @@ export async function findDivergence(
   if (problem !== null) return problem
   if (await hasOtherCommits(session, position, slotLsn))
     return `The server's transactions before the stored offset ${formatLsn(position.lsn)} are not those that were captured`
-  const xid = position.progress?.xid ?? null
-  if (xid !== null && (await isAborted(session.sql, xid)))
-    return `The server has lost the transaction ${xid}, of which a part was captured`
   return null
 }
 

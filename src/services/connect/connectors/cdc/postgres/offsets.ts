@@ -25,8 +25,9 @@ export interface SnapshotProgress {
   readonly key: Readonly<Record<string, string>> | null
 }
 
-/** The last transaction that the server has sent. Until there is one, it is the start of the stream, without a time. */
+/** The last transaction that the server has begun to send. Until there is one, it is the start of the stream, without a time. */
 export interface Commit {
+  /** Where its commit record starts. */
   readonly lsn: bigint
   readonly timeUs: bigint | null
 }

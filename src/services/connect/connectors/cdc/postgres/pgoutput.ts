@@ -37,7 +37,7 @@ export interface LogicalMessage {
 
 export type Message =
   | { readonly type: 'keepalive'; readonly needsReply: boolean }
-  | { readonly type: 'begin'; readonly timeUs: bigint; readonly xid: number }
+  | { readonly type: 'begin'; readonly commitLsn: bigint; readonly timeUs: bigint; readonly xid: number }
   | { readonly type: 'commit' | 'type' }
   | { readonly type: 'origin'; readonly name: string; readonly originLsn: bigint }
   | { readonly type: 'relation'; readonly relation: Relation }
@@ -49,7 +49,7 @@ export type Message =
 const EPOCH_US = 946_684_800_000_000n
 const XLOG_HEADER_BYTES = 25
 const KEEPALIVE_REPLY_OFFSET = 17
-const COMMIT_END_OFFSET = 10
+const COMMIT_LSN_OFFSET = 2
 
 class Reader {
   readonly #bytes: Buffer
@@ -149,8 +149,12 @@ export function decodeMessage(bytes: Buffer): Message {
     case 'D':
       return readRow(reader, 'd')
     case 'B':
-      reader.skip(8)
-      return { type: 'begin', timeUs: reader.int64() + EPOCH_US, xid: reader.uint32() }
+      return {
+        type: 'begin',
+        commitLsn: reader.int64(),
+        timeUs: reader.int64() + EPOCH_US,
+        xid: reader.uint32(),
+      }
     case 'C':
       return { type: 'commit' }
     case 'Y':
@@ -174,8 +178,10 @@ export function decodeMessage(bytes: Buffer): Message {
 
 /** Reads a commit as the SQL functions return it, without the replication protocol's header. */
 export function decodeCommit(bytes: Buffer): { readonly lsn: bigint; readonly timeUs: bigint } {
-  const reader = new Reader(bytes, COMMIT_END_OFFSET)
-  return { lsn: reader.int64(), timeUs: reader.int64() + EPOCH_US }
+  const reader = new Reader(bytes, COMMIT_LSN_OFFSET)
+  const lsn = reader.int64()
+  reader.skip(8)
+  return { lsn, timeUs: reader.int64() + EPOCH_US }
 }
 
 /** The slot advances to `flushed`, unless that is 0. */

@@ -13,38 +13,46 @@ interface Entry {
   table: CapturedTable<string> | null
 }
 
+interface Announcement {
+  readonly relation: Relation
+  /** The one that came directly after it. */
+  next?: Relation
+}
+
 export class Relations {
   readonly #session: Session
   readonly #entries = new Map<number, Entry>()
   readonly #coverage: Coverage
-  readonly #announced: Relation[] = []
+  /** The relations that have had no change since the server described them. */
+  readonly #announced = new Map<number, Announcement>()
+  #last: Announcement | null = null
 
   constructor(session: Session, coverage: Coverage) {
     this.#session = session
     this.#coverage = coverage
   }
 
-  /** If so, call `resolve` before handling a change. */
-  get hasAnnounced(): boolean {
-    return this.#announced.length > 0
+  /** If so, call `resolve` before handling its change. */
+  isAnnounced(id: number): boolean {
+    return this.#announced.has(id)
   }
 
   /** The server describes a table before its first change, and again after it was altered. */
   announce(relation: Relation): void {
-    this.#announced.push(relation)
+    if (this.#last !== null) this.#last.next = relation
+    this.#last = { relation }
+    this.#announced.set(relation.id, this.#last)
   }
 
-  /** `changedIds` are the tables of the next change. Any other relation is the partition of the root that precedes it. */
-  async resolve(changedIds: readonly number[], xid: bigint): Promise<void> {
-    let root: Relation | undefined
-    for (const relation of this.#announced.splice(0)) {
-      if (root !== undefined && !changedIds.includes(relation.id)) {
-        await this.#coverage.onPartitionChange(root, relation)
-        continue
-      }
+  /** `ids` are the tables of one change. */
+  async resolve(ids: readonly number[], xid: bigint): Promise<void> {
+    this.#last = null
+    for (const { relation, next } of ids.flatMap((id) => this.#announced.get(id) ?? [])) {
+      this.#announced.delete(relation.id)
+      // After a root, the server describes the partition whose change it reports under the root's name.
+      if (next !== undefined && !ids.includes(next.id)) await this.#coverage.onPartitionChange(relation, next)
+      await this.#coverage.onChange(relation, Number(xid))
 
-      root = relation
-      this.#coverage.history.onRows(relation, Number(xid))
       const successor = this.#coverage.captured.find((one) => qualifiedName(one) === qualifiedName(relation))
       const table = this.#session.filters.hasTable(relation)
         ? await describeRelation(this.#session, relation, successor?.columns)

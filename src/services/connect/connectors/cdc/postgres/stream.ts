@@ -114,19 +114,22 @@ export class ChangeStream {
   #handle(message: Message, lsn: bigint, size: number): Promise<void> | undefined {
     switch (message.type) {
       case 'row':
-        if (this.#relations.hasAnnounced) return this.#resolve([message.relationId], message, lsn, size)
+        if (this.#relations.isAnnounced(message.relationId))
+          return this.#resolve([message.relationId], message, lsn, size)
         return this.#onRow(message, lsn, size)
       case 'relation':
         this.#relations.announce(message.relation)
         break
       case 'begin':
+        this.#lastCommit = { lsn: message.commitLsn, timeUs: message.timeUs }
         this.#onBegin(message.xid, message.timeUs, lsn)
         break
       case 'commit':
         this.#onCommit(lsn)
         break
       case 'truncate':
-        if (this.#relations.hasAnnounced) return this.#resolve(message.relationIds, message, lsn, size)
+        if (message.relationIds.some((id) => this.#relations.isAnnounced(id)))
+          return this.#resolve(message.relationIds, message, lsn, size)
         this.#onTruncate(message.relationIds, lsn)
         break
       case 'message':
@@ -219,7 +222,6 @@ export class ChangeStream {
     const records = this.#session.events.end(this.#transactionId(lsn), timeUs / 1000n)
     this.#transaction = null
     this.#delivered = null
-    this.#lastCommit = { lsn, timeUs }
     this.#previousCommit = lsn
     this.#advance(lsn)
     if (hasRecords || records.length > 0) this.#push(records, null, 0)
