@@ -10,14 +10,14 @@ import { createNodeClock } from '../../../src/runtime/node/clock.ts'
 import { parseConfig, testSource } from '../../../src/services/connect/api/index.ts'
 import { postgresSource } from '../../../src/services/connect/connectors/cdc/postgres/connector.ts'
 import { eventually, startWorker } from '../../services/connect/support.ts'
-import { captureConfig } from './cdc-support.ts'
+import { coverageCases } from './cdc-postgres-coverage.ts'
+import { failoverCases } from './cdc-postgres-failover.ts'
+import { captureConfig, pollUntil, summaryOf } from './cdc-support.ts'
 import { PASSWORD } from './servers.ts'
 
 const SLOT = "FROM pg_replication_slots WHERE slot_name = 'cdc'"
 const ALERTS = join(import.meta.dirname, '../../../monitoring/alerts.yml')
 const EXAMPLE = join(import.meta.dirname, '../../../examples/connect/outbox.js')
-
-const summaryOf = ({ value }) => value && `${value.op} ${(value.after ?? value.before).id}`
 
 function helpersOf(server) {
   const sql = (text) => server().sql(text)
@@ -47,13 +47,6 @@ function helpersOf(server) {
   }
 }
 
-/** Polls until `check` holds, and returns the records on the way. */
-async function pollUntil(source, check) {
-  const records = []
-  while (!(await check(records))) records.push(...(await source.poll()))
-  return records
-}
-
 export function postgresCaptureCases(server): void {
   const helpers = helpersOf(server)
   const { sql, released } = helpers
@@ -72,6 +65,8 @@ export function postgresCaptureCases(server): void {
   })
   protectionCases(helpers)
   gapCases(helpers)
+  coverageCases(helpers)
+  failoverCases(helpers, server)
   snapshotCases(helpers, server)
 
   it("exports the alerts' metrics while the task runs, and withdraws them when it is paused", async () => {

@@ -30,3 +30,12 @@ export async function readTopics(client, pattern: RegExp) {
       for (const record of batch.records) records[record.topic].push(record)
   return records
 }
+
+export const summaryOf = ({ value }) => value && `${value.op} ${(value.after ?? value.before).id}`
+
+/** Polls until `check` holds, and returns the records on the way. */
+export async function pollUntil(source, check) {
+  const records = []
+  while (!(await check(records))) records.push(...(await source.poll()))
+  return records
+}

@@ -160,12 +160,31 @@ async function serveMysql(scheme: string, mysqld: string[], client: string, dire
 }
 
 export async function startPostgres(tls?) {
-  const [directory, port] = [newDirectory('postgres'), await freePort()]
+  const directory = newDirectory('postgres')
   if (tls) for (const name of ['cert', 'key']) cpSync(tls[name], join(directory, name))
   await run('sh', ['-c', `echo ${PASSWORD} > password; chmod 600 *`], { cwd: directory })
   await handOver(directory)
   const initialize = '-D data -N -E UTF8 --no-locale -U app -A scram-sha-256 --pwfile=password'.split(' ')
   await run(installed('bin/initdb'), initialize, { ...UNPRIVILEGED, cwd: directory })
+  return await servePostgres(directory, tls)
+}
+
+/** It can copy the primary's failover slots. It follows the primary through a new physical slot. */
+export async function startPostgresStandby(primary, slot: string) {
+  const directory = newDirectory('postgres')
+  await handOver(directory)
+  const source = `host=127.0.0.1 port=${primary.port} user=app password=${PASSWORD} dbname=postgres`
+  const words = ['-d', source, ...`-D data -N -R -c fast --no-manifest -C -S ${slot}`.split(' ')]
+  await run(installed('bin/pg_basebackup'), words, { ...UNPRIVILEGED, cwd: directory })
+  return await servePostgres(directory, undefined, [
+    '--hot_standby_feedback=on',
+    '--wal_receiver_status_interval=1',
+    '--fsync=off',
+  ])
+}
+
+async function servePostgres(directory: string, tls, settings = []) {
+  const port = await freePort()
   const connect = async () => {
     const types = { getTypeParser: () => (text) => text }
     const address = { host: '127.0.0.1', port, user: 'app', password: PASSWORD, database: 'postgres' }
@@ -177,7 +196,7 @@ export async function startPostgres(tls?) {
   }
   const sql = (...query) => runOnce(connect(), ...query)
   const words = `-D data -h 127.0.0.1 -p ${port} -k ${directory} -c TimeZone=Asia/Tokyo`.split(' ')
-  words.push('--wal_level=logical', '--max_replication_slots=40', '--max_wal_senders=40')
+  words.push('--wal_level=logical', '--max_replication_slots=40', '--max_wal_senders=40', ...settings)
   if (tls) words.push('--ssl=on', `--ssl_cert_file=${directory}/cert`, `--ssl_key_file=${directory}/key`)
   // SIGQUIT is PostgreSQL's own crash: every backend exits at once, and the next start replays the WAL.
   const options = { ...UNPRIVILEGED, crashSignal: 'SIGQUIT' }
@@ -188,7 +207,7 @@ export async function startPostgres(tls?) {
   const env = { PGPASSWORD: PASSWORD, PGTZ: 'UTC', PGCLIENTENCODING: 'UTF8' }
   const print = (text: string) => printedRows(installed('bin/psql'), [...flags, text], env)
   const config = login(`jdbc:postgresql://127.0.0.1:${port}/postgres`)
-  return { ...server, port, connect, sql, print, config }
+  return { ...server, directory, port, connect, sql, print, config }
 }
 
 async function runOnce(connecting, ...query) {

@@ -1,0 +1,173 @@
+/** What validation refuses, and what it warns of. The running task shows the same warnings. */
+import { expect, it } from 'vitest'
+import { startVirtual } from '../../../virtual.ts'
+import { startWorker } from '../../virtual.ts'
+import { column, columns, leaf, PROPERTIES, publication, table } from './catalog.ts'
+import { ScriptedServer, serverError, slot } from './scripted-server.ts'
+
+const MODE = 'publication.autocreate.mode'
+const LIST = 'table.include.list'
+const only = (more) => ({ tables: [table(more)] })
+const beside = (more) => ({ tables: [table(), table({ id: 20, name: 'u', ...more })] })
+const partitioned = (own) => ({
+  publication: own,
+  tables: [table({ kind: 'p' }), table({ id: 20, name: 'u', ancestorIds: [10] })],
+})
+const NEW = { publication: null, ...only({ isPublished: false }) }
+const SECRET = only({ columns: columns({}, { isReadable: false }) })
+const linesOf = (found) => Object.entries(found).flatMap(([key, text]) => (text ? `${key}: ${text}` : []))
+const matching = (pattern) => (pattern ? [expect.stringMatching(pattern)] : [])
+
+it.each([
+  [null, { version: 140_000 }],
+  [/^database.hostname: .*14 or later$/, { version: 139_999 }],
+  [
+    /wal_level is replica.*= logical.*server\. .*max_wal_senders = 10,/,
+    { walLevel: 'replica', sendersMax: 0 },
+  ],
+  [/^database.user: .*ALTER ROLE "app" REPLICATION$/, { canReplicate: false }],
+  [/^slot.name: .*max_replication_slots = 20,/, { slotCount: 10 }],
+  [null, { slotCount: 10 }, { slot: slot() }],
+  [/not a pgoutput slot of the database shop/, {}, { slot: slot({ database: 'other' }) }],
+  [null, {}, {}, { 'slot.failover': 'true' }],
+  [/^slot.failover: needs/, { version: 169_999 }, {}, { 'slot.failover': 'true' }],
+  [/SCHEMA "s" TO "app"; GRANT SELECT ON "s"."t" TO/, {}, SECRET],
+  [
+    /GRANT USAGE/,
+    { walLevel: 'replica' },
+    only({ isSchemaUsable: false }),
+    { 'snapshot.mode': 'initial_only' },
+  ],
+  [null, {}, SECRET, { 'column.exclude.list': 's.t.n' }],
+  [null, {}, SECRET, { 'snapshot.mode': 'never' }],
+  [null, {}, SECRET, { 'snapshot.include.collection.list': 's.u' }],
+  [/GRANT/, {}, SECRET, { 'column.exclude.list': 's.t.n', 'message.key.columns': 's.t:n' }],
+  [null, {}, NEW],
+  [/cannot publish.*CREATE PUBLICATION "dbz_publication" FOR TABLE "s"."t"$/, { canCreate: false }, NEW],
+  [/CREATE PUBLICATION "dbz_publication"$/, { canCreate: false }, { ...NEW, tables: [] }],
+  [
+    /ALTER PUBLICATION "dbz_publication" ADD TABLE "s"."u"$/,
+    {},
+    beside({ isPublished: false, isOwned: false }),
+  ],
+  [/cannot publish/, {}, { ...NEW, publication: publication({ isOwned: false }) }],
+  [null, {}, { publication: publication({ isOwned: false }) }],
+  [
+    /: ("s"."t", ){4}"s"."t" and 1 more\. Add a key/,
+    {},
+    { tables: Array(6).fill(table({ isPublished: false, hasIdentity: false })) },
+  ],
+  [null, {}, NEW, { [MODE]: 'all_tables' }],
+  [/Only a superuser/, { isSuperuser: false }, NEW, { [MODE]: 'all_tables' }],
+  [null, {}, NEW, { [MODE]: 'no_tables' }],
+  [/does not exist/, { canCreate: false }, NEW, { [MODE]: 'no_tables' }],
+  [/does not exist/, {}, NEW, { [MODE]: 'disabled' }],
+  [null, {}, {}, { [MODE]: 'disabled' }],
+  [
+    /^message.key.columns: .*id of s.t, because it is generated/,
+    {},
+    only({ columns: columns({ isGenerated: true }) }),
+  ],
+  [
+    /id of s.t, because the publication's column list/,
+    {},
+    only({ columns: columns({ isPublished: false }) }),
+  ],
+])('refuses with %s (%#)', async (problem, settings, state = {}, config = {}) => {
+  const server = new ScriptedServer(state)
+  Object.assign(server.settings, settings)
+  expect(linesOf((await server.validate(config)).problems)).toEqual(matching(problem))
+})
+
+const GENERATED = only({
+  columns: columns({}, {}, column('g', 3, { isGenerated: true, isPublished: false, isReadable: false })),
+})
+const NARROW = only({ columns: columns({}, { isPublished: false }) })
+const OTHER_KEY = { 'message.key.columns': 's.t:n' }
+
+it.each([
+  [null, {}, { [LIST]: 'S.*', 'schema.include.list': 's', 'signal.data.collection': 's.t' }],
+  [/^table.include.list: .*matches t, s.x in/, {}, { [LIST]: 't,s.t,s.x' }],
+  [/^schema.include.list: .*matches x in/, {}, { 'schema.include.list': 's,x' }],
+  [/^snapshot.include.*matches s.x in/, {}, { 'snapshot.include.collection.list': 's.t,s.x' }],
+  [/^column.include.list: .*matches s.t.g in/, GENERATED, { 'column.include.list': 's.t.n,s.t.g' }],
+  [null, GENERATED],
+  [/signal table t does not exist/, {}, { 'signal.data.collection': 't' }],
+  [null, beside({ kind: 'v' }), { [LIST]: 's.*' }],
+  [/s.u is not captured, because it is a view/, beside({ kind: 'v' }), { [LIST]: 's.t,s.u' }],
+  [
+    /a foreign table/,
+    { ...beside({ kind: 'f' }), publication: publication({ isViaRoot: true }) },
+    { [LIST]: 's.u' },
+  ],
+  [/"s"."u" SET LOGGED$/, beside({ isLogged: false })],
+  [null, beside({ isLogged: false }), { [LIST]: 's.t' }],
+  [/s.t is not.*SET \(publish_via_partition_root = true\)$/, partitioned(publication()), { [LIST]: 's.t' }],
+  [
+    /set publish.via.partition.root=true$/,
+    partitioned(null),
+    { [LIST]: 's.t', 'publish.via.partition.root': 'false' },
+  ],
+  [null, partitioned(null), { [LIST]: 's.t' }],
+  [null, partitioned(null), { [LIST]: 's.u' }],
+  [null, partitioned(publication()), { [LIST]: 's.*' }],
+  [null, partitioned(publication()), { 'table.exclude.list': 's.u' }],
+  [null, partitioned(publication({ isViaRoot: true }))],
+  [/s.u is not.*as those of s.t/, partitioned(publication({ isViaRoot: true })), { [LIST]: 's.u' }],
+  [/s.t in its partition leaf12/, only({ leaves: [leaf(11), leaf(12, { isLogged: false })] })],
+  [/omits the inserts and deletes of s.t/, { publication: publication({ inserts: false, deletes: false }) }],
+  [null, { publication: publication({ updates: false }) }, { 'skipped.operations': 'u' }],
+  [/^publication.name: .*s.t only where n > 1/, only({ rowFilter: 'n > 1' })],
+  [
+    null,
+    only({ rowFilter: 'n > 1', isPublished: false }),
+    { 'snapshot.mode': 'initial_only', [MODE]: 'disabled' },
+  ],
+  [/omits the columns n of s.t/, NARROW],
+  [null, NARROW, { 'column.exclude.list': 's.t.n' }],
+  [/^database.user: .*GRANT SELECT \("n"\) ON "s"."t" TO "app"$/, SECRET],
+  [/BYPASSRLS$/, only({ hasRowSecurity: true })],
+  [null, only({ hasRowSecurity: true }), { 'snapshot.mode': 'no_data' }],
+  [/s.t is deferrable/, only({ isKeyDeferrable: true })],
+  [null, only({ isKeyDeferrable: true, identity: 'f' }), OTHER_KEY],
+  [/identity of s.t lacks the key column n/, {}, OTHER_KEY],
+  [null, only({ identity: 'i', columns: columns({}, { identityPosition: 1 }) })],
+  [/Changes of s.u are not captured/, beside({ isPublished: false }), { [MODE]: 'all_tables' }],
+  [null, beside({ isPublished: false }), { [MODE]: 'disabled', [LIST]: 's.t' }],
+  [null, NEW, { [MODE]: 'all_tables' }],
+  [null, NEW],
+])('warns with %s (%#)', async (warning, state, config = {}) => {
+  const { problems, warnings } = await new ScriptedServer(state).validate(config)
+  expect(problems['database.hostname']).toBeUndefined()
+  expect(linesOf(warnings)).toEqual(matching(warning))
+})
+
+it.each([
+  ['XX000', 3],
+  ['57P01', 1],
+])('runs a catalog query that fails with %s %i times', async (code, count) => {
+  const server = new ScriptedServer()
+  server.on(/"ancestorIds"/, () => serverError('failed', code))
+  expect(linesOf((await server.validate()).problems)).toEqual(
+    matching(/PostgreSQL at 127.0.0.1:5432: failed/),
+  )
+  expect(server.ran(/"ancestorIds"/)).toHaveLength(count)
+})
+
+it('returns its warnings through the REST API, without secrets', async () => {
+  new ScriptedServer()
+  await using virtual = await startVirtual()
+  const worker = await startWorker(virtual)
+  const config = {
+    ...PROPERTIES,
+    name: 'shop',
+    'connector.class': 'PostgresConnector',
+    'database.password': 'hunter2',
+    [LIST]: 's.x,hunter2',
+  }
+  const { body } = await worker.call('PUT /connector-plugins/PostgresConnector/config/validate', config)
+  expect(body).toMatchObject({
+    error_count: 0,
+    warnings: matching(/^table.include.list: .*matches s.x, \[hidden\] in/),
+  })
+})
