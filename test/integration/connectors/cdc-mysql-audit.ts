@@ -114,7 +114,7 @@ async function ignoresInheritedSettings(server): Promise<void> {
   expect(records.map(({ value }) => value.after.code)).toEqual(['a', 'b', 'c', 'd'])
 }
 
-/** Row 2 has whatever Unicode converts to. Row 3 has every valid code of one or two bytes, also those that nothing converts to. */
+/** Row 2 has whatever Unicode converts to. Row 3 has every character of one or two bytes, also those that nothing converts to. */
 async function decodesEveryCharacter(server): Promise<void> {
   const sets = await server.sql(
     "SELECT character_set_name, maxlen FROM information_schema.character_sets WHERE character_set_name <> 'binary'",
@@ -132,7 +132,8 @@ async function decodesEveryCharacter(server): Promise<void> {
   const coded = sets.map(([name, width]) =>
     /^(utf|ucs|ascii)/.test(name)
       ? "''"
-      : `(SELECT GROUP_CONCAT(CHAR(n USING ${name}) SEPARATOR '') FROM codes WHERE n < ${256 ** Math.min(width, 2)})`,
+      : `(SELECT GROUP_CONCAT(CHAR(n USING ${name}) SEPARATOR '') FROM codes WHERE n < ${256 ** Math.min(width, 2)}
+          AND CHAR_LENGTH(CHAR(n USING ${name})) = 1 AND CHAR_LENGTH(CONVERT(CHAR(n USING ${name}) USING utf8mb4)) = 1)`,
   )
   await server.sql(
     `SET @basic = ?; SET @every = CONCAT(@basic, ?), group_concat_max_len = 1000000;

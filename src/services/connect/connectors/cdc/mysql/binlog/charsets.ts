@@ -115,6 +115,7 @@ export async function loadCharset(name: string, query: Query): Promise<Charset> 
   if (read) return { name, read }
 
   const rows = await query(selectCharacters(name))
+  // In eucjpms, MySQL returns an empty text for the first half of a character.
   const characters = new Map(rows.flatMap(([code, text]) => (text ? [[Number(code), String(text)]] : [])))
   return { name, read: tableReader(name, characters) }
 }
