@@ -92,9 +92,11 @@ function gapOfColumn(
     column?.name === unquote(renamed) &&
     !/\b(AS|BINARY)\b/i.test(keywordsOf(type)) &&
     EXACT_CONVERSIONS.some(([from, to]) => from.test(column.type) && to.test(type))
-  if (isExact) return null
-  if (before === undefined || before.key.some((part) => isSameName(part, name))) return 'deletes'
-  return 'rows'
+  const mayBeKey = before === undefined || before.key.some((part) => isSameName(part, name))
+  // A new AUTO_INCREMENT numbers the zeros and NULLs. A key that is widened repeats the one that it has.
+  const isNumbered = !mayBeKey && /\bAUTO_INCREMENT\b/i.test(type ?? '')
+  if (isExact && !isNumbered) return null
+  return mayBeKey ? 'deletes' : 'rows'
 }
 
 function gapOfClause(clause: string, alteration: Alteration): GapKind | null {
