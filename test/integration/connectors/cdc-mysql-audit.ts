@@ -1,5 +1,7 @@
 /** What MySQL and MariaDB leave out of a snapshot or the binlog, and how they encode keys and text. */
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { testSource } from '../../../src/services/connect/api/index.ts'
+import { jdbcSource } from '../../../src/services/connect/connectors/jdbc/source/connector.ts'
 import { hasSnapshot, startTask, takeUntil } from '../../interop/cdc-mysql/comparison.ts'
 import { binlogConfig } from './cdc-mysql-support.ts'
 import { captured, changesOf, range, statusOf, validate } from './cdc-mysql-tasks.ts'
@@ -112,6 +114,14 @@ async function ignoresInheritedSettings(server): Promise<void> {
   await server.sql("INSERT INTO limited VALUES (4, 'd')")
   records.push(...(await task.take(1)))
   expect(records.map(({ value }) => value.after.code)).toEqual(['a', 'b', 'c', 'd'])
+
+  await using source = await testSource(jdbcSource, {
+    ...server.config,
+    mode: 'bulk',
+    'table.whitelist': 'limited',
+    'topic.prefix': 'db.',
+  })
+  expect((await source.take(1)).map(({ value }) => value.code)).toEqual(['a', 'b', 'c', 'd'])
 }
 
 /** Row 2 has whatever Unicode converts to. Row 3 has every character of one or two bytes, also those that nothing converts to. */

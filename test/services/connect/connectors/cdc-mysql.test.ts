@@ -90,11 +90,15 @@ describe.each(['mysql', 'mariadb'])('the recorded %s', (flavor) => {
     const before = await stream(streamTape, (records) => records.some(({ value }) => value?.op === 'u'))
 
     // A server starts with the file's name and description, and then sends the unfinished transaction again.
-    const [{ pos, event, gtids }] = offsets.values()
+    const [{ pos, event, gtids, open_gtid }] = offsets.values()
     const events = streamTape.readBinlog.flat()
     const endOf = ({ base64 }) => Buffer.from(base64, 'base64').readUInt32LE(13)
     const first = events.findIndex((one) => endOf(one) > pos) - Number(flavor === 'mysql')
     const queries = JSON.parse(JSON.stringify(streamTape).replaceAll(start.gtids, gtids))
+    const respond = (value, ...query) =>
+      Object.assign(queries, { [JSON.stringify(['query', ...query])]: [{ rows: [[value]] }] })
+    respond(1, 'SELECT GTID_SUBSET(?, @@gtid_executed)', [open_gtid])
+    respond(open_gtid, 'SELECT @@gtid_binlog_state', null)
     const after = await stream({ ...queries, readBinlog: [[...events.slice(0, 2), ...events.slice(first)]] })
 
     const summary = ({ key, value }) => [
@@ -138,8 +142,8 @@ describe('a statement in the binlog', () => {
     ['UPDATE u, t SET t.a = u.a', { kind: 'dml', table: null }],
     ['DELETE FROM u, t USING u JOIN t', { kind: 'dml', table: null }],
     ["XA START X'01',X'',1", { kind: 'begin' }],
-    ["XA ROLLBACK X'01',X'',1", { kind: 'undo' }],
-    ['SAVEPOINT `a`', { kind: 'other' }],
+    ["XA ROLLBACK X'01',X'',1", { kind: 'xa rollback', name: "x'01',x'',1" }],
+    ['SAVEPOINT `a`', { kind: 'savepoint', name: 'a' }],
   ])('%j is classified', (sql, expected) => expect(classify(sql, 'shop')).toEqual(expected))
 })
 
