@@ -6,12 +6,16 @@
  */
 
 import { createHash } from 'node:crypto'
+import type { SourceTaskContext } from '../../../../api/index.ts'
 import { snapshotQueryOf } from '../../common/config.ts'
-import { qualifiedName, type TableId } from '../../common/filters.ts'
+import { type Filters, qualifiedName, type TableId } from '../../common/filters.ts'
 import type { GapKind } from '../../common/ledger.ts'
+import type { CaptureHost } from '../../common/live-stream.ts'
 import type { QueryBody } from '../binlog/events.ts'
-import type { Capture } from '../capture.ts'
+import type { MysqlConfig } from '../config.ts'
 import { type Coordinates, isBefore } from '../position.ts'
+import type { Server } from '../server.ts'
+import type { Tables } from '../tables.ts'
 import { type Effect, effectsOf } from './ddl-effects.ts'
 import {
   findUnmatchedEntries,
@@ -28,8 +32,17 @@ const SURVEY_DELAY_MS = { min: 500, max: 60_000 }
 const LISTS_FACT = 'lists'
 const LISTS = ['database.include.list', 'database.exclude.list', 'table.include.list', 'table.exclude.list']
 
+interface AuditScope {
+  readonly config: MysqlConfig
+  readonly context: SourceTaskContext
+  readonly filters: Filters
+  readonly host: CaptureHost
+  readonly server: Server
+  readonly tables: Tables
+}
+
 export class Audit {
-  readonly #capture: Omit<Capture, 'audit'>
+  readonly #scope: AuditScope
   readonly #roster: Roster
   readonly #surveyor: Surveyor
   /** The subjects of the current warnings, which outlive a connection. */
@@ -42,16 +55,16 @@ export class Audit {
   #delayMs = SURVEY_DELAY_MS.max
   #dueMs = 0
 
-  constructor(capture: Omit<Capture, 'audit'>, warned: Set<string>) {
-    this.#capture = capture
-    this.#roster = new Roster(capture.host.ledger)
-    this.#surveyor = new Surveyor(capture.server)
+  constructor(scope: AuditScope, warned: Set<string>) {
+    this.#scope = scope
+    this.#roster = new Roster(scope.host.ledger)
+    this.#surveyor = new Surveyor(scope.server)
     this.#warned = warned
   }
 
   /** Returns whether the include or exclude lists have changed since the stored offset. */
   async start(): Promise<boolean> {
-    const { context, host, tables } = this.#capture
+    const { context, host, tables } = this.#scope
     await this.#survey()
 
     const lists = JSON.stringify(LISTS.map((name) => context.properties[name] ?? ''))
@@ -73,7 +86,7 @@ export class Audit {
 
   /** Whether a query returns every captured column, as of the last survey. */
   isReadable(id: TableId, access = this.#surveyed.get(qualifiedName(id))?.access): boolean {
-    const { tables, context } = this.#capture
+    const { tables, context } = this.#scope
     if (access !== 'some') return access !== 'none'
 
     const logged = tables.lastLogged(id)
@@ -96,7 +109,7 @@ export class Audit {
   /** Opens a gap in the tables of the selected databases. */
   onChangesLost(reason: string, isAffected = (_database: string): boolean => true): void {
     const affected = this.#roster.present.filter(({ namespace }) => isAffected(namespace))
-    this.#capture.host.ledger.openGap(affected.map(qualifiedName), 'deletes', reason)
+    this.#scope.host.ledger.openGap(affected.map(qualifiedName), 'deletes', reason)
   }
 
   /** The stream has described a table anew. The catalog may hide it. */
@@ -109,7 +122,7 @@ export class Audit {
 
   /** Queue the position after the statement in the same turn. `subject` is the first table that it names. */
   onDdl(query: QueryBody, subject: TableId, place: string): void {
-    const { server, tables } = this.#capture
+    const { server, tables } = this.#scope
     this.#surveyor.forget(subject)
     if (tables.hasDatabase(subject.namespace)) this.surveySoon()
 
@@ -124,13 +137,12 @@ export class Audit {
 
   surveySoon(): void {
     this.#delayMs = SURVEY_DELAY_MS.min
-    this.#dueMs = Math.min(this.#dueMs, this.#capture.context.clock.monotonicMs() + this.#delayMs)
+    this.#dueMs = Math.min(this.#dueMs, this.#scope.context.clock.monotonicMs() + this.#delayMs)
   }
 
   /** The stream calls it between transactions, and then `settle`. */
   async surveyIfDue(): Promise<void> {
-    if (this.#pending === null && this.#capture.context.clock.monotonicMs() >= this.#dueMs)
-      await this.#survey()
+    if (this.#pending === null && this.#scope.context.clock.monotonicMs() >= this.#dueMs) await this.#survey()
   }
 
   /** Returns the tables that need an incremental snapshot. Queue their requests in the same turn. */
@@ -148,7 +160,7 @@ export class Audit {
   }
 
   async #survey(): Promise<void> {
-    const { tables, context, server } = this.#capture
+    const { tables, context, server } = this.#scope
     const ids = await tables.list()
     const survey = await this.#surveyor.survey(ids, this.#roster.present)
     this.#unmatched = await findUnmatchedEntries(server, context.properties, ids)
@@ -160,7 +172,7 @@ export class Audit {
 
   /** Returns whether to read the table's rows now. */
   #settleTable(table: SurveyedTable): boolean {
-    const { config, context, filters } = this.#capture
+    const { config, context, filters } = this.#scope
     this.#admit(table, true)
     const { isUnread, isUnlogged = false } = this.#roster.get(table) ?? {}
     if (isUnlogged !== (table.omission !== null)) {
@@ -181,7 +193,7 @@ export class Audit {
   }
 
   #apply(kind: Exclude<Effect['kind'], 'database dropped'>, table: TableId, place: string): void {
-    const { server, tables } = this.#capture
+    const { server, tables } = this.#scope
     if (!tables.isCaptured(table)) return
     this.#pending?.outdated.add(qualifiedName(table))
     this.#surveyor.forget(table)
@@ -218,18 +230,18 @@ export class Audit {
 
   /** Its gap is opened again if the name returns. */
   #retire(id: TableId): void {
-    const { ledger } = this.#capture.host
+    const { ledger } = this.#scope.host
     this.#roster.mark(id, { isGone: true, isUnlogged: false })
     ledger.closeGap(qualifiedName(id), ledger.gapIdOf(qualifiedName(id)), 'deletes')
   }
 
   #openGap(id: TableId, kind: GapKind, reason: string): void {
-    this.#capture.host.ledger.openGap([qualifiedName(id)], kind, reason)
+    this.#scope.host.ledger.openGap([qualifiedName(id)], kind, reason)
   }
 
   /** `hidden` are the tables that should exist, but that the catalog does not list. */
   #warn(hidden: readonly TableId[]): void {
-    const { context } = this.#capture
+    const { context } = this.#scope
     const tables = [...this.#surveyed.values()]
     const unreadable = [...hidden, ...tables.filter((table) => !this.isReadable(table))]
     const omissions = [
