@@ -112,7 +112,9 @@ describe('a PostgreSQL session', () => {
 
 describe('a MySQL session', () => {
   /** Replaces the driver's connection. The session opens its own socket, so a server must listen. */
-  async function mockDriver({ fields = [], rows = [], refuse = () => null } = {}) {
+  async function mockDriver({ fields = [], rows = [], refuse = () => null, settings = {} } = {}) {
+    const variables = Object.entries({ max_allowed_packet: '1024', ...settings })
+    const statements = []
     const server = createServer().listen(0, '127.0.0.1')
     await once(server, 'listening')
     const connections = []
@@ -122,8 +124,11 @@ describe('a MySQL session', () => {
     })
     vi.spyOn(mysql, 'createConnection').mockImplementation((options) => {
       const calls = []
-      const respond = (kind) => async (sql) =>
-        calls.push(`${kind} ${sql.slice(0, 9)}`) && (/^SET|@@/.test(sql) ? [[[1024]], []] : [rows, fields])
+      const respond = (kind) => async (sql) => {
+        statements.push(sql)
+        calls.push(`${kind} ${sql.slice(0, 9)}`)
+        return sql.startsWith('SHOW') ? [variables, []] : [rows, fields]
+      }
       const connect = async () => (refuse(options) ? Promise.reject({ code: refuse(options) }) : null)
       const stream = () => {
         const readable = Readable.from(rows)
@@ -141,8 +146,23 @@ describe('a MySQL session', () => {
     })
     const connect = (mode, ...given) =>
       mysqlDialect.connect({ ...ADDRESS, port: server.address().port }, tls(mode), events(...given))
-    return { connections, connect }
+    return { connections, connect, statements }
   }
+
+  it('overrides the inherited settings that change results', async () => {
+    const settings = {
+      tx_isolation: 'READ-UNCOMMITTED',
+      sql_auto_is_null: 'OFF',
+      system_versioning_asof: '2020-01-01',
+    }
+    const { connect, statements } = await mockDriver({ settings })
+    await connect('disabled')
+    expect(statements[0]).toContain('sql_select_limit = 18446744073709551615')
+    expect(statements.slice(2)).toEqual([
+      "SET SESSION tx_isolation = 'READ-COMMITTED'",
+      'SET SESSION system_versioning_asof = DEFAULT',
+    ])
+  })
 
   it.each([
     ['TINYINT', [1, 0, 4, 0], 'int8'],
@@ -200,7 +220,7 @@ describe('a MySQL session', () => {
     closing.abort()
     expect(connection.calls).toEqual([
       'query SET NAMES',
-      'query SELECT @@',
+      'query SHOW SESS',
       'query BEGIN',
       'execute INSERT',
       'destroy',
