@@ -1,7 +1,7 @@
 /** Which differences between two checks of the catalog are gaps, and which of those get a snapshot. */
 import { expect, it } from 'vitest'
 import { Ledger } from '../../../../../src/services/connect/connectors/cdc/common/ledger.ts'
-import { TableHistory } from '../../../../../src/services/connect/connectors/cdc/postgres/coverage/table-history.ts'
+import { TableHistory } from '../../../../../src/services/connect/connectors/cdc/postgres/audit/table-history.ts'
 import { column, columns, leaf, publication, scopeOf, table } from './catalog.ts'
 
 /** Each step is a restart and a check. It has the differences of s.t from the usual table, or is `ABSENT`. */

@@ -11,9 +11,9 @@ import {
   isRequestedIn,
 } from '../common/incremental-snapshots.ts'
 import type { CapturedTable, Row } from '../common/table.ts'
+import type { Coverage } from './audit/coverage.ts'
 import { type CatalogTable, fetchCatalog, fetchColumns } from './catalog.ts'
 import { select } from './connection.ts'
-import type { Coverage } from './coverage/coverage.ts'
 import { describeTable } from './descriptions.ts'
 import type { Session } from './session.ts'
 import { fetchEndOfWal } from './slot.ts'

@@ -2,7 +2,7 @@
 
 import { qualifiedName } from '../common/filters.ts'
 import { type CapturedTable, type Row, UNCHANGED } from '../common/table.ts'
-import type { Coverage } from './coverage/coverage.ts'
+import type { Coverage } from './audit/coverage.ts'
 import { describeRelation } from './descriptions.ts'
 import type { Relation, RowMessage } from './pgoutput.ts'
 import type { Session } from './session.ts'

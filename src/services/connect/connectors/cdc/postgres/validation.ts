@@ -1,11 +1,11 @@
 /** Checks the server's settings and the user's privileges. Each problem comes with the statement that fixes it. */
 
 import type { ConfigProblems } from '../../../api/index.ts'
+import { findOmissions, takesSnapshot, unreadableColumnsOf } from './audit/omissions.ts'
+import type { Survey } from './audit/survey.ts'
 import type { CatalogTable, Scope } from './catalog.ts'
 import type { PostgresConfig } from './config.ts'
 import { type Connection, quote, select } from './connection.ts'
-import { findOmissions, takesSnapshot, unreadableColumnsOf } from './coverage/omissions.ts'
-import type { Survey } from './coverage/survey.ts'
 import { keyProblem } from './keys.ts'
 import { describeUnpublished, identityProblem, isWanted, listNames } from './publication.ts'
 import { fetchSlot, foreignSlotProblem } from './slot.ts'
