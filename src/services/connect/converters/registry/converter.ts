@@ -23,6 +23,7 @@ import {
 import type { FramingConverter } from '../../api/verification.ts'
 import { NULL_VALUE } from '../simple.ts'
 import { cached, perSchema } from '../values.ts'
+import { findEquivalentId } from './equivalent-schema.ts'
 
 export type Decode = (payload: Buffer) => SchemaAndValue
 
@@ -88,7 +89,7 @@ class RegistryConverter implements FramingConverter {
     const encoders = this.#encoders(schema)
     return (
       encoders.get(topic)?.(value) ??
-      this.#encoder(topic, schema).then((encode) => cached(encoders, topic, () => encode)(value))
+      this.#encoder(topic, schema, value).then((encode) => cached(encoders, topic, () => encode)(value))
     )
   }
 
@@ -120,7 +121,7 @@ class RegistryConverter implements FramingConverter {
     return Buffer.concat([header, writer.codec().encode(this.#format.writer(schema).toValue(value))])
   }
 
-  async #encoder(topic: string, schema: Schema): Promise<(data: Data) => Buffer> {
+  async #encoder(topic: string, schema: Schema, first: Data): Promise<(data: Data) => Buffer> {
     const { text, toValue } = this.#format.writer(schema)
     const source = { schemaType: this.#format.schemaType, schema: text }
     const { 'auto.register.schemas': register, 'normalize.schemas': normalize } = this.#config
@@ -128,10 +129,20 @@ class RegistryConverter implements FramingConverter {
     const recordName = index === 0 ? this.#field : (await this.#registry.parse(source)).recordName
     if (recordName === undefined) throw new DataError('The subject name strategy needs a named struct')
     const subject = index === 1 ? recordName : `${topic}-${recordName}`
-    const resolving =
-      !register && this.#config['use.latest.version']
-        ? this.#registry.resolveVersion(subject)
-        : this.#registry.resolveSchema(subject, source, { register, normalize })
+    const usesLatest = !register && this.#config['use.latest.version']
+
+    if (this.#field === 'key' && !usesLatest) {
+      const own = await this.#registry.parse(source).catch(rethrowClaimed)
+      const ownCodec = own.codec()
+      const payload = ownCodec.encode(toValue(first))
+      const read = (writer: ParsedSchema): SchemaAndValue => this.#format.reader(writer)(payload)
+      const id = await findEquivalentId(this.#registry, subject, own, read).catch(rethrowClaimed)
+      if (id !== undefined) return (data) => writeFrame(id, ownCodec.encode(toValue(data)))
+    }
+
+    const resolving = usesLatest
+      ? this.#registry.resolveVersion(subject)
+      : this.#registry.resolveSchema(subject, source, { register, normalize })
     const resolved = await resolving.catch((cause: unknown) => {
       // "Schema not found" blames a record that is read. Here it means that the schema is yet to be registered.
       if (!(cause instanceof RegistryError) || cause.blame !== 'record') return rethrowClaimed(cause)
