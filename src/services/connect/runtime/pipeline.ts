@@ -2,6 +2,7 @@
 
 import type { ConsumerRecord, ProducerRecord } from '../../../client/index.ts'
 import type { PluginWorld } from '../api/connector.ts'
+import { isEnvelope } from '../api/debezium.ts'
 import type {
   Awaitable,
   ConnectRecord,
@@ -16,6 +17,7 @@ import type {
 import type { RecordCodec } from '../api/verification.ts'
 import type { ConnectorConfig, Stage } from '../config/connector-config.ts'
 import type { ConverterRole } from '../config/worker-config.ts'
+import { isRowRebuilt, type NullCheck, nullCheckOf, type Warn } from './null-defaults.ts'
 
 export interface EncodedRecord extends ProducerRecord {
   readonly topic: string
@@ -42,13 +44,20 @@ export class Pipeline implements RecordCodec {
   step: Step
   readonly converters: Readonly<Record<ConverterRole, Converter>>
   readonly #steps: Readonly<Record<ConverterRole, Step>>
-  readonly #transforms: readonly { readonly step: Step; readonly apply: Transform }[]
+  readonly #transforms: readonly {
+    readonly step: Step
+    readonly apply: Transform
+    readonly checkNulls: NullCheck | undefined
+  }[]
+  readonly #checkConverterNulls: NullCheck | undefined
+  readonly #checkSinkNulls: NullCheck | undefined
   readonly #isRaw: boolean
 
   private constructor(
     config: ConnectorConfig,
     converters: Record<ConverterRole, Converter>,
     context: TransformContext,
+    warn: Warn,
   ) {
     const stepOf = (role: ConverterRole): Step => ({
       stage: `${role.toUpperCase()}_CONVERTER`,
@@ -57,15 +66,23 @@ export class Pipeline implements RecordCodec {
     })
     this.converters = converters
     this.#steps = { key: stepOf('key'), value: stepOf('value'), header: stepOf('header') }
-    this.#transforms = config.stages.map((stage) => ({
+    this.#transforms = config.stages.map((stage, index) => ({
       step: { stage: 'TRANSFORMATION', className: stage.plugin.name, unclaimed: 'record' },
       apply: transformOf(stage, context),
+      checkNulls: nullCheckOf(stage, `transforms.${config.common.transforms[index]}.`, warn),
     }))
+    this.#checkConverterNulls = nullCheckOf(config.converters.value, 'value.converter.', warn)
+    this.#checkSinkNulls = nullCheckOf(config, '', warn)
     this.#isRaw = config.plugin.usesRawBytes === true && config.stages.length === 0
     this.step = this.#steps.key
   }
 
-  static async open(connector: ConnectorConfig, { clock, http }: PluginWorld, log: Log): Promise<Pipeline> {
+  static async open(
+    connector: ConnectorConfig,
+    { clock, http }: PluginWorld,
+    log: Log,
+    warn: Warn = (_, message) => log.warn(message),
+  ): Promise<Pipeline> {
     const create = (role: ConverterRole): Awaitable<Converter> => {
       const { plugin, config, properties } = connector.converters[role]
       return plugin.create(config, { isKey: role === 'key', properties, clock, http })
@@ -78,6 +95,7 @@ export class Pipeline implements RecordCodec {
         header: await create('header'),
       },
       { clock, log },
+      warn,
     )
   }
 
@@ -108,17 +126,20 @@ export class Pipeline implements RecordCodec {
   }
 
   transform(given: ConnectRecord): ConnectRecord | null {
-    let record: ConnectRecord | null = given
-    for (const { step, apply } of this.#transforms) {
+    let record = given
+    for (const { step, apply, checkNulls } of this.#transforms) {
       this.step = step
-      record = apply(record)
-      if (record === null) break
+      const result = apply(record)
+      if (result === null) return null
+      if (checkNulls && isRowRebuilt(record, result)) checkNulls(record.topic, record.valueSchema)
+      record = result
     }
     return record
   }
 
   #encodeValue(record: ConnectRecord, key: Buffer | string | null): Awaitable<EncodedRecord> {
     const { topic, partition, timestampMs, headers = NO_HEADERS } = record
+    this.#checkConverterNulls?.(topic, record.valueSchema)
     const value = this.#use('value').serialize(topic, record.valueSchema ?? null, record.value)
     const finish = (bytes: Buffer | string | null): Awaitable<EncodedRecord> =>
       headers.length === 0
@@ -185,7 +206,11 @@ export class Pipeline implements RecordCodec {
       headers,
       original,
     }
+    this.#checkConverterNulls?.(topic, value.schema)
     const result = this.transform(record)
+    // A sink keeps the nulls of an envelope's row.
+    if (this.#checkSinkNulls && !isEnvelope(result?.valueSchema))
+      this.#checkSinkNulls(topic, result?.valueSchema)
     // A transform cannot change which offset is committed.
     return result === record || result === null
       ? (result as SinkRecord | null)

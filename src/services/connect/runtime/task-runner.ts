@@ -47,7 +47,9 @@ export async function runTask(
   const role = plugin.type === 'source' ? 'producer' : 'consumer'
   const connection = { ...worker.connections[role], clientId: `connector-${role}-${connector}-${task}` }
 
-  const pipeline = await Pipeline.open(config, worker.world, run.log)
+  const setWarning = (subject: string, message: string | null): void =>
+    run.health.note('warning', subject, message)
+  const pipeline = await Pipeline.open(config, worker.world, run.log, setWarning)
   await withPluginContext(worker, config, run, connection, (context) => {
     const environment: TaskEnvironment = {
       worker,
@@ -56,7 +58,7 @@ export async function runTask(
         ...context,
         taskId: task,
         setGauge: metrics.setGauge,
-        setWarning: (subject, message) => run.health.note('warning', subject, message),
+        setWarning,
         watch: (what, work) => run.health.watch(what, work),
       },
       run,
