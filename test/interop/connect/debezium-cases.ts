@@ -49,6 +49,60 @@ const CHANGES = {
   ...OTHERS,
 }
 
+const TIME_TYPES = {
+  ZonedTimestamp: 'string',
+  ZonedTime: 'string',
+  Timestamp: 'int64',
+  MicroTimestamp: 'int64',
+  NanoTimestamp: 'int64',
+  Date: 'int32',
+  MicroTime: 'int64',
+}
+const timed = eventsOf([
+  ...Object.entries(TIME_TYPES).map(([name, type]) =>
+    field(name, type, { name: `io.debezium.time.${name}` }),
+  ),
+  field('connect', 'int64', { name: 'org.apache.kafka.connect.data.Timestamp' }),
+])
+const timesAt = (ZonedTimestamp: string, ZonedTime = null) => {
+  const ms = Date.parse(ZonedTimestamp)
+  return {
+    id: 1,
+    ZonedTimestamp,
+    ZonedTime,
+    Timestamp: ms,
+    MicroTimestamp: ms * 1000 + 7,
+    NanoTimestamp: 9,
+    Date: 1,
+    MicroTime: 2,
+    connect: ms,
+  }
+}
+const SEASONS = {
+  seasons: timed('u', timesAt('2024-01-15T23:30:00.120000Z'), timesAt('2024-07-15T10:00:00Z')),
+  'change of offset': timed(
+    'u',
+    timesAt('2024-03-31T01:30:00.000000Z'),
+    timesAt('2024-10-27T02:30:00.000001+00:00'),
+  ),
+  nulls: timed('d', { id: 1 }, null),
+  ...OTHERS,
+}
+const TIMES = {
+  update: timed(
+    'u',
+    timesAt('1969-12-31T23:59:59.5Z', '23:00:00.250Z'),
+    timesAt('2024-07-15T10:00:00-03:00', '01:00:00+02:00'),
+  ),
+}
+const TIME_RULES = [
+  'source:orders',
+  'source:other',
+  'topic:other:Timestamp',
+  'source:orders:Timestamp,source:orders:after.ZonedTime',
+  'orders:connect',
+]
+
 const outbox = eventsOf([
   ...['aggregatetype', 'aggregateid', 'type'].map((name) => field(name, 'string', required)),
   field('payload', 'string', { name: 'io.debezium.data.Json' }),
@@ -148,6 +202,16 @@ export const DEBEZIUM_GROUPS = [
   ...groupsOf('outbox.EventRouter', PAYLOADS, [
     EXPAND,
     { ...EXPAND, 'table.json.payload.null.behavior': 'optional_bytes' },
+  ]),
+  ...groupsOf('TimezoneConverter', SEASONS, [
+    { 'converted.timezone': 'Europe/Paris' },
+    { 'converted.timezone': 'UTC' },
+  ]),
+  ...groupsOf('TimezoneConverter', TIMES, [
+    { 'converted.timezone': '-08:00' },
+    ...TIME_RULES.flatMap((rules) =>
+      ['include.list', 'exclude.list'].map((list) => ({ 'converted.timezone': '+05:30', [list]: rules })),
+    ),
   ]),
   ...groupsOf('ByLogicalTableRouter', { delete: CHANGES.delete, ...OTHERS }, [
     MERGE,

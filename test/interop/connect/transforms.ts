@@ -32,6 +32,10 @@ const KNOWN_DIFFERENCES = [
   /TimestampConverter.*: int64\?\(default=86400001\) null => int/,
   // Kafka 4 ignores the older name of `exclude`.
   /ReplaceField\$Value \{"blacklist"/,
+  // Near a change of the zone's offset, Debezium prints the same instant with the other offset.
+  /TimezoneConverter.*Paris.*: change of offset/,
+  // Debezium refuses a list of two whole rules.
+  /TimezoneConverter.*Timestamp,source:orders.* => !/,
   // An outbox that is truncated has no message to send.
   /EventRouter.*: truncate => !/,
   // Debezium leaves an array of mixed numbers as text, rounds a long fraction, and merges unlike items in the order of hashes.

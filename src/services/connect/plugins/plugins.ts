@@ -10,6 +10,7 @@ import { CONFLUENT_TRANSFORMS } from '../transforms/confluent.ts'
 import { eventRouter } from '../transforms/debezium/event-router.ts'
 import { NEW_RECORD_STATE_TRANSFORMS } from '../transforms/debezium/new-record-state.ts'
 import { tableRouter } from '../transforms/debezium/table-router.ts'
+import { timezoneConverter } from '../transforms/debezium/timezone.ts'
 import { FIELD_TRANSFORMS } from '../transforms/fields.ts'
 import { PREDICATES, RECORD_TRANSFORMS } from '../transforms/records.ts'
 import { VALUE_TRANSFORMS } from '../transforms/values.ts'
@@ -66,6 +67,7 @@ const BUILT_IN: readonly PluginEntry[] = [
     ...NEW_RECORD_STATE_TRANSFORMS,
     eventRouter,
     tableRouter,
+    timezoneConverter,
     ...PREDICATES,
   ].map(entryOf),
 ]
