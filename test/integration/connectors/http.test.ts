@@ -1,9 +1,12 @@
 /** The HTTP sink in a worker, against a server on loopback. */
+
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { expect, it, onTestFinished } from 'vitest'
+import { Client } from '../../../src/client/index.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { eventually, startWorker } from '../../services/connect/support.ts'
+import { readTopics } from './cdc-support.ts'
 
 it('continues in order after a restart during an outage, and repeats nothing that it committed', async () => {
   const accepted = []
@@ -47,4 +50,37 @@ it('continues in order after a restart during an outage, and repeats nothing tha
   } finally {
     await worker.close()
   }
+}, 120_000)
+
+it('reports each response, and each record that it skips', async () => {
+  const server = createServer(async (request, response) => {
+    const body = String(Buffer.concat(await request.toArray()))
+    response.writeHead(body === 'b' ? 400 : 200).end(`got ${body}`)
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => server.close().closeAllConnections())
+  const host = `127.0.0.1:${server.address().port}`
+
+  await using cluster = await startCluster({ records: { lines: ['a', 'b', 'c'] } })
+  await using client = new Client({ bootstrap: cluster.bootstrap })
+  await using worker = await startWorker(cluster, { 'http.sink.allowed.hosts': host })
+  await worker.create('out', {
+    'connector.class': 'HttpSink',
+    topics: 'lines',
+    'value.converter': 'StringConverter',
+    'http.api.url': `http://${host}/`,
+    'behavior.on.error': 'log',
+    'report.errors.as': 'http_response',
+    'reporter.result.topic.name': `\${connector}-success`,
+    'reporter.error.topic.name': 'out-error',
+    'reporter.error.topic.value.format': 'string',
+  })
+  const reports = async () =>
+    Object.values(await readTopics(client, /^out-/))
+      .flat()
+      .map((one) => `${one.topic} ${one.header('input_record_offset')} ${one.value}`)
+      .sort()
+  await expect
+    .poll(reports, { timeout: 60_000 })
+    .toEqual(['out-error 1 got b', 'out-success 0 "got a"', 'out-success 2 "got c"'])
 }, 120_000)

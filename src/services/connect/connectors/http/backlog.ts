@@ -1,11 +1,13 @@
 /** The records of one partition that the server has not accepted yet. They are sent in order, one request at a time. */
+
 import { partitionName } from '../../../../client/internal.ts'
 import { backoffMs, withJitter } from '../../../../common/backoff.ts'
 import { toError } from '../../../../common/errors.ts'
-import { blameOf } from '../../../../common/failures.ts'
+import { blameOf, withBlame } from '../../../../common/failures.ts'
 import type { SinkRecord, SinkTaskContext, TopicPartition } from '../../api/index.ts'
 import type { HttpConfig } from './config.ts'
-import type { Endpoint } from './endpoint.ts'
+import { type Endpoint, StatusError } from './endpoint.ts'
+import type { Reporter } from './reporter.ts'
 import type { Batch, RequestBuilder } from './requests.ts'
 
 const BACKOFF_MS_MAX = 60_000
@@ -16,6 +18,7 @@ export interface Delivery {
   readonly context: SinkTaskContext
   readonly builder: RequestBuilder
   readonly endpoint: Endpoint
+  readonly reporter: Reporter
 }
 
 export class Backlog {
@@ -51,15 +54,15 @@ export class Backlog {
 
   /** Sends the next batch. Call it only if `isDue`. */
   async advance(): Promise<void> {
-    const { config, builder, endpoint } = this.#delivery
+    const { config, builder, endpoint, reporter } = this.#delivery
     const first = this.#records[0] as SinkRecord
     try {
       const size = this.#suspects > 0 ? 1 : config['batch.max.size']
       this.#batch ??= builder.batchOf(first, this.#records.slice(1, size))
-      await endpoint.send(this.#batch.request)
+      await reporter.onAccepted(this.#batch.records, await endpoint.send(this.#batch.request))
       this.#remove(this.#batch.records.length)
     } catch (error) {
-      this.#onFailure(first, toError(error))
+      await this.#onFailure(first, this.#limitRetries(toError(error)))
     }
   }
 
@@ -75,17 +78,39 @@ export class Backlog {
     this.#retries = 0
   }
 
-  #onFailure(first: SinkRecord, error: Error): void {
+  /** Only status 500 can be a record's fault. After any other failure, skipping would drop every record of an outage. */
+  #limitRetries(error: Error): Error {
     const { config, context } = this.#delivery
+    const hasRetries = this.#retries < (config['max.retries'] ?? Number.POSITIVE_INFINITY)
+    if (hasRetries || blameOf(error) !== 'transient' || context.signal.aborted) return error
+    error.message += `, after ${this.#retries} retries`
+    return withBlame(
+      error,
+      error instanceof StatusError && error.response.status === 500 ? 'record' : 'setup',
+    )
+  }
+
+  async #onFailure(first: SinkRecord, error: Error): Promise<void> {
     const blame = blameOf(error)
     const size = this.#batch?.records.length ?? 1
+    if (blame === 'record' && size > 1) {
+      this.#suspects = size
+      this.#batch = null
+      return
+    }
+    // A record is skipped only once its report is stored.
+    const unreported =
+      blame === 'transient' ? undefined : await this.#delivery.reporter.onFailed(first, error).catch(toError)
+    this.#handle(first, unreported ?? error)
+  }
+
+  #handle(first: SinkRecord, error: Error): void {
+    const { config, context } = this.#delivery
+    const blame = blameOf(error)
     const maySkip = config['behavior.on.error'] !== 'fail' && !context.toleratesErrors
 
     if (blame === 'transient') this.#scheduleRetry(error)
-    else if (blame === 'record' && size > 1) {
-      this.#suspects = size
-      this.#batch = null
-    } else if (blame === 'record' && maySkip) {
+    else if (blame === 'record' && maySkip) {
       context.log.warn('Skipped a record', {
         ...this.partition,
         offset: this.firstOffset,

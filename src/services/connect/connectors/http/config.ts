@@ -10,10 +10,17 @@ const RESERVED_HEADER = /^(host|content-length|transfer-encoding|connection|upgr
 
 const isHeaderName = (name: string): boolean => HEADER_NAME.test(name) && !RESERVED_HEADER.test(name)
 const tlsSecret = key.password({ doc: 'As in a Kafka client.', default: null })
-const NO_REPORTS = {
-  reason: 'responses are not stored; use errors.deadletterqueue.topic.name',
-  allowed: [''],
-}
+const reportKeys = (what: string) => ({
+  name: key.string({ doc: `A topic in the worker's cluster for ${what}.`, default: '' }),
+  partitions: key.int({ doc: 'Its partitions, if it must be created.', default: 1, min: 1 }),
+  replicas: key.int({ doc: "Its replicas. -1 is the broker's default.", default: -1, min: -1 }),
+  format: key.choice(['json', 'string'], {
+    doc: 'With json, the value is a quoted string.',
+    default: 'json',
+  }),
+})
+const RESULTS = reportKeys('the response to each record')
+const ERRORS = reportKeys('the reason why a record was skipped, or has halted its partition')
 
 /** Names in lower case, with the templates of their values. */
 export function parseHeaders(text: string, separator: string): [string, string][] {
@@ -110,10 +117,27 @@ export const httpConfig = defineConfig(
       default: 3000,
       min: 1,
     }),
+    'max.retries': key.int({
+      doc: 'The retries of one request. By default there is no limit.',
+      default: null,
+      min: 0,
+    }),
     'max.in.flight.requests': key.int({
       doc: 'For each task. A partition has at most one.',
       default: 8,
       min: 1,
+    }),
+    'reporter.result.topic.name': RESULTS.name,
+    'reporter.result.topic.partitions': RESULTS.partitions,
+    'reporter.result.topic.replication.factor': RESULTS.replicas,
+    'reporter.result.topic.value.format': RESULTS.format,
+    'reporter.error.topic.name': ERRORS.name,
+    'reporter.error.topic.partitions': ERRORS.partitions,
+    'reporter.error.topic.replication.factor': ERRORS.replicas,
+    'reporter.error.topic.value.format': ERRORS.format,
+    'report.errors.as': key.choice(['error_string', 'http_response'], {
+      doc: "The value in the error topic: the reason, or the response's body.",
+      default: 'error_string',
     }),
     'https.ssl.truststore.password': tlsSecret,
     'https.ssl.keystore.password': tlsSecret,
@@ -124,13 +148,11 @@ export const httpConfig = defineConfig(
     accepted: [
       /^https\.ssl\.((key|trust)store\.(location|type)|truststore\.certificates|keystore\.certificate\.chain)$/,
       /^https\.ssl\.(protocol|enabled\.protocols|cipher\.suites|endpoint\.identification\.algorithm)$/,
-      /^reporter\.(bootstrap\.servers|(result|error)\.topic\.(replication\.factor|partitions))$/,
+      'reporter.bootstrap.servers',
       /^confluent\.(license|topic(\..+)?)$/,
-      ...['max.retries', 'http.connect.timeout.ms'],
+      'http.connect.timeout.ms',
     ],
     unsupported: {
-      'reporter.result.topic.name': NO_REPORTS,
-      'reporter.error.topic.name': NO_REPORTS,
       'regex.patterns': { reason: 'change the value with a transform', allowed: [''] },
       'batch.key.pattern': { reason: 'a batch has consecutive records with the same URL', allowed: [''] },
       'retry.on.status.codes': { reason: 'the sink retries 408, 409, 425, 429 and 5xx' },

@@ -1,4 +1,5 @@
 /** The HTTP sink: sends records to a server. A partition that has to wait is paused, and the others continue. */
+
 import { partitionName } from '../../../../client/internal.ts'
 import { messageOf } from '../../../../common/errors.ts'
 import {
@@ -17,6 +18,7 @@ import { loadTls } from '../common/tls.ts'
 import { Backlog, type Delivery } from './backlog.ts'
 import { type HttpConfig, httpConfig, TLS_PREFIX } from './config.ts'
 import { Endpoint } from './endpoint.ts'
+import { Reporter } from './reporter.ts'
 import { RequestBuilder } from './requests.ts'
 
 /** `put` starts no request after this long, so that a slow server delays no commit or rebalance. */
@@ -138,6 +140,8 @@ export const httpSink = defineSink<HttpConfig>({
     const ssl = withPrefix(context.properties, TLS_PREFIX)
     const tls = Object.keys(ssl).length > 0 ? await loadTls(ssl, context) : undefined
     const builder = new RequestBuilder(config, context.connectorName)
-    return new HttpTask({ config, context, builder, endpoint: new Endpoint(config, context, tls) })
+    const reporter = new Reporter(config, context)
+    await reporter.createTopics()
+    return new HttpTask({ config, context, builder, reporter, endpoint: new Endpoint(config, context, tls) })
   },
 })

@@ -20,6 +20,29 @@ const TRANSIENT_STATUSES = new Set([408, 409, 425, 429])
 /** The content type does not show a page, because Express and PHP give any text the type of HTML. */
 const HTML_PAGE = /^\s*(<!doctype html|<html[\s>]|<head>|<body[\s>])/i
 
+/** A server's name or address may come back, although the shared classification does not expect that of a database. */
+const TRANSIENT_CODES = new Set<unknown>([
+  'ENOTFOUND',
+  'EHOSTDOWN',
+  'ENETDOWN',
+  'EADDRNOTAVAIL',
+  'ERR_STREAM_PREMATURE_CLOSE',
+])
+
+/** The response may hold a record's content, so logging the error does not show it. */
+export class StatusError extends Error {
+  readonly #response: HttpResponse<string>
+
+  constructor(message: string, response: HttpResponse<string>) {
+    super(message)
+    this.#response = response
+  }
+
+  get response(): HttpResponse<string> {
+    return this.#response
+  }
+}
+
 interface Token {
   readonly authorization: string
   readonly renewAtMs: number
@@ -82,7 +105,7 @@ export class Endpoint {
   }
 
   /** Rejects with an error that `blameOf` classifies. */
-  async send(request: Request): Promise<void> {
+  async send(request: Request): Promise<HttpResponse<string>> {
     let response = await this.#sendWithLogin(request)
     // The server may have revoked the token early.
     if (response.status === 401 && this.#config['auth.type'] === 'OAUTH2') {
@@ -96,12 +119,13 @@ export class Endpoint {
     // A delete that is delivered again finds nothing.
     const isGone = request.method === 'DELETE' && (status === 404 || status === 410)
     if (!isSuccess(status) && !isGone)
-      throw withBlame(new Error(summary + adviceFor(status)), blameOfStatus(status))
+      throw withBlame(new StatusError(summary + adviceFor(status), response), blameOfStatus(status))
 
     if (HTML_PAGE.test(body) && !this.#config['html.responses.allowed'])
       throw new Error(
         `${summary} and an HTML page, as a proxy or a login form does; check the connector's URL and login, or set html.responses.allowed=true`,
       )
+    return response
   }
 
   async #sendWithLogin(request: Request): Promise<HttpResponse<string>> {
@@ -177,7 +201,9 @@ export class Endpoint {
       return { ...response, body: await readStart(response.body) }
     } catch (error) {
       const reason = deadline.signal.aborted ? `no response within ${timeoutMs} ms` : messageOf(error)
-      throw new RetriableError(`The request to ${new URL(request.url).origin} failed: ${reason}`)
+      const isTransient = deadline.signal.aborted || TRANSIENT_CODES.has((error as { code?: unknown }).code)
+      const Failure = isTransient ? RetriableError : Error
+      throw new Failure(`The request to ${new URL(request.url).origin} failed: ${reason}`, { cause: error })
     } finally {
       timer.cancel()
       stopping.removeEventListener('abort', abort)
