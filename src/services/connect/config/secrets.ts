@@ -71,9 +71,20 @@ export class Secrets {
   }
 }
 
+/** Everyone knows these names, so hiding a part of one would reveal the secret. */
+const CLASS_NAME = /\b((?:io\.debezium|io\.confluent|org\.apache\.kafka)(?:\.\w+)+)/
+
+function hide(text: string, secret: string): string {
+  if (!/^\w+$/.test(secret)) return text.replaceAll(secret, HIDDEN)
+  return text
+    .split(CLASS_NAME)
+    .map((part, index) => (index % 2 === 1 ? part : part.replaceAll(secret, HIDDEN)))
+    .join('')
+}
+
 export function scrub(text: string, secrets: readonly string[]): string {
   return secrets
     .map((secret) => secret.trim())
     .filter((secret) => secret.length >= SCRUBBED_LENGTH_MIN)
-    .reduce((result, secret) => result.replaceAll(secret, HIDDEN), text)
+    .reduce(hide, text)
 }

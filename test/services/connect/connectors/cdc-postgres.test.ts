@@ -210,8 +210,6 @@ it.each([
   ['plugin.name', 'decoderbufs', /pgoutput/],
   ['slot.drop.on.stop', 'true', /would lose changes/],
   ['column.mask.hash.SHA-256.with.salt.x', '.*', /unknown/],
-  ['table.whitelist', 'public.orders', /its name is table.include.list/],
-  ['table.blacklist', 'public.users', /its name is table.exclude.list/],
   ['table.include.list', 'public.(', /not a regular expression/],
   ['message.key.columns', 'public.orders', /TABLE:COLUMN/],
   ['snapshot.select.statement.overrides', 'public.orders', /overrides.public.orders is required/],

@@ -1,14 +1,23 @@
 /** The configs that Debezium's connectors for PostgreSQL and MySQL share. */
 
-import { type ConfigOf, type ConfigProblems, defineConfig, key, type Properties } from '../../../api/index.ts'
+import {
+  type ConfigKey,
+  type ConfigOf,
+  type ConfigProblems,
+  defineConfig,
+  key,
+  type Properties,
+} from '../../../api/index.ts'
 import { filterProblems, MASK_KEY } from './filters.ts'
 
 const NAME_MODES = ['none', 'avro'] as const
-const optionalText = (doc: string) => key.string({ doc, default: '' })
+export const optionalText = (doc: string, ...aliases: string[]): ConfigKey<string> =>
+  key.string({ doc, default: '', aliases })
 
 export const commonConfig = defineConfig({
   'topic.prefix': key.string({
     doc: 'The first part of every topic name. It also names the stored offset.',
+    aliases: ['database.server.name'],
     importance: 'HIGH',
     check: (prefix) =>
       /^[\w.-]+$/.test(prefix) ? undefined : 'may hold only letters, digits, ".", "_" and "-"',
@@ -16,12 +25,19 @@ export const commonConfig = defineConfig({
   'database.hostname': key.string({ doc: 'The database server.', importance: 'HIGH' }),
   'database.user': key.string({ doc: 'The database user.', importance: 'HIGH' }),
   'database.password': key.password({ doc: "The user's password.", default: '', importance: 'HIGH' }),
-  'table.include.list': optionalText('Regular expressions for the qualified names of the tables to capture.'),
-  'table.exclude.list': optionalText('Regular expressions for the tables not to capture.'),
+  'table.include.list': optionalText(
+    'Regular expressions for the qualified names of the tables to capture.',
+    'table.whitelist',
+  ),
+  'table.exclude.list': optionalText('Regular expressions for the tables not to capture.', 'table.blacklist'),
   'column.include.list': optionalText(
     'Regular expressions for the qualified names of the columns in values.',
+    'column.whitelist',
   ),
-  'column.exclude.list': optionalText('Regular expressions for the columns to leave out of values.'),
+  'column.exclude.list': optionalText(
+    'Regular expressions for the columns to leave out of values.',
+    'column.blacklist',
+  ),
   'message.key.columns': optionalText(
     'Keys other than the primary key, as TABLE:COLUMN,COLUMN;TABLE:COLUMN.',
   ),
@@ -104,14 +120,9 @@ export const ACCEPTED_KEYS = [
   /^(custom\.metric\.tags|read\.only|incremental\.snapshot\.watermarking\.strategy)$/,
   // The worker's own client reads the signals, and the status says so if its cluster lacks their topic.
   /^signal\.(kafka\.(bootstrap\.servers|groupId|poll\.timeout\.ms)$|consumer\.|poll\.interval\.ms$)/,
-  // Debezium 2 replaced it with topic.prefix, and ignores it.
-  'database.server.name',
 ]
 
 export const UNSUPPORTED_KEYS = {
-  // The worker would ignore these as configs of the JDBC source, and every table would be captured.
-  'table.whitelist': { reason: 'its name is table.include.list' },
-  'table.blacklist': { reason: 'its name is table.exclude.list' },
   converters: { reason: 'custom converters are Java classes' },
   'post.processors': { reason: 'post processors are Java classes' },
   'topic.naming.strategy': {

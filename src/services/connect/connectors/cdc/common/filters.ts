@@ -22,6 +22,15 @@ const LIST_KEY =
 
 export const qualifiedName = ({ namespace, name }: TableId): string => `${namespace}.${name}`
 
+/** Debezium 1's name of a list, such as `table.whitelist`. */
+function olderNameOf(list: string): string {
+  return list.replace('.include.list', '.whitelist').replace('.exclude.list', '.blacklist')
+}
+
+export function listOf(properties: Properties, name: string): string {
+  return properties[name] ?? properties[olderNameOf(name)] ?? ''
+}
+
 /** A comma inside an expression is escaped with a backslash. */
 export function splitPatterns(list: string): string[] {
   return list
@@ -52,11 +61,15 @@ function keyRulesOf(properties: Properties): { table: string; columns: string[] 
 
 export function filterProblems(properties: Properties): ConfigProblems {
   const problems: Record<string, string | undefined> = {}
-  for (const [name, list] of Object.entries(properties)) {
+  for (const [given, list] of Object.entries(properties)) {
+    const name = given.replace(/\.whitelist$/, '.include.list').replace(/\.blacklist$/, '.exclude.list')
     if (!LIST_KEY.test(name) && !MASK_KEY.test(name)) continue
     const include = name.replace('.exclude.', '.include.')
-    const hasBoth = include !== name && list.trim() !== '' && properties[include]?.trim()
-    problems[name] = hasBoth ? `cannot be combined with ${include}` : patternsProblem(splitPatterns(list))
+    const hasBoth = include !== name && list.trim() !== '' && listOf(properties, include).trim()
+    if (list.trim() !== '' && list !== listOf(properties, name))
+      problems[given] = `differs from ${name}, which is its newer name`
+    else
+      problems[given] = hasBoth ? `cannot be combined with ${include}` : patternsProblem(splitPatterns(list))
   }
 
   const rules = keyRulesOf(properties)
@@ -78,10 +91,10 @@ export class Filters {
   /** `namespace` is the first word of the configs that select namespaces, as in `schema.include.list`. */
   constructor(properties: Properties, namespace: 'schema' | 'database') {
     const selector = (kind: string): Matcher =>
-      selectorOf(properties[`${kind}.include.list`], properties[`${kind}.exclude.list`])
+      selectorOf(listOf(properties, `${kind}.include.list`), listOf(properties, `${kind}.exclude.list`))
     this.#hasNamespace = selector(namespace)
     this.#hasTable = selector('table')
-    this.#included = splitPatterns(properties['table.include.list'] ?? '').map((pattern) =>
+    this.#included = splitPatterns(listOf(properties, 'table.include.list')).map((pattern) =>
       matcherOf([pattern]),
     )
     this.#hasColumn = selector('column')

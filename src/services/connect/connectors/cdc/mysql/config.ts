@@ -1,17 +1,16 @@
 /** The configs of Debezium's connectors for MySQL and MariaDB. */
 
 import { messageOf } from '../../../../../common/errors.ts'
-import { type ConfigOf, defineConfig, key, type Properties } from '../../../api/index.ts'
+import { type ConfigOf, type ConfigProblems, defineConfig, key, type Properties } from '../../../api/index.ts'
 import type { ConnectionConfig } from '../../jdbc/database/config.ts'
 import { parseJdbcUrl } from '../../jdbc/database/url.ts'
-import { ACCEPTED_KEYS, checkCommon, commonConfig, UNSUPPORTED_KEYS } from '../common/config.ts'
+import { ACCEPTED_KEYS, checkCommon, commonConfig, optionalText, UNSUPPORTED_KEYS } from '../common/config.ts'
 
 /** Debezium passes these to its driver. Here they become parameters of a JDBC URL, which refuses the unknown ones. */
 const DRIVER_KEY = /^(?:database|driver)\.([a-z]+)$/i
 const OWN_NAMES = /^(hostname|port|user|password|dbname|protocol|(white|black)list)$/
 
 const snapshotMode = commonConfig.keys['snapshot.mode']
-const optionalText = (doc: string) => key.string({ doc, default: '' })
 const optionalPassword = (doc: string) => key.password({ doc, default: '' })
 
 const keys = defineConfig({
@@ -23,8 +22,14 @@ const keys = defineConfig({
     min: 1,
     max: 2 ** 32 - 1,
   }),
-  'database.include.list': optionalText('Regular expressions for the databases to capture.'),
-  'database.exclude.list': optionalText('Regular expressions for the databases not to capture.'),
+  'database.include.list': optionalText(
+    'Regular expressions for the databases to capture.',
+    'database.whitelist',
+  ),
+  'database.exclude.list': optionalText(
+    'Regular expressions for the databases not to capture.',
+    'database.blacklist',
+  ),
   'database.ssl.mode': key.string({
     doc: "disabled, preferred, required, verify_ca or verify_identity, or MariaDB's names for them.",
     default: '',
@@ -96,6 +101,17 @@ function connectionProblem(config: MysqlConfig, properties: Properties): string 
   }
 }
 
+/** Puts the problem on the driver's config that causes it, if there is one. */
+function connectionProblems(config: MysqlConfig, properties: Properties): ConfigProblems {
+  const problem = connectionProblem(config, properties)
+  if (problem === undefined) return {}
+  const culprit = Object.keys(properties).find((name) => {
+    const { [name]: _, ...others } = properties
+    return connectionProblem(config, others) !== problem
+  })
+  return { [culprit ?? 'database.hostname']: problem }
+}
+
 const only = (value: string, reason: string) => ({ reason, allowed: [value] })
 
 export const mysqlConfig = defineConfig(keys, {
@@ -109,8 +125,6 @@ export const mysqlConfig = defineConfig(keys, {
   ],
   unsupported: {
     ...UNSUPPORTED_KEYS,
-    'database.whitelist': { reason: 'its name is database.include.list' },
-    'database.blacklist': { reason: 'its name is database.exclude.list' },
     'database.initial.statements': { reason: 'the connector sets up its own sessions' },
     'gtid.source.includes': { reason: 'the transactions of every source are captured' },
     'gtid.source.excludes': { reason: 'the transactions of every source are captured' },
@@ -122,7 +136,7 @@ export const mysqlConfig = defineConfig(keys, {
   },
   check: (config, properties) => ({
     ...checkCommon(config, properties),
-    'database.hostname': connectionProblem(config, properties),
+    ...connectionProblems(config, properties),
     'snapshot.mode':
       config['snapshot.mode'] === 'never'
         ? 'never, which starts at the oldest binlog, is not supported. Use no_data to start at the current position'

@@ -1,9 +1,7 @@
 /** The configs of the PostgreSQL connector. */
 
 import { type ConfigOf, defineConfig, key } from '../../../api/index.ts'
-import { ACCEPTED_KEYS, checkCommon, commonConfig, UNSUPPORTED_KEYS } from '../common/config.ts'
-
-const optionalText = (doc: string) => key.string({ doc, default: '' })
+import { ACCEPTED_KEYS, checkCommon, commonConfig, optionalText, UNSUPPORTED_KEYS } from '../common/config.ts'
 
 const keys = {
   ...commonConfig.keys,
@@ -17,8 +15,11 @@ const keys = {
   'database.sslcert': optionalText("The PEM file of the client's certificate."),
   'database.sslkey': optionalText("The PEM file of the client's key."),
   'database.sslpassword': key.password({ doc: "The key's password.", default: '' }),
-  'schema.include.list': optionalText('Regular expressions for the schemas to capture.'),
-  'schema.exclude.list': optionalText('Regular expressions for the schemas not to capture.'),
+  'schema.include.list': optionalText('Regular expressions for the schemas to capture.', 'schema.whitelist'),
+  'schema.exclude.list': optionalText(
+    'Regular expressions for the schemas not to capture.',
+    'schema.blacklist',
+  ),
   'plugin.name': key.choice(['pgoutput'], { doc: 'The output plugin of the slot.', default: 'pgoutput' }),
   'slot.name': key.string({
     doc: 'The replication slot. Each connector needs its own.',

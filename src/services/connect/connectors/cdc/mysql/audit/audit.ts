@@ -8,7 +8,7 @@
 import { createHash } from 'node:crypto'
 import type { SourceTaskContext } from '../../../../api/index.ts'
 import { snapshotQueryOf } from '../../common/config.ts'
-import { type Filters, qualifiedName, type TableId } from '../../common/filters.ts'
+import { type Filters, listOf, qualifiedName, type TableId } from '../../common/filters.ts'
 import type { GapKind } from '../../common/ledger.ts'
 import type { CaptureHost } from '../../common/live-stream.ts'
 import type { QueryBody } from '../binlog/events.ts'
@@ -67,7 +67,7 @@ export class Audit {
     const { context, host, tables } = this.#scope
     await this.#survey()
 
-    const lists = JSON.stringify(LISTS.map((name) => context.properties[name] ?? ''))
+    const lists = JSON.stringify(LISTS.map((name) => listOf(context.properties, name)))
     const digest = createHash('sha256').update(lists).digest('base64url').slice(0, 8)
     const stored = host.ledger.recall(LISTS_FACT)
     const hasChanged = stored !== undefined && stored !== digest

@@ -1,7 +1,7 @@
 /** Describes what the config asks for and the server will not send. Validation and the running task report the same. */
 
 import type { Properties } from '../../../../api/index.ts'
-import { matcherOf, qualifiedName, splitPatterns, type TableId } from '../../common/filters.ts'
+import { listOf, matcherOf, qualifiedName, splitPatterns, type TableId } from '../../common/filters.ts'
 import type { Server } from '../server.ts'
 import { quoteTable } from '../sql-text.ts'
 import type { SurveyedTable } from './survey.ts'
@@ -22,7 +22,7 @@ const UNLOGGED = {
 
 /** Only the binlog names the columns that the user may not see. Until it has, a list of columns is trusted to leave them out. */
 export const hasColumnList = (properties: Properties): boolean =>
-  Boolean(properties['column.exclude.list'] || properties['column.include.list'])
+  Boolean(listOf(properties, 'column.exclude.list') || listOf(properties, 'column.include.list'))
 
 export function missingGrantOf(id: TableId): Omission {
   return {
@@ -51,7 +51,7 @@ export async function findUnmatchedEntries(
   tables: readonly TableId[],
 ): Promise<Omission[]> {
   const names = tables.map(qualifiedName)
-  const columns = properties['column.include.list']
+  const columns = listOf(properties, 'column.include.list')
     ? await fetchNames(server, 'SELECT table_schema, table_name, column_name FROM information_schema.columns')
     : []
   const lists = [
@@ -61,7 +61,7 @@ export async function findUnmatchedEntries(
     ['column.include.list', columns, 'DATABASE.TABLE.COLUMN'],
   ] as const
   const unmatched = lists.flatMap(([key, candidates, noun]) =>
-    splitPatterns(properties[key] ?? '')
+    splitPatterns(listOf(properties, key))
       .filter((entry) => !candidates.includes(entry) && !candidates.some(matcherOf([entry])))
       .map((entry) => ({ key, entry, noun })),
   )
