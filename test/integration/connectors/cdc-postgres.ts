@@ -17,6 +17,7 @@ import { PASSWORD } from './servers.ts'
 
 const SLOT = "FROM pg_replication_slots WHERE slot_name = 'cdc'"
 const ALERTS = join(import.meta.dirname, '../../../monitoring/alerts.yml')
+const MANUAL = join(import.meta.dirname, '../../../docs/services/cdc.md')
 const EXAMPLE = join(import.meta.dirname, '../../../examples/connect/outbox.js')
 
 function helpersOf(server) {
@@ -63,6 +64,7 @@ export function postgresCaptureCases(server): void {
       'DROP PUBLICATION IF EXISTS dbz_publication, outbox; DROP SCHEMA cdc CASCADE; DROP TABLE IF EXISTS shop_orders, shop_outbox',
     )
   })
+  replicationCase(server)
   protectionCases(helpers)
   gapCases(helpers)
   coverageCases(helpers)
@@ -96,6 +98,33 @@ export function postgresCaptureCases(server): void {
     ])
     expect(stdout).toBe('OrderPlaced: order 1 for 19.90 EUR\n')
   })
+}
+
+function replicationCase(server): void {
+  it("runs the manual's replication example, which keeps a NULL beside a default", async () => {
+    const { sql, port } = server()
+    await sql(`CREATE EXTENSION IF NOT EXISTS hstore; CREATE TABLE public.customers (id int PRIMARY KEY, tier text DEFAULT 'basic', tags hstore);
+      CREATE TABLE public.copy_of_customers (LIKE public.customers INCLUDING ALL);
+      INSERT INTO public.customers VALUES (1, NULL, hstore(ARRAY['a"b', 'c\\d', 'e', NULL])), (2, 'gold', NULL)`)
+    await using cluster = await startCluster()
+    await using worker = await startWorker(cluster)
+    const manual = readFileSync(MANUAL, 'utf8').replaceAll('"secret"', `"${PASSWORD}"`)
+    const [source, sink] = [...manual.matchAll(/connectors\/\w+\/config .* -d '([^']+)'/g)].map(([, json]) =>
+      JSON.parse(json),
+    )
+    const address = { 'database.hostname': '127.0.0.1', 'database.port': port, 'database.dbname': 'postgres' }
+    await worker.create('shop', { ...source, ...address })
+    await worker.create('copy', { ...sink, 'connection.url': server().config['connection.url'] })
+
+    const rowsOf = (table) => sql(`SELECT * FROM public.${table} ORDER BY id`)
+    const expectCopied = async () =>
+      expect.poll(() => rowsOf('copy_of_customers'), { timeout: 60_000 }).toEqual(await rowsOf('customers'))
+    await expectCopied()
+    await sql('DELETE FROM public.customers WHERE id = 2; INSERT INTO public.customers VALUES (3, NULL)')
+    await expectCopied()
+    expect((await worker.status('copy')).tasks[0].problems ?? []).toEqual([])
+    await sql('DROP TABLE public.customers, public.copy_of_customers')
+  }, 180_000)
 }
 
 function protectionCases({ sql, start, validate }): void {

@@ -323,8 +323,13 @@ describe('bad records', () => {
 })
 
 it.each([
-  [{}, of({ id: struct({}) }, { id: {} }), 'Field id is a nested struct'],
-  [{}, of({ id: schemas.array(schemas.array(KEY)) }, { id: [] }), 'Field id is a nested array'],
+  [{}, of({ id: struct({}) }, { id: {} }), 'nested struct; use the Flatten transform'],
+  [{}, of({ id: schemas.array(schemas.array(KEY)) }, { id: [] }), 'nested array; leave it out'],
+  [
+    {},
+    of({ id: struct({}, { name: 'io.debezium.data.geometry.Geometry' }) }, { id: {} }),
+    'column.exclude.list',
+  ],
   [{}, named(1, 'a', { topic: 'a.b.c' }), 'neither TABLE nor SCHEMA.TABLE'],
   [{}, named(1, 'a', { topic: '.t' }), 'neither TABLE nor SCHEMA.TABLE'],
   [{}, named(1, 'a', { topic: 'é'.repeat(32) }), 'a name of 1 to 63 bytes'],

@@ -1,12 +1,23 @@
 /** The columns that the sink creates for Debezium's logical types, and the values that it sends to them. */
+
 import {
   connectTypeOf,
   readVariableDecimal,
   VARIABLE_DECIMAL,
   ZONED_TIMESTAMP,
 } from '../../../api/debezium.ts'
-import { type Data, fromPrimitive, type Schema, type Struct, schemas, Timestamp } from '../../../api/index.ts'
+import {
+  type Data,
+  DataError,
+  fromPrimitive,
+  isStruct,
+  type Schema,
+  type Struct,
+  schemas,
+  Timestamp,
+} from '../../../api/index.ts'
 import { LOGICAL_NAMES } from '../../../api/schema.ts'
+import { parseExactJson } from '../../../converters/exact-json.ts'
 import type { Database } from '../database/database.ts'
 import type { TableColumn } from '../database/dialect.ts'
 
@@ -100,6 +111,18 @@ function mysqlPoint({ x, y, srid }: Struct): Buffer {
   return bytes
 }
 
+/** Debezium sends an hstore as a JSON object. */
+function hstoreText(json: Data): string {
+  const pairs = parseExactJson(String(json))
+  if (!isStruct(pairs) || Object.values(pairs).some((value) => value !== null && typeof value !== 'string'))
+    throw new DataError('an hstore needs a JSON object of strings')
+  const quote = (text: Data): string =>
+    text === null ? 'NULL' : `"${String(text).replace(/["\\]/g, '\\$&')}"`
+  return Object.entries(pairs)
+    .map((pair) => pair.map(quote).join('=>'))
+    .join()
+}
+
 /** Undefined if the column takes the value as it is. */
 export function debeziumConversion(
   schema: Schema,
@@ -111,6 +134,8 @@ export function debeziumConversion(
   if (schema.name === DURATION && declaration.startsWith('interval'))
     return { schema: schemas.string(), convert: (value) => `${value} microseconds` }
   if (schema.name === BITS && declaration.startsWith('bit')) return bitsConversion(schema, dialect)
+  if (schema.name === 'io.debezium.data.Json' && /\bhstore\b/.test(declaration))
+    return { schema, convert: hstoreText }
   if (schema.name !== POINT) return undefined
 
   if (dialect === 'mysql') return { schema: schemas.bytes(), convert: (value) => mysqlPoint(value as Struct) }

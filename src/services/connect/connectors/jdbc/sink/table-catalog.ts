@@ -32,6 +32,13 @@ const CACHE_MS = 10_000
 /** These compare bytes, but ignore trailing spaces. */
 const PADDING_COLLATION = /^[a-z0-9]+_bin$/
 
+/** Flatten leaves arrays and maps as they are, and would take a geometry apart. */
+function adviceFor({ type, name }: Schema): string {
+  return type === 'struct' && !name?.startsWith('io.debezium.data.')
+    ? 'use the Flatten transform or fields.whitelist'
+    : "leave it out with fields.whitelist, or with the source's column.exclude.list"
+}
+
 export class TableCatalog {
   readonly #database: Database
   readonly #config: SinkConfig
@@ -52,9 +59,7 @@ export class TableCatalog {
   ): Promise<TableColumns> {
     for (const { name, schema } of [...layout.keys, ...layout.others])
       if (this.#columnTypeFor(schema, false) === null)
-        throw new Error(
-          `Field ${name} is a nested ${schema.type}; use the Flatten transform or fields.whitelist`,
-        )
+        throw new Error(`Field ${name} is a nested ${schema.type}; ${adviceFor(schema)}`)
 
     const label = tableLabel(layout.table)
     const cached = this.#tables.get(label)
