@@ -1,9 +1,9 @@
 /**
  * Streams the same changes through Sluice's worker and through Debezium, and reports each worker's CPU and memory, and the time from
- * a commit to a consumer. Then it watches Sluice's memory for one large transaction, and behind a stalled broker. It needs Linux,
- * Java, Maven and the servers of `.ci/connector-servers`.
+ * a commit to a consumer. It also measures `verify`, and Sluice's memory for one large transaction and behind a stalled broker. It needs
+ * Linux, Java, Maven and the servers of `.ci/connector-servers`.
  *
- *   npm run bench:cdc [-- postgres|mysql…]
+ *   npm run bench:cdc [-- postgres|mysql… --only stream,verify,debezium,memory]
  */
 
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -5,12 +5,14 @@ import { createNodeClock } from '../runtime/node/clock.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { repeat } from '../runtime/waiting.ts'
 import { nodeServiceWorld } from '../services/common/world.ts'
+import { keepRecordsYoung } from '../services/connect/heap.ts'
 import { startMirror } from '../services/connect/mirror/mirror.ts'
 import { readMirrorConfig } from '../services/connect/mirror/mirror-config.ts'
 import { mirrorStatus } from '../services/connect/mirror/status.ts'
 import { serve } from './service-process.ts'
 
 export async function startMirrorProcess(terminal: Terminal, options: MirrorOptions): Promise<void> {
+  keepRecordsYoung()
   const { flows, service } = await readMirrorConfig(options, nodeServiceWorld)
   await serve(terminal, 'mirror', service, (log) =>
     startMirror(flows, { config: service, log, world: nodeServiceWorld }),

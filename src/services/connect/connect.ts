@@ -26,6 +26,7 @@ import type { FileRules } from './config/allowed-directories.ts'
 import { ConfigProviders } from './config/providers.ts'
 import { type WorkerConfig, workerConfigOf } from './config/worker-config.ts'
 import { parseExactJson } from './converters/exact-json.ts'
+import { keepRecordsYoung } from './heap.ts'
 import { loadPluginPath } from './plugins/plugin-path.ts'
 import { Plugins } from './plugins/plugins.ts'
 import { Connectors } from './rest/connectors.ts'
@@ -181,5 +182,8 @@ export function startConnect(service: ServiceContext): Promise<RunningService> {
 export const connectService: ServiceDefinition = {
   environmentPrefix: 'CONNECT_',
   bootstrapConfig: 'bootstrap.servers',
-  start: startConnect,
+  start(context) {
+    keepRecordsYoung()
+    return startConnect(context)
+  },
 }

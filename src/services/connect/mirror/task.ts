@@ -169,7 +169,8 @@ export class MirrorTask implements SourceTask {
     records: readonly SourceRecord[],
     results: readonly (RecordMetadata | null)[],
   ): Promise<SourcePosition[]> {
-    for (const [index, result] of results.entries()) {
+    for (let index = 0; index < results.length; index++) {
+      const result = results[index] ?? null
       // Its partition has halted.
       if (result === null) continue
       const { copy, offset } = records[index] as CopiedRecord

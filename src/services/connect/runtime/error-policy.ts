@@ -67,7 +67,8 @@ export class ErrorPolicy {
     onBadRecord: (input: Input, error: Error, index: number) => void,
   ): Promise<(Output | null)[]> {
     const outputs: (Output | null)[] = []
-    for (const [index, input] of inputs.entries())
+    for (let index = 0; index < inputs.length; index++) {
+      const input = inputs[index] as Input
       try {
         const output = convert(input, index)
         outputs.push(output instanceof Promise ? await output : output)
@@ -83,6 +84,7 @@ export class ErrorPolicy {
           }),
         )
       }
+    }
     return outputs
   }
 

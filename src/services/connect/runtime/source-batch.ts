@@ -96,7 +96,9 @@ export class SourceBatch {
 
     const parts: Part[] = []
     let part: Part | null = null
-    for (const [index, record] of this.encoded.entries()) {
+    // The loops over records count, because `entries()` allocates about 150 bytes for each.
+    for (let index = 0; index < this.encoded.length; index++) {
+      const record = this.encoded[index] ?? null
       if (record === null) {
         part = null
         continue
@@ -118,8 +120,10 @@ export class SourceBatch {
     onError?: (error: unknown) => void,
   ): void {
     const keep = (results: readonly (RecordMetadata | Error)[]): void => {
-      for (const [index, result] of results.entries())
+      for (let index = 0; index < results.length; index++) {
+        const result = results[index] ?? null
         if (!(result instanceof Error)) this.results[start + index] = result
+      }
     }
     const onFailed = (error: unknown): void => {
       const rejections = failuresIn(error)
