@@ -1,6 +1,6 @@
 /** Snapshots, positions and keys, on a scripted server. */
 import { describe, expect, it } from 'vitest'
-import { change, commit, event, heartbeat, insert, payload, query, UUID } from './events.ts'
+import { change, commit, event, heartbeat, insert, payload, query, UUID, xaPrepare } from './events.ts'
 import { Scene, streaming } from './scene.ts'
 import { serverError, table } from './scripted-server.ts'
 
@@ -243,6 +243,21 @@ describe('a chunk', () => {
     Object.assign(scene.server.tables.t, state)
     scene.server.commit(signal())
     expect([await scene.pass(), scene.status]).toEqual([[], expect.stringMatching(message)])
+  })
+
+  it.each(['its commit', 'a new snapshot'])('waits for a prepared XA transaction, until %s', async (end) => {
+    const scene = await streaming('mysql', SIGNALS)
+    scene.server.log([insert('t', 2), "XA END X'01',X'',1", xaPrepare(false)], false)
+    scene.server.commit(signal())
+    expect([await scene.pass(), scene.status]).toEqual([['c 2'], expect.stringMatching(/shop.t waits.*XA/)])
+
+    scene.server.tables.t = table([1, 2])
+    if (end === 'its commit') scene.server.run("XA COMMIT X'01',X'',1")
+    else {
+      await scene.start({ ...SIGNALS, 'snapshot.mode': 'always' })
+      scene.server.commit(signal())
+    }
+    expect([await scene.pass(), scene.status]).toEqual([['r 1', 'r 2'], expect.not.stringMatching(/XA/)])
   })
 
   it('outlasts a transient error, but not the exclusion of its table', async () => {

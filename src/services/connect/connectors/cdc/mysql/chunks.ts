@@ -3,8 +3,10 @@
 import { isDeepStrictEqual } from 'node:util'
 import { messageOf } from '../../../../../common/errors.ts'
 import { isRetriable, type SourceRecord } from '../../../api/index.ts'
+import { qualifiedName } from '../common/filters.ts'
 import type { ChunkRequest, IncrementalSnapshots } from '../common/incremental-snapshots.ts'
 import type { CapturedTable } from '../common/table.ts'
+import { findPrepared } from './audit/rollbacks.ts'
 import type { Cell, Cells } from './binlog/rows.ts'
 import type { Capture } from './capture.ts'
 import { describeTable, type TableDefinition } from './catalog.ts'
@@ -28,7 +30,8 @@ export class ChunkReader {
   async advance(position: Position): Promise<{ records: SourceRecord[]; bytes: number } | null> {
     const { events } = this.#capture
     const request = this.#snapshots.next
-    if (request) await this.#open(request, position)
+    const mustWait = this.#checkPrepared(request)
+    if (request && !mustWait) await this.#open(request, position)
     if (this.#end === null || isBefore(position, this.#end)) return null
 
     this.#end = null
@@ -40,6 +43,20 @@ export class ChunkReader {
       records: rows.flatMap((after) => events.change({ table, op: 'r', before: null, after, source })),
       bytes: rows.reduce((sum, row) => sum + bytesOf(row as Cells), 0),
     }
+  }
+
+  /** A chunk would undo the events of a prepared transaction, and its commit does not repeat them. */
+  #checkPrepared(request: ChunkRequest | undefined): boolean {
+    const { host, context } = this.#capture
+    const table = request && qualifiedName(request)
+    const xid = table && findPrepared(host.ledger, table)
+    context.setWarning(
+      'a prepared transaction',
+      xid
+        ? `Reading ${table} waits for the prepared XA transaction ${xid}. Commit it, or roll it back`
+        : null,
+    )
+    return xid !== undefined
   }
 
   /** Converters cache by the identity of schemas. */

@@ -10,6 +10,7 @@ import type { Result } from '../../jdbc/database/dialect.ts'
 import { snapshotQueryOf } from '../common/config.ts'
 import { qualifiedName, type TableId } from '../common/filters.ts'
 import { SnapshotWriter } from '../common/snapshot-writer.ts'
+import { forgetPrepared } from './audit/rollbacks.ts'
 import type { Cell, Cells } from './binlog/rows.ts'
 import type { Capture } from './capture.ts'
 import { describeTable, fetchCreateStatement } from './catalog.ts'
@@ -136,7 +137,10 @@ export async function takeSnapshot(capture: Capture, unfinished: SourceOffset | 
     : await identify(capture, await beginAtPosition(capture, await list()))
   const start = unfinished ?? { ...offsetOf(position), snapshot: 'INITIAL', snapshot_completed: false }
   if (unfinished) await beginTransaction(capture)
-  else await writeDefinitions(capture, position, start)
+  else {
+    forgetPrepared(host.ledger)
+    await writeDefinitions(capture, position, start)
+  }
 
   const origin = events.queryOrigin(position)
   const writer = new SnapshotWriter<Cell>(events, queue, (table, marker) =>

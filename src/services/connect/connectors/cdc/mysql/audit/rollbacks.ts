@@ -8,6 +8,16 @@ import type { Ledger } from '../../common/ledger.ts'
 
 const factOf = (xid: string): string => `xa ${xid}`
 
+/** The id of an undecided XA transaction that has changed the table. Its rows have events, but no query sees them yet. */
+export function findPrepared(ledger: Ledger, table: string): string | undefined {
+  return [...ledger.recallAll(factOf(''))].find(([, tables]) => JSON.parse(tables).includes(table))?.[0]
+}
+
+/** For a stream that skips a part of the binlog, which may hold their decisions. */
+export function forgetPrepared(ledger: Ledger): void {
+  for (const xid of ledger.recallAll(factOf('')).keys()) ledger.remember(factOf(xid), null)
+}
+
 export class Rollbacks {
   readonly #ledger: Ledger
   /** The tables of the open transaction, each with the number of savepoints before its last change. */
