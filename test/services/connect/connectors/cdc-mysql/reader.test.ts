@@ -260,6 +260,13 @@ describe('a chunk', () => {
     expect([await scene.pass(), scene.status]).toEqual([['r 1', 'r 2'], expect.not.stringMatching(/XA/)])
   })
 
+  it('keeps a row whose change has no event', async () => {
+    const scene = await streaming('mysql', { ...SIGNALS, 'skipped.operations': 'u' })
+    scene.server.commit(signal())
+    scene.server.commit(change('u', 't', Array(2).fill([1, 0])))
+    expect(await scene.pass()).toEqual(['r 1'])
+  })
+
   it('outlasts a transient error, but not the exclusion of its table', async () => {
     const scene = await streaming('mysql', SIGNALS)
     scene.server.overrides = [[/LIMIT 2/, serverError(1205)]]

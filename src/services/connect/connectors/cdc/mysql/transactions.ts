@@ -314,7 +314,7 @@ export class TransactionReader {
       const own = isCaptured ? events.change({ table, op, before, after, source }, transaction.id) : []
       if (this.#isWritten(index)) continue
       records.push(...own)
-      this.#snapshots.onChange(table, before, after)
+      if (own.length > 0) this.#snapshots.onChange(table, before, after)
       if (after && op === 'c' && table.name === config['signal.data.collection']) signals.push(after)
     }
 
