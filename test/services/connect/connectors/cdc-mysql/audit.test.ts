@@ -1,5 +1,6 @@
 /** What a capture reports about the tables and changes that the server leaves out. */
-import { describe, expect, it } from 'vitest'
+import { describe, expect, it, vi } from 'vitest'
+import { mysqlSource } from '../../../../../src/services/connect/connectors/cdc/mysql/connector.ts'
 import { change, format, insert, query, rotate, xaPrepare } from './events.ts'
 import { Scene, streaming } from './scene.ts'
 import { REPLICATION, table } from './scripted-server.ts'
@@ -168,6 +169,22 @@ describe('a rollback', () => {
 })
 
 describe('a table', () => {
+  it('is listed for a verification while a missing grant hides it, but not once it is dropped', async () => {
+    using startTask = vi.spyOn(mysqlSource, 'startTask')
+    const scene = await streaming()
+    using attach = vi.spyOn(Object.getPrototypeOf(await startTask.mock.results[0].value), 'attach')
+    await scene.start()
+    const [stream] = attach.mock.lastCall
+
+    for (const access of ['all', 'hidden']) {
+      scene.server.tables.t.access = access
+      expect(await stream.listTables()).toMatchObject([{ name: 't' }])
+    }
+    scene.server.run('DROP TABLE t')
+    await scene.pass()
+    expect(await stream.listTables()).toEqual([])
+  })
+
   it.each([
     [{}, ['r 7'], []],
     [{ 'snapshot.mode': 'no_data' }, [], []],

@@ -56,7 +56,7 @@ export async function streamChanges(capture: Capture, offset: SourceOffset): Pro
       host.attach({
         snapshots,
         events,
-        listTables: () => capture.tables.list(),
+        listTables: () => audit.listTables(),
         sourceOf: (table) =>
           events.source(events.queryOrigin(positionOf(reader.offset())), table, 'incremental'),
         wake,

@@ -99,6 +99,13 @@ export class Audit {
     return this.isReadable(id, await this.#surveyor.probeAccess(id))
   }
 
+  /** Includes the captured tables that the catalog hides from the user. A repair would otherwise drop their gaps. */
+  async listTables(): Promise<TableId[]> {
+    const listed = await this.#scope.tables.list()
+    const names = new Set(listed.map(qualifiedName))
+    return [...listed, ...this.#roster.present.filter((id) => !names.has(qualifiedName(id)))]
+  }
+
   /** An attempt at a blocking snapshot will read `ids`. `isDue` selects all tables that it should read. */
   onSnapshot(ids: readonly TableId[], isDue: (id: TableId) => boolean): void {
     for (const entry of this.#roster.present.filter(isDue)) this.#roster.mark(entry, { isUnread: true })
