@@ -157,7 +157,7 @@ it('reads a chunk once streamed commits are visible, and sends it once the strea
   reach()
   server.lsn = 0x200
   expect(await events()).toEqual(['d 1', null, 'r 2', 'r 3'])
-  expect(server.ran(/^BEGIN READ ONLY|^ROLLBACK/)).toHaveLength(4)
+  expect(server.ran(/^BEGIN READ ONLY ISOLATION LEVEL READ COMMITTED|^ROLLBACK/)).toHaveLength(4)
   expect(server.ran(/RECURSIVE used/)).toHaveLength(2)
 })
 

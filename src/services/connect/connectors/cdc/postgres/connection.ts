@@ -123,7 +123,8 @@ class PgConnection implements Connection {
     // The extended protocol takes one statement only.
     const query = { text, rowMode: 'array', queryMode: 'extended' } as const
     return this.#enqueue(async () => {
-      await this.#client.query('BEGIN READ ONLY')
+      // At a higher default level, a query that waits for ALTER TABLE to rewrite its table finds no rows.
+      await this.#client.query('BEGIN READ ONLY ISOLATION LEVEL READ COMMITTED')
       const result = await this.#client
         .query<(string | null)[]>(query)
         .finally(() => this.#client.query('ROLLBACK'))
