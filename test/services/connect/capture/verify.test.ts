@@ -20,6 +20,7 @@ const ROUTED = {
   'transforms.route.replacement': 'all',
 }
 const FLAT_AND_ROUTED = { ...FLAT, ...ROUTED, transforms: 'flat,route' }
+const FLAT_AND_MERGED = { ...FLAT_AND_ROUTED, 'transforms.route.replacement': 'p.db.t' }
 const SCHEMALESS = { 'key.converter.schemas.enable': false, 'value.converter.schemas.enable': false }
 const briefOf = ({ key, value }) => `${key.id} ${value && (value.op ?? value.__op ?? 'row')}`
 
@@ -263,6 +264,24 @@ describe('a repair', () => {
       'flat rows beside a skipped table',
       FLAT_AND_ROUTED,
       (database) => database.define('u', undefined, []),
+      0,
+    ],
+    [
+      'flat rows of a skipped table, in the topic of another',
+      FLAT_AND_MERGED,
+      (database) => [withOtherTable(database), database.define('u', undefined, [])],
+      0,
+    ],
+    [
+      'flat rows beside a skipped table with its own topic',
+      flat('tombstone'),
+      (database) => database.define('u', undefined, []),
+      1,
+    ],
+    [
+      "flat rows of another connector, in the table's topic",
+      { ...FLAT_AND_MERGED, 'topic.prefix': 'q' },
+      (database, { configure }) => [database.log.splice(0), configure({ 'topic.prefix': 'p' })][1],
       0,
     ],
     ['flat rows without headers', { ...FLAT_AND_ROUTED, 'extended.headers.enabled': false }, () => {}, 0],

@@ -58,6 +58,11 @@ export function fieldsOf(byName: Record<string, Schema>): Field[] {
 
 const avroName = (name: string): string => name.replace(/\W/g, '_').replace(/^\d/, '_$&')
 
+/** Before the transforms. */
+export function topicOf(config: CommonConfig, table: TableId): string {
+  return `${config['topic.prefix']}.${qualifiedName(table)}`.replace(/[^\w.-]/g, '_')
+}
+
 export function adjustSchemaName(config: CommonConfig, name: string): string {
   return config['schema.name.adjustment.mode'] === 'avro' ? name.split('.').map(avroName).join('.') : name
 }
@@ -118,7 +123,7 @@ export class CapturedTable<Raw> {
   constructor(description: TableDescription<Raw>, config: CommonConfig, filters: Filters, source: Schema) {
     this.description = description
     this.name = qualifiedName(description)
-    this.topic = `${config['topic.prefix']}.${this.name}`.replace(/[^\w.-]/g, '_')
+    this.topic = topicOf(config, description)
 
     const cells = cellsOf(description, config)
     const customKey = filters.keyColumnsOf(

@@ -10,6 +10,8 @@ import type { Awaitable, Struct } from '../../../api/index.ts'
 import { ENCODED, type EncodedSourceRecord, isFraming } from '../../../api/verification.ts'
 import { printExactJson } from '../../../converters/exact-json.ts'
 import { tableOfEvent } from '../common/events.ts'
+import type { TableId } from '../common/filters.ts'
+import { topicOf } from '../common/table.ts'
 import { TopicTail } from '../common/topic-tail.ts'
 import type { Finding, RecordPlace } from './comparison.ts'
 import { decodeImage, type Image, rowOf, shapeOf } from './row-image.ts'
@@ -26,6 +28,8 @@ export class Repair {
   readonly #topic: string
   readonly #profiles: readonly TableProfile[]
   readonly #knowsAllTables: boolean
+  /** The transforms route a table that was not read to the topic. */
+  readonly #hasUnreadRows: boolean
   /** The rows to send, by `identityOf`. */
   readonly #rows = new Map<TableProfile, Set<string> | 'all'>()
   #rowCount = 0
@@ -33,17 +37,23 @@ export class Repair {
   readonly #surplus = new Map<string, RecordPlace>()
   #sentCount = 0
 
-  /** `knowsAllTables` says that no captured table outside `profiles` can be writing to the topic. */
+  /** `skipped` are the captured tables without a profile, which may be writing to the topic too. */
   constructor(
     verify: VerifyContext,
     topic: string,
     profiles: readonly TableProfile[],
-    knowsAllTables: boolean,
+    skipped: readonly TableId[],
   ) {
     this.#verify = verify
     this.#topic = topic
     this.#profiles = profiles
-    this.#knowsAllTables = knowsAllTables
+    this.#knowsAllTables = skipped.length === 0
+    const sample = profiles[0]?.deleteEvents[0]
+    this.#hasUnreadRows = skipped.some(
+      (table) =>
+        sample &&
+        verify.codec.transform({ ...sample, topic: topicOf(verify.config, table) })?.topic === topic,
+    )
   }
 
   add(finding: Finding): void {
@@ -148,9 +158,10 @@ export class Repair {
         ? headerText(record, '__debezium.context.connectorLogicalName')
         : ((value as Struct).source as Struct).name
     const isOnlyTable = this.#profiles.length === 1 && this.#knowsAllTables
+    const mayBeForeign = (writer ?? prefix) !== prefix || this.#hasUnreadRows
     const owner = this.#profiles.find(({ table }) =>
       named === null
-        ? table.topic === this.#topic || (writer === prefix && isOnlyTable)
+        ? (table.topic === this.#topic && !mayBeForeign) || (writer === prefix && isOnlyTable)
         : writer === prefix && table.name === named,
     )
     if (owner?.keyShape === shapeOf(key)) return owner

@@ -59,7 +59,7 @@ async function verifyTopic(
   verify: VerifyContext,
   topic: string,
   profiles: readonly TableProfile[],
-  knowsAllTables: boolean,
+  skipped: readonly TableId[],
 ): Promise<void> {
   const { ledger, request } = verify
   const names = profiles.map(({ table }) => table.name)
@@ -67,7 +67,7 @@ async function verifyTopic(
   const tally = new Tally(verify, topic, names)
 
   for (let isFirst = true; ; isFirst = false) {
-    const repair = request.repair ? new Repair(verify, topic, profiles, knowsAllTables) : null
+    const repair = request.repair ? new Repair(verify, topic, profiles, skipped) : null
     let remaining = 0
     const comparison = new Comparison(verify, topic, profiles, {
       count: (name, count) => tally.count(name, isFirst ? count : 0),
@@ -126,11 +126,13 @@ export async function verifyTables(verify: VerifyContext): Promise<void> {
       (error: unknown) => skip(verify, [qualifiedName(table)].filter(isWanted), error),
     )
 
+  const profiled = new Set(profiles.map(({ table }) => table.name))
+  const skipped = tables.filter((table) => !profiled.has(qualifiedName(table)))
   for (const [topic, own] of Map.groupBy(profiles, (profile) => profile.topic)) {
     const names = own.map(({ table }) => table.name)
     if (!names.some(isWanted)) continue
     try {
-      await verifyTopic(verify, topic, own, profiles.length === tables.length)
+      await verifyTopic(verify, topic, own, skipped)
       result.totals.tables += own.length
     } catch (error) {
       skip(verify, names, error)
