@@ -93,6 +93,22 @@ describe('a verification', () => {
     expect(listed(await capture.verify())).toEqual(['stale {"id":2} body', 'stale {"id":5} body'])
   })
 
+  it('compares and repairs the large value that the events of a changing key omit', async () => {
+    await using capture = await startCapture()
+    const { database } = capture
+    database.silently(() => [2, 5].map((id) => database.write('t', id, 'old', 'other')))
+    let version = 0
+    database.onChunk = () => {
+      database.write('t', 3, 'old', `body ${++version}`)
+      for (const id of [1, 2, 3, 5]) database.write('t', id, `v ${version}`, undefined)
+    }
+    const report = await capture.verify({ repair: true })
+    expect([listed(report), report.totals.repaired]).toEqual([
+      ['stale {"id":2} body', 'stale {"id":5} body'],
+      2,
+    ])
+  })
+
   it('ignores a dropped column, and a new one where it is null', async () => {
     await using capture = await startCapture()
     const { database } = capture

@@ -173,13 +173,12 @@ export class IncrementalSnapshots<Raw> {
       return
     }
 
-    if (before !== null) rows.delete(identityOf(table.description, before))
-    if (after === null) return
-    const identity = identityOf(table.description, after)
+    const identity = identityOf(table.description, after ?? before ?? [])
     const held = rows.get(identity)
+    if (before !== null) rows.delete(identityOf(table.description, before))
     rows.delete(identity)
     // This event lacks a large value, so the row must still be delivered.
-    if (held !== undefined && after.includes(UNCHANGED))
+    if (held !== undefined && after?.includes(UNCHANGED))
       rows.set(
         identity,
         after.map((cell, index) => (cell === UNCHANGED ? held[index] : cell)),

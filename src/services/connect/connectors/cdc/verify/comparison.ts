@@ -6,7 +6,7 @@
  * 3. Wait until the queue has been written, and read the topic.
  *
  * A row that changed between the first step and its read therefore has a record after the noted end. Such keys are left out. For
- * all others, the topic's last record must equal the row.
+ * all others, the topic's last record must equal the row. So must a large value that all those later records omit.
  */
 
 import type { ConsumerRecord } from '../../../../../client/index.ts'
@@ -29,7 +29,7 @@ type RecordEntry = readonly [
   offset: number,
   timestampMs: number,
 ]
-type Entry = RowEntry | RecordEntry | readonly [key: string, kind: 'changing']
+type Entry = RowEntry | RecordEntry | readonly [key: string, kind: 'changing', omitted: number[]]
 
 export interface RecordPlace {
   readonly partition: number
@@ -39,7 +39,8 @@ export interface RecordPlace {
 interface KeyState {
   row: RowEntry | null
   record: (RecordPlace & { readonly hashes: number[] | null; readonly timestampMs: number }) | null
-  isChanging: boolean
+  /** Null unless the key is changing. Then the indexes of the columns for which each change has a placeholder. */
+  omitted: number[] | null
   isShared: boolean
 }
 
@@ -94,9 +95,11 @@ export class Comparison {
 
       for await (const states of this.#groups.fold<KeyState>((state, entry) => this.#step(state, entry))) {
         signal.throwIfAborted()
-        for (const [key, state] of states)
-          if (state.isChanging) this.#listener.count('changing', 1)
-          else this.#judge(key, state)
+        for (const [key, state] of states) {
+          if (state.omitted !== null) this.#listener.count('changing', 1)
+          if (state.omitted === null || (state.omitted.length > 0 && state.row !== null && !state.isShared))
+            this.#judge(key, state)
+        }
       }
     } finally {
       await this.#groups.close()
@@ -138,14 +141,15 @@ export class Comparison {
       if (key === null) continue
       try {
         const isChanging = offset >= (ends.get(partition) ?? 0)
-        const decoded = decodeImage(this.#verify.codec, topic, key, isChanging ? null : value)
+        const decoded = decodeImage(this.#verify.codec, topic, key, value)
         const image = decoded instanceof Promise ? await decoded : decoded
         const row = rowOf(image.value)
+        const hashes = row && hashesOf(row, this.#columns)
         const text = printExactJson(image.key)
         entries.push(
           isChanging
-            ? [text, 'changing']
-            : [text, 'record', row && hashesOf(row, this.#columns), partition, offset, timestampMs],
+            ? [text, 'changing', this.#omittedIn(hashes ?? [])]
+            : [text, 'record', hashes, partition, offset, timestampMs],
         )
       } catch (cause) {
         throw new Error(
@@ -157,9 +161,14 @@ export class Comparison {
     await this.#groups.add(entries)
   }
 
+  #omittedIn(hashes: readonly number[]): number[] {
+    return hashes.flatMap((hash, index) => (hash === this.#placeholders[index] ? [index] : []))
+  }
+
   #step(known: KeyState | undefined, entry: Entry): KeyState {
-    const state = known ?? { row: null, record: null, isChanging: false, isShared: false }
-    if (entry[1] === 'changing') state.isChanging = true
+    const state = known ?? { row: null, record: null, omitted: null, isShared: false }
+    if (entry[1] === 'changing')
+      state.omitted = entry[2].filter((index) => state.omitted?.includes(index) ?? true)
     else if (entry[1] === 'row') {
       state.isShared = state.row !== null
       state.row = entry
@@ -176,7 +185,7 @@ export class Comparison {
     return state
   }
 
-  #judge(key: string, { row, record, isShared }: KeyState): void {
+  #judge(key: string, { row, record, omitted, isShared }: KeyState): void {
     if (isShared) throw new Error('several rows have the same key')
     if (row === null) {
       const hasDeletes = this.#profiles.every(({ deleteEvents }) => deleteEvents.length > 0)
@@ -193,7 +202,10 @@ export class Comparison {
 
     const [, , hashes, table, identity] = row
     const stored = record?.hashes
-    const columns = stored ? this.#columns.filter((_, index) => stored[index] !== hashes[index]) : []
+    const isCompared = (index: number): boolean => omitted?.includes(index) ?? true
+    const columns = stored
+      ? this.#columns.filter((_, index) => isCompared(index) && stored[index] !== hashes[index])
+      : []
     if (stored && columns.length === 0) return
     this.#listener.onFinding({
       kind: stored ? 'stale' : 'missing',
