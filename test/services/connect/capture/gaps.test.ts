@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { Ledger } from '../../../../src/services/connect/connectors/cdc/common/ledger.ts'
-import { column, diverge, startCapture } from './support.ts'
+import { column, diverge, listed, PATH, startCapture } from './support.ts'
 
 const SIGNALS = { 'signal.enabled.channels': 'source,kafka' }
 const TOPIC = { topics: ['p-signal'] }
@@ -51,6 +51,19 @@ describe('a gap', () => {
     await capture.verify({ repair: true })
     await capture.restart()
     expect(await capture.warnings()).toEqual([])
+  })
+
+  it('is not closed by an event from before its cause, which a lagging stream sends late', async () => {
+    await using capture = await startCapture({ 'incremental.snapshot.chunk.size': 50 })
+    const { database, worker, virtual } = capture
+    database.define('u')
+    await worker.call(`POST ${PATH}`, { rowsPerSecond: 1 })
+    await virtual.pass(2_000)
+
+    database.log.push({ table: database.tables.get('u'), op: 'c', before: null, after: [1, 'a', 'b'] })
+    database.ledger.openGap(['db.u'], 'deletes', 'a partition was dropped')
+    expect(listed(await capture.awaitReport())).toEqual(['surplus {"id":1}'])
+    expect(await capture.warnings()).toHaveLength(1)
   })
 
   it('stays if it opens again while the table is being read', async () => {

@@ -24,7 +24,7 @@ export interface TableProfile {
 const layoutOf = ({ description: { primaryKey, columns } }: CapturedTable<unknown>): string =>
   JSON.stringify([primaryKey, columns.map(({ name, type }) => [name, type?.schema.type, type?.schema.name])])
 
-function readChunk(
+export function readChunk(
   { stream, signal }: VerifyContext,
   { namespace, name }: TableId,
   after?: readonly string[],

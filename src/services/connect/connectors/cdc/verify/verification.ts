@@ -10,7 +10,7 @@ import {
 import { qualifiedName, type TableId } from '../common/filters.ts'
 import { Comparison, type ComparisonListener, type Finding } from './comparison.ts'
 import { Repair } from './repair.ts'
-import { profileTable, type TableProfile } from './table-scan.ts'
+import { profileTable, readChunk, type TableProfile } from './table-scan.ts'
 import { addNote, type VerifyContext } from './verify-context.ts'
 
 /** These keep the report within the size of a record. */
@@ -64,6 +64,9 @@ async function verifyTopic(
   const { ledger, request } = verify
   const names = profiles.map(({ table }) => table.name)
   const gapIds = names.map((name) => ledger.gapIdOf(name))
+  // A gap from the catalog can be ahead of the stream. A chunk makes the stream catch up, so that no older event marks a key as changing.
+  const withGap = profiles.find((_, index) => gapIds[index] !== undefined)
+  if (withGap !== undefined) await readChunk(verify, withGap.table.description)
   const tally = new Tally(verify, topic, names)
 
   for (let isFirst = true; ; isFirst = false) {
