@@ -311,14 +311,22 @@ describe('a config', () => {
 
 describe('max.retries', () => {
   it.each([
-    [500, ['a', 'a', 'a', 'b'], 0],
-    [503, ['a', 'a', 'a'], 1],
-  ])('ends the retries of status %i, and skips no record of an outage', async (status, bodies, halts) => {
-    const sink = await start({ 'max.retries': '2' }, ({ body }) => [body === 'a' ? status : 200], TOLERANT)
-    await sink.put(values('a', 'b'))
-    for (let round = 0; round < 4; round++) await sink.after(120_000)
-    expect([sink.bodies(), sink.halts.length, sink.errors.length]).toEqual([bodies, halts, 1 - halts])
-  })
+    [500, 'dead', ['a', 'a', 'a', 'b'], 0],
+    [500, '', ['a', 'a', 'a'], 1],
+    [503, 'dead', ['a', 'a', 'a'], 1],
+  ])(
+    'ends the retries of status %i with the dead letter topic %j, and loses no record',
+    async (status, topic, bodies, halts) => {
+      const sink = await start(
+        { 'max.retries': '2', 'errors.deadletterqueue.topic.name': topic },
+        ({ body }) => [body === 'a' ? status : 200],
+        TOLERANT,
+      )
+      await sink.put(values('a', 'b'))
+      for (let round = 0; round < 4; round++) await sink.after(120_000)
+      expect([sink.bodies(), sink.halts.length, sink.errors.length]).toEqual([bodies, halts, 1 - halts])
+    },
+  )
 
   it('is not needed to halt at a server that does not speak HTTP', async () => {
     const sink = await start({}, (_, response) => void response.socket.end('220 mail\r\n'), TOLERANT)

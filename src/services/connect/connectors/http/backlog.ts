@@ -78,15 +78,17 @@ export class Backlog {
     this.#retries = 0
   }
 
-  /** Only status 500 can be a record's fault. After any other failure, skipping would drop every record of an outage. */
+  /** Only status 500 can be a record's fault. It can also be an outage, so the record is skipped only if a topic notes it. */
   #limitRetries(error: Error): Error {
     const { config, context } = this.#delivery
     const hasRetries = this.#retries < (config['max.retries'] ?? Number.POSITIVE_INFINITY)
     if (hasRetries || blameOf(error) !== 'transient' || context.signal.aborted) return error
     error.message += `, after ${this.#retries} retries`
+    const hasDeadLetters = context.toleratesErrors && context.properties['errors.deadletterqueue.topic.name']
+    const maySkip = Boolean(hasDeadLetters || config['reporter.error.topic.name'])
     return withBlame(
       error,
-      error instanceof StatusError && error.response.status === 500 ? 'record' : 'setup',
+      maySkip && error instanceof StatusError && error.response.status === 500 ? 'record' : 'setup',
     )
   }
 
@@ -94,8 +96,8 @@ export class Backlog {
     const blame = blameOf(error)
     const size = this.#batch?.records.length ?? 1
     if (blame === 'record' && size > 1) {
+      this.#remove(0)
       this.#suspects = size
-      this.#batch = null
       return
     }
     // A record is skipped only once its report is stored.
