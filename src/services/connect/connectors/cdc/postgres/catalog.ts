@@ -11,6 +11,8 @@ export interface Scope {
   readonly config: PostgresConfig
   readonly filters: Filters
   readonly context: Pick<PluginContext, 'properties'>
+  /** The server's catalog functions wait for a table that has an exclusive lock. */
+  readonly lockTimeoutMs?: number
 }
 
 /** Adding a table again, or changing its row filter or column list, makes a new entry. */
@@ -98,10 +100,10 @@ const CATALOG_ATTEMPTS = 3
 export const quoteTable = ({ namespace, name }: TableId): string => `${quote(namespace)}.${quote(name)}`
 
 /** The server's catalog functions fail if a table is dropped while they run. */
-export async function selectCatalog<Row>(sql: Connection, query: string): Promise<Row[]> {
+export async function selectCatalog<Row>({ sql, lockTimeoutMs }: Scope, query: string): Promise<Row[]> {
   for (let attempt = 1; ; attempt++)
     try {
-      return await select<Row>(sql, query)
+      return await select<Row>(sql, query, lockTimeoutMs)
     } catch (error) {
       if (isRetriable(error) || attempt === CATALOG_ATTEMPTS) throw error
     }
@@ -125,9 +127,10 @@ export async function fetchPublication({ sql, config }: Scope): Promise<Publicat
 }
 
 /** Row filters and column lists are read through JSON, because PostgreSQL 14 lacks their columns. */
-function fetchRelations({ sql, config }: Scope): Promise<CatalogTable[]> {
+function fetchRelations(scope: Scope): Promise<CatalogTable[]> {
+  const { config } = scope
   return selectCatalog(
-    sql,
+    scope,
     `WITH published AS MATERIALIZED (SELECT * FROM pg_publication_tables WHERE pubname = ${literal(config['publication.name'])})
      SELECT c.oid::int8 AS id, nspname AS namespace, relname AS name, relkind AS kind, relpersistence = 'p' AS "isLogged",
        ARRAY(SELECT relid::int8 FROM pg_partition_ancestors(c.oid) WHERE relid <> c.oid) AS "ancestorIds",

@@ -21,7 +21,7 @@ export interface Result {
 
 export interface Connection {
   /** Several statements run in one transaction, and the result is the last one's. Calls may overlap. */
-  query(sql: string): Promise<Result>
+  query(sql: string, lockTimeoutMs?: number): Promise<Result>
   /** For a query with text from a signal. It must be one statement, and cannot write. */
   queryReadOnly(sql: string): Promise<readonly TextRow[]>
   /** Starts a command whose messages `receive` returns. */
@@ -31,6 +31,8 @@ export interface Connection {
   send(message: Buffer): void
   close(): void
 }
+
+export class LockTimeoutError extends RetriableError {}
 
 /** The parts of pg's connection that its documentation omits. */
 interface Wire {
@@ -43,6 +45,7 @@ const CONNECT_TIMEOUT_MS = 30_000
 /** The socket pauses above it, and the server then waits. */
 const INBOX_BYTES_MAX = 256 * 1024
 const OBJECT_IN_USE = '55006'
+const LOCK_NOT_AVAILABLE = '55P03'
 const TLS_MODES = {
   disable: 'disabled',
   allow: 'preferred',
@@ -113,7 +116,8 @@ class PgConnection implements Connection {
     await this.query(SESSION_SETUP)
   }
 
-  async query(text: string): Promise<Result> {
+  async query(sql: string, lockTimeoutMs?: number): Promise<Result> {
+    const text = lockTimeoutMs === undefined ? sql : `SET LOCAL lock_timeout = ${lockTimeoutMs}; ${sql}`
     const running = this.#enqueue(() => this.#client.query<(string | null)[]>({ text, rowMode: 'array' }))
     const { fields = [], rows = [] } = [await running].flat().at(-1) ?? {}
     return { columns: fields.map(({ name }) => name), rows }
@@ -197,6 +201,7 @@ class PgConnection implements Connection {
   #translate(error: Error & { readonly code?: unknown }): Error {
     const label = `PostgreSQL at ${this.#config['database.hostname']}:${this.#config['database.port']}`
     const translated = translateError(error, postgresDialect, label, this.#config['database.password'])
+    if (error.code === LOCK_NOT_AVAILABLE) return new LockTimeoutError(translated.message)
     if (error.code !== OBJECT_IN_USE) return translated
     // The server may not yet have noticed that the task's previous owner is gone.
     return new RetriableError(`${translated.message}. If another connector uses the slot, set slot.name`)
@@ -220,7 +225,11 @@ export async function connect(
 }
 
 /** Runs a query, and parses its rows from JSON, which keeps their types. */
-export async function select<Row>(connection: Connection, sql: string): Promise<Row[]> {
-  const { rows } = await connection.query(`SELECT to_json(found) FROM (${sql}) found`)
+export async function select<Row>(
+  connection: Connection,
+  sql: string,
+  lockTimeoutMs?: number,
+): Promise<Row[]> {
+  const { rows } = await connection.query(`SELECT to_json(found) FROM (${sql}) found`, lockTimeoutMs)
   return rows.map(([json]) => JSON.parse(String(json)))
 }

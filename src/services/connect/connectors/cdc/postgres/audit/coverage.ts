@@ -5,7 +5,8 @@ import { qualifiedName } from '../../common/filters.ts'
 import type { IncrementalSnapshots } from '../../common/incremental-snapshots.ts'
 import { Ledger } from '../../common/ledger.ts'
 import { partitionOf } from '../../common/task.ts'
-import type { CatalogTable } from '../catalog.ts'
+import type { CatalogTable, Scope } from '../catalog.ts'
+import { LockTimeoutError } from '../connection.ts'
 import { KeyMemory, keyOf, keyProblem } from '../keys.ts'
 import type { Relation } from '../pgoutput.ts'
 import { findUnpublished, publish } from '../publication.ts'
@@ -15,6 +16,9 @@ import { fetchEndOfWal } from '../slot.ts'
 import { findOmissions, readProblemsOf, streamProblemsOf } from './omissions.ts'
 import { fetchSurvey, type Survey, type SurveyedTable } from './survey.ts'
 import { TableHistory } from './table-history.ts'
+
+/** The stream waits during a check. */
+const LOCK_TIMEOUT_MS = 500
 
 /** The subjects of each task's warnings, which outlast a session. */
 const shownSubjects = new WeakMap<Session['context'], readonly string[]>()
@@ -57,7 +61,16 @@ export class Coverage {
   /** Every change before `queuedLsn` has been queued. */
   async check(queuedLsn: bigint): Promise<void> {
     const { context } = this.#session
-    const survey = await this.#fetchSurvey()
+    const survey = await this.#fetchSurvey({ ...this.#session, lockTimeoutMs: LOCK_TIMEOUT_MS }).catch(
+      (error: unknown) => (error instanceof LockTimeoutError ? null : Promise.reject(error)),
+    )
+    context.setWarning(
+      'the check',
+      survey
+        ? null
+        : 'A table has an exclusive lock. Changes continue, but the check for gaps waits until it is released',
+    )
+    if (survey === null) return
     await this.#review(survey, queuedLsn)
     const addable = this.#findAddable(survey)
     if (addable.length === 0) return context.setWarning('new tables', null)
@@ -111,8 +124,8 @@ export class Coverage {
     return isMissing()
   }
 
-  async #fetchSurvey(): Promise<Survey> {
-    const survey = await fetchSurvey(this.#session)
+  async #fetchSurvey(scope: Scope = this.#session): Promise<Survey> {
+    const survey = await fetchSurvey(scope)
     this.signals.onCatalog(survey.tables)
     return survey
   }

@@ -77,7 +77,7 @@ export async function fetchSurvey(scope: Scope): Promise<Survey> {
   const details = await selectCatalog<
     Omit<SurveyedTable, 'memberships'> & { readonly coveredBy: readonly string[] }
   >(
-    scope.sql,
+    scope,
     `SELECT c.oid::int8 AS id, ${listOf(columnsQuery(scope.config, 'c.oid'))} AS columns, ${listOf(LEAVES)} AS leaves,
        ARRAY(SELECT unnest(ARRAY['pg_class ' || oid, 'pg_namespace ' || relnamespace]) FROM pg_class
          WHERE oid = ANY (c.oid || ARRAY(SELECT relid::oid FROM pg_partition_ancestors(c.oid)))) AS "coveredBy",
