@@ -35,7 +35,7 @@ beforeAll(async () => {
 
 afterAll(() => Promise.all(Object.values(servers).map((server) => server.close())))
 
-async function startStage(seed: number, program = MAIN) {
+async function startStage(seed: number, program = MAIN, kinds = Object.keys(servers)) {
   const cluster = await startCluster()
   const client = new Client({ bootstrap: cluster.bootstrap })
   const configs = [
@@ -73,8 +73,8 @@ async function startStage(seed: number, program = MAIN) {
   })
 
   await stage.startWorker(program)
-  const captures = Object.entries(servers).map(
-    ([kind, server]) => new Capture(stage, server, `${kind}${seed}`, new SeededRandom(seed, kind)),
+  const captures = kinds.map(
+    (kind) => new Capture(stage, servers[kind], `${kind}${seed}`, new SeededRandom(seed, kind)),
   )
   const each = (work) => Promise.all(captures.map(work))
   await each((capture) => capture.create())
@@ -137,7 +137,7 @@ async function check(capture, round) {
 
   // The connector's own snapshots may still be changing the topics.
   await vi.waitFor(async () => expect(await capture.verify()).toEqual(await capture.differences()), WAIT)
-  await Promise.all([capture.verify(true), ...TABLES.map(capture.write)])
+  await Promise.all([vi.waitFor(() => capture.verify(true), WAIT), ...TABLES.map(capture.write)])
   await expectNamed(capture, round)
   // It may notice the end of a cause only after a repair has begun.
   await vi.waitFor(async () => {
@@ -164,6 +164,31 @@ it.each(SEEDS)(
   },
   120_000 * ROUNDS,
 )
+
+it('streams beside a locked table of PostgreSQL, and repairs no rows that a filter withholds', async () => {
+  const { stage, each } = await startStage(101, MAIN, ['postgres'])
+  await each(async (capture) => {
+    const { name, server } = capture
+    const session = await server.connect()
+    try {
+      await session.query(`BEGIN; LOCK ${name}.t1`)
+      await expect.poll(() => capture.status(), WAIT).toMatch('exclusive lock')
+      await capture.catchUp()
+    } finally {
+      await session.end()
+    }
+    await expect.poll(() => capture.status(), WAIT).toBe('')
+
+    await capture.sql(`ALTER PUBLICATION ${name} SET TABLE t1 WHERE (id < 50), t2, t3, t4, marks`)
+    await capture.sql('INSERT INTO t1 (id) VALUES (99)')
+    const path = `/connectors/${name}/verification`
+    await stage.worker.call(`POST ${path}`, { repair: true })
+    await expect
+      .poll(() => stage.worker.call(`GET ${path}`), WAIT)
+      .toMatchObject({ body: { state: 'DONE', notes: [expect.stringContaining('row filter')] } })
+    expect(await capture.differences()).toEqual(['t1 missing 99'])
+  })
+}, 240_000)
 
 it('continues the captures of 0.2.0 with the same keys, and without a snapshot or a warning', async () => {
   const directory = temporaryDirectory('sluice-capture-')

@@ -188,6 +188,14 @@ describe('a verification', () => {
   it.each([
     ['has no primary key', (database) => database.define('t', undefined, []), {}],
     ['bad text', (database) => database.silently(() => database.write('t', 4, 'bad', null)), {}],
+    [
+      'got a new gap',
+      (database) => {
+        database.onChunk = ({ after }) =>
+          after && database.ledger.openGap(['db.t'], 'deletes', 'it was swapped')
+      },
+      {},
+    ],
     ['several rows have the same key', () => {}, { 'message.key.columns': 'db.t:body' }],
     [
       'was altered meanwhile',

@@ -6,11 +6,16 @@ import type { TableId } from './filters.ts'
 import type { IncrementalSnapshots } from './incremental-snapshots.ts'
 import type { Ledger } from './ledger.ts'
 
+export interface ListedTable extends TableId {
+  /** The server sends only the changes of the rows that match it. */
+  readonly rowFilter?: string | null
+}
+
 export interface LiveStream<Raw = unknown> {
   readonly snapshots: IncrementalSnapshots<Raw>
   readonly events: EventBuilder
   /** The captured tables. It is called at any time, also while the reader queries the server. */
-  listTables(): Promise<readonly TableId[]>
+  listTables(): Promise<readonly ListedTable[]>
   /** The `source` block of a row that an incremental snapshot would send now. */
   sourceOf(table: TableId): Struct
   /** Makes an idle reader look at `snapshots.next`. */

@@ -56,6 +56,10 @@ export class Repair {
     )
   }
 
+  get hasDeletes(): boolean {
+    return this.#surplus.size > 0
+  }
+
   add(finding: Finding): void {
     if (finding.kind === 'surplus') {
       if (this.#surplus.size < repairLimits.keyCount) this.#surplus.set(finding.key, finding)

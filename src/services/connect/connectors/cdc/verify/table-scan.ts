@@ -5,6 +5,7 @@ import { pause } from '../../../../../runtime/waiting.ts'
 import { type Data, DataError, type SourceRecord } from '../../../api/index.ts'
 import type { TableId } from '../common/filters.ts'
 import type { Chunk } from '../common/incremental-snapshots.ts'
+import type { ListedTable } from '../common/live-stream.ts'
 import { type CapturedTable, type Row, UNCHANGED } from '../common/table.ts'
 import { columnsOf, hashesOf, imageOf, rowOf, shapeOf } from './row-image.ts'
 import type { VerifyContext } from './verify-context.ts'
@@ -91,7 +92,9 @@ async function findPlaceholders(
 }
 
 /** It uses the table's first row, or one of zeros. Throws if the table cannot be compared. */
-export async function profileTable(verify: VerifyContext, id: TableId): Promise<TableProfile> {
+export async function profileTable(verify: VerifyContext, id: ListedTable): Promise<TableProfile> {
+  // A repair would send the rows that the filter withholds.
+  if (id.rowFilter) throw new Error('its publication has a row filter')
   const { stream, codec, config } = verify
   const {
     table,

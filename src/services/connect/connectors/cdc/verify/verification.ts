@@ -8,6 +8,7 @@ import {
   unrepairedCount,
 } from '../../../../../formats/connector-verification.ts'
 import { qualifiedName, type TableId } from '../common/filters.ts'
+import type { ListedTable } from '../common/live-stream.ts'
 import { Comparison, type ComparisonListener, type Finding } from './comparison.ts'
 import { Repair } from './repair.ts'
 import { profileTable, readChunk, type TableProfile } from './table-scan.ts'
@@ -54,6 +55,21 @@ class Tally implements ComparisonListener {
   }
 }
 
+/** If a table was swapped during its scan, rows of the new one look surplus. */
+async function requireNoNewGap(
+  verify: VerifyContext,
+  profiles: readonly TableProfile[],
+  gapIds: readonly (number | undefined)[],
+): Promise<void> {
+  // After this, the reader checks the catalog before its next chunk.
+  await verify.stream.listTables()
+  for (const [index, { table }] of profiles.entries()) {
+    await readChunk(verify, table.description)
+    if (![undefined, gapIds[index]].includes(verify.ledger.gapIdOf(table.name)))
+      throw new Error(`${table.name} got a new gap meanwhile`)
+  }
+}
+
 /** A repair counts only once a further comparison has confirmed it, because the error policy may skip its events. */
 async function verifyTopic(
   verify: VerifyContext,
@@ -80,6 +96,9 @@ async function verifyTopic(
         if (isFirst) tally.onFinding(finding)
       },
     })
+    // The last repair may have opened a gap itself, by writing a key of a new type.
+    await verify.gate.hold(verify.signal)
+    const knownGapIds = names.map((name) => ledger.gapIdOf(name))
     await comparison.run()
 
     const repaired = Math.max(0, unrepairedCount(tally.own) - remaining)
@@ -90,12 +109,13 @@ async function verifyTopic(
         verify,
         `${topic} still differs after its repair. Look at the connector's status and log`,
       )
+    if (repair?.hasDeletes) await requireNoNewGap(verify, profiles, knownGapIds)
     if (!(await repair?.run(comparison.tail))) return
   }
   for (const [index, name] of names.entries()) ledger.closeGap(name, gapIds[index], 'deletes')
 }
 
-async function listTables({ stream, request, context }: VerifyContext): Promise<readonly TableId[]> {
+async function listTables({ stream, request, context }: VerifyContext): Promise<readonly ListedTable[]> {
   const isOutbox = Object.entries(context.properties).some(
     ([name, value]) => /^transforms\..*\.type$/.test(name) && /\bEventRouter\b/.test(value),
   )
