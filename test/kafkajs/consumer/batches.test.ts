@@ -344,7 +344,7 @@ describe.concurrent('unlike kafkajs, a consumer', () => {
       await awaitEvent('STOP')
       return committed(stage, topic)
     })
-    expect(results).toEqual({ kafkajs: [-1], replacement: [-1] })
+    expect(results).toEqual({ kafkajs: [null], replacement: [null] })
   })
 
   it("executes a handler's commitOffsets while it stops", async () => {
