@@ -75,6 +75,14 @@ describe('a verification', () => {
     expect([ts_ms > insert.value.ts_ms, ts_us / 1e3, Math.round(ts_ns / 1e6)]).toEqual([true, ts_ms, ts_ms])
   })
 
+  it('sends only a tombstone for a flat row from before deletes were marked', async () => {
+    await using capture = await startCapture({ transforms: 'flat', ...FLAT })
+    await capture.configure(flat('rewrite-with-tombstone'))
+    capture.database.tables.get('t').rows.delete(2)
+    await capture.verify({ repair: true })
+    expect((await capture.events()).slice(4).map(briefOf)).toEqual(['2 null'])
+  })
+
   it('leaves out the keys that change meanwhile', async () => {
     await using capture = await startCapture({ 'producer.override.linger.ms': 1_000 })
     const { database } = capture
