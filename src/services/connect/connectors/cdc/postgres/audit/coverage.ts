@@ -61,8 +61,10 @@ export class Coverage {
   /** Every change before `queuedLsn` has been queued. */
   async check(queuedLsn: bigint): Promise<void> {
     const { context } = this.#session
-    const survey = await this.#fetchSurvey({ ...this.#session, lockTimeoutMs: LOCK_TIMEOUT_MS }).catch(
-      (error: unknown) => (error instanceof LockTimeoutError ? null : Promise.reject(error)),
+    // The first check must not be skipped, because the start opens its gaps in the tables that it finds.
+    const limit = this.captured.length > 0 && { lockTimeoutMs: LOCK_TIMEOUT_MS }
+    const survey = await this.#fetchSurvey({ ...this.#session, ...limit }).catch((error: unknown) =>
+      error instanceof LockTimeoutError ? null : Promise.reject(error),
     )
     context.setWarning(
       'the check',
