@@ -171,7 +171,7 @@ it('streams beside a locked table of PostgreSQL, and repairs no rows that a filt
     const { name, server } = capture
     const session = await server.connect()
     try {
-      await session.query(`BEGIN; LOCK ${name}.t1`)
+      await session.sql(`BEGIN; LOCK ${name}.t1`)
       await expect.poll(() => capture.status(), WAIT).toMatch('exclusive lock')
       await capture.catchUp()
     } finally {

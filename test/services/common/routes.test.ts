@@ -192,6 +192,12 @@ describe('the OpenAPI document', () => {
       if (status !== 200) failed.push(name)
     }
     // The console's tests of Connect, SQL and backups have such objects.
-    expect(failed.sort()).toEqual(['backup/points', 'connector', 'connector/offsets', 'sql/query'])
+    expect(failed.sort()).toEqual([
+      'backup/points',
+      'connector',
+      'connector/offsets',
+      'connector/verification',
+      'sql/query',
+    ])
   })
 })
