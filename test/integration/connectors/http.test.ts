@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { expect, it, onTestFinished } from 'vitest'
-import { Client } from '../../../src/client/index.ts'
+import { Client, headerText } from '../../../src/client/index.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { eventually, startWorker } from '../../services/connect/support.ts'
 import { readTopics } from './cdc-support.ts'
@@ -78,7 +78,7 @@ it('reports each response, and each record that it skips', async () => {
   const reports = async () =>
     Object.values(await readTopics(client, /^out-/))
       .flat()
-      .map((one) => `${one.topic} ${one.header('input_record_offset')} ${one.value}`)
+      .map((one) => `${one.topic} ${headerText(one, 'input_record_offset')} ${one.value}`)
       .sort()
   await expect
     .poll(reports, { timeout: 60_000 })
