@@ -1,41 +1,11 @@
 /** Every converter returns exactly the values that it was given, and the registry converters map schemas as Confluent's do. */
 import avsc from 'avsc'
 import protobuf from 'protobufjs'
-import { afterAll, describe, expect, it } from 'vitest'
-import {
-  Decimal,
-  logicalTypeOf,
-  parseConfig,
-  schemas,
-  Timestamp,
-} from '../../../src/services/connect/api/index.ts'
+import { describe, expect, it } from 'vitest'
+import { Decimal, logicalTypeOf, schemas, Timestamp } from '../../../src/services/connect/api/index.ts'
 import { Plugins } from '../../../src/services/connect/plugins/plugins.ts'
-import { startRegistry } from '../../../src/services/registry/registry.ts'
-import { startVirtual } from '../virtual.ts'
+import { open, registry } from './converters-support.ts'
 import { struct } from './values.ts'
-
-const virtual = await startVirtual()
-const registry = await virtual.start(startRegistry)
-afterAll(() => virtual[Symbol.asyncDispose]())
-
-/** Lets time pass only for a result that is not ready at once. */
-const settled = (result) => (result instanceof Promise ? virtual.run(result) : result)
-
-async function open(name, own = {}, isKey = false) {
-  const plugin = await new Plugins().load('converter', name)
-  const properties = { 'schema.registry.url': registry.url, ...own }
-  const { clock, http } = virtual.world
-  const converter = await plugin.create(parseConfig(plugin.config, properties), {
-    isKey,
-    properties,
-    clock,
-    http,
-  })
-  return {
-    serialize: (...given) => settled(converter.serialize(...given)),
-    deserialize: (...given) => settled(converter.deserialize(...given)),
-  }
-}
 
 const columns = {
   id: [schemas.int64(), 9_223_372_036_854_775_807n],
@@ -134,43 +104,6 @@ describe('the registry converters', () => {
     expect(await subjects()).not.toContain(subject)
     await (await open('Avro', configs, isKey)).serialize('k', named, { n: 1 })
     expect(await subjects()).toContain(subject)
-  })
-
-  describe.each([
-    ['Avro', (text) => text.replace('"int"', '{"type":"int","connect.default":0},"default":0')],
-    ['Protobuf', (text) => text.replace('message', 'option java_outer_classname = "Keys";\nmessage')],
-    ['JsonSchema', (text) => text.replace('"integer"', '"integer","description":"The id"')],
-  ])("with another converter's key schema in %s", (format, annotate) => {
-    async function keysOf(topic, theirs, ours, configs = {}) {
-      const first = await (await open(format, {}, true)).serialize(`${topic}-model`, ...theirs)
-      const { schema, schemaType } = (await registry.call(`GET /subjects/${topic}-model-key/versions/1`)).body
-      await registry.call(`PUT /config/${topic}-key`, { compatibility: 'NONE' })
-      const { id } = (
-        await registry.call(`POST /subjects/${topic}-key/versions`, { schema: annotate(schema), schemaType })
-      ).body
-      expect(id).toBeGreaterThan(first.readInt32BE(1))
-      first.writeInt32BE(id, 1)
-      return [first, await (await open(format, configs, true)).serialize(topic, ...ours)]
-    }
-    const key = [named, { n: 7 }]
-
-    it.each(['true', 'false'])('keep its bytes, with auto.register.schemas=%s', async (register) => {
-      const [theirs, ours] = await keysOf(`same${format}${register}`, key, key, {
-        'auto.register.schemas': register,
-      })
-      expect(ours).toEqual(theirs)
-    })
-
-    it.each([
-      ['name', { m: schemas.int32() }, { m: 7 }],
-      ['type', { n: schemas.int64() }, { n: 7n }],
-    ])('do not use it for a field of another %s', async (what, fields, value) => {
-      const [theirs, ours] = await keysOf(`${what}${format}`, key, [
-        struct(fields, { name: named.name }),
-        value,
-      ])
-      expect(ours.readInt32BE(1)).not.toBe(theirs.readInt32BE(1))
-    })
   })
 
   it('use the latest version only if they may not register', async () => {
