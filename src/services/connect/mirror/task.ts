@@ -98,8 +98,10 @@ export class MirrorTask implements SourceTask {
   readonly #pages: PageTopic
   /** By the name of the source partition. */
   readonly #copies = new Map<string, Copy>()
-  /** The positions that each poll has changed, until it has committed. */
-  readonly #positions = new Map<readonly SourceRecord[], Map<Copy, Position>>()
+  /** The positions that each poll has changed. In a Map, V8's discarded tables would keep the records until a full collection. */
+  readonly #positions = new WeakMap<readonly SourceRecord[], Map<Copy, Position>>()
+  /** The positions of the polls that have not committed. */
+  #uncommitted: Map<Copy, Position>[] = []
   readonly #retries = new Map<Copy, Retry>()
   #hasPolled = false
   #nextPollMs = 0
@@ -162,6 +164,7 @@ export class MirrorTask implements SourceTask {
       )
     }
     this.#positions.set(records, positions)
+    this.#uncommitted.push(positions)
     return records
   }
 
@@ -189,13 +192,14 @@ export class MirrorTask implements SourceTask {
   }
 
   onAcknowledged(records: readonly SourceRecord[]): void {
-    for (const [copy, { offset }] of this.#positions.get(records) ?? []) {
+    const positions = this.#positions.get(records)
+    for (const [copy, { offset }] of positions ?? []) {
       // After a halt, the position that the partition has been stopped at is committed too.
       if (offset > copy.committed && this.#isAssigned(copy))
         Object.assign(copy, { isHalted: false, failures: 0 })
       copy.committed = offset
     }
-    this.#positions.delete(records)
+    this.#uncommitted = this.#uncommitted.filter((one) => one !== positions)
   }
 
   describe(record: SourceRecord): string {
@@ -207,7 +211,7 @@ export class MirrorTask implements SourceTask {
     const record = refused as CopiedRecord
     const { copy, offset } = record
     const position = { offset, leaderEpoch: -1 }
-    for (const positions of this.#positions.values())
+    for (const positions of this.#uncommitted)
       if ((positions.get(copy)?.offset ?? -1) > offset) positions.set(copy, position)
     copy.polled = offset
 
