@@ -96,7 +96,7 @@ export class SourceBatch {
 
     const parts: Part[] = []
     let part: Part | null = null
-    // The loops over records count, because `entries()` allocates about 150 bytes for each.
+    // An index loop, because `entries()` allocates for every record.
     for (let index = 0; index < this.encoded.length; index++) {
       const record = this.encoded[index] ?? null
       if (record === null) {

@@ -43,7 +43,7 @@ async function execute(
     return earlier.state === 'RUNNING' ? await publish('FAILED', INTERRUPTED) : undefined
 
   await publish('RUNNING')
-  // The last report shows whether reports can be written.
+  // A failed progress report is ignored, because the final one reports its own failure.
   const progress = repeat(
     context.clock,
     PROGRESS_INTERVAL_MS,

@@ -119,7 +119,7 @@ export class Audit {
     this.#scope.host.ledger.openGap(affected.map(qualifiedName), 'deletes', reason)
   }
 
-  /** The stream has described a table anew. The catalog may hide it. */
+  /** The binlog has a new table map. Without a grant, the catalog does not list its table. */
   onTableMap(id: TableId, hasNewKey: boolean): void {
     if (hasNewKey) this.#openGap(id, 'deletes', 'its key has changed')
     if (this.#surveyed.get(qualifiedName(id))?.access !== 'all') this.surveySoon()
