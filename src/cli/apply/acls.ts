@@ -162,15 +162,17 @@ function stepOf(action: Change['action'], acls: readonly Acl[], run: Step['run']
   return changes.length === 0 ? [] : [{ changes, run }]
 }
 
-async function planAcls(entries: FileValue, { cluster, flags, lockout }: Planning): Promise<Step[]> {
+async function planAcls(entries: FileValue, { cluster, lockout, prunesUser }: Planning): Promise<Step[]> {
   const before = await fetchAcls(cluster)
   const existing = byKey(before)
   const wanted = byKey(entries.each((source) => readEntry(source, existing)).flat())
   const added = [...wanted].flatMap(([key, acl]) => (existing.has(key) ? [] : [acl]))
-  const removed = flags.prune ? before.filter((acl) => !wanted.has(keyOf(acl))) : []
+  const isRemoved = (acl: Acl): boolean =>
+    !wanted.has(keyOf(acl)) && prunesUser(/^User:(.*)/s.exec(acl.principal)?.[1] ?? null)
+  const removed = before.filter(isRemoved)
   if (added.length + removed.length === 0) return []
 
-  const kept = flags.prune ? before.filter((acl) => wanted.has(keyOf(acl))) : before
+  const kept = before.filter((acl) => !isRemoved(acl))
   const problem = await lockout.aclProblem(before, [...kept, ...added])
   if (problem !== null) entries.report(problem)
   if (Math.max(added.length, removed.length) > aclLimits.aclsPerRequestMax)

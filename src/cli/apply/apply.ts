@@ -1,5 +1,5 @@
 /**
- * `sluice apply`: plans the difference between a file and the cluster, has the brokers validate it, and executes it.
+ * `sluice apply`: plans the difference between the files and the cluster, has the brokers validate it, and executes it.
  *
  * Kafka has no transaction over admin calls. So every mistake that can be found is found before the first change, and
  * deletions come last: a run that fails half way has deleted nothing before the rest of the file was in place.
@@ -8,22 +8,33 @@ import { ClientError } from '../../client/index.ts'
 import type { Cluster } from '../../client/internal.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import { type CliContext, describeError } from '../context.ts'
-import { countOf, printRows, warn } from '../output.ts'
-import { ClusterFile } from './cluster-file.ts'
+import { countOf, escapeControls, printRows, warn } from '../output.ts'
+import { readClusterFiles } from './cluster-file.ts'
+import { readDeclarations } from './declarations.ts'
+import { findClusterFiles } from './file-paths.ts'
 import { Lockout, type Login } from './lockout.ts'
-import { type ApplyFlags, type Planning, SECTION_NAMES, type Step } from './section.ts'
+import { Mistakes } from './mistakes.ts'
+import type { ApplyFlags, Change, Planning, Step } from './section.ts'
 import { sections } from './sections.ts'
 
 const COLUMNS = ['action', 'kind', 'name', 'detail']
 
-function deletedTopicOf({ changes }: Step): string | undefined {
-  return changes.find(({ action, kind }) => action === 'delete' && kind === 'topic')?.name
+/** A file cannot bring back records, versions or a stored secret, so each of these deletions needs its name in a flag. */
+const CONFIRMING_FLAGS = new Map<Change['kind'], 'deleteTopic' | 'deleteSubject' | 'deleteConnector'>([
+  ['topic', 'deleteTopic'],
+  ['subject', 'deleteSubject'],
+  ['connector', 'deleteConnector'],
+])
+
+function deletionOf({ changes }: Step): Change | undefined {
+  return changes.find(({ action }) => action === 'delete')
 }
 
 /** What is hardest to undo runs last. */
 function phaseOf(step: Step): number {
-  if (deletedTopicOf(step) !== undefined) return 2
-  return step.changes.some(({ action }) => action === 'delete') ? 1 : 0
+  const deletion = deletionOf(step)
+  if (deletion === undefined) return 0
+  return deletion.kind === 'topic' ? 2 : 1
 }
 
 function countChanges(steps: Iterable<Step>): number {
@@ -37,42 +48,55 @@ async function validate({ validation }: Step): Promise<void> {
   })
 }
 
-async function plan(file: ClusterFile, planning: Planning): Promise<Step[]> {
-  const root = file.root()
-  const fields = root.attempt(() => root.fields(SECTION_NAMES))
-  if (fields !== undefined && Object.keys(fields).length === 0)
-    root.report(`the file needs one of ${SECTION_NAMES.join(', ')}`)
-  if (fields !== undefined && planning.flags.prune && !file.hasExplicitEnd)
-    root.report(
-      '--prune needs to know that the file is complete; if it is, end it with a line of three dots: ...',
-    )
-  file.throwIfMistaken()
+async function plan(planning: Omit<Planning, 'prunesUser'>): Promise<Step[]> {
+  const { terminal, flags } = planning
+  const isPruning = flags.prune === true
+  const mistakes = new Mistakes()
+  const files = await readClusterFiles(terminal, findClusterFiles(terminal, flags.file, isPruning), mistakes)
+  const declarations = readDeclarations(files, flags)
+  mistakes.throwIfAny()
 
   let steps: Step[] = []
-  for (const name of SECTION_NAMES) {
-    const entries = fields?.[name]
-    if (entries !== undefined) steps = steps.concat(await sections[name].plan(entries, planning))
+  for (const [name, { entries, users }] of declarations) {
+    if (isPruning && users !== null)
+      warn(
+        terminal,
+        `a KafkaUser prunes only what is its own; to delete all other ${name}, add a file with "${name}: []"`,
+      )
+    const prunesUser = (user: string | null): boolean =>
+      isPruning && (users === null || (user !== null && users.has(user)))
+    steps = steps.concat(await sections[name].plan(entries, { ...planning, prunesUser }))
   }
   for (const step of steps) await validate(step)
-  file.throwIfMistaken()
+  mistakes.throwIfAny()
 
   return steps.sort((a, b) => phaseOf(a) - phaseOf(b))
 }
 
-/** Leaves out the deletions of the topics that neither a flag nor a person confirms. */
+/** Leaves out the guarded deletions that neither a flag nor a person confirms. */
 async function confirmed(terminal: Terminal, flags: ApplyFlags, steps: readonly Step[]): Promise<Step[]> {
   // With its output captured, the command runs in a script, even if that script has a terminal.
   const ask =
     flags.execute && flags.output === 'table' && terminal.outputIsTerminal ? terminal.readLine : undefined
+  const mayDelete = async ({ kind, name }: Change): Promise<boolean> => {
+    const flag = CONFIRMING_FLAGS.get(kind)
+    if (flag === undefined || flags[flag]?.includes(name)) return true
+    const object = kind === 'topic' ? 'it' : `this ${kind}`
+    if (
+      (await ask?.(`Type ${escapeControls(name)} to delete ${object}, or nothing to keep it: `))?.trim() ===
+      name
+    )
+      return true
+
+    const loss = kind === 'topic' ? ' with its records' : ''
+    warn(terminal, `${kind} ${name} is kept; to delete it${loss}, add --delete-${kind} ${name}`)
+    return false
+  }
+
   const result: Step[] = []
   for (const step of steps) {
-    const topic = deletedTopicOf(step)
-    const isConfirmed =
-      topic === undefined ||
-      flags.deleteTopic?.includes(topic) ||
-      (await ask?.(`Type ${topic} to delete it, or nothing to keep it: `))?.trim() === topic
-    if (isConfirmed) result.push(step)
-    else warn(terminal, `topic ${topic} is kept; to delete it with its records, add --delete-topic ${topic}`)
+    const deletion = deletionOf(step)
+    if (deletion === undefined || (await mayDelete(deletion))) result.push(step)
   }
   return result
 }
@@ -95,17 +119,17 @@ function summaryOf(flags: ApplyFlags, steps: readonly Step[], done: ReadonlySet<
   return 'Nothing was changed. To execute this plan, repeat the command with --execute.'
 }
 
-export async function applyFile(
+export async function applyFiles(
   context: CliContext,
   cluster: Cluster,
   login: Login,
   flags: ApplyFlags,
 ): Promise<void> {
   const { terminal } = context
-  if (flags.deleteTopic !== undefined && !flags.prune) throw new Error('--delete-topic needs --prune')
+  for (const [kind, flag] of CONFIRMING_FLAGS)
+    if (flags[flag] !== undefined && !flags.prune) throw new Error(`--delete-${kind} needs --prune`)
 
-  const file = await ClusterFile.read(terminal, flags.file)
-  const steps = await plan(file, {
+  const steps = await plan({
     ...context,
     cluster,
     flags,

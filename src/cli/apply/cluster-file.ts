@@ -1,4 +1,4 @@
-/** Parses a cluster file, and collects its mistakes with their lines. JSON is read as the subset of YAML that it is. */
+/** Parses cluster files into values that know their lines. JSON is read as the subset of YAML that it is. */
 import {
   type Document,
   isAlias,
@@ -7,18 +7,26 @@ import {
   isScalar,
   isSeq,
   LineCounter,
-  parseDocument,
+  parseAllDocuments,
   visit,
 } from 'yaml'
 import { messageOf } from '../../common/errors.ts'
 import { decodeProperties } from '../../common/properties.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
+import { blankComments } from '../../serde/schema-text.ts'
 import { readSource } from '../context.ts'
-import { countOf } from '../output.ts'
-import { FileValue, type Path } from './file-value.ts'
+import { FileValue, type Origin, type Path } from './file-value.ts'
+import type { Mistakes } from './mistakes.ts'
+
+export interface ClusterFile {
+  /** One for each document that is not empty. */
+  readonly roots: readonly FileValue[]
+  /** YAML stays valid when it is cut off between two entries, unless it has to end with a marker or a brace. */
+  readonly hasExplicitEnd: boolean
+}
 
 const FILE_BYTES_MAX = 32 * 1_024 ** 2
-const MISTAKES_SHOWN_MAX = 20
+const TOTAL_LENGTH_MAX = 2 * FILE_BYTES_MAX
 /** The parser's default of 100 is too low for topics that share their configs. */
 const ALIASES_MAX = 100_000
 
@@ -63,84 +71,103 @@ function syntaxProblemOf(document: Document.Parsed): { offset: number; message: 
 
   const [error] = [...document.errors, ...document.warnings]
   if (error === undefined) return null
-  const message =
-    error.code === 'MULTIPLE_DOCS'
-      ? 'a second document starts here; merge the two'
-      : error.message.replace(/\b: .*/s, '')
-  return { offset: error.pos[0], message }
+  return { offset: error.pos[0], message: error.message.replace(/\b: .*/s, '') }
 }
 
-export class ClusterFile {
-  readonly #name: string
-  readonly #lines = new LineCounter()
-  readonly #document: Document.Parsed
-  readonly #mistakes: { readonly line: number; readonly message: string }[] = []
-
-  static async read(terminal: Terminal, path: string): Promise<ClusterFile> {
-    const name = path === '-' ? 'standard input' : path
-    return new ClusterFile(name, await readText(terminal, path, name))
+/** Leaves YAML as it is, where `//` can be part of a value without quotes. */
+function withoutJsonComments(text: string): string {
+  if (!/^\s*[{/]/.test(text)) return text
+  try {
+    const blanked = blankComments(text)
+    JSON.parse(blanked.replace(/,(?=\s*[\]}])/g, ''))
+    return blanked
+  } catch {
+    // The YAML parser reports the mistake, if there is one.
+    return text
   }
+}
 
-  private constructor(name: string, text: string) {
-    this.#name = name
-    this.#document = parseDocument(text, {
-      // Every scalar stays text, so 007, no and 9223372036854775807 arrive as they were written.
-      schema: 'failsafe',
-      customTags: ['null'],
-      merge: true,
-      lineCounter: this.#lines,
-      prettyErrors: false,
-    })
+/** A value behind an alias has the offset of the alias. */
+function offsetOf(document: Document.Parsed, path: Path): number {
+  let node: unknown = document.contents
+  let offset = isNode(node) ? node.range?.[0] : 0
+  for (const key of path) {
+    const pair = isMap(node)
+      ? node.items.find((item) => isScalar(item.key) && item.key.value === key)
+      : undefined
+    node = isSeq(node) ? node.items[Number(key)] : pair?.value
+    const start = pair?.key ?? node
+    if (isNode(start)) offset = start.range?.[0]
+  }
+  return offset ?? 0
+}
 
-    const problem = syntaxProblemOf(this.#document)
-    if (problem === null) return
+function hasExplicitEnd(documents: readonly Document.Parsed[]): boolean {
+  const last = documents.at(-1)
+  return (
+    last?.directives.docEnd ||
+    (documents.length === 1 && isMap(last?.contents) && last.contents.flow === true)
+  )
+}
 
-    const { line } = this.#lines.linePos(problem.offset)
+/** Null after a mistake. */
+function parseFile(name: string, text: string, mistakes: Mistakes): ClusterFile | null {
+  const lineCounter = new LineCounter()
+  const lineAt = (offset: number): number => Math.max(1, lineCounter.linePos(offset).line)
+  const documents: Document.Parsed[] = parseAllDocuments(text, {
+    // Every scalar stays text, so 007, no and 9223372036854775807 arrive as they were written.
+    schema: 'failsafe',
+    customTags: ['null'],
+    merge: true,
+    lineCounter,
+    prettyErrors: false,
+  })
+
+  const [problem] = documents.flatMap((document) => syntaxProblemOf(document) ?? [])
+  if (problem !== undefined) {
+    const line = lineAt(problem.offset)
     const lineText = text.split('\n')[line - 1] ?? ''
     const advice = SYNTAX_ADVICE.find(([pattern]) => pattern.test(lineText))?.[1]
-    this.#mistakes.push({ line, message: advice ?? problem.message })
-    this.throwIfMistaken()
+    mistakes.add(name, line, advice ?? problem.message)
+    return null
   }
 
-  /** YAML stays valid when it is cut off between two entries, unless it has to end with a marker or a brace. */
-  get hasExplicitEnd(): boolean {
-    const { contents, directives } = this.#document
-    return directives.docEnd || (isMap(contents) && contents.flow === true)
-  }
-
-  root(): FileValue {
-    const report = (path: Path, message: string): void => {
-      this.#mistakes.push({ line: this.#lineOf(path), message })
+  const rootOf = (document: Document.Parsed): FileValue => {
+    const origin: Origin = {
+      directory: /^.*[/\\]/s.exec(name)?.[0] ?? './',
+      placeOf: (path) => `${name}:${lineAt(offsetOf(document, path))}`,
+      report: (path, message) => mistakes.add(name, lineAt(offsetOf(document, path)), message),
     }
+    return new FileValue(document.toJS({ mapAsMap: true, maxAliasCount: ALIASES_MAX }), [], origin)
+  }
+  // Templates leave empty documents behind. An empty file is what a failed generator leaves.
+  const roots = documents.map(rootOf).filter(({ isEmpty }) => !isEmpty)
+  if (roots.length > 0) return { roots, hasExplicitEnd: hasExplicitEnd(documents) }
+
+  mistakes.add(name, 1, 'the file is empty, but must be keys with values, written as "key: value"')
+  return null
+}
+
+/** Leaves out the files whose mistakes it reports. */
+export async function readClusterFiles(
+  terminal: Terminal,
+  paths: readonly string[],
+  mistakes: Mistakes,
+): Promise<ClusterFile[]> {
+  const files: ClusterFile[] = []
+  let totalLength = 0
+  for (const path of paths) {
+    const name = path === '-' ? 'standard input' : path
+    const text = await readText(terminal, path, name)
+    totalLength += text.length
+    if (totalLength > TOTAL_LENGTH_MAX) throw new Error('the files have more than 64 MiB together')
+
     try {
-      return new FileValue(this.#document.toJS({ mapAsMap: true, maxAliasCount: ALIASES_MAX }), [], report)
+      const file = parseFile(name, withoutJsonComments(text), mistakes)
+      if (file !== null) files.push(file)
     } catch (error) {
-      throw new Error(`${this.#name}: ${messageOf(error)}`)
+      throw new Error(`${name}: ${messageOf(error)}`)
     }
   }
-
-  throwIfMistaken(): void {
-    if (this.#mistakes.length === 0) return
-    const lines = this.#mistakes
-      .sort((a, b) => a.line - b.line)
-      .slice(0, MISTAKES_SHOWN_MAX)
-      .map(({ line, message }) => `${this.#name}:${line}: ${message}`)
-    const headline = `found ${countOf(this.#mistakes.length, 'mistake')}, and changed nothing`
-    throw new Error([headline, ...lines].join('\n'))
-  }
-
-  /** A value behind an alias has the line of the alias. */
-  #lineOf(path: Path): number {
-    let node: unknown = this.#document.contents
-    let offset = isNode(node) ? node.range?.[0] : 0
-    for (const key of path) {
-      const pair = isMap(node)
-        ? node.items.find((item) => isScalar(item.key) && item.key.value === key)
-        : undefined
-      node = isSeq(node) ? node.items[Number(key)] : pair?.value
-      const start = pair?.key ?? node
-      if (isNode(start)) offset = start.range?.[0]
-    }
-    return Math.max(1, this.#lines.linePos(offset ?? 0).line)
-  }
+  return files
 }

@@ -2,9 +2,8 @@
 import { Document, isScalar, visit } from 'yaml'
 import { ClientError } from '../../client/index.ts'
 import type { Cluster } from '../../client/internal.ts'
-import type { Terminal } from '../../runtime/terminal.ts'
 import { escapeControls, jsonText } from '../output.ts'
-import { type ExportFlags, SECTION_NAMES, type SectionName } from './section.ts'
+import { BROKER_SECTION_NAMES, type Exporting, SECTION_NAMES, type SectionName } from './section.ts'
 import { sections } from './sections.ts'
 
 function yamlText(content: object): string {
@@ -26,15 +25,17 @@ function yamlText(content: object): string {
 
 /** Prints nothing unless every section was read, because --prune would take a partial file at its word. */
 export async function exportCluster(
-  terminal: Terminal,
+  exporting: Exporting,
   cluster: Cluster,
   chosen: readonly SectionName[],
-  flags: ExportFlags,
 ): Promise<void> {
+  const { terminal, flags } = exporting
+  const names =
+    chosen.length === 0 ? BROKER_SECTION_NAMES : SECTION_NAMES.filter((name) => chosen.includes(name))
   const content: Partial<Record<SectionName, object[]>> = {}
-  for (const name of SECTION_NAMES.filter((one) => chosen.length === 0 || chosen.includes(one))) {
+  for (const name of names) {
     try {
-      content[name] = await sections[name].export(cluster)
+      content[name] = await sections[name].export(cluster, exporting)
     } catch (error) {
       const hasNoAuthorizer = error instanceof ClientError && error.code === 'SECURITY_DISABLED'
       if (!hasNoAuthorizer || chosen.includes(name)) throw error

@@ -4,17 +4,23 @@ import { closestName } from '../../common/options.ts'
 
 export type Path = readonly (string | number)[]
 
-type Report = (path: Path, message: string) => void
+/** The document that a value is in. */
+export interface Origin {
+  /** Of the file, with a slash at its end. */
+  readonly directory: string
+  placeOf(path: Path): string
+  report(path: Path, message: string): void
+}
 
 /** Word processors and web pages put these into copied text. In a name they would match no client, without an error. */
 const TYPOGRAPHY = /^[\p{Pi}\p{Pf}\p{Zs}„]|[\p{Pi}\p{Pf}\p{Zs}]$|\p{Cf}/u
 
 class Mistake extends Error {
-  readonly path: Path
+  readonly value: FileValue
 
-  constructor(path: Path, message: string) {
+  constructor(value: FileValue, message: string) {
     super(message)
-    this.path = path
+    this.value = value
   }
 }
 
@@ -26,12 +32,12 @@ export function suggestionFor(name: string, known: readonly string[]): string | 
 export class FileValue {
   readonly #data: unknown
   readonly #path: Path
-  readonly #report: Report
+  readonly #origin: Origin
 
-  constructor(data: unknown, path: Path, report: Report) {
+  constructor(data: unknown, path: Path, origin: Origin) {
     this.#data = data
     this.#path = path
-    this.#report = report
+    this.#origin = origin
   }
 
   get #label(): string {
@@ -40,13 +46,49 @@ export class FileValue {
     return key === this.#path.at(-1) ? key : `an entry of ${key}`
   }
 
+  /** As `FILE:LINE`. */
+  get place(): string {
+    return this.#origin.placeOf(this.#path)
+  }
+
+  get isMap(): boolean {
+    return this.#data instanceof Map
+  }
+
+  get isEmpty(): boolean {
+    return this.#data === null
+  }
+
+  /** A map at this value's place, for translating another notation. A field that is a `FileValue` keeps its own place. */
+  withFields(fields: Readonly<Record<string, FileValue | string | undefined>>): FileValue {
+    const pairs = Object.entries(fields).filter(([, value]) => value !== undefined)
+    return new FileValue(new Map(pairs), this.#path, this.#origin)
+  }
+
+  /** A list at this value's place. Its items may be in other files. */
+  withItems(items: readonly FileValue[]): FileValue {
+    return new FileValue(items, this.#path, this.#origin)
+  }
+
+  /** A text that the user has not written, so each of its mistakes ends with the `explanation`. */
+  withText(text: string, explanation: string): FileValue {
+    const report = (_: Path, message: string): void => this.report(`${message}; ${explanation}`)
+    return new FileValue(text, this.#path, { ...this.#origin, report })
+  }
+
   report(message: string): void {
-    this.#report(this.#path, message)
+    this.#origin.report(this.#path, message)
+  }
+
+  /** An error of `fail` is reported at the value that failed. */
+  reportError(error: unknown): void {
+    const value = error instanceof Mistake ? error.value : this
+    value.report(messageOf(error))
   }
 
   /** Abandons the enclosing `attempt`. */
   fail(message: string): never {
-    throw new Mistake(this.#path, message)
+    throw new Mistake(this, message)
   }
 
   /** Reports what `read` throws and returns undefined, so that one run finds the mistakes of all entries. */
@@ -54,7 +96,7 @@ export class FileValue {
     try {
       return read()
     } catch (error) {
-      this.#report(error instanceof Mistake ? error.path : this.#path, messageOf(error))
+      this.reportError(error)
       return undefined
     }
   }
@@ -82,11 +124,20 @@ export class FileValue {
     return [...this.#data].map(([key, value]) => [String(key), this.#child(value, String(key))])
   }
 
+  get(key: string): FileValue | undefined {
+    return this.pairs().find(([name]) => name === key)?.[1]
+  }
+
+  require(key: string): FileValue {
+    return this.get(key) ?? this.fail(`${this.#label} needs the key ${key}`)
+  }
+
   /** Keys that start with `x-` are ignored, as in a Compose file. They can hold anchors. */
   fields<Name extends string>(names: readonly Name[]): Partial<Record<Name, FileValue>> {
     const pairs = this.pairs().filter(([key]) => !key.startsWith('x-'))
     for (const [key, value] of pairs) {
       if (names.some((name) => name === key)) continue
+      if (/^\/[/*]/.test(key)) value.fail('start a comment with #')
       // What follows is a value, which could be a password.
       if (/[:=]/.test(key)) value.fail('write a colon and a space between a key and its value')
       const advice = suggestionFor(key, names) ?? `expected ${names.join(', ')}`
@@ -104,6 +155,18 @@ export class FileValue {
     const text = this.text()
     if (text === '') this.fail(`${this.#label} is empty`)
     return text
+  }
+
+  /** A relative path starts at the directory of this value's file. */
+  filePath(): string {
+    const path = this.name()
+    return /^([a-z]:)?[/\\]/i.test(path) ? path : this.#origin.directory + path
+  }
+
+  /** Ignores case. */
+  choice<const Choice extends string>(choices: readonly Choice[]): Choice {
+    const text = this.text().toLowerCase()
+    return choices.find((choice) => choice.toLowerCase() === text) ?? this.#expected(choices.join(' or '))
   }
 
   /** The text, with a generator's 6.048e+08 or 6.0 written out. 6.000 stays, because it could mean 6000. */
@@ -136,7 +199,7 @@ export class FileValue {
   }
 
   #child(data: unknown, key: string | number): FileValue {
-    return new FileValue(data, [...this.#path, key], this.#report)
+    return data instanceof FileValue ? data : new FileValue(data, [...this.#path, key], this.#origin)
   }
 
   #expected(what: string): never {
@@ -155,11 +218,12 @@ export function checkNewName(name: string): void {
     )
 }
 
-/** Returns a function that throws when it receives a key for the second time. */
-export function duplicateGuard(): (key: string, message: string) => void {
-  const seen = new Set<string>()
-  return (key, message) => {
-    if (seen.has(key)) throw new Error(message)
-    seen.add(key)
+/** Returns a function that fails, and names both places, when it receives a key for the second time. */
+export function duplicateGuard(): (key: string, source: FileValue, message: string) => void {
+  const seen = new Map<string, FileValue>()
+  return (key, source, message) => {
+    const first = seen.get(key)
+    if (first !== undefined) source.fail(`${message}; the other entry is at ${first.place}`)
+    seen.set(key, source)
   }
 }

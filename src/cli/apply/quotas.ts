@@ -36,7 +36,7 @@ function readQuotas(entries: FileValue): WantedQuotas[] {
     })
     if (parts.length === 0) source.fail(`a quota needs one of ${ENTITY_KEYS.flat().join(', ')}`)
     const entity: QuotaEntity = Object.fromEntries(parts)
-    checkUnique(keyOf(entity), `the quotas of ${entityText(entity)} are listed twice`)
+    checkUnique(keyOf(entity), source, `the quotas of ${entityText(entity)} are listed twice`)
 
     const values = QUOTAS.flatMap(({ flag, key, unit }) => {
       const value = fields[flag]?.parsed(parserOf(unit))
@@ -90,7 +90,7 @@ async function fetchQuotas(cluster: Cluster): Promise<{ entity: QuotaEntity; val
   return quotas.sort((a, b) => (keyOf(a.entity) < keyOf(b.entity) ? -1 : 1))
 }
 
-async function planQuotas(entries: FileValue, { cluster, flags }: Planning): Promise<Step[]> {
+async function planQuotas(entries: FileValue, { cluster, prunesUser }: Planning): Promise<Step[]> {
   const wanted = new Map(readQuotas(entries).map((quotas) => [keyOf(quotas.entity), quotas]))
   const existing = new Map((await fetchQuotas(cluster)).map((quotas) => [keyOf(quotas.entity), quotas]))
 
@@ -98,11 +98,12 @@ async function planQuotas(entries: FileValue, { cluster, flags }: Planning): Pro
     if (!existing.has(key)) quotas.source.attempt(() => checkNewEntity(quotas.entity))
     return planValues(cluster, quotas, existing.get(key)?.values ?? {})
   })
-  if (!flags.prune) return steps
 
-  const removals = [...existing].flatMap(([key, { entity, values }]) =>
-    planRemoval(cluster, entity, values, wanted.get(key)?.values ?? {}),
-  )
+  const removals = [...existing]
+    .filter(([, { entity }]) => prunesUser(entity.clientId === undefined ? (entity.user ?? null) : null))
+    .flatMap(([key, { entity, values }]) =>
+      planRemoval(cluster, entity, values, wanted.get(key)?.values ?? {}),
+    )
   return [...steps, ...removals]
 }
 

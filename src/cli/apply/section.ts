@@ -1,32 +1,50 @@
 /** What the sections of a cluster file have in common. Each one reads its entries, plans their changes and exports them. */
+
 import type { Cluster } from '../../client/internal.ts'
+import type { ConnectFlags } from '../connector/connect-client.ts'
 import type { CliContext, ClusterFlags } from '../context.ts'
 import type { ConnectionFlags } from '../profile.ts'
+import type { RegistryFlags } from '../schema/registry-flags.ts'
 import type { FileValue } from './file-value.ts'
 import type { Lockout } from './lockout.ts'
 
+/** The sections that need no service. */
+export const BROKER_SECTION_NAMES = ['topics', 'users', 'quotas', 'acls'] as const
+
 /** In the order of execution. */
-export const SECTION_NAMES = ['topics', 'users', 'quotas', 'acls'] as const
+export const SECTION_NAMES = [...BROKER_SECTION_NAMES, 'schemas', 'connectors'] as const
 
 export type SectionName = (typeof SECTION_NAMES)[number]
 
-export interface ApplyFlags extends ClusterFlags {
-  readonly file: string
+export interface ApplyFlags extends ClusterFlags, RegistryFlags, ConnectFlags {
+  readonly file: readonly string[]
+  readonly secretsDir: string
   readonly execute?: boolean
   readonly dryRun?: boolean
   readonly prune?: boolean
   readonly deleteTopic?: readonly string[]
+  readonly deleteSubject?: readonly string[]
+  readonly deleteConnector?: readonly string[]
   readonly resetPasswords?: boolean
 }
 
-export interface ExportFlags extends ConnectionFlags {
+export interface ExportFlags extends ConnectionFlags, RegistryFlags, ConnectFlags {
   readonly output: 'yaml' | 'json'
+}
+
+/** What one document adds to a section. */
+export interface Contribution {
+  readonly section: SectionName
+  readonly source: FileValue
+  readonly entries: readonly FileValue[]
+  /** Set for a KafkaUser, which says nothing about other users. */
+  readonly user?: string
 }
 
 /** A row of the plan. */
 export interface Change {
   readonly action: 'create' | 'update' | 'delete'
-  readonly kind: 'topic' | 'user' | 'quota' | 'acl'
+  readonly kind: 'topic' | 'user' | 'quota' | 'acl' | 'subject' | 'connector'
   readonly name: string
   readonly detail: string | null
 }
@@ -44,12 +62,18 @@ export interface Planning extends CliContext {
   readonly cluster: Cluster
   readonly flags: ApplyFlags
   readonly lockout: Lockout
+  /** Whether to delete this user's unlisted passwords, ACLs or quotas. Null stands for those that belong to no single user. */
+  prunesUser(user: string | null): boolean
+}
+
+export interface Exporting extends CliContext {
+  readonly flags: ExportFlags
 }
 
 export interface Section {
   /** Changes nothing. Reports mistakes through the entries. */
   plan(entries: FileValue, planning: Planning): Promise<Step[]>
-  export(cluster: Cluster): Promise<object[]>
+  export(cluster: Cluster, exporting: Exporting): Promise<object[]>
 }
 
 /** For a call that the broker can check in advance. */

@@ -1,6 +1,9 @@
 /** The sections of a cluster file, by name. */
+
 import { aclSection } from './acls.ts'
+import { connectorSection } from './connectors.ts'
 import { quotaSection } from './quotas.ts'
+import { schemaSection } from './schemas.ts'
 import type { Section, SectionName } from './section.ts'
 import { topicSection } from './topics.ts'
 import { userSection } from './users.ts'
@@ -10,4 +13,6 @@ export const sections: Readonly<Record<SectionName, Section>> = {
   users: userSection,
   quotas: quotaSection,
   acls: aclSection,
+  schemas: schemaSection,
+  connectors: connectorSection,
 }

@@ -77,7 +77,8 @@ function readConfigs(configs: FileValue | undefined): Configs {
 function readTopics(entries: FileValue): WantedTopic[] {
   const checkUnique = duplicateGuard()
   return entries.each((source) => {
-    const fields = source.fields(['name', 'partitions', 'replicationFactor', 'configs'])
+    const fields = source.fields(['name', 'partitions', 'replicationFactor', 'replicas', 'configs'])
+    if (fields.replicationFactor) fields.replicas?.fail('a topic takes either replicationFactor or replicas')
     const name = fields.name?.text() ?? source.fail('a topic needs a name')
     const problem = topicNameProblem(name)
     if (problem !== undefined) source.fail(problem)
@@ -86,13 +87,14 @@ function readTopics(entries: FileValue): WantedTopic[] {
       source.fail(
         `topic ${name} belongs to ${serviceOfTopic(name) ?? 'the brokers'}; remove it from the file`,
       )
-    checkUnique(normalizeTopicName(name), `topic ${name} is listed twice; "." and "_" count as the same`)
+    const note = /[._]/.test(name) ? '; "." and "_" count as the same' : ''
+    checkUnique(normalizeTopicName(name), source, `topic ${name} is listed twice${note}`)
 
     return {
       source,
       name,
       partitions: fields.partitions?.count(),
-      replicationFactor: fields.replicationFactor?.count(),
+      replicationFactor: (fields.replicationFactor ?? fields.replicas)?.count(),
       configs: readConfigs(fields.configs),
     }
   })

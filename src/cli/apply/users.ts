@@ -36,7 +36,7 @@ function readUsers(entries: FileValue, existing: ExistingUsers, planning: Planni
   return entries.each((source) => {
     const fields = source.fields(['name', 'password', 'mechanisms'])
     const name = fields.name?.name() ?? source.fail('a user needs a name')
-    checkUnique(name, `user ${name} is listed twice`)
+    checkUnique(name, source, `user ${name} is listed twice`)
     if (!existing.has(name)) checkNewName(name)
     if (!existing.has(name) && name.startsWith('User:')) source.fail('write a user\'s name without "User:"')
 
@@ -106,9 +106,9 @@ async function planUsers(entries: FileValue, planning: Planning): Promise<Step[]
     const isReset = wantsReset && (await mayChange(name, 'alter'))
     steps.push(...(user.source.attempt(() => planPassword(cluster, user, credentials, isReset)) ?? []))
   }
-  if (!flags.prune) return steps
 
   for (const [name, credentials] of existing) {
+    if (!planning.prunesUser(name)) continue
     const unlisted = credentials
       .map(({ mechanism }) => mechanism)
       .filter((mechanism) => !wanted.get(name)?.mechanisms.includes(mechanism))

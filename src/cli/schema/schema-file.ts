@@ -86,12 +86,12 @@ export async function readSchema(
 }
 
 /** Throws where it would be a guess: `{"type": "string"}` is valid in both Avro and JSON Schema. */
-function detectType(path: string, text: string): SchemaType {
+export function detectType(path: string, text: string, remedy = '--type avro or --type json'): SchemaType {
   if (/\.avsc$/i.test(path)) return 'AVRO'
   const looksLikeJson = /\.json$/i.test(path) || /^\s*[[{"]/.test(text)
   if (/\.proto$/i.test(path) || !looksLikeJson) return 'PROTOBUF'
   const isAvro = /^\s*[["]|"type"\s*:\s*"(record|enum|fixed)"/.test(text)
   const isJson = /"\$schema"\s*:|"type"\s*:\s*"object"/.test(text) || /\.schema\.json$/i.test(path)
   if (isAvro !== isJson) return isAvro ? 'AVRO' : 'JSON'
-  throw new Error(`cannot tell the format of ${path}; add --type avro or --type json`)
+  throw new Error(`cannot tell the format of ${path}; add ${remedy}`)
 }

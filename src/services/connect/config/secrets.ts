@@ -1,30 +1,15 @@
-/** Keeps passwords out of responses, traces and logs. */
+/** Finds a connector's secrets in the definitions of its plugins. */
 
-import { isPlaceholder } from '../../../common/config-providers.ts'
+import { ConnectorSecrets } from '../../../formats/connector-secrets.ts'
 import { keysOf } from '../api/config.ts'
-import type { ConfigDefinition, Properties } from '../api/index.ts'
+import type { ConfigDefinition } from '../api/index.ts'
 
-export const HIDDEN = '[hidden]'
+export { HIDDEN, type RestoreScope, scrub } from '../../../formats/connector-secrets.ts'
 
-/** For the keys that no definition declares, such as those of clients and converters. */
-const SECRET_NAME =
-  /(password|passphrase|secret|secret\.(access\.)?key|token|jaas\.config|user\.info|keystore\.key|api\.key)$/i
-/** In a query, only `&` ends a value. */
-const IN_URL =
-  /(?<=:\/\/[^/:@\s]{0,256}:)[^/\s]{1,1024}(?=@)|(?<=[?&][a-z]{0,40}password=)[^&]+|(?<=;[a-z]{0,40}password=)[^&;\s]+/gi
-/** Replacing a shorter text would garble messages, and reveal it by where it is missing. */
-const SCRUBBED_LENGTH_MIN = 4
-
-const ADDRESS_NAME = /url|uri|host|port|endpoint|server|region|class$/i
-
-export type RestoreScope = 'any-address' | 'same-address'
-
-export class Secrets {
-  readonly #declared: ReadonlySet<string>
-
+export class Secrets extends ConnectorSecrets {
   /** `definitions` has the prefix of each plugin's keys. */
   constructor(definitions: Iterable<readonly [string, ConfigDefinition]>) {
-    this.#declared = new Set(
+    super(
       [...definitions].flatMap(([prefix, definition]) =>
         keysOf(definition).flatMap(([name, { type, aliases = [] }]) =>
           type === 'PASSWORD' ? [name, ...aliases].map((one) => prefix + one) : [],
@@ -32,59 +17,4 @@ export class Secrets {
       ),
     )
   }
-
-  hide(name: string, text: string): string {
-    if (text === '' || isPlaceholder(text)) return text
-    return this.#isSecret(name)
-      ? HIDDEN
-      : text.replace(IN_URL, (secret) => (isPlaceholder(secret) ? secret : HIDDEN))
-  }
-
-  hideAll(properties: Properties): Properties {
-    return Object.fromEntries(Object.entries(properties).map(([name, text]) => [name, this.hide(name, text)]))
-  }
-
-  /**
-   * A client that reads a config, edits it and writes it back keeps the passwords that it could not see. A validation leaves no trace, so it
-   * gets them only for the `same-address`. Otherwise it would send them to any host.
-   */
-  restore(submitted: Properties, stored: Properties, scope: RestoreScope = 'any-address'): Properties {
-    const hidden = this.hideAll(stored)
-    const isMoved = (name: string): boolean => ADDRESS_NAME.test(name) && submitted[name] !== hidden[name]
-    if (scope === 'same-address' && Object.keys({ ...stored, ...submitted }).some(isMoved)) return submitted
-    return Object.fromEntries(
-      Object.entries(submitted).map(([name, text]) => [
-        name,
-        hidden[name] === text ? (stored[name] ?? text) : text,
-      ]),
-    )
-  }
-
-  valuesIn(properties: Properties): string[] {
-    return Object.entries(properties).flatMap(([name, text]) =>
-      this.#isSecret(name) ? text : (text.match(IN_URL) ?? []),
-    )
-  }
-
-  #isSecret(name: string): boolean {
-    return this.#declared.has(name) || SECRET_NAME.test(name)
-  }
-}
-
-/** Everyone knows these names, so hiding a part of one would reveal the secret. */
-const CLASS_NAME = /\b((?:io\.debezium|io\.confluent|org\.apache\.kafka)(?:\.\w+)+)/
-
-function hide(text: string, secret: string): string {
-  if (!/^\w+$/.test(secret)) return text.replaceAll(secret, HIDDEN)
-  return text
-    .split(CLASS_NAME)
-    .map((part, index) => (index % 2 === 1 ? part : part.replaceAll(secret, HIDDEN)))
-    .join('')
-}
-
-export function scrub(text: string, secrets: readonly string[]): string {
-  return secrets
-    .map((secret) => secret.trim())
-    .filter((secret) => secret.length >= SCRUBBED_LENGTH_MIN)
-    .reduce(hide, text)
 }

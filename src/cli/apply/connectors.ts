@@ -1,0 +1,196 @@
+/** The `connectors` of a cluster file. The worker resolves their placeholders, so a secret is in neither the file nor the config topic. */
+import { Admin, type Cluster } from '../../client/internal.ts'
+import { messageOf } from '../../common/errors.ts'
+import { ConnectError, connectorPath } from '../../formats/connect-client.ts'
+import { ConnectorSecrets, HIDDEN, scrub } from '../../formats/connector-secrets.ts'
+import { type CallConnect, connectOf } from '../connector/connect-client.ts'
+import { warn } from '../output.ts'
+import { checkNewName, duplicateGuard, type FileValue } from './file-value.ts'
+import type { Change, Exporting, Planning, Section, Step } from './section.ts'
+
+type Config = Readonly<Record<string, string>>
+
+interface WantedConnector {
+  readonly source: FileValue
+  readonly name: string
+  readonly config: Config
+}
+
+interface Validation {
+  readonly warnings?: readonly string[]
+  readonly configs: readonly {
+    readonly value: { readonly name: string; readonly errors: readonly string[] } | null
+  }[]
+}
+
+const CLASS = 'connector.class'
+const PLACEHOLDER_ADVICE = `write a placeholder of one of the worker's config.providers, such as \${file:PATH:KEY}`
+
+function pluginPath(config: Config): string {
+  return `/connector-plugins/${encodeURIComponent(config[CLASS]?.trim() ?? '')}/config`
+}
+
+function changeOf(action: Change['action'], name: string, detail: string): Change {
+  return { action, kind: 'connector', name, detail }
+}
+
+function reportAt({ source }: WantedConnector, key: string, message: string): void {
+  const place = source.require('config').get(key) ?? source
+  place.report(message)
+}
+
+function readConnectors(entries: FileValue): WantedConnector[] {
+  const checkUnique = duplicateGuard()
+  return entries.each((source) => {
+    source.fields(['name', 'config'])
+    const name = source.require('name').name()
+    // A URL collapses dots, and the worker trims a name.
+    if (/^\.\.?$/.test(name) || name !== name.trim())
+      source.fail(`${JSON.stringify(name)} cannot name a connector`)
+    checkUnique(name, source, `connector ${name} is listed twice`)
+
+    const given = source.require('config')
+    given.require(CLASS).name()
+    const pairs = given.pairs().map(([key, value]) => {
+      // The rest of such a key is a value, which could be a password.
+      if (value.isEmpty && /[:=]/.test(key))
+        value.fail('write a colon and a space between a key and its value')
+      return [
+        key,
+        value
+          .list()
+          .map((item) => item.text())
+          .join(','),
+      ]
+    })
+    const config: Config = { name, ...Object.fromEntries(pairs) }
+    if (config.name !== name) given.require('name').fail(`connector ${name} has another name in its config`)
+    return { source, name, config }
+  })
+}
+
+/** `--bootstrap` does not change the worker's default address, which could then be that of another cluster's worker. */
+async function fetchConnectors(call: CallConnect, cluster: Cluster): Promise<Map<string, Config>> {
+  const { kafka_cluster_id: workerCluster } = JSON.parse(await call('GET', '/'))
+  const { clusterId } = await new Admin(cluster).describeCluster()
+  if (workerCluster !== clusterId)
+    throw new Error(
+      `the Connect worker belongs to the cluster ${workerCluster}, and the brokers to ${clusterId}; check --connect and --bootstrap`,
+    )
+
+  const all: Record<string, { info: { config: Config } }> = JSON.parse(
+    await call('GET', '/connectors?expand=info'),
+  )
+  return new Map(
+    Object.entries(all)
+      .sort(([a], [b]) => (a < b ? -1 : 1))
+      .map(([name, { info }]) => [name, info.config]),
+  )
+}
+
+/** Kafka's worker returns passwords, and only the plugin knows which keys they are. */
+async function fetchSecrets(call: CallConnect, config: Config): Promise<ConnectorSecrets> {
+  const keys: { name: string; type: string }[] = JSON.parse(await call('GET', pluginPath(config)))
+  return new ConnectorSecrets(keys.filter(({ type }) => type === 'PASSWORD').map(({ name }) => name))
+}
+
+/** `[hidden]`, which an export has, keeps a stored secret. It must not send that secret to another host. */
+function secretProblems(secrets: ConnectorSecrets, config: Config, stored: Config): [string, string][] {
+  return Object.entries(config).flatMap(([key, value]): [string, string][] => {
+    if (secrets.hide(key, value) !== value) return [[key, 'has a secret, which must not be in the file']]
+    if (!value.includes(HIDDEN)) return []
+    if (secrets.hide(key, stored[key] ?? '') !== value)
+      return [[key, `has ${HIDDEN}, but the worker has no such value`]]
+    return secrets.changesAddress(config, stored)
+      ? [[key, `cannot stay ${HIDDEN} when an address changes`]]
+      : []
+  })
+}
+
+/** It quotes no stored value, which could be a secret under a name that does not suggest one. */
+function differences({ name, config }: WantedConnector, stored: Config): Change[] {
+  return Object.keys({ ...config, ...stored })
+    .filter((key) => config[key] !== stored[key])
+    .map((key) =>
+      changeOf('update', name, config[key] === undefined ? `${key} is removed` : `${key}=${config[key]}`),
+    )
+}
+
+async function planConnector(
+  call: CallConnect,
+  wanted: WantedConnector,
+  existing: Config | undefined,
+): Promise<Step[]> {
+  const { source, name, config } = wanted
+  const stored = existing ?? {}
+  if (existing === undefined) source.attempt(() => checkNewName(name))
+
+  const secrets = await fetchSecrets(call, config)
+  const problems = secretProblems(secrets, config, stored)
+  for (const [key, problem] of problems) reportAt(wanted, key, `${key} ${problem}; ${PLACEHOLDER_ADVICE}`)
+  const changes = existing
+    ? differences(wanted, secrets.hideAll(stored))
+    : [changeOf('create', name, `${CLASS}=${config[CLASS]}`)]
+  if (problems.length > 0 || changes.length === 0) return []
+
+  const hide = (text: string): string => scrub(text, secrets.valuesIn(stored))
+  const put = (path: string): Promise<string> =>
+    call('PUT', path, JSON.stringify(secrets.restore(config, stored))).catch((error: unknown) => {
+      throw new ConnectError(
+        error instanceof ConnectError ? error.status : null,
+        `connector ${name}: ${hide(messageOf(error))}`,
+      )
+    })
+  const validation: Validation = JSON.parse(await put(`${pluginPath(config)}/validate`))
+  for (const { name: key, errors } of validation.configs.flatMap(({ value }) => value ?? []))
+    for (const error of errors) reportAt(wanted, key, `connector ${name}: ${hide(error)}`)
+
+  const warnings = (validation.warnings ?? []).map((warning) => `connector ${name}: ${hide(warning)}`)
+  if (existing && secrets.changesAddress(config, stored))
+    warnings.push(
+      `connector ${name} gets another address or class, and continues from the offsets that it has`,
+    )
+  return [{ changes, warnings, run: () => put(connectorPath(name, '/config')) }]
+}
+
+async function planConnectors(entries: FileValue, planning: Planning): Promise<Step[]> {
+  const wanted = readConnectors(entries)
+  const call = await connectOf(planning, planning.flags)
+  const existing = await fetchConnectors(call, planning.cluster)
+
+  const steps: Step[] = []
+  for (const one of wanted)
+    try {
+      steps.push(...(await planConnector(call, one, existing.get(one.name))))
+    } catch (error) {
+      if (!(error instanceof ConnectError && (error.status === 400 || error.status === 404))) throw error
+      one.source.reportError(error)
+    }
+  if (!planning.flags.prune) return steps
+
+  const listed = new Set(wanted.map(({ name }) => name))
+  for (const name of existing.keys())
+    if (!listed.has(name))
+      steps.push({
+        changes: [changeOf('delete', name, 'its offsets are kept')],
+        run: () => call('DELETE', connectorPath(name)),
+      })
+  return steps
+}
+
+async function exportConnectors(cluster: Cluster, exporting: Exporting): Promise<object[]> {
+  const call = await connectOf(exporting, exporting.flags)
+  const entries: object[] = []
+  for (const [name, { name: _, ...stored }] of await fetchConnectors(call, cluster)) {
+    const config = (await fetchSecrets(call, stored)).hideAll(stored)
+    if (Object.values(config).some((value) => value.includes(HIDDEN)))
+      warn(
+        exporting.terminal,
+        `connector ${name} has a secret, which is exported as ${HIDDEN}; ${PLACEHOLDER_ADVICE}`,
+      )
+    entries.push({ name, config })
+  }
+  return entries
+}
+
+export const connectorSection: Section = { plan: planConnectors, export: exportConnectors }
