@@ -186,8 +186,9 @@ async function describeOtherTypes(
 async function requestClassicGroups(
   connection: BrokerConnection,
   groups: readonly string[],
+  includeAuthorizedOperations = false,
 ): Promise<readonly ClassicGroup[]> {
-  const body = { groups, includeAuthorizedOperations: false }
+  const body = { groups, includeAuthorizedOperations }
   return (await connection.request(describeGroupsApi, body, { versionMax: DESCRIBE_VERSION_CLASSIC })).groups
 }
 
@@ -196,11 +197,16 @@ export function describeClassicGroups(
   cluster: Cluster,
   groupIds: readonly string[],
   options: BatchOptions,
+  includeAuthorizedOperations = false,
 ): Promise<ClassicGroup[]> {
   return runBatch(cluster, groupIds, options, {
     route: toGroupCoordinator,
     async send(node, items) {
-      const groups = await requestClassicGroups(await cluster.connection(node), items)
+      const groups = await requestClassicGroups(
+        await cluster.connection(node),
+        items,
+        includeAuthorizedOperations,
+      )
       return resultsByName('group', groups, ({ groupId }) => groupId)
     },
   })

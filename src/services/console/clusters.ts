@@ -6,13 +6,13 @@ import type { RegistryClient } from '../../serde/registry/client.ts'
 import { readConfigFile, type ServiceConfig } from '../common/config.ts'
 import { registryClientOf } from '../common/registry-client.ts'
 import type { ServiceContext } from '../common/service.ts'
-import { SqlClient } from '../sql/console-entry.ts'
 import { CLUSTERS_PATH } from './api/constants.ts'
 import { type CallConnect, loadConnectClient } from './connect/connect-client.ts'
 import { consoleLimits } from './limits.ts'
 import { type MaskRule, readMaskRules } from './records/masks.ts'
 import { loadServiceAddress } from './service-address.ts'
 import { type KafkaAccess, kafkaAccess } from './sessions/kafka-access.ts'
+import { SqlAccess } from './sessions/sql-access.ts'
 
 export interface ServedCluster {
   readonly name: string
@@ -21,7 +21,7 @@ export interface ServedCluster {
   readonly access: KafkaAccess
   readonly registry: RegistryClient | null
   readonly connect: CallConnect | null
-  readonly sql: SqlClient | null
+  readonly sql: SqlAccess | null
   readonly prices: PriceList | null
   readonly isReadOnly: boolean
   readonly masks: readonly MaskRule[]
@@ -58,7 +58,7 @@ async function loadCluster(
     access: await kafkaAccess(context),
     registry: await registryClientOf(config, world),
     connect: await loadConnectClient(config, world.http),
-    sql: sql && new SqlClient(sql, world),
+    sql: sql && new SqlAccess(sql, world),
     prices: readPrices(config),
     isReadOnly: config.boolean('read.only', false) || first?.isReadOnly === true,
     masks,

@@ -22,6 +22,7 @@ import { addAdministrationRoutes } from './routes/administration.ts'
 import { addBackupRoutes } from './routes/backups.ts'
 import { addClusterRoutes } from './routes/cluster.ts'
 import { addConnectRoutes } from './routes/connect.ts'
+import { addDenialsRoute } from './routes/denials.ts'
 import { addGroupRoutes } from './routes/groups.ts'
 import { addLoginRoutes } from './routes/login.ts'
 import { addRecordRoutes } from './routes/records.ts'
@@ -59,7 +60,8 @@ function addRoutes(
     ...(connect ? (['connect'] as const) : []),
     ...(sql ? (['sql'] as const) : []),
   ])
-  addTroubleRoute(router, { registry, connectors, sql, hint })
+  addTroubleRoute(router, { registry, connectors, sql: sql?.asConsole ?? null, hint })
+  addDenialsRoute(router)
   addTopicRoutes(asUser, masks)
   addRecordRoutes(asUser, scans, guard)
   addScanRoutes(asUser, scans)

@@ -5,6 +5,7 @@ import { RegistryError } from '../../serde/registry/errors.ts'
 import { InvalidSchemaError, SerdeError } from '../../serde/schema.ts'
 import { HttpError } from '../common/http/errors.ts'
 import { FORBIDDEN } from '../common/security/rights.ts'
+import { UnreachableServerError } from '../sql/console-entry.ts'
 
 const STATUSES: readonly (readonly [RegExp, number])[] = [
   [/^SASL_AUTHENTICATION_FAILED$/, 401],
@@ -15,7 +16,16 @@ const STATUSES: readonly (readonly [RegExp, number])[] = [
   [/^(TLS_FAILED|CLOSED|BAD_ANSWER)$/, 503],
 ]
 
+/** The registry, Connect or the SQL server did not respond. */
+export class UnreachableServiceError extends HttpError {
+  constructor(message: string) {
+    super(502, message)
+  }
+}
+
 export function mapConsoleError(error: unknown): HttpError | null {
+  if (error instanceof UnreachableServerError || (error instanceof RegistryError && error.status === null))
+    return new UnreachableServiceError(error.message)
   if (error instanceof HttpError)
     return error.errorCode === FORBIDDEN ? new HttpError(403, error.message) : error
   if (error instanceof SerdeError || error instanceof InvalidSchemaError)
@@ -33,7 +43,7 @@ export function mapConsoleError(error: unknown): HttpError | null {
 
 /** Only the operator knows how the other services are started. */
 export function withHint(error: HttpError | null, hint: string | undefined): HttpError | null {
-  if (!hint || error?.status !== 502 || !error.message.startsWith('Cannot reach')) return error
+  if (!hint || !(error instanceof UnreachableServiceError)) return error
   return new HttpError(error.errorCode, `${error.message.replace(/\.$/, '')}. ${hint}`)
 }
 

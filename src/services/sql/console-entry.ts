@@ -3,5 +3,11 @@ export { ClientSession, SESSION_KEYWORDS, type StatementEvent, textRow } from '.
 export { readOverview } from './client/overview.ts'
 export type { QueryDescription } from './client/responses.ts'
 export { querySections, sectionsOf } from './client/sections.ts'
-export { ServerError, SqlClient } from './client/sql-client.ts'
-export { errorAt, keywordOf, type ScriptStatement, typedStatements } from './syntax/script.ts'
+export { CALLER_PATH, ServerError, SqlClient, UnreachableServerError } from './client/sql-client.ts'
+export {
+  errorAt,
+  keywordOf,
+  type ScriptStatement,
+  ScriptSyntaxError,
+  typedStatements,
+} from './syntax/script.ts'

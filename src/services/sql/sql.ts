@@ -19,6 +19,7 @@ import {
   type ServiceDefinition,
 } from '../common/service.ts'
 import { watchReplicas } from '../common/state-replicas.ts'
+import { guardCallerPath, withoutCallerPath } from './api/caller-path.ts'
 import { ConnectorStatements } from './api/connectors.ts'
 import { createRoutes, mapError } from './api/errors.ts'
 import { addInfoRoutes } from './api/info-routes.ts'
@@ -50,6 +51,7 @@ const HTTP_OPTIONS = {
   hasStreamedRequests: true,
   servesHttp2: true,
   internalPath: PEER_PATH,
+  rewriteUrl: withoutCallerPath,
   mapError,
 }
 
@@ -122,6 +124,7 @@ async function open(
   const commands = await loadCommands(client, config, { ...context, metrics: http.metrics }, resources)
 
   const { app } = http
+  guardCallerPath(app)
   acceptJson(app, /^application\/(json|vnd\.ksql)/)
   const peers = new Peers(app, http.listener, world.http, () => commands.secret)
   const schemas = registry === null ? noSchemas : registrySchemas(registry)

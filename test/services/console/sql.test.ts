@@ -54,6 +54,11 @@ it('runs statements only with ALTER on the cluster, and lists them with DESCRIBE
   expect(await ada.run('SHOW STREAMS;')).toBe(403)
 })
 
+it("has no API for a caller's own rights on a server that does not check them", async () => {
+  const statusOf = async (path: string) => (await fetch(server.url + path)).status
+  expect([await statusOf('/info'), await statusOf('/as-caller/info')]).toEqual([200, 404])
+})
+
 it("passes on a result's warnings", async () => {
   const ada = await logIn('ada')
   expect(await ada.run('SELECT 1 / n FROM s;')).toContainEqual({

@@ -127,6 +127,8 @@ const sql = [
 const topic = { topic: '$' }
 const group = { group: '$' }
 const webConsole = [
+  [/\/denials$/, [], { input: { scope: 'cluster' } }],
+  [/\/connector\/converters$/, [...ALTER, READ], { input: topic, lists: 'StringConverter' }],
   [/\/(features|cluster|cluster\/(charts|trouble))$/, []],
   [/\/cluster\/outage$/, INSPECT, { lists: '"isKnown":true' }],
   [/\/topic\/retention$/, ['DESCRIBE_CONFIGS topic $'], { input: topic, lists: 'cleanupPolicy' }],
@@ -192,12 +194,18 @@ const webConsole = [
   [/\/subject\/check$/, [READ], { input: NEW_SCHEMA }],
   [/\/subject\//, [WRITE], { input: { ...NEW_SCHEMA, compatibility: 'NONE' } }],
 
-  [/\/(connectors|plugins|sql)$/, VIEWER],
+  [/\/(connectors|plugins)$/, VIEWER],
+  [/\/sql$/, [READ], { hasStream: true, lists: '$' }],
+  [/\/sql\/query$/, [], { input: { id: '$' }, fails: 404 }],
   [/\/plugin$/, VIEWER, { input: { name: 'FileStreamSink' } }],
-  [/\/(connector|sql\/query)$/, VIEWER, { input: { name: '$', id: '$' }, fails: 404 }],
+  [/\/connector$/, VIEWER, { input: { name: '$' }, fails: 404 }],
   [/\/connector\/validate$/, ALTER, { input: { name: '$', config: {} } }],
   [/\/connector\//, ALTER, { input: { name: '$', config: {}, task: 0 }, fails: [400, 404] }],
-  [/\/sql\/run$/, ALTER, { input: { sql: 'SHOW STREAMS;', from: 'latest' } }],
+  [
+    /\/sql\/run$/,
+    [READ],
+    { input: { sql: SELECT.ksql, from: 'earliest' }, hasStream: true, lists: 'classified' },
+  ],
 ]
 
 export const ROUTE_RIGHTS = { registry, rest, connect, sql, console: webConsole }

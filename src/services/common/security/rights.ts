@@ -15,7 +15,7 @@ export const FORBIDDEN = 40_301
 const GRANT_CACHE_MS = 1_000
 const TOPICS_PER_REQUEST = 1_000
 /** No topic has this name. */
-const CLUSTER = ''
+export const CLUSTER = ''
 
 /** A producer looks its schema up, so writing includes reading. */
 const SUBJECT_OPERATIONS: Readonly<Record<SubjectAccess, readonly Operation[]>> = {
@@ -24,7 +24,7 @@ const SUBJECT_OPERATIONS: Readonly<Record<SubjectAccess, readonly Operation[]>> 
 }
 
 /** `bits` is a response's field of authorized operations. If the broker has omitted it, it allows nothing. */
-function allows(bits: number | undefined, operation: Operation): boolean {
+export function allows(bits: number | undefined, operation: Operation): boolean {
   return ((bits ?? 0) & (1 << OPERATIONS[operation])) !== 0
 }
 
@@ -130,7 +130,10 @@ export class Rights {
 }
 
 /** `resources` is either `CLUSTER` alone, or topics. */
-async function fetchOperations(cluster: Cluster, resources: readonly string[]): Promise<[string, number][]> {
+export async function fetchOperations(
+  cluster: Cluster,
+  resources: readonly string[],
+): Promise<[string, number][]> {
   if (resources[0] === CLUSTER) {
     const request = { includeClusterAuthorizedOperations: true }
     const response = await cluster.retrying(() => cluster.request(null, describeCluster, request))

@@ -10,6 +10,7 @@ import { kindOf } from '../plugins/plugins.ts'
 import type { WorkerContext } from '../runtime/worker-context.ts'
 import { Connectors } from './connectors.ts'
 import { alterOffsets, listOffsets } from './offsets.ts'
+import { addRecordTrialRoute } from './record-trial.ts'
 import type { Router } from './router.ts'
 import * as api from './schemas.ts'
 import { describeKey, describeValidation, validateConnector } from './validation.ts'
@@ -292,4 +293,5 @@ export function addRoutes(router: Router, worker: WorkerContext): void {
   addProgressRoutes(router, connectors, worker)
   addVerificationRoutes(router, connectors, worker)
   addPluginRoutes(router, connectors, worker)
+  addRecordTrialRoute(router, connectors, worker)
 }

@@ -24,7 +24,7 @@ export function secretsOf({ sections }: Inspection): Secrets {
 export async function loadConfig(
   worker: WorkerContext,
   stored: Properties,
-  run: Run,
+  run: Pick<Run, 'secrets'>,
   isTask: boolean,
 ): Promise<ConnectorConfig> {
   const { properties, secrets } = await worker.providers.resolve(stored)

@@ -45,3 +45,9 @@ export type PluginKey = s.Infer<typeof pluginKey>
 
 export const configProblem = s.object({ key: s.string, message: s.string })
 export type ConfigProblem = s.Infer<typeof configProblem>
+
+export const recordTrial = s.object({
+  summary: s.described('Which record was tried, or why none was.', s.string),
+  problems: s.array(configProblem),
+})
+export type RecordTrial = s.Infer<typeof recordTrial>

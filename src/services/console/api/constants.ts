@@ -23,3 +23,19 @@ export const COMPATIBILITY_LEVELS = [
   'FULL_TRANSITIVE',
   'NONE',
 ] as const
+
+export const ABILITY_SCOPES = ['cluster', 'topic', 'group', 'subject', 'sql'] as const
+export type AbilityScope = (typeof ABILITY_SCOPES)[number]
+
+/** What a button needs. It starts with its scope. */
+export type Ability =
+  | `cluster:${'alter' | 'configure' | 'edit-connectors'}`
+  | `topic:${'read' | 'write' | 'alter' | 'configure' | 'empty' | 'delete'}`
+  | `group:${'reset' | 'delete'}`
+  | 'subject:change'
+  | 'sql:run'
+
+/** The topic of a sink from which a record is tried. Empty if the config lists none. */
+export function firstTopicOf(config: Readonly<Record<string, string>>): string {
+  return config.topics?.split(',')[0]?.trim() ?? ''
+}

@@ -4,7 +4,7 @@ import * as s from '../../common/http/api/schema.ts'
 import { verificationReport } from '../../common/http/api/verification.ts'
 import { consoleLimits } from '../limits.ts'
 import * as connect from './connect.ts'
-import { COMPATIBILITY_LEVELS } from './constants.ts'
+import { ABILITY_SCOPES, COMPATIBILITY_LEVELS } from './constants.ts'
 import { at, connectorName, name, partition, strings, subject, text } from './fields.ts'
 import * as records from './records.ts'
 import * as sql from './sql.ts'
@@ -79,6 +79,11 @@ export const ENDPOINTS = {
   logout: post('End the session', {}, views.sessionView),
 
   features: query('List the optional features', {}, s.array(views.feature)),
+  denials: query(
+    'List what the user may not do, with the reasons',
+    { scope: s.choice(ABILITY_SCOPES), name: s.optional(name) },
+    s.record(s.string),
+  ),
   cluster: query('Describe the health and the brokers', {}, views.clusterView),
   'cluster/outage': query('Check that the cluster has a quorum', {}, views.outageView),
   'cluster/trouble': query(
@@ -216,6 +221,12 @@ export const ENDPOINTS = {
   ),
   // It connects to the servers that the config names, so it is guarded like a change.
   'connector/validate': command('Validate a config', connectorInput, s.array(connect.configProblem)),
+  'connector/try': command("Try a sink's config on a record", connectorInput, connect.recordTrial),
+  'connector/converters': query(
+    'Suggest converters from a record of a topic',
+    topic,
+    connect.connectorConfig,
+  ),
   'connector/create': command('Create a connector', connectorInput),
   'connector/update': command("Replace a connector's config", connectorInput),
   'connector/pause': command('Pause a connector', named),

@@ -5,6 +5,7 @@ import type { HttpClient, HttpRequest } from '../../../runtime/http-client.ts'
 import type { ServiceConfig } from '../../common/config.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { parseExactJson } from '../../connect/console-entry.ts'
+import { UnreachableServiceError } from '../errors.ts'
 import { loadServiceAddress } from '../service-address.ts'
 
 export type CallConnect = <Result = unknown>(
@@ -17,10 +18,10 @@ const READ_TIMEOUT_MS = 10_000
 /** Longer than a worker validates a config. */
 const WRITE_TIMEOUT_MS = 60_000
 /** A 401 or 403 would concern the console's credentials, and not the user's session. */
-const PASSED_STATUSES = [400, 404, 409]
+const PASSED_STATUSES = [400, 404, 409, 413]
 
 function responseTo({ status, message }: ConnectError, origin: string): HttpError {
-  if (status === null) return new HttpError(502, `Cannot reach Connect at ${origin}: ${message}`)
+  if (status === null) return new UnreachableServiceError(`Cannot reach Connect at ${origin}: ${message}`)
   return PASSED_STATUSES.includes(status)
     ? new HttpError(status, message)
     : new HttpError(502, `Connect responded: ${message}`)

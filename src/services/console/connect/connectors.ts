@@ -1,5 +1,6 @@
 /** Reads and writes connectors. Kafka's worker returns passwords, so they are hidden here, and put back when a config returns. */
 
+import type { ConsumerRecord } from '../../../client/index.ts'
 import { connectorPath } from '../../../formats/connect-client.ts'
 import { overallState, type UnitStatus } from '../../../formats/connector-state.ts'
 import { HttpError } from '../../common/http/errors.ts'
@@ -10,9 +11,11 @@ import type {
   ConnectorSummary,
   ConnectorView,
   PluginKey,
+  RecordTrial,
   UnitState,
 } from '../api/connect.ts'
 import { SELECTS_PLUGIN } from '../api/constants.ts'
+import { UnreachableServiceError } from '../errors.ts'
 import type { CallConnect } from './connect-client.ts'
 
 interface WireState extends UnitStatus {
@@ -50,6 +53,12 @@ interface WireValidation {
 /** In a path, a name of dots would resolve as another path. */
 const NO_PLUGIN = /^\.{0,2}$/
 
+/** By the worker's status. Kafka's worker has no such route. */
+const REASONS_NOT_TRIED: Readonly<Record<number, string>> = {
+  404: 'This Connect worker cannot do that.',
+  413: "It exceeds the worker's max.request.body.size.",
+}
+
 const pluginPath = (name: string, part: string): string =>
   `/connector-plugins/${encodeURIComponent(name)}${part}`
 const pluginOf = (config: ConnectorConfig): string => config['connector.class']?.trim() ?? ''
@@ -57,7 +66,7 @@ const pluginOf = (config: ConnectorConfig): string => config['connector.class']?
 const rethrow =
   (hide: (text: string) => string) =>
   (error: HttpError): never => {
-    throw new HttpError(error.status, hide(error.message))
+    throw error instanceof UnreachableServiceError ? error : new HttpError(error.status, hide(error.message))
   }
 
 function keyOf(key: WireKey, choices: readonly string[] = []): PluginKey {
@@ -90,6 +99,10 @@ function summaryOf(
     overall: overallState({ connector, tasks }),
     tasks: tasks.map((task) => ({ id: task.id, ...stateOf(task) })),
   }
+}
+
+export function untried(reason: string): RecordTrial {
+  return { summary: `No record was tried. ${reason}`, problems: [] }
 }
 
 export class Connectors {
@@ -159,6 +172,35 @@ export class Connectors {
             key: value.name,
             message: hide(message).replace(`${value.name}: `, ''),
           })),
+    )
+  }
+
+  async tryRecord(name: string, submitted: ConnectorConfig, sample: ConsumerRecord): Promise<RecordTrial> {
+    if (NO_PLUGIN.test(pluginOf(submitted))) throw new HttpError(400, 'connector.class: is required.')
+    const { config, hide } = await this.#withPasswords(name, submitted, 'same-address')
+    const { topic, partition, offset, timestampMs } = sample
+    const encode = (bytes: Buffer | null): string | null => bytes?.toString('base64') ?? null
+    const headers = sample.headers.map((header) => ({ key: header.key, value: encode(header.value) }))
+    const record = {
+      topic,
+      partition,
+      offset,
+      timestampMs,
+      key: encode(sample.key),
+      value: encode(sample.value),
+      headers,
+    }
+
+    return await this.#call<Pick<RecordTrial, 'problems'>>(
+      'PUT',
+      pluginPath(pluginOf(config), '/config/try'),
+      { config, record },
+    ).then(
+      ({ problems }) => ({
+        summary: `Tried the converters and transforms on offset ${offset} of ${topic}-${partition}.`,
+        problems,
+      }),
+      (error: HttpError) => untried(REASONS_NOT_TRIED[error.status] ?? hide(error.message)),
     )
   }
 

@@ -33,7 +33,7 @@ export function readerOptions(uncommitted?: boolean): ConsumerOptions {
 /** The offsets that a scan covers, as of now. */
 export async function rangesOf(
   admin: Admin,
-  { topic, partition, from, at = 0, uncommitted }: ScanInput,
+  { topic, partition, from, at = 0, uncommitted }: Pick<ScanInput, 'topic' | 'from'> & Partial<ScanInput>,
 ): Promise<{ ranges: OffsetRange[]; offlinePartitions: number[] }> {
   const [details] = await admin.describeTopics([topic])
   const selected = (details?.partitions ?? []).filter(

@@ -4,8 +4,11 @@ import { connectorPath } from '../../../formats/connect-client.ts'
 import { topicsIn, type VerificationReport } from '../../../formats/connector-verification.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { printExactJson } from '../../connect/console-entry.ts'
+import { firstTopicOf } from '../api/constants.ts'
 import type { CallConnect } from '../connect/connect-client.ts'
-import type { Connectors } from '../connect/connectors.ts'
+import { type Connectors, untried } from '../connect/connectors.ts'
+import { suggestConverters } from '../connect/converter-suggestions.ts'
+import { readSample } from '../connect/sample-record.ts'
 import type { Router } from './router.ts'
 
 /** A report quotes keys, so it needs the right to read the connector's topics. */
@@ -36,6 +39,24 @@ function addVerificationRoutes(router: Router, call: CallConnect): void {
     'connector/cancel-verification',
     async ({ input }) => void (await call('DELETE', pathOf(input.name))),
   )
+}
+
+function addSampleRoutes(router: Router, connectors: Connectors): void {
+  const manage = router.requiring('cluster:ALTER')
+  const { masks, registry } = router.cluster
+
+  manage('connector/converters', async ({ input, session }) => {
+    const { record } = await readSample(session, input.topic, masks)
+    return record === null ? {} : await suggestConverters(record, registry)
+  })
+  manage('connector/try', async ({ input: { name, config }, session }) => {
+    const topic = firstTopicOf(config)
+    if (topic === '') return untried('That needs a sink that lists its topics.')
+    const sample = await readSample(session, topic, masks)
+    return sample.record === null
+      ? untried(sample.reason)
+      : await connectors.tryRecord(name, config, sample.record)
+  })
 }
 
 export function addConnectRoutes(router: Router, call: CallConnect, connectors: Connectors): void {
@@ -85,4 +106,5 @@ export function addConnectRoutes(router: Router, call: CallConnect, connectors: 
   manage('connector/reset-offsets', ({ input }) => send('DELETE', input.name, '/offsets'))
   manage('connector/delete', ({ input }) => send('DELETE', input.name))
   addVerificationRoutes(router, call)
+  addSampleRoutes(router, connectors)
 }

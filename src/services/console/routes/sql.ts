@@ -1,8 +1,8 @@
 /**
  * Streams, tables, queries and the editor.
  *
- * The SQL server acts with its own rights, so any statement could read or write a topic that the user may not. Running one
- * therefore needs ALTER on the cluster, with which a user could grant themselves any ACL anyway.
+ * With the console's login, any statement could read or write a topic that the user may not. A user without the rights on the cluster
+ * therefore calls the SQL server with their own login, or not at all.
  */
 
 import { messageOf } from '../../../common/errors.ts'
@@ -17,6 +17,7 @@ import {
   keywordOf,
   querySections,
   type ScriptStatement,
+  ScriptSyntaxError,
   SESSION_KEYWORDS,
   ServerError,
   type SqlClient,
@@ -24,9 +25,13 @@ import {
   sectionsOf,
   textRow,
   typedStatements,
+  UnreachableServerError,
 } from '../../sql/console-entry.ts'
+import type { OutputOf } from '../api/endpoints.ts'
 import type { SqlRunEvent, SqlRunInput } from '../api/sql.ts'
 import type { ScanSlots } from '../records/scan-slots.ts'
+import type { Session } from '../sessions/session.ts'
+import type { SqlAccess } from '../sessions/sql-access.ts'
 import { fetchOverview, WITHHELD, withoutRecords } from './query-problems.ts'
 import type { Call, Router } from './router.ts'
 import { StreamedResponse } from './streamed-response.ts'
@@ -42,9 +47,12 @@ interface Shared {
   readonly log: Log
 }
 
-/** A 401 or 403 would concern the console's credentials, and not the user's session. */
-function rethrow(error: unknown): never {
-  throw error instanceof ServerError ? new HttpError(error.status === 400 ? 404 : 502, error.message) : error
+/** A 401 must not end the user's session, which the broker has accepted. */
+function rethrow(error: unknown, isUsersLogin: boolean): never {
+  if (!(error instanceof ServerError) || error instanceof UnreachableServerError) throw error
+  if (isUsersLogin && (error.status === 401 || error.status === 403))
+    throw new HttpError(403, `The SQL server refused: ${error.message}`)
+  throw new HttpError(error.status === 400 ? 404 : 502, error.message)
 }
 
 function allowedStatements(sql: string, isReadOnly: boolean): ScriptStatement[] {
@@ -92,8 +100,9 @@ async function run(
         if (!READING.includes(keywordOf(statement.text)))
           log.info('Executed sql/run', { user: session.user, object: JSON.stringify({ statement: start }) })
       } catch (error) {
-        const { message } = errorAt(statement, response.signal.reason ?? error)
-        const isPlaced = statements.length === 1 || message.startsWith('Syntax error')
+        const failure = errorAt(statement, response.signal.reason ?? error)
+        const { message } = failure
+        const isPlaced = statements.length === 1 || failure instanceof ScriptSyntaxError
         return response.end(lineOf({ error: isPlaced ? message : `Line ${statement.line}: ${message}` }))
       }
     response.end(lineOf({ executed: statements.length }))
@@ -102,28 +111,44 @@ async function run(
   }
 }
 
-export function addSqlRoutes(router: Router, client: SqlClient, shared: Shared): void {
-  const read = router.requiring('cluster:DESCRIBE_CONFIGS')
-  const manage = router.requiring('cluster:ALTER')
+async function explainQuery(
+  { input, session }: Call<{ readonly id: string }>,
+  client: SqlClient,
+  maySeeRecords: boolean,
+): Promise<OutputOf<'sql/query'>> {
+  const ksql = `EXPLAIN \`${input.id.replaceAll('`', '``')}\`;`
+  const [entity]: unknown[] = await client.statement({ ksql }, timeoutSignal(session.clock, TIMEOUT_MS))
+  const query = (entity as { queryDescription: QueryDescription }).queryDescription
+  if (maySeeRecords) return querySections(query)
+  return [
+    ...querySections(withoutRecords(query)),
+    { lines: [`Problems, errors and the processing log are left out. ${WITHHELD}`] },
+  ]
+}
 
-  read('sql', async ({ session }) =>
-    fetchOverview(client, await router.maySeeRecords(session)).catch(rethrow),
+export function addSqlRoutes(router: Router, access: SqlAccess, shared: Shared): void {
+  const add = router.requiring('request')
+  const readCatalog = async <Result>(
+    session: Session,
+    read: (client: SqlClient, maySeeRecords: boolean) => Promise<Result>,
+  ): Promise<Result> => {
+    if (await session.rights.hasOnCluster('DESCRIBE_CONFIGS'))
+      return await read(access.asConsole, await router.maySeeRecords(session)).catch((error) =>
+        rethrow(error, false),
+      )
+
+    router.refuseIfMasked('SQL')
+    // The server shows a user only the queries whose input they may read.
+    return await read(await access.asUser(session), true).catch((error) => rethrow(error, true))
+  }
+
+  add('sql', ({ session }) => readCatalog(session, fetchOverview))
+  add('sql/query', (call) =>
+    readCatalog(call.session, (client, maySeeRecords) => explainQuery(call, client, maySeeRecords)),
   )
-  read('sql/query', async (call) => {
-    const maySeeRecords = await router.maySeeRecords(call.session)
-    const ksql = `EXPLAIN \`${call.input.id.replaceAll('`', '``')}\`;`
-    const [entity]: unknown[] = await client
-      .statement({ ksql }, timeoutSignal(call.session.clock, TIMEOUT_MS))
-      .catch(rethrow)
-    const query = (entity as { queryDescription: QueryDescription }).queryDescription
-    if (maySeeRecords) return querySections(query)
-    return [
-      ...querySections(withoutRecords(query)),
-      { lines: [`Problems, errors and the processing log are left out. ${WITHHELD}`] },
-    ]
-  })
-  manage('sql/run', async (call) => {
+  add('sql/run', async (call) => {
     router.refuseIfMasked('Running SQL')
+    const client = await access.forStatements(call.session)
     await run(call, allowedStatements(call.input.sql, router.cluster.isReadOnly), client, shared)
     return RESPONDED
   })

@@ -8,7 +8,7 @@ import type { SqlClient } from '../../sql/console-entry.ts'
 import { VOLUME_WARNING_SHARE } from '../api/constants.ts'
 import type { TopicView, Trouble } from '../api/views.ts'
 import type { Connectors } from '../connect/connectors.ts'
-import { orNull } from '../errors.ts'
+import { mapConsoleError, orNull, UnreachableServiceError } from '../errors.ts'
 import { consoleLimits } from '../limits.ts'
 import type { Session } from '../sessions/session.ts'
 import { fetchOverview } from './query-problems.ts'
@@ -93,7 +93,7 @@ export function addTroubleRoute(router: Router, { registry, connectors, sql, hin
       return (await trouble) || []
     } catch (error) {
       const message = messageOf(error)
-      if (!hint || !message.startsWith('Cannot reach'))
+      if (!hint || !(mapConsoleError(error) instanceof UnreachableServiceError))
         return [{ kind: 'service', name, severity: 'bad', message }]
       return [{ kind: 'service', name, severity: 'info', message: `It is not reachable. ${hint}` }]
     }

@@ -12,6 +12,9 @@ import type { Entity, QueryWarning, ResultColumn, ResultHeader } from './respons
 const TEXT_LENGTH_MAX = 64 * 1024 * 1024
 const NUMERIC_TYPES = ['INTEGER', 'BIGINT', 'DOUBLE', 'DECIMAL']
 
+/** Under it, a server has its API only if it enforces each caller's rights in Kafka. */
+export const CALLER_PATH = '/as-caller'
+
 export interface SqlRequest {
   readonly ksql: string
   readonly streamsProperties?: Readonly<Record<string, string>>
@@ -44,6 +47,8 @@ export class ServerError extends Error {
     this.status = status
   }
 }
+
+export class UnreachableServerError extends ServerError {}
 
 /** The header lists the columns as SQL, where a nested type has commas of its own. */
 function columnsOf(schema: string): ResultColumn[] {
@@ -88,15 +93,20 @@ export class SqlClient {
   }
 
   async statement(body: SqlRequest, signal: AbortSignal): Promise<Entity[]> {
-    const entities = await this.#json(await this.#post('/ksql', body, signal))
+    const entities = await this.#json(await this.#send('/ksql', body, signal))
     if (!Array.isArray(entities)) throw new ServerError(0, `${this.origin} is not a SQL server`)
     return entities
+  }
+
+  async fetchClusterId(signal: AbortSignal): Promise<string | undefined> {
+    const info = await this.#json(await this.#send('/info', null, signal))
+    return (info as { KsqlServerInfo?: { kafkaClusterId?: string } } | null)?.KsqlServerInfo?.kafkaClusterId
   }
 
   /** It uses `/query`, because `/query-stream` sends no tombstones. Aborting `signal` ends the query on the server. */
   async *select(body: SqlRequest, isPush: boolean, signal: AbortSignal): AsyncGenerator<QueryEvent> {
     for await (const lines of this.#lines(
-      await this.#post('/query?warnings=true', body, signal),
+      await this.#send('/query?warnings=true', body, signal),
       isWholeItem,
     )) {
       const items = lines.filter((line) => line.includes('{')).map(itemOf)
@@ -115,7 +125,7 @@ export class SqlClient {
   }
 
   async *print(body: SqlRequest, signal: AbortSignal): AsyncGenerator<QueryEvent> {
-    const response = await this.#post('/query', body, signal)
+    const response = await this.#send('/query', body, signal)
     const columns = [{ name: 'RECORD', isNumeric: false }]
     yield { kind: 'header', header: { columns, keyColumns: null, isPush: true } }
     for await (const lines of this.#lines(response, () => false)) {
@@ -164,7 +174,7 @@ export class SqlClient {
     }
   }
 
-  async #post(path: string, json: SqlRequest, signal: AbortSignal): Promise<AsyncIterable<Buffer>> {
+  async #send(path: string, json: SqlRequest | null, signal: AbortSignal): Promise<AsyncIterable<Buffer>> {
     const { url: base, authorization, tls } = this.#address
     const headers = {
       'content-type': 'application/json',
@@ -174,13 +184,20 @@ export class SqlClient {
     const url = base.replace(/\/$/, '') + path
 
     const { status, body } = await this.#http
-      .open({ url, method: 'POST', headers, body: JSON.stringify(json), tls, signal })
+      .open({
+        url,
+        method: json ? 'POST' : 'GET',
+        headers,
+        ...(json && { body: JSON.stringify(json) }),
+        tls,
+        signal,
+      })
       .catch((error: unknown) => {
         const reason =
           (signal.reason as Error | undefined)?.name === 'TimeoutError'
             ? 'it did not respond in time'
             : messageOf(error)
-        throw new ServerError(0, `Cannot reach the SQL server at ${this.origin}: ${reason}`)
+        throw new UnreachableServerError(0, `Cannot reach the SQL server at ${this.origin}: ${reason}`)
       })
     if (status === 200) return body
 

@@ -30,6 +30,9 @@ export interface ScriptStatement extends Place {
 /** Its message starts with the place of its cause. */
 export class ScriptError extends SqlError {}
 
+/** Its message has the line and the column. */
+export class ScriptSyntaxError extends ScriptError {}
+
 /** A syntax error counts lines from the start of its statement. The result counts them from the start of the script. */
 export function errorAt({ file, line, column }: Place, error: Error): ScriptError {
   if (error instanceof ScriptError) return error
@@ -40,7 +43,7 @@ export function errorAt({ file, line, column }: Place, error: Error): ScriptErro
     })
   const position = `${line + Number(lines) - 1}:${Number(columns) + (lines === '1' ? column - 1 : 0)}`
   const place = file === null ? `Syntax error at line ${position}` : `${file}:${position}: Syntax error`
-  return new ScriptError(place + error.message.slice(found.length), { cause: error })
+  return new ScriptSyntaxError(place + error.message.slice(found.length), { cause: error })
 }
 
 /** `sql` has line feeds only. */

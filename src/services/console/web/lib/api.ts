@@ -1,7 +1,7 @@
 /** Calls the console's API, and keeps the session. */
 
 import { keepPreviousData, QueryClient, type UseQueryResult, useQuery } from '@tanstack/react-query'
-import { CSRF_HEADER, STALE_CSRF_TOKEN } from '../../api/constants.ts'
+import { type Ability, type AbilityScope, CSRF_HEADER, STALE_CSRF_TOKEN } from '../../api/constants.ts'
 import type { Commands, LoginInput, Queries } from '../../api/endpoints.ts'
 import type { Feature, SessionView } from '../../api/views.ts'
 import { CLUSTER_PATH } from './location.ts'
@@ -18,6 +18,7 @@ export class ApiError extends Error {
 }
 
 const REFRESH_MS = 3_000
+const RIGHTS_REFRESH_MS = 15_000
 
 export const queryClient = new QueryClient({
   // The console is often on localhost, which works while the browser is offline.
@@ -118,4 +119,15 @@ export function useFeatures(): UseQueryResult<readonly Feature[]> {
 
 export function useFeature(feature: Feature): boolean {
   return useFeatures().data?.includes(feature) ?? false
+}
+
+/** Why the user may not do it. Undefined while that is unknown, since the server refuses it anyway. */
+export function useDenial(ability: Ability | undefined, name?: string): string | undefined {
+  const scope = (ability?.split(':')[0] ?? 'cluster') as AbilityScope
+  const { data } = useApi(
+    'denials',
+    { scope, name },
+    { refreshMs: RIGHTS_REFRESH_MS, enabled: ability !== undefined },
+  )
+  return ability && data?.[ability]
 }

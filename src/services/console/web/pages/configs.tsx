@@ -1,5 +1,7 @@
 /** The configs of a topic or a broker. */
+
 import { Pencil, Undo2 } from 'lucide-react'
+import type { Ability } from '../../api/constants.ts'
 import type { ConfigView } from '../../api/views.ts'
 import { command, useApi } from '../lib/api.ts'
 import { bytes, duration, UNKNOWN, visible } from '../lib/format.ts'
@@ -18,6 +20,10 @@ const OWN_SOURCES = { topic: 'topic', broker: 'dynamic broker' }
 const DELETES_RECORDS = /retention|cleanup\.policy/
 
 /** The amount in a readable unit, if the config's name tells its unit. */
+function rightOf({ type, name }: Owner): { needs: Ability; on?: string } {
+  return type === 'topic' ? { needs: 'topic:configure', on: name } : { needs: 'cluster:configure' }
+}
+
 function amountOf({ name, value }: ConfigView): string | null {
   const amount = Number(value)
   if (!(amount >= 1_000 && amount <= Number.MAX_SAFE_INTEGER)) return null
@@ -108,6 +114,7 @@ function columnsOf(owner: Owner): Column<ConfigView>[] {
               label={`Reset ${config.name}`}
               icon={Undo2}
               iconOnly
+              {...rightOf(owner)}
               dialog={<ResetConfig owner={owner} name={config.name} />}
             />
           )}
@@ -116,6 +123,7 @@ function columnsOf(owner: Owner): Column<ConfigView>[] {
               label={`Change ${config.name}`}
               icon={Pencil}
               iconOnly
+              {...rightOf(owner)}
               dialog={<EditConfig owner={owner} config={config} />}
             />
           )}

@@ -1,8 +1,10 @@
 /** Modal dialogs. They live above the page, so that a refresh of the row that opened one does not close it. */
+
 import { focusManager, useMutation } from '@tanstack/react-query'
 import { X } from 'lucide-react'
 import { type ReactNode, useId, useLayoutEffect, useRef, useState } from 'react'
-import { queryClient, sessionStore } from '../lib/api.ts'
+import type { Ability } from '../../api/constants.ts'
+import { queryClient, sessionStore, useDenial } from '../lib/api.ts'
 import { visible } from '../lib/format.ts'
 import { createStore } from '../lib/store.ts'
 import { Button, type ButtonProps, TextField } from './controls.tsx'
@@ -18,9 +20,33 @@ export function DialogHost() {
   return current.useValue()
 }
 
+interface GuardedProps extends ButtonProps {
+  readonly needs?: Ability | undefined
+  /** The topic, group or subject. */
+  readonly on?: string | undefined
+}
+
+/** Without the right, it stays focusable and a press shows the reason, because a tooltip reaches neither keyboards nor touch screens. */
+export function GuardedButton({ needs, on, ...props }: GuardedProps) {
+  const denial = useDenial(needs, on)
+  if (denial === undefined) return <Button {...props} />
+
+  const reason = visible(denial)
+  const explanation = (
+    <Dialog title={`${props.label}: not allowed`}>
+      <p className="dialog-body" role="alert">
+        {reason}
+      </p>
+    </Dialog>
+  )
+  return <Button {...props} aria-disabled title={reason} onClick={() => openDialog(explanation)} />
+}
+
 /** A button that opens the dialog of a change. Read-only mode hides it. */
-export function Action({ dialog, ...props }: ButtonProps & { readonly dialog: ReactNode }) {
-  return sessionStore.useValue()?.isReadOnly ? null : <Button {...props} onClick={() => openDialog(dialog)} />
+export function Action({ dialog, ...props }: GuardedProps & { readonly dialog: ReactNode }) {
+  return sessionStore.useValue()?.isReadOnly ? null : (
+    <GuardedButton {...props} onClick={() => openDialog(dialog)} />
+  )
 }
 
 interface DialogProps {

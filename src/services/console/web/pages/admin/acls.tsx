@@ -194,7 +194,13 @@ const COLUMNS: readonly Column<Acl>[] = [
     kind: 'actions',
     width: 56,
     cell: (acl) => (
-      <Action label={`Delete: ${sentenceOf(acl)}`} icon={Trash} iconOnly dialog={<DeleteAcl acl={acl} />} />
+      <Action
+        label={`Delete: ${sentenceOf(acl)}`}
+        icon={Trash}
+        iconOnly
+        needs="cluster:alter"
+        dialog={<DeleteAcl acl={acl} />}
+      />
     ),
   },
 ]
@@ -208,7 +214,15 @@ export function AclsPage() {
     <Page
       title="ACLs"
       actions={
-        query.data && <Action label="Create ACLs" icon={Plus} variant="primary" dialog={<CreateAcls />} />
+        query.data && (
+          <Action
+            label="Create ACLs"
+            icon={Plus}
+            variant="primary"
+            needs="cluster:alter"
+            dialog={<CreateAcls />}
+          />
+        )
       }
     >
       <Card tools={<SearchBox label="Search principals and resources" />}>

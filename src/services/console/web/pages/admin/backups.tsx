@@ -117,7 +117,15 @@ function Points({ url }: { readonly url: string }) {
 
 export function BackupsPage() {
   const query = useApi('backup', {})
-  const create = <Action label="Create point" icon={Plus} variant="primary" dialog={<CreateDialog />} />
+  const create = (
+    <Action
+      label="Create point"
+      icon={Plus}
+      variant="primary"
+      needs="cluster:alter"
+      dialog={<CreateDialog />}
+    />
+  )
   return (
     <Page title="Backups" actions={query.data?.isEnabled && create}>
       <Loaded query={query}>

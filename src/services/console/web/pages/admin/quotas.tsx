@@ -117,12 +117,14 @@ const COLUMNS: readonly Column<Quota>[] = [
           label={`Change the quotas of ${nameOf(quota)}`}
           icon={Pencil}
           iconOnly
+          needs="cluster:configure"
           dialog={<SetQuota quota={quota} />}
         />
         <Action
           label={`Remove the quotas of ${nameOf(quota)}`}
           icon={Trash}
           iconOnly
+          needs="cluster:configure"
           dialog={<DeleteQuota quota={quota} />}
         />
       </>
@@ -140,7 +142,17 @@ export function QuotasPage() {
   return (
     <Page
       title="Quotas"
-      actions={<Action label="Set a quota" icon={Plus} variant="primary" dialog={<SetQuota />} />}
+      actions={
+        query.data && (
+          <Action
+            label="Set a quota"
+            icon={Plus}
+            variant="primary"
+            needs="cluster:configure"
+            dialog={<SetQuota />}
+          />
+        )
+      }
     >
       <Card>
         <Loaded query={query}>

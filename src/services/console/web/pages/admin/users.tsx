@@ -75,12 +75,14 @@ const COLUMNS: readonly Column<Credential>[] = [
           label={`Change the password of ${credential.user}`}
           icon={KeyRound}
           iconOnly
+          needs="cluster:alter"
           dialog={<SetPassword credential={credential} />}
         />
         <Action
           label={`Delete ${credential.user}`}
           icon={Trash}
           iconOnly
+          needs="cluster:alter"
           dialog={<DeleteUser credential={credential} />}
         />
       </>
@@ -99,7 +101,15 @@ export function UsersPage() {
   return (
     <Page
       title="Users"
-      actions={<Action label="Create user" icon={Plus} variant="primary" dialog={<SetPassword />} />}
+      actions={
+        <Action
+          label="Create user"
+          icon={Plus}
+          variant="primary"
+          needs="cluster:alter"
+          dialog={<SetPassword />}
+        />
+      }
     >
       <Card tools={<SearchBox label="Search users" />}>
         <Loaded query={query}>

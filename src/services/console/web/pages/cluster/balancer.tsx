@@ -88,9 +88,17 @@ function Status({ balancer }: { readonly balancer: BalancerView }) {
           ? 'No moves are planned'
           : `${countOf(runningCount, 'move')} running, ${count(plannedCount)} planned, ${bytes(remainingBytes)} left to copy`}
       </span>
-      {isRequested && <Action label="Stop" icon={Square} dialog={<BalancerDialog action="stop" />} />}
+      {isRequested && (
+        <Action label="Stop" icon={Square} needs="cluster:alter" dialog={<BalancerDialog action="stop" />} />
+      )}
       {!isRequested && !isEnabled && plannedCount > 0 && (
-        <Action label="Balance now" icon={Play} variant="primary" dialog={<BalancerDialog action="run" />} />
+        <Action
+          label="Balance now"
+          icon={Play}
+          variant="primary"
+          needs="cluster:alter"
+          dialog={<BalancerDialog action="run" />}
+        />
       )}
     </>
   )

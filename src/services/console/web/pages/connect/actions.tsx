@@ -38,7 +38,7 @@ function ChangeState({ name, change }: Named & { readonly change: keyof typeof S
       <p>{effect}</p>
     </FormDialog>
   )
-  return <Action label={label} icon={icon} dialog={dialog} />
+  return <Action label={label} icon={icon} needs="cluster:alter" dialog={dialog} />
 }
 
 function Restart({ name }: Named) {
@@ -80,7 +80,9 @@ export function RestartTask({ name, task }: Named & { readonly task: number }) {
       <p>It continues from the stored offsets.</p>
     </FormDialog>
   )
-  return <Action label={`Restart task ${task}`} icon={RotateCw} iconOnly dialog={dialog} />
+  return (
+    <Action label={`Restart task ${task}`} icon={RotateCw} iconOnly needs="cluster:alter" dialog={dialog} />
+  )
 }
 
 export function ResetOffsets({ name }: Named) {
@@ -95,7 +97,7 @@ export function ResetOffsets({ name }: Named) {
       When you resume the connector, it starts over and may copy everything again.
     </ConfirmDialog>
   )
-  return <Action label="Reset offsets" icon={RotateCcw} dialog={dialog} />
+  return <Action label="Reset offsets" icon={RotateCcw} needs="cluster:alter" dialog={dialog} />
 }
 
 export function ConnectorActions({ connector }: { readonly connector: ConnectorView }) {
@@ -103,14 +105,17 @@ export function ConnectorActions({ connector }: { readonly connector: ConnectorV
   const isIdle = state === 'PAUSED' || state === 'STOPPED'
   return (
     <>
-      <Action label="Delete connector" icon={Trash} dialog={<Delete name={name} />} />
+      <Action label="Delete connector" icon={Trash} needs="cluster:alter" dialog={<Delete name={name} />} />
       {state !== 'STOPPED' && <ChangeState name={name} change="stop" />}
       <ChangeState name={name} change={isIdle ? 'resume' : 'pause'} />
-      {!isIdle && <Action label="Restart" icon={RotateCw} dialog={<Restart name={name} />} />}
+      {!isIdle && (
+        <Action label="Restart" icon={RotateCw} needs="cluster:alter" dialog={<Restart name={name} />} />
+      )}
       <Action
         label="Edit config"
         icon={Pencil}
         variant="primary"
+        needs="cluster:edit-connectors"
         dialog={<EditConnector connector={connector} />}
       />
     </>

@@ -1,12 +1,14 @@
 /** A form for a connector's config, generated from the definitions of its plugins. */
+
 import { keepPreviousData, useQuery } from '@tanstack/react-query'
-import { type ChangeEvent, useState } from 'react'
+import { type ChangeEvent, type ComponentProps, useState } from 'react'
 import type { ConfigProblem, ConnectorConfig, PluginKey } from '../../../api/connect.ts'
 import { SELECTS_PLUGIN } from '../../../api/constants.ts'
-import { command } from '../../lib/api.ts'
+import { command, useApi } from '../../lib/api.ts'
 import { visible } from '../../lib/format.ts'
 import { type Option, SelectField, TextArea, TextField } from '../../ui/controls.tsx'
 import { Loaded } from '../../ui/states.tsx'
+import { shortName } from './states.tsx'
 
 interface FormProps {
   readonly config: ConnectorConfig
@@ -16,8 +18,8 @@ interface FormProps {
 
 /** The dialog has its own fields for these. */
 const ELSEWHERE = ['name', 'connector.class']
-/** Most first connectors fail without them, although they have defaults. */
-const ALWAYS_SHOWN = ['key.converter', 'value.converter']
+/** They are always shown, because most first connectors fail with their defaults. */
+const CONVERTERS = ['key.converter', 'value.converter']
 
 /** A browser would otherwise fill in the user's own login. */
 const PASSWORD_INPUT = { type: 'password', autoComplete: 'new-password' }
@@ -32,6 +34,19 @@ function undeclaredKey(name: string): PluginKey {
     importance: 'HIGH',
     choices: [],
   }
+}
+
+function ConverterField(
+  props: Omit<ComponentProps<typeof SelectField>, 'options'> & { readonly value: string },
+) {
+  const plugins = useApi('plugins', {}, { refreshMs: false }).data ?? []
+  const names = plugins.filter(({ type }) => type === 'converter').map(({ name }) => name)
+  // A config may have a converter's short name.
+  const listed = names.map((name) => (shortName(name) === props.value ? props.value : name))
+  const options = [...new Set([...listed, props.value].filter(Boolean))].map(
+    (name): Option => [name, visible(shortName(name))],
+  )
+  return <SelectField {...props} options={[['', "The worker's default"], ...options]} />
 }
 
 function KeyField({
@@ -57,6 +72,7 @@ function KeyField({
       onChange(target.value === '' ? others : { ...config, [name]: target.value }),
   }
 
+  if (CONVERTERS.includes(name)) return <ConverterField {...props} />
   const choices = type === 'BOOLEAN' ? ['true', 'false'] : definition.choices
   if (choices.length > 0 && type !== 'LIST') {
     const unset: Option = ['', preset ? `Default: ${visible(preset)}` : 'Not set']
@@ -80,7 +96,7 @@ function Fields({ keys, ...props }: FormProps & { readonly keys: readonly Plugin
     ({ name }) => !ELSEWHERE.includes(name),
   )
   const isMain = ({ name, isRequired, importance }: PluginKey): boolean =>
-    isRequired || importance === 'HIGH' || given.includes(name) || ALWAYS_SHOWN.includes(name)
+    isRequired || importance === 'HIGH' || given.includes(name) || CONVERTERS.includes(name)
 
   const fieldsOf = (shown: readonly PluginKey[]) => (
     <div className="config-form">

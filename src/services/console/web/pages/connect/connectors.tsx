@@ -45,7 +45,15 @@ export function ConnectorsPage() {
     <Page
       title="Connectors"
       actions={
-        rows && <Action label="Create connector" icon={Plus} variant="primary" dialog={<EditConnector />} />
+        rows && (
+          <Action
+            label="Create connector"
+            icon={Plus}
+            variant="primary"
+            needs="cluster:edit-connectors"
+            dialog={<EditConnector />}
+          />
+        )
       }
     >
       <Card tools={tools}>

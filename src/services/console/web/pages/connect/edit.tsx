@@ -3,6 +3,7 @@
 import { useMutation } from '@tanstack/react-query'
 import { useState } from 'react'
 import type { ConfigProblem, ConnectorConfig, ConnectorView } from '../../../api/connect.ts'
+import type { InputOf } from '../../../api/endpoints.ts'
 import { command, useApi } from '../../lib/api.ts'
 import { countOf, visible } from '../../lib/format.ts'
 import { navigate, pathOf } from '../../lib/location.ts'
@@ -12,12 +13,33 @@ import { Editor } from '../../ui/editor.tsx'
 import { Notice } from '../../ui/states.tsx'
 import { ConfigForm } from './config-form.tsx'
 import { configText, parseConfigText } from './config-text.ts'
+import { ConverterSuggestion } from './converters.tsx'
 import { shortName } from './states.tsx'
 
-function Verdict({ problems }: { readonly problems: readonly ConfigProblem[] }) {
-  if (problems.length === 0) return <Notice tone="good" title="The config is valid" />
+interface Check {
+  readonly problems: readonly ConfigProblem[]
+  /** Of the trial on a record. Absent if the config itself is invalid. */
+  readonly summary?: string
+}
+
+async function checkConfig(input: InputOf<'connector/validate'>): Promise<Check> {
+  const problems = await command('connector/validate', input)
+  return problems.length > 0 ? { problems } : await command('connector/try', input)
+}
+
+/** The user may store such a config, because the record could be an exception. */
+function failsOnlyOnRecord(check: Check | undefined): boolean {
+  return check?.summary !== undefined && check.problems.length > 0
+}
+
+function Verdict({ problems, summary }: Check) {
+  const isValid = problems.length === 0
   return (
-    <Notice tone="bad" title={countOf(problems.length, 'problem')}>
+    <Notice
+      tone={isValid ? 'good' : 'bad'}
+      title={isValid ? 'The config is valid' : countOf(problems.length, 'problem')}
+    >
+      {summary && <p>{visible(summary)}</p>}
       {problems.map(({ key, message }) => (
         <p key={key + message}>
           <code>{visible(key)}</code>: {visible(message)}
@@ -93,6 +115,9 @@ function ConfigFields({ text, isNew, problems, onChange }: ConfigFieldsProps) {
       ) : (
         plugin !== '' && <ConfigForm key={plugin} config={config} problems={problems} onChange={change} />
       )}
+      {config !== null && (
+        <ConverterSuggestion config={config} fillsIn={isNew && !isJson} onChange={change} />
+      )}
       {!isNew && (
         <small className="muted">Saving restarts the tasks. [hidden] keeps the stored secret.</small>
       )}
@@ -100,28 +125,31 @@ function ConfigFields({ text, isNew, problems, onChange }: ConfigFieldsProps) {
   )
 }
 
+function inputOf(typedName: string, text: string): InputOf<'connector/validate'> {
+  const config = parseConfigText(text)
+  const name = typedName || config.name
+  if (!name) throw new Error('The connector needs a name.')
+  if ((config.name ?? name) !== name)
+    throw new Error(`The config names the connector ${config.name}, and not ${name}.`)
+  return { name, config }
+}
+
 export function EditConnector({ connector }: { readonly connector?: ConnectorView }) {
   const [draft, setDraft] = useState({
     name: connector?.name ?? '',
     text: connector ? configText(connector.config) : '',
   })
-  const input = () => {
-    const config = parseConfigText(draft.text)
-    const name = connector?.name ?? (draft.name.trim() || config.name)
-    if (!name) throw new Error('The connector needs a name.')
-    if ((config.name ?? name) !== name)
-      throw new Error(`The config names the connector ${config.name}, and not ${name}.`)
-    return { name, config }
-  }
-  const check = useMutation({ mutationFn: async () => command('connector/validate', input()) })
+  const input = () => inputOf(connector?.name ?? draft.name.trim(), draft.text)
+  const check = useMutation({ mutationFn: async () => checkConfig(input()) })
+  const isOverriding = failsOnlyOnRecord(check.data)
   const change = (changes: Partial<typeof draft>): void => {
     check.reset()
     setDraft((current) => ({ ...current, ...changes }))
   }
   const save = async (): Promise<string> => {
     const own = input()
-    const problems = await check.mutateAsync().catch(() => null)
-    if (problems?.length !== 0) throw new Error('Nothing was stored.')
+    const result = isOverriding ? { problems: [] } : await check.mutateAsync().catch(() => null)
+    if (result?.problems.length !== 0) throw new Error('Nothing was stored.')
     await command(connector ? 'connector/update' : 'connector/create', own)
     if (!connector) navigate(pathOf('connectors', own.name))
     return `${connector ? 'Updated' : 'Created'} connector ${own.name}`
@@ -131,7 +159,7 @@ export function EditConnector({ connector }: { readonly connector?: ConnectorVie
     <FormDialog
       title={connector ? `Edit connector ${connector.name}` : 'Create a connector'}
       shape="wide"
-      submitLabel={connector ? 'Save' : 'Create'}
+      submitLabel={(connector ? 'Save' : 'Create') + (isOverriding ? ' anyway' : '')}
       canSubmit={isFilled}
       extraButton={
         <Button
@@ -145,7 +173,7 @@ export function EditConnector({ connector }: { readonly connector?: ConnectorVie
         check.error ? (
           <Notice tone="bad">{check.error.message}</Notice>
         ) : (
-          check.data && <Verdict problems={check.data} />
+          check.data && <Verdict {...check.data} />
         )
       }
       onSubmit={save}
@@ -160,7 +188,7 @@ export function EditConnector({ connector }: { readonly connector?: ConnectorVie
       <ConfigFields
         text={draft.text}
         isNew={!connector}
-        problems={check.data ?? []}
+        problems={check.data?.problems ?? []}
         onChange={(text) => change({ text })}
       />
     </FormDialog>

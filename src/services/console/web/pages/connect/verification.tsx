@@ -43,7 +43,7 @@ function Start({ name }: Named) {
       <Checkbox label="Repair: send the missing rows, and delete the surplus keys" name="repair" />
     </FormDialog>
   )
-  return <Action label="Verify" icon={ListChecks} dialog={dialog} />
+  return <Action label="Verify" icon={ListChecks} needs="cluster:alter" dialog={dialog} />
 }
 
 function Cancel({ name }: Named) {
@@ -54,7 +54,7 @@ function Cancel({ name }: Named) {
       <p>What it has repaired so far stays repaired.</p>
     </FormDialog>
   )
-  return <Action label="Stop verifying" icon={Square} dialog={dialog} />
+  return <Action label="Stop verifying" icon={Square} needs="cluster:alter" dialog={dialog} />
 }
 
 function Verdict({ report }: { readonly report: Report }) {

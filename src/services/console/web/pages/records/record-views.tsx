@@ -33,6 +33,8 @@ function Actions({ topic, record }: { readonly topic: TopicDetails; readonly rec
         <Action
           label={`Send back to ${record.sourceTopic}`}
           icon={Undo2}
+          needs="topic:write"
+          on={record.sourceTopic}
           dialog={<SendBackDialog topic={topic.name} records={[record]} />}
         />
       )}
@@ -40,6 +42,8 @@ function Actions({ topic, record }: { readonly topic: TopicDetails; readonly rec
         <Action
           label="Edit and resend"
           icon={Pencil}
+          needs="topic:write"
+          on={topic.name}
           dialog={<ResendDialog topic={topic} position={record} />}
         />
       )}

@@ -6,7 +6,7 @@ import type { TopicDetails } from '../../../api/views.ts'
 import { count, countOf } from '../../lib/format.ts'
 import { useParameter } from '../../lib/location.ts'
 import { Button } from '../../ui/controls.tsx'
-import { Action, openDialog } from '../../ui/dialogs.tsx'
+import { Action, GuardedButton, openDialog } from '../../ui/dialogs.tsx'
 import { Badge, Card } from '../../ui/layout.tsx'
 import { Empty, Failure, Loading, Notice } from '../../ui/states.tsx'
 import { Table } from '../../ui/table.tsx'
@@ -60,12 +60,23 @@ function StatusBar({
           label={`Send ${countOf(deadLetters.length, 'dead letter')} back`}
           icon={Undo2}
           variant="quiet"
+          needs="topic:write"
+          on={deadLetters[0]?.sourceTopic ?? undefined}
           dialog={<SendBackDialog topic={input.topic} records={deadLetters} />}
         />
       )}
-      <Action label="Import" icon={Upload} variant="quiet" dialog={<ImportDialog topic={input.topic} />} />
-      <Button
+      <Action
+        label="Import"
+        icon={Upload}
+        variant="quiet"
+        needs="topic:write"
+        on={input.topic}
+        dialog={<ImportDialog topic={input.topic} />}
+      />
+      <GuardedButton
         label="Export"
+        needs="topic:read"
+        on={input.topic}
         icon={Download}
         variant="quiet"
         onClick={() => openDialog(<ExportDialog input={input} isMasked={isMasked} />)}

@@ -124,16 +124,26 @@ export function SubjectPage({ name }: { readonly name: string }) {
   const latest = useVersion(name, query.data?.versions.at(-1)).data
   const actions = query.data && latest && (
     <>
-      <Action label="Delete subject" icon={Trash} dialog={<DeleteSubject subject={name} />} />
+      <Action
+        label="Delete subject"
+        icon={Trash}
+        needs="subject:change"
+        on={name}
+        dialog={<DeleteSubject subject={name} />}
+      />
       <Action
         label="Set compatibility"
         icon={Settings2}
+        needs="subject:change"
+        on={name}
         dialog={<SetCompatibility subject={name} current={query.data.compatibility} />}
       />
       <Action
         label="New version"
         icon={Plus}
         variant="primary"
+        needs="subject:change"
+        on={name}
         dialog={<RegisterSchema subject={name} latest={latest} />}
       />
     </>

@@ -6,7 +6,7 @@ import { sessionStore, useApi } from '../../lib/api.ts'
 import { visible } from '../../lib/format.ts'
 import { createStore } from '../../lib/store.ts'
 import { Button } from '../../ui/controls.tsx'
-import { ConfirmDialog, openDialog } from '../../ui/dialogs.tsx'
+import { ConfirmDialog, GuardedButton, openDialog } from '../../ui/dialogs.tsx'
 import { Editor } from '../../ui/editor.tsx'
 import { Card } from '../../ui/layout.tsx'
 import { Notice } from '../../ui/states.tsx'
@@ -46,7 +46,14 @@ export function Workbench() {
         />
       </section>
       <div className="sql-controls">
-        <Button label="Run" icon={Play} variant="primary" title="Ctrl-Enter" onClick={onRun} />
+        <GuardedButton
+          label="Run"
+          needs="sql:run"
+          icon={Play}
+          variant="primary"
+          title="Ctrl-Enter"
+          onClick={onRun}
+        />
         <Button label="Stop" icon={Square} disabled={!isRunning} onClick={stop} />
         <label className="checkbox">
           <input

@@ -48,7 +48,13 @@ function Partitions({ topic }: { readonly topic: TopicView }) {
   const tools = (
     <>
       <ReplicaLegend />
-      <Action label="Add partitions" icon={Plus} dialog={<AddPartitions topic={topic} />} />
+      <Action
+        label="Add partitions"
+        icon={Plus}
+        needs="topic:alter"
+        on={topic.name}
+        dialog={<AddPartitions topic={topic} />}
+      />
     </>
   )
   return (
@@ -126,9 +132,28 @@ export function TopicPage({ name, tab }: { readonly name: string; readonly tab: 
   const canExplain = useFeature('explain')
   const actions = query.data && (
     <>
-      <Action label="Delete topic" icon={Trash} dialog={<DeleteTopic topic={query.data} />} />
-      <Action label="Empty topic" icon={Eraser} dialog={<EmptyTopic topic={query.data} />} />
-      <Action label="Produce" icon={Send} variant="primary" dialog={<ProduceDialog topic={query.data} />} />
+      <Action
+        label="Delete topic"
+        icon={Trash}
+        needs="topic:delete"
+        on={name}
+        dialog={<DeleteTopic topic={query.data} />}
+      />
+      <Action
+        label="Empty topic"
+        icon={Eraser}
+        needs="topic:empty"
+        on={name}
+        dialog={<EmptyTopic topic={query.data} />}
+      />
+      <Action
+        label="Produce"
+        icon={Send}
+        variant="primary"
+        needs="topic:write"
+        on={name}
+        dialog={<ProduceDialog topic={query.data} />}
+      />
     </>
   )
   return (
