@@ -54,3 +54,9 @@ it('the index lists every page of the manual', () => {
   const listed = new Set(['docs/README.md', ...linksOf('docs/README.md')])
   expect(PAGES.filter((page) => page.startsWith('docs/') && !listed.has(page))).toEqual([])
 })
+
+it('the links of the packed manual stay inside the package', () => {
+  const { files }: { files: string[] } = JSON.parse(read('package.json'))
+  const targets = PAGES.filter((page) => page.startsWith('docs/')).flatMap(linksOf)
+  expect(targets.filter((target) => !files.includes(target.split(/[/#]/)[0]))).toEqual([])
+})
