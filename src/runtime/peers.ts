@@ -85,7 +85,9 @@ export interface PeerNetwork {
 }
 
 const throwNoPeers = (): never => {
-  throw new Error('this node has no peers')
+  throw new Error(
+    'This node cannot contact the rest of its cluster, because its config lists no voters. Start it with --quorum or controller.quorum.voters.',
+  )
 }
 
 /** For a single-node cluster. */
