@@ -5,11 +5,18 @@ import { loadConfig } from '../../src/broker/config/load-config.ts'
 import { withMemoryDefaults } from '../../src/broker/config/memory-defaults.ts'
 import { checkMemoryLimit } from '../../src/launch/container-fit.ts'
 import { payloadStreamsMax, UNLIMITED } from '../../src/runtime/limits.ts'
-import { cpuQuota } from '../../src/runtime/node/cgroup.ts'
+import { cpuQuota, memoryQuota } from '../../src/runtime/node/cgroup.ts'
 import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
 
 const MiB = 1024 * 1024
 const limitedTo = (memoryMiB: number) => ({ ...UNLIMITED, memoryBytes: memoryMiB * MiB })
+const cgroupFiles = (files: object) => (path: string) => {
+  const text = files[path.replace('/sys/fs/cgroup/', '')]
+  if (text instanceof Error) throw text
+  return text === undefined ? null : Buffer.from(text)
+}
+const UNIT_V2 = { '/proc/self/cgroup': '0::/a.slice/b:c.service\n' }
+const UNIT_V1 = { '/proc/self/cgroup': '12:cpuset:/other\n11:memory:/m/n\n10:cpu,cpuacct:/a/b\n0::/\n' }
 
 it.each([
   [{ nodes: 1, services: 0 }, 256],
@@ -28,14 +35,39 @@ it.each([
   [{ 'cpu.max': 'max 100000\n' }, Number.POSITIVE_INFINITY, 4],
   [{ 'cpu/cpu.cfs_quota_us': '200000\n', 'cpu/cpu.cfs_period_us': '100000\n' }, 2, 3],
   [{ 'cpu/cpu.cfs_quota_us': '-1\n', 'cpu/cpu.cfs_period_us': '100000\n' }, Number.POSITIVE_INFINITY, 4],
+  [
+    { ...UNIT_V2, 'a.slice/b:c.service/cpu.max': '50000 100000\n', 'a.slice/cpu.max': 'max 100000\n' },
+    0.5,
+    2,
+  ],
+  [
+    { ...UNIT_V2, 'a.slice/b:c.service/cpu.max': '400000 100000\n', 'a.slice/cpu.max': '20000 10000\n' },
+    2,
+    3,
+  ],
+  [{ ...UNIT_V1, 'cpu/a/b/cpu.cfs_quota_us': '50000\n', 'cpu/a/b/cpu.cfs_period_us': '100000\n' }, 0.5, 2],
+  [{ ...UNIT_V1, 'cpu/cpu.cfs_quota_us': '50000\n', 'cpu/cpu.cfs_period_us': '100000\n' }, 0.5, 2],
+  [{ '/proc/self/cgroup': new Error('EACCES'), 'cpu.max': '50000 100000\n' }, 0.5, 2],
   [{}, Number.POSITIVE_INFINITY, 4],
 ])('the cgroup files %j give %d cores and %i codec streams', (files, cpus, streams) => {
-  const readFile = (path: string) => {
-    const text = files[path.replace('/sys/fs/cgroup/', '')]
-    return text === undefined ? null : Buffer.from(text)
-  }
-  expect(cpuQuota(readFile)).toBe(cpus)
+  expect(cpuQuota(cgroupFiles(files))).toBe(cpus)
   expect(payloadStreamsMax({ ...UNLIMITED, cpus })).toBe(streams)
+})
+
+it.each([
+  [{ ...UNIT_V2, 'a.slice/b:c.service/memory.max': 'max\n', 'a.slice/memory.max': '700\n' }, 700],
+  [{ ...UNIT_V2, 'a.slice/b:c.service/memory.high': '600\n', 'a.slice/memory.max': '700\n' }, 600],
+  [
+    {
+      ...UNIT_V1,
+      'memory/m/n/memory.limit_in_bytes': '9223372036854771712\n',
+      'memory/m/memory.limit_in_bytes': '500\n',
+    },
+    500,
+  ],
+  [{ ...UNIT_V2, 'other.slice/memory.max': '700\n', 'memory.max': '' }, Number.POSITIVE_INFINITY],
+])('the cgroup files %j give %d bytes of memory', (files, bytes) => {
+  expect(memoryQuota(cgroupFiles(files))).toBe(bytes)
 })
 
 it("lowers the cleaner's buffer in a small container, unless it is set", () => {

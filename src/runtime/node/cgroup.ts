@@ -1,8 +1,11 @@
 /** Reads the limits of this process's cgroup, and keeps V8's heap within them. */
 import os from 'node:os'
+import { posix } from 'node:path'
 import { getHeapStatistics } from 'node:v8'
 import { type ContainerLimits, UNLIMITED } from '../limits.ts'
 import { readHostFile } from './host-files.ts'
+
+type ReadFile = (path: string) => Buffer | null
 
 const MiB = 1024 * 1024
 /** V8 takes half of the limit for old objects, and a little more for young ones. */
@@ -26,28 +29,60 @@ export function machineLimits(): ContainerLimits {
   }
 }
 
-/** Without a limit, Node.js reports 0 or a number beyond the machine's memory. */
+/** Node.js misses the limit of a parent, such as a systemd slice. Without a limit, it reports 0 or a huge number. */
 function memoryLimit(): number {
-  const bytes = process.constrainedMemory()
-  return bytes > 0 && bytes < os.totalmem() ? bytes : UNLIMITED.memoryBytes
+  const bytes = lowestLimit([process.constrainedMemory(), memoryQuota(readHostFile)])
+  return bytes < os.totalmem() ? bytes : UNLIMITED.memoryBytes
+}
+
+export function memoryQuota(readFile: ReadFile): number {
+  const names = ['memory.max', 'memory.high', 'memory.limit_in_bytes']
+  const paths = cgroupDirectories(readFile, 'memory').flatMap((directory) =>
+    names.map((name) => `${directory}/${name}`),
+  )
+  return lowestLimit(paths.map((path) => Number(readText(readFile, path))))
 }
 
 /** `os.availableParallelism()` misses a quota of less than one core. */
-export function cpuQuota(readFile: (path: string) => Buffer | null): number {
-  const read = (name: string): string | undefined => {
-    try {
-      return readFile(`/sys/fs/cgroup/${name}`)?.toString()
-    } catch {
-      // A sandbox may forbid reading it, and the quota only tunes.
-      return undefined
-    }
-  }
-  const text = read('cpu.max') ?? `${read('cpu/cpu.cfs_quota_us')} ${read('cpu/cpu.cfs_period_us')}`
+export function cpuQuota(readFile: ReadFile): number {
+  const quotas = cgroupDirectories(readFile, 'cpu').map((directory) => {
+    const read = (name: string): string | undefined => readText(readFile, `${directory}/${name}`)
+    const [quota, period] = read('cpu.max')?.split(' ') ?? [
+      read('cpu.cfs_quota_us'),
+      read('cpu.cfs_period_us'),
+    ]
+    return Number(quota) / Number(period)
+  })
+  return lowestLimit(quotas)
+}
 
-  // No quota is "max" in cgroup v2, and -1 in v1.
-  const [quota, period] = text.split(/\s+/)
-  const cpus = Number(quota) / Number(period)
-  return cpus > 0 ? cpus : UNLIMITED.cpus
+/** Returns Infinity if there is none. No limit is "max" in cgroup v2, which arrives as NaN, and -1 in v1. */
+function lowestLimit(values: readonly number[]): number {
+  return Math.min(...values.filter((value) => value > 0))
+}
+
+/**
+ * The directories of this process's cgroup and its ancestors, whose limits all apply, in cgroup v2 and v1. Some may not exist:
+ * a container can have its own cgroup mounted as the root, while /proc shows the path on the host.
+ */
+function cgroupDirectories(readFile: ReadFile, controller: 'cpu' | 'memory'): string[] {
+  const lines = [...(readText(readFile, '/proc/self/cgroup') ?? '').matchAll(/^\d+:([^:]*):(.*)$/gm)]
+
+  // The line of cgroup v2 names no controller.
+  return ['', controller].flatMap((hierarchy) => {
+    const path = lines.find(([, names = '']) => names.split(',').includes(hierarchy))?.[2] ?? ''
+    const parts = [hierarchy, ...path.split('/').filter(Boolean)]
+    return parts.map((_, depth) => posix.join('/sys/fs/cgroup', ...parts.slice(0, depth + 1)))
+  })
+}
+
+function readText(readFile: ReadFile, path: string): string | undefined {
+  try {
+    return readFile(path)?.toString()
+  } catch {
+    // A sandbox may forbid reading it, and the limits only tune.
+    return undefined
+  }
 }
 
 /**
