@@ -18,6 +18,7 @@ import {
 
 const TRACED = { value: 'secret', headers: { traceparent: TRACEPARENT, tracestate: 'a=1' } }
 const OTHER_TRACE = { value: 'secret', headers: { traceparent: `00-${'c'.repeat(32)}-${'d'.repeat(16)}-01` } }
+const linkedIds = (span) => span.links.map(({ context }) => context.spanId)
 const contentOf = (spans) =>
   JSON.stringify(spans.map(({ name, attributes, events, status }) => [name, attributes, events, status]))
 
@@ -90,6 +91,7 @@ describe('the producer', () => {
 
     const sends = spans('send in')
     expect(sends.map(parentOf)).toEqual([SPAN_ID, idOf(relay)])
+    expect(sends.map(linkedIds)).toEqual([[idOf(relay)], []])
     expect((await test.read('in')).map(headersOf)).toEqual([
       [
         ['traceparent', traceparentOf(sends[0])],
@@ -179,16 +181,39 @@ describe('a consumer', () => {
     const consumer = create[kind](test.client)
     await test.cluster.settled(consumer.poll({ timeoutMs: 100 }))
     await test.store('in', [TRACED, OTHER_TRACE, { value: 'secret' }])
-    await test.cluster.settled(read(consumer))
+    const now = vi.spyOn(Date, 'now').mockReturnValue(1_800_000_000_000)
+    onTestFinished(() => now.mockRestore())
+    const reading = read(consumer)
+    now.mockReturnValue(1_800_000_003_000)
+    await test.cluster.settled(reading)
 
     expect(spans()).toMatchObject([
       {
         name: 'poll in',
         kind: SpanKind.CLIENT,
+        startTime: [1_800_000_000, 0],
+        duration: [3, 0],
         attributes: { 'messaging.batch.message_count': 3 },
         links: [{ context: { spanId: SPAN_ID } }, { context: { spanId: 'd'.repeat(16) } }],
       },
     ])
+  })
+
+  it('links to each sender once, and to no more than the SDK keeps', async () => {
+    const spans = registerSdk()
+    const test = await startTraced()
+    const ids = Array.from({ length: 200 }, (_, index) => String(index + 1).padStart(16, '0'))
+    const records = ids.map((id) => ({ value: 'a', headers: { traceparent: `00-${TRACE_ID}-${id}-01` } }))
+    await test.store(
+      'in',
+      records.flatMap((record) => [record, record]),
+    )
+    await test.cluster.settled(create.consumer(test.client).poll())
+
+    expect(spans()).toMatchObject([
+      { droppedLinksCount: 0, attributes: { 'messaging.batch.message_count': 400 } },
+    ])
+    expect(linkedIds(spans()[0])).toEqual(ids.slice(0, 128))
   })
 })
 

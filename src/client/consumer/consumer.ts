@@ -131,9 +131,10 @@ export class Consumer<Key = Buffer, Value = Buffer> implements AsyncIterable<Con
     if (this.#closing !== null) throw closedError()
     const { timeoutMs = Number.POSITIVE_INFINITY, signal } = options
     const { maxPollRecords } = this.#context.config
+    const startMs = this.#spans.startPoll()
     const batches = await this.#delivery.poll(maxPollRecords, maxPollRecords, timeoutMs, signal)
     if (batches.length === 0) signal?.throwIfAborted()
-    this.#spans.onBatches(batches)
+    this.#spans.onBatches(batches, startMs)
     return batches as ConsumerBatch<Key, Value>[]
   }
 

@@ -79,8 +79,9 @@ export class BatchIterator extends DeliveryIterator<AnyBatch> {
   }
 
   next(): Promise<IteratorResult<AnyBatch>> {
+    const startMs = this.spans.startPoll()
     return this.poll(this.#recordsMax, (batch) => {
-      this.spans.onBatches([batch])
+      this.spans.onBatches([batch], startMs)
       return batch
     })
   }

@@ -44,8 +44,9 @@ export class ShareConsumer<Key = Buffer, Value = Buffer> implements AsyncIterabl
     checkOptions('poll', options, { timeoutMs: rule.duration, signal: rule.signal })
     if (this.#closing !== null) throw closedError()
     const { timeoutMs = Number.POSITIVE_INFINITY, signal } = options
+    const startMs = this.#spans.startPoll()
     const records = await this.#poll(timeoutMs, signal)
-    if (records.length > 0) this.#spans.onBatches([{ records }])
+    if (records.length > 0) this.#spans.onBatches([{ records }], startMs)
     return records
   }
 

@@ -19,8 +19,16 @@ export class ConsumerSpans {
     this.#start('poll', record)?.end()
   }
 
-  /** Marks the delivery of several records. A span has only one parent, so it links to their traces. */
-  onBatches(batches: readonly { readonly records: readonly AnyRecord[] }[]): void {
+  /** Returns the start time for `onBatches`. The span is created only then, because an empty poll has none. */
+  startPoll(): number | undefined {
+    return this.#tracer?.isEnabled ? this.#tracer.nowMs() : undefined
+  }
+
+  /** Records a poll that has delivered records. A span has only one parent, so it links to their traces. */
+  onBatches(
+    batches: readonly { readonly records: readonly AnyRecord[] }[],
+    startMs: number | undefined,
+  ): void {
     if (!this.#tracer?.isEnabled || batches.length === 0) return
     const records = batches.flatMap((batch) => batch.records)
     const topics = new Set(records.map(({ topic }) => topic))
@@ -29,7 +37,7 @@ export class ConsumerSpans {
       'messaging.batch.message_count': records.length,
     })
     const links = records.map(({ headers }) => headers)
-    this.#tracer.startSpan({ ...operation, parent: 'active', links })?.end()
+    this.#tracer.startSpan({ ...operation, parent: 'active', links, startMs })?.end()
   }
 
   /** The caller ends the span. */

@@ -11,6 +11,9 @@ type Api = typeof otel
 const REGISTRY = Symbol.for('opentelemetry.js.api.1')
 const globals = globalThis as { readonly [REGISTRY]?: { readonly trace?: unknown } }
 
+/** The SDK's default limit, beyond which it drops links. The API does not expose the configured one. */
+const LINKS_MAX = 128
+
 const HEADER_GETTER: otel.TextMapGetter<Carrier> = {
   keys: (headers) => headers.map(({ key }) => key),
   get(headers, name) {
@@ -110,20 +113,26 @@ function contextOf(api: Api, parent: SpanOptions['parent']): otel.Context {
   return parent === 'active' ? api.context.active() : api.ROOT_CONTEXT
 }
 
-function parentOf(api: Api, { parent, continues = [] }: SpanOptions): otel.Context {
-  const local = contextOf(api, parent)
+function parentOf(api: Api, local: otel.Context, { continues = [] }: SpanOptions): otel.Context {
   const carried = api.propagation.extract(local, continues, HEADER_GETTER)
   const traceId = api.trace.getSpanContext(local)?.traceId
   return traceId !== undefined && traceId === api.trace.getSpanContext(carried)?.traceId ? local : carried
 }
 
-function linksOf(api: Api, { links = [] }: SpanOptions): otel.Link[] {
-  return links.flatMap((headers) => {
-    const context = api.trace.getSpanContext(
-      api.propagation.extract(api.ROOT_CONTEXT, headers, HEADER_GETTER),
-    )
-    return context === undefined ? [] : [{ context }]
-  })
+/** Links to each span once. `displaced` is the context that a record's own has replaced as the parent. */
+function linksOf(api: Api, displaced: otel.Context | null, { links = [] }: SpanOptions): otel.Link[] {
+  const distinct = new Map<string, otel.Link>()
+  const add = (source: otel.Context): void => {
+    const context = api.trace.getSpanContext(source)
+    if (context !== undefined) distinct.set(context.traceId + context.spanId, { context })
+  }
+
+  if (displaced !== null) add(displaced)
+  for (const headers of links) {
+    if (distinct.size === LINKS_MAX) break
+    add(api.propagation.extract(api.ROOT_CONTEXT, headers, HEADER_GETTER))
+  }
+  return [...distinct.values()]
 }
 
 function registeredApi(): Api | null {
@@ -135,11 +144,15 @@ function registeredApi(): Api | null {
 /** Every span gets the `shared` attributes. */
 export function createNodeTracer(shared: SpanAttributes): Tracer {
   const start = (api: Api, options: SpanOptions): Span => {
-    const parent = parentOf(api, options)
+    const local = contextOf(api, options.parent)
+    const parent = parentOf(api, local, options)
     const kind = api.SpanKind[options.kind]
     const attributes = { ...shared, ...options.attributes }
-    const links = linksOf(api, options)
-    const span = api.trace.getTracer('sluice').startSpan(options.name, { kind, attributes, links }, parent)
+    const links = linksOf(api, parent === local ? null : local, options)
+    const timing = options.startMs === undefined ? {} : { startTime: new Date(options.startMs) }
+    const span = api.trace
+      .getTracer('sluice')
+      .startSpan(options.name, { kind, attributes, links, ...timing }, parent)
     return new NodeSpan(api, span, parent)
   }
 
@@ -147,6 +160,7 @@ export function createNodeTracer(shared: SpanAttributes): Tracer {
     get isEnabled() {
       return registeredApi() !== null
     },
+    nowMs: () => Date.now(),
     startSpan(options) {
       const api = registeredApi()
       return api && (guarded(() => start(api, options)) ?? null)

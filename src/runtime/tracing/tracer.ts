@@ -11,9 +11,11 @@ export interface SpanOptions {
   readonly attributes: SpanAttributes
   /** Null starts a trace. */
   readonly parent: Span | 'active' | null
-  /** A record stays in its trace: its context replaces `parent`, unless that is in the same trace. */
+  /** A record stays in its trace: its context replaces `parent`, unless that is in the same trace. The span then links to `parent`. */
   readonly continues?: Carrier
   readonly links?: readonly Carrier[]
+  /** An earlier result of `Tracer.nowMs`. By default the span starts now. */
+  readonly startMs?: number | undefined
 }
 
 export interface Span {
@@ -29,6 +31,8 @@ export interface Span {
 export interface Tracer {
   /** Cheap enough to read for every record. It may change, because an application can set up tracing at any time. */
   readonly isEnabled: boolean
+  /** The time on the clock of the spans, which is the application's and not the client's. */
+  nowMs(): number
   /** Null if the tracer is disabled or has failed. */
   startSpan(options: SpanOptions): Span | null
 }
