@@ -14,6 +14,16 @@ const CHART = `${ROOT}/deploy/helm/sluice`
 const ON = { enabled: true }
 const services = { registry: ON, rest: ON, connect: ON, sql: { ...ON, replicas: 2, config: { a: 1 } } }
 
+const OWN = {
+  env: [{ name: 'A', value: 'b' }],
+  envFrom: [{ configMapRef: { name: 'own' } }],
+  extraVolumes: [{ name: 'own', emptyDir: {} }],
+  extraVolumeMounts: [{ name: 'own', mountPath: '/own' }],
+  initContainers: [{ name: 'own', image: 'own' }],
+  topologySpreadConstraints: [{ topologyKey: 'own', maxSkew: 1, whenUnsatisfiable: 'DoNotSchedule' }],
+  affinity: { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [{ topologyKey: 'own' }] } },
+}
+
 const COMBINATIONS = {
   defaults: {},
   single: { replicas: 1, voters: 1, services: { console: { enabled: false } } },
@@ -48,6 +58,24 @@ const COMBINATIONS = {
     podAnnotations: { team: 'data' },
     storage: { className: 'fast' },
   },
+  customized: {
+    ...OWN,
+    antiAffinity: 'required',
+    commonLabels: { team: 'data' },
+    commonAnnotations: { owner: 'data' },
+    podLabels: { tier: 'all' },
+    priorityClassName: 'high',
+    nodeSelector: { pool: 'kafka' },
+    podSecurityContext: { runAsUser: null, runAsGroup: null, fsGroup: null },
+    serviceAccount: { create: true, name: 'brokers' },
+    brokers: { podLabels: { tier: 'brokers' } },
+    jobs: { ...OWN, nodeSelector: {}, serviceAccountName: 'jobs' },
+    serviceDefaults: { ...OWN, serviceAccount: { annotations: { role: 'a' } } },
+    services: { console: { containerSecurityContext: { readOnlyRootFilesystem: false } } },
+    objectStore: { url: 's3://bucket/prefix', credentialsSecret: 'd', keySecret: 'e' },
+    config: { 'object.store.path.style.access': true },
+    restore: { ...ON, from: 's3://bucket/old', args: ['--at=2h'] },
+  },
 }
 
 const execute = promisify(execFile)
@@ -67,9 +95,9 @@ function render(name: string): Promise<string> {
   return rendered.get(name)
 }
 
-async function objectsOf(name: string, kind: string) {
+async function objectsOf(name: string, kind?: string) {
   const objects = parseAllDocuments(await render(name)).map((document) => document.toJS())
-  return objects.filter((object) => object?.kind === kind)
+  return objects.filter((object) => object && (kind === undefined || object.kind === kind))
 }
 
 describe.skipIf(!hasTools)('the Helm chart', () => {
@@ -97,14 +125,97 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     expect(loaded).toMatchObject({ ok: true, warnings: [] })
   })
 
-  it('restarts the brokers for a config, and not for scaling', async () => {
+  it('restarts the brokers for a config, and not for scaling or the rollout policy', async () => {
     const podOf = async (values: object) =>
       parseAllDocuments(await helm(['template', '--show-only', 'templates/brokers.yaml'], values))
         .map((document) => document.toJS())
         .find(({ kind }) => kind === 'StatefulSet').spec.template
     const pod = await podOf({ external: ON })
-    expect(await podOf({ external: ON, replicas: 4 })).toEqual(pod)
+    expect(await podOf({ external: ON, replicas: 4, rollout: { policy: 'manual' } })).toEqual(pod)
     expect(await podOf({ external: ON, config: { 'num.partitions': 3 } })).not.toEqual(pod)
+  })
+
+  it.each([
+    ['sluice', 'brokers', 'brokers', { pool: 'kafka' }, true],
+    ['sluice-console', 'sluice-console', 'all', { pool: 'kafka' }, false],
+    ['sluice-pre-upgrade', 'jobs', 'all', undefined, true],
+  ])('customizes the pods of %s', async (name, serviceAccountName, tier, nodeSelector, isReadOnly) => {
+    const workload = (await objectsOf('customized')).find(
+      ({ metadata, spec }) => metadata.name === name && spec?.template,
+    )
+    const { metadata, spec } = workload.spec.template
+    expect(metadata.labels).toMatchObject({ team: 'data', tier })
+    expect(spec).toMatchObject({
+      serviceAccountName,
+      priorityClassName: 'high',
+      topologySpreadConstraints: OWN.topologySpreadConstraints,
+    })
+    expect(spec.nodeSelector).toEqual(nodeSelector)
+    expect(Object.keys(spec.securityContext)).toEqual([
+      'fsGroupChangePolicy',
+      'runAsNonRoot',
+      'seccompProfile',
+    ])
+    expect(spec.volumes).toContainEqual(OWN.extraVolumes[0])
+    const rules = spec.affinity.podAntiAffinity.requiredDuringSchedulingIgnoredDuringExecution
+    expect(rules.map(({ topologyKey }) => topologyKey)).toEqual(
+      name === 'sluice' ? ['kubernetes.io/hostname', 'own'] : ['own'],
+    )
+
+    const [{ env, envFrom, volumeMounts, securityContext }] = spec.containers
+    expect([env.at(-1), envFrom.at(-1), volumeMounts.at(-1)]).toEqual([
+      ...OWN.env,
+      ...OWN.envFrom,
+      ...OWN.extraVolumeMounts,
+    ])
+    expect(securityContext).toMatchObject({
+      readOnlyRootFilesystem: isReadOnly,
+      allowPrivilegeEscalation: false,
+    })
+    expect(spec.initContainers[0]).toMatchObject({ image: 'own', securityContext })
+  })
+
+  it('labels every object, and changes no immutable field', async () => {
+    for (const { metadata } of await objectsOf('customized'))
+      expect(metadata).toMatchObject({ labels: { team: 'data' }, annotations: { owner: 'data' } })
+    const accounts = await objectsOf('customized', 'ServiceAccount')
+    expect(accounts.map(({ metadata }) => metadata.name)).toEqual(['brokers', 'sluice-console'])
+
+    const immutable = async (name: string) =>
+      (await objectsOf(name, 'StatefulSet')).map(({ spec }) => ({ ...spec, template: null }))
+    expect(await immutable('customized')).toEqual(await immutable('defaults'))
+  })
+
+  it.each([
+    [{ nameOverride: 'kafka' }, 'prod-kafka'],
+    [{ fullnameOverride: 'kafka' }, 'kafka'],
+  ])('records the name of %j in an immutable object', async (values, name) => {
+    const record = parse(await helm(['template', 'prod', '--show-only', 'templates/identity.yaml'], values))
+    expect(record).toMatchObject({
+      metadata: { name: 'prod-name-must-not-change' },
+      immutable: true,
+      data: { name },
+    })
+  })
+
+  it.each([
+    ['safe', 'RollingUpdate', ['pre-upgrade', 'pre-rollback']],
+    ['manual', 'OnDelete', null],
+    ['force', 'RollingUpdate', null],
+  ])('rolls out with the policy %s', async (policy, strategy, hooks) => {
+    const text = await helm(['template'], { rollout: { policy } })
+    expect(text).toContain(`updateStrategy: { type: ${strategy}`)
+    expect(text).toContain(`POLICY=${policy}\n`)
+    expect(text.match(/(?<="helm.sh\/hook":")pre-\w+/g)).toEqual(hooks)
+  })
+
+  it("restores with the brokers' access to the bucket", async () => {
+    const { initContainers, containers } = (await objectsOf('customized', 'StatefulSet'))[0].spec.template
+      .spec
+    const { args, env, envFrom, volumeMounts } = initContainers.at(-1)
+    expect(args.slice(4)).toEqual(['--from=s3://bucket/old', '--key-file=/etc/sluice-key/key', '--at=2h'])
+    expect(env).toContainEqual({ name: 'SLUICE_OBJECT_STORE_PATH_STYLE_ACCESS', value: 'true' })
+    expect(containers[0]).toMatchObject({ envFrom, volumeMounts })
   })
 
   it('includes the alerts and the dashboard', async () => {
@@ -148,6 +259,14 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     [{ replicas: 2 }, 'replicas (2) cannot be lower than voters (3)'],
     [{ config: { 'log.dirs': '/other' } }, '/config/log.dirs'],
     [{ serviceAccount: { name: 'a', annotations: { b: 'c' } } }, 'cannot annotate'],
+    [{ restore: ON }, 'needs objectStore.url or restore.from'],
+    [{ restore: { from: 's3://a' } }, 'need restore.enabled=true'],
+    [{ restore: { ...ON, from: 's3://a' }, security: ON }, 'needs security.passwordSecret'],
+    [{ podLabels: { 'app.kubernetes.io/name': 'a' } }, '/podLabels/'],
+    [{ extraVolumes: [{ name: 'data' }] }, '/extraVolumes/0/name'],
+    [{ extraVolumeMounts: [{ name: 'a', mountPath: '/data/' }] }, '/extraVolumeMounts/0/mountPath'],
+    [{ fullnameOverride: 'A b' }, '/fullnameOverride'],
+    [{ serviceDefaults: { serviceAccount: { create: true, name: 'a' } } }, 'both create and name'],
     [{ backup: ON }, 'need objectStore.url'],
     [{ external: { ...ON, type: 'LoadBalancer' } }, 'external.host must contain {id}'],
     [{ external: ON, security: ON }, 'external.host is required'],

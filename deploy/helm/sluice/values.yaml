@@ -5,6 +5,13 @@ image: ""
 imagePullPolicy: IfNotPresent
 imagePullSecrets: []
 
+# Objects are named RELEASE-sluice. These replace `sluice` or the whole name, and cannot change after the installation.
+nameOverride: ""
+fullnameOverride: ""
+# For every object of the chart. The pods also get the labels.
+commonLabels: {}
+commonAnnotations: {}
+
 # The number of brokers. Lowering it drains those that leave.
 replicas: 3
 # The first pods are also the voters of the controller quorum. This cannot change after the installation.
@@ -13,6 +20,13 @@ voters: 3
 # Broker configs, such as `log.retention.hours: 24`. Pass secret ones in `env`.
 config: {}
 env: []
+envFrom: []
+extraVolumes: []
+extraVolumeMounts: []
+# Each defaults to the image and the security context of the broker.
+initContainers: []
+# For the Service of the bootstrap address.
+serviceAnnotations: {}
 resources:
   requests: { cpu: 250m, memory: 1Gi }
   limits: { memory: 1Gi }
@@ -27,14 +41,38 @@ antiAffinity: preferred
 racks:
   enabled: false
   nodeLabel: topology.kubernetes.io/zone
+# For the brokers, in addition to the two rules above.
+affinity: {}
+topologySpreadConstraints: []
 
-# For all pods.
+rollout:
+  # safe:   an upgrade or a rollback needs a healthy cluster, and pauses if a broker fails.
+  # manual: nothing is checked, and a broker is updated only when you delete its pod. Use it for repairs.
+  # force:  nothing is checked, and the brokers restart in turn even if that stops the cluster.
+  policy: safe
+  # How long `safe` waits for a healthy cluster before it fails. Keep it below Helm's --timeout.
+  healthTimeoutSeconds: 120
+
+# For all pods. `brokers`, `jobs`, `serviceDefaults` and each service can override these eight.
 nodeSelector: {}
 tolerations: []
+priorityClassName: ""
+schedulerName: ""
+podLabels: {}
 podAnnotations: {}
+# Both are merged into contexts that meet the restricted pod security level. Set an id to null if your platform assigns it.
+podSecurityContext: { runAsUser: 1000, runAsGroup: 1000, fsGroup: 1000 }
+containerSecurityContext: {}
+
+brokers: {}
+# Also takes `env`, `envFrom`, `resources`, `extraVolumes`, `extraVolumeMounts`, `initContainers`, `affinity`,
+# `topologySpreadConstraints`, and the `serviceAccountName` of an existing account.
+jobs: {}
+
 clusterDomain: cluster.local
 
-# Each also takes `replicas`, `config`, `env` and `resources`, which replace those of `serviceDefaults`.
+# Each service, and `serviceDefaults` for all of them, takes `replicas`, `config`, `env`, `envFrom`, `resources`, `extraVolumes`,
+# `extraVolumeMounts`, `initContainers`, `affinity`, `topologySpreadConstraints`, `serviceAccount` and `serviceAnnotations`.
 services:
   console: { enabled: true }
   registry: { enabled: false }
@@ -84,12 +122,14 @@ apply:
 
 # The brokers' account, for an IAM role instead of objectStore.credentialsSecret.
 serviceAccount:
+  # Creates the account even if it has a name, or has no annotations.
+  create: false
   # An existing account.
   name: ""
   # Or the annotations of one that the chart creates, such as eks.amazonaws.com/role-arn.
   annotations: {}
 
-# For `backup` and `tiering`.
+# For `backup`, `tiering` and `restore`.
 objectStore:
   url: ""
   region: ""
@@ -102,6 +142,13 @@ backup:
   enabled: false
 tiering:
   enabled: false
+# Starts a new cluster from a backup. It never changes a volume that has data.
+restore:
+  enabled: false
+  # The default is objectStore.url.
+  from: ""
+  # More flags of `sluice restore`, such as [--point=ID].
+  args: []
 
 monitoring:
   # These two need the Prometheus Operator.

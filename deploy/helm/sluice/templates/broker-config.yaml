@@ -21,7 +21,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}
-  labels: {{- include "sluice.labels" . | nindent 4 }}
+  {{- include "sluice.metadata" (dict "root" $) | nindent 2 }}
 data:
   server.properties: |
     log.dirs=/data

@@ -5,7 +5,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}
-  labels: {{- include "sluice.labels" . | nindent 4 }}
+  {{- include "sluice.metadata" (dict "root" $ "annotations" .Values.serviceAnnotations) | nindent 2 }}
 spec:
   selector: {{- include "sluice.brokerLabels" . | nindent 4 }}
   ports: [{ name: kafka, port: 9092 }]
@@ -15,7 +15,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-nodes
-  labels: {{- include "sluice.labels" . | nindent 4 }}
+  {{- include "sluice.metadata" (dict "root" $) | nindent 2 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -31,8 +31,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-external-{{ $id }}
-  labels: {{- include "sluice.labels" $ | nindent 4 }}
-  annotations: {{ toJson $external.annotations | replace "{id}" (toString $id) }}
+  {{- include "sluice.metadata" (dict "root" $ "annotations" (toJson $external.annotations | replace "{id}" (toString $id) | fromJson)) | nindent 2 }}
 spec:
   type: {{ $external.type }}
   publishNotReadyAddresses: true

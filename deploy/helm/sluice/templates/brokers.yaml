@@ -1,56 +1,52 @@
 {{- $name := include "sluice.name" . }}
 {{- $external := .Values.external }}
 {{- $store := .Values.objectStore }}
+{{- $placement := include "sluice.brokerPlacement" . | fromYaml }}
+{{- $values := include "sluice.podValues" (list . .Values.brokers $placement (pick .Values "initContainers")) | fromJson }}
+{{- $pod := dict "root" . "values" $values }}
+{{- $restores := (.Values.restore).enabled | default false }}
+{{- $facts := dict "sluice/voters" (toString .Values.voters) "sluice/security" (toString .Values.security.enabled) "sluice/restore" (toString $restores) }}
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $name }}
-  labels: {{- include "sluice.brokerLabels" . | nindent 4 }}
-  annotations:
-    sluice/voters: {{ quote .Values.voters }}
-    sluice/security: {{ quote .Values.security.enabled }}
+  {{- include "sluice.metadata" (dict "root" $ "labels" (include "sluice.brokerLabels" . | fromYaml) "annotations" $facts) | nindent 2 }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-nodes
   # No pod becomes ready without a quorum, so they must start together. Updates still replace one at a time.
   podManagementPolicy: Parallel
+  {{- if eq (include "sluice.rolloutPolicy" .) "manual" }}
+  updateStrategy: { type: OnDelete, rollingUpdate: null }
+  {{- else }}
+  updateStrategy: { type: RollingUpdate, rollingUpdate: { partition: 0 } }
+  {{- end }}
   selector:
     matchLabels: {{- include "sluice.brokerLabels" . | nindent 6 }}
   template:
     metadata:
       labels: {{- include "sluice.brokerLabels" . | nindent 8 }}
+        {{- include "sluice.entries" $values.podLabels | nindent 8 }}
       annotations:
-        sluice/config: {{ include (print .Template.BasePath "/broker-config.yaml") . | sha256sum }}
-        {{- with .Values.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        sluice/config: {{ (include (print .Template.BasePath "/broker-config.yaml") . | fromYaml).data | toJson | sha256sum }}
+        {{- include "sluice.entries" $values.podAnnotations | nindent 8 }}
     spec:
-      {{- include "sluice.podSpec" . | nindent 6 }}
+      {{- include "sluice.podSpec" $pod | nindent 6 }}
       # A controlled shutdown moves the leaders and syncs every log.
       terminationGracePeriodSeconds: 120
-      affinity:
-        podAntiAffinity:
-          {{- $brokers := dict "matchLabels" (include "sluice.brokerLabels" . | fromYaml) }}
-          {{- $sameNode := dict "topologyKey" "kubernetes.io/hostname" "labelSelector" $brokers }}
-          {{- if eq .Values.antiAffinity "required" }}
-          requiredDuringSchedulingIgnoredDuringExecution: [{{ toJson $sameNode }}]
-          {{- else }}
-          preferredDuringSchedulingIgnoredDuringExecution: [{ weight: 100, podAffinityTerm: {{ toJson $sameNode }} }]
-          {{- end }}
-      {{- if .Values.racks.enabled }}
-      topologySpreadConstraints:
-        - topologyKey: {{ .Values.racks.nodeLabel }}
-          labelSelector: {{ toJson $brokers }}
-          maxSkew: 1
-          whenUnsatisfiable: DoNotSchedule
-      initContainers: {{- include "sluice.rackContainer" . | nindent 8 }}
-      {{- end }}
-      {{- with include "sluice.serviceAccount" . }}
-      serviceAccountName: {{ . }}
+      {{- if or $values.initContainers .Values.racks.enabled $restores }}
+      initContainers:
+        {{- include "sluice.initContainers" $pod | nindent 8 }}
+        {{- if .Values.racks.enabled }}
+        {{- include "sluice.rackContainer" $pod | nindent 8 }}
+        {{- end }}
+        {{- if $restores }}
+        {{- include "sluice.restoreContainer" $pod | nindent 8 }}
+        {{- end }}
       {{- end }}
       containers:
         - name: broker
-          {{- include "sluice.container" . | nindent 10 }}
+          {{- include "sluice.container" $pod | nindent 10 }}
           args:
             - bash
             - -euc
@@ -81,25 +77,16 @@ spec:
             - name: SLUICE_SASL_SCRAM_INITIAL_USERS
               value: SCRAM-SHA-512=[name=admin,password="$(ADMIN_PASSWORD)"];SCRAM-SHA-512=[name=sluice-services,password="$(SERVICES_PASSWORD)"]
             {{- end }}
-            {{- if $store.credentialsSecret }}
-            # Unlike the variables from the same Secret, its files follow a rotation.
-            - { name: SLUICE_OBJECT_STORE_CREDENTIALS_PATH, value: /etc/sluice-store }
-            {{- end }}
-            {{- with .Values.env }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
-          {{- with $store.credentialsSecret }}
-          envFrom: [{ secretRef: { name: {{ . }} } }]
-          {{- end }}
+          {{- include "sluice.brokerAccess" . | indent 10 }}
           ports:
             - { name: kafka, containerPort: 9092 }
             - { name: metrics, containerPort: 9644 }
           # A pod is not ready until this has passed once, so a rolling restart waits for its replicas to catch up.
           # That may take hours, and a restart would not help, so the probe never gives up.
           startupProbe:
-            httpGet: { port: metrics, path: /health/in-sync }
-            periodSeconds: 1
-            timeoutSeconds: 5
+            exec: { command: [bash, /etc/sluice-probe/startup] }
+            periodSeconds: 2
+            timeoutSeconds: 30
             failureThreshold: 1000000000
           # These two depend on no other broker, so one failure does not spread.
           readinessProbe:
@@ -110,19 +97,9 @@ spec:
             httpGet: { port: metrics, path: /livez }
             timeoutSeconds: 10
             failureThreshold: 6
-          resources: {{ toJson .Values.resources }}
-          volumeMounts:
-            - { name: data, mountPath: /data }
-            - { name: tmp, mountPath: /tmp }
-            - { name: config, mountPath: /etc/sluice }
-            {{- if $store.keySecret }}
-            - { name: key, mountPath: /etc/sluice-key }
-            {{- end }}
-            {{- if $store.credentialsSecret }}
-            - { name: store, mountPath: /etc/sluice-store }
-            {{- end }}
       volumes:
-        {{- include "sluice.nodeVolumes" . | nindent 8 }}
+        {{- include "sluice.nodeVolumes" $pod | nindent 8 }}
+        - { name: probe, configMap: { name: {{ $name }}-probe } }
         {{- with $store.credentialsSecret }}
         - { name: store, secret: { secretName: {{ . }}, defaultMode: 0440 } }
         {{- end }}
@@ -132,6 +109,8 @@ spec:
         {{- if .Values.racks.enabled }}
         {{- include "sluice.rackVolume" . | nindent 8 }}
         {{- end }}
+        {{- include "sluice.entries" .Values.extraVolumes | nindent 8 }}
+  # These are immutable, so they get no common labels or annotations.
   volumeClaimTemplates:
     - apiVersion: v1
       kind: PersistentVolumeClaim
@@ -147,7 +126,7 @@ apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:
   name: {{ $name }}
-  labels: {{- include "sluice.labels" . | nindent 4 }}
+  {{- include "sluice.metadata" (dict "root" $) | nindent 2 }}
 spec:
   maxUnavailable: 1
   selector:

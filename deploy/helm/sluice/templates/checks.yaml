@@ -13,8 +13,19 @@
   {{- fail "backup and tiering need objectStore.url, such as s3://BUCKET/PREFIX" }}
 {{- end }}
 
-{{- if and $values.serviceAccount.name $values.serviceAccount.annotations }}
-  {{- fail "serviceAccount.name selects an existing account, which the chart cannot annotate: remove serviceAccount.annotations" }}
+{{- if ($values.restore).enabled }}
+  {{- if not (or $values.restore.from $values.objectStore.url) }}
+    {{- fail "restore.enabled needs objectStore.url or restore.from, such as s3://BUCKET/PREFIX" }}
+  {{- end }}
+  {{- if and $values.security.enabled (not $values.security.passwordSecret) (not (lookup "v1" "Secret" .Release.Namespace (include "sluice.passwordSecret" .))) }}
+    {{- fail "restore.enabled needs security.passwordSecret: the restored users keep their passwords, so generated ones would not work" }}
+  {{- end }}
+{{- else if or ($values.restore).from ($values.restore).args }}
+  {{- fail "restore.from and restore.args need restore.enabled=true: without it a new cluster starts empty" }}
+{{- end }}
+
+{{- if and ($values.serviceDefaults.serviceAccount).create ($values.serviceDefaults.serviceAccount).name }}
+  {{- fail "serviceDefaults.serviceAccount cannot have both create and name: each service would create the same account" }}
 {{- end }}
 
 {{- with $values.external }}
@@ -53,6 +64,12 @@
   {{- $voters := get .metadata.annotations "sluice/voters" }}
   {{- if ne $voters (toString $values.voters) }}
     {{- fail (printf "voters must stay %s: the quorum was formed with them. Change replicas to add or remove brokers" $voters) }}
+  {{- end }}
+  {{- /* The chart 0.2.0 left rollingUpdate to Kubernetes' default, and server-side apply cannot remove a field that Helm does not own. */}}
+  {{- $isOldChart := not (hasKey .metadata.annotations "sluice/restore") }}
+  {{- if and $isOldChart .spec.updateStrategy.rollingUpdate (eq (include "sluice.rolloutPolicy" $) "manual") }}
+    {{- $patch := `{"spec":{"updateStrategy":{"rollingUpdate":null}}}` }}
+    {{- fail (printf "rollout.policy=manual cannot replace the previous chart's update strategy. First run this, which restarts nothing: kubectl --namespace %s patch statefulset %s --patch '%s'" .metadata.namespace .metadata.name $patch) }}
   {{- end }}
   {{- $security := get .metadata.annotations "sluice/security" }}
   {{- if ne $security (toString $values.security.enabled) }}

@@ -1,6 +1,5 @@
 {{- $name := include "sluice.name" . }}
 {{- $monitoring := .Values.monitoring }}
-{{- $labels := merge (include "sluice.labels" . | fromYaml) $monitoring.labels }}
 
 {{- if $monitoring.podMonitors }}
 {{- /* Each monitor is one job, which the alerts take to be one cluster. With security, the services' metrics need a login. */}}
@@ -12,7 +11,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PodMonitor
 metadata:
   name: {{ $name }}-{{ $component }}s
-  labels: {{ toJson $labels }}
+  {{- include "sluice.metadata" (dict "root" $ "labels" $monitoring.labels) | nindent 2 }}
 spec:
   selector:
     matchLabels:
@@ -31,7 +30,7 @@ apiVersion: monitoring.coreos.com/v1
 kind: PrometheusRule
 metadata:
   name: {{ $name }}
-  labels: {{ toJson $labels }}
+  {{- include "sluice.metadata" (dict "root" $ "labels" $monitoring.labels) | nindent 2 }}
 spec: {{- .Files.Get "monitoring/alerts.yml" | nindent 2 }}
 {{- end }}
 
@@ -41,9 +40,7 @@ apiVersion: v1
 kind: ConfigMap
 metadata:
   name: {{ $name }}-dashboard
-  labels:
-    {{- include "sluice.labels" . | nindent 4 }}
-    grafana_dashboard: "1"
+  {{- include "sluice.metadata" (dict "root" $ "labels" (dict "grafana_dashboard" "1")) | nindent 2 }}
 data:
   sluice.json: {{ .Files.Get "monitoring/grafana-dashboard.json" | quote }}
 {{- end }}

@@ -19,9 +19,9 @@
       writeFileSync('/tmp/rack', rack)
   env:
     - { name: NODE_NAME, valueFrom: { fieldRef: { fieldPath: spec.nodeName } } }
-    - { name: LABEL, value: {{ .Values.racks.nodeLabel }} }
+    - { name: LABEL, value: {{ .root.Values.racks.nodeLabel }} }
     - { name: NODE_EXTRA_CA_CERTS, value: /run/api/ca.crt }
-  resources: {{ toJson .Values.resources }}
+  resources: {{ toJson .root.Values.resources }}
   volumeMounts:
     - { name: tmp, mountPath: /tmp }
     - { name: api, mountPath: /run/api }
@@ -42,14 +42,14 @@ apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:
   name: {{ $role }}
-  labels: {{- include "sluice.labels" . | nindent 4 }}
+  {{- include "sluice.metadata" (dict "root" $) | nindent 2 }}
 rules: [{ apiGroups: [""], resources: [nodes], verbs: [get] }]
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata:
   name: {{ $role }}
-  labels: {{- include "sluice.labels" . | nindent 4 }}
+  {{- include "sluice.metadata" (dict "root" $) | nindent 2 }}
 roleRef: { apiGroup: rbac.authorization.k8s.io, kind: ClusterRole, name: {{ quote $role }} }
 subjects: [{ kind: ServiceAccount, name: {{ include "sluice.serviceAccount" . }}, namespace: {{ quote .Release.Namespace }} }]
 {{- end }}

@@ -10,6 +10,10 @@ leaving=$(sluice cluster health --output json | node --print '
 for id in $leaving; do
   sluice node drain "$id" --execute
 done
+{{- if eq (include "sluice.rolloutPolicy" .root) "safe" }}
+# A broker may have failed during the drain.
+{{ include "sluice.healthScript" . }}
+{{- end }}
 {{- end }}
 
 {{- define "sluice.removeScript" -}}

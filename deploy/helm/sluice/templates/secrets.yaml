@@ -9,8 +9,7 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ .name }}
-  labels: {{- include "sluice.labels" .root | nindent 4 }}
-  annotations: { sluice/inputs: {{ quote $inputs }} }
+  {{- include "sluice.metadata" (dict "root" .root "annotations" (dict "sluice/inputs" $inputs)) | nindent 2 }}
 data:
   ca.crt: {{ b64enc .ca.Cert }}
   {{- if eq $inputs (dig "metadata" "annotations" "sluice/inputs" "" $existing) }}
@@ -37,9 +36,8 @@ apiVersion: v1
 kind: Secret
 metadata:
   name: {{ $name }}-passwords
-  labels: {{- include "sluice.labels" . | nindent 4 }}
   # The volumes outlive the release, and hold the users with these passwords.
-  annotations: { helm.sh/resource-policy: keep }
+  {{- include "sluice.metadata" (dict "root" $ "annotations" (dict "helm.sh/resource-policy" "keep")) | nindent 2 }}
 data:
   admin: {{ dig "data" "admin" (randAlphaNum 32 | b64enc) $existing }}
   services: {{ dig "data" "services" (randAlphaNum 32 | b64enc) $existing }}
@@ -59,8 +57,7 @@ kind: Secret
 type: kubernetes.io/tls
 metadata:
   name: {{ $name }}-ca
-  labels: {{- include "sluice.labels" . | nindent 4 }}
-  annotations: { helm.sh/resource-policy: keep }
+  {{- include "sluice.metadata" (dict "root" $ "annotations" (dict "helm.sh/resource-policy" "keep")) | nindent 2 }}
 data:
   tls.crt: {{ b64enc $ca.Cert }}
   tls.key: {{ b64enc $ca.Key }}

@@ -10,7 +10,7 @@ apiVersion: v1
 kind: Service
 metadata:
   name: {{ $name }}-services
-  labels: {{- include "sluice.labels" . | nindent 4 }}
+  {{- include "sluice.metadata" (dict "root" $) | nindent 2 }}
 spec:
   clusterIP: None
   publishNotReadyAddresses: true
@@ -20,19 +20,22 @@ spec:
 
 {{- range $service, $own := .Values.services }}
 {{- if $own.enabled }}
-{{- $values := dict }}
-{{- range $key, $default := $.Values.serviceDefaults }}
-  {{- $_ := set $values $key (dig $key $default $own) }}
-{{- end }}
+{{- $values := include "sluice.podValues" (list $ $.Values.serviceDefaults $own) | fromJson }}
+{{- $pod := dict "root" $ "values" $values }}
 {{- $host := print $name "-" $service }}
 {{- $port := get $ports $service }}
 {{- $labels := printf "%s\napp.kubernetes.io/component: service\nsluice/service: %s" (include "sluice.labels" $) $service }}
+{{- $account := $values.serviceAccount | default dict }}
+{{- if or $account.create $account.name $account.annotations }}
+  {{- $_ := set $values "serviceAccountName" ($account.name | default $host) }}
+  {{- include "sluice.serviceAccountObject" (dict "root" $ "name" $values.serviceAccountName "account" $account) }}
+{{- end }}
 ---
 apiVersion: v1
 kind: Service
 metadata:
   name: {{ $host }}
-  labels: {{- $labels | nindent 4 }}
+  {{- include "sluice.metadata" (dict "root" $ "labels" (fromYaml $labels) "annotations" $values.serviceAnnotations) | nindent 2 }}
 spec:
   selector: {{- $labels | nindent 4 }}
   ports: [{ name: http, port: {{ $port }} }]
@@ -43,7 +46,7 @@ apiVersion: apps/v1
 kind: StatefulSet
 metadata:
   name: {{ $host }}
-  labels: {{- $labels | nindent 4 }}
+  {{- include "sluice.metadata" (dict "root" $ "labels" (fromYaml $labels)) | nindent 2 }}
 spec:
   replicas: {{ $values.replicas }}
   serviceName: {{ $name }}-services
@@ -53,19 +56,21 @@ spec:
   template:
     metadata:
       labels: {{- $labels | nindent 8 }}
+        {{- include "sluice.entries" $values.podLabels | nindent 8 }}
       annotations:
         {{- if $security.enabled }}
         # A service loads its certificate only when it starts.
         sluice/certificate: {{ include "sluice.certificatePeriod" $ | quote }}
         {{- end }}
-        {{- with $.Values.podAnnotations }}
-        {{- toYaml . | nindent 8 }}
-        {{- end }}
+        {{- include "sluice.entries" $values.podAnnotations | nindent 8 }}
     spec:
-      {{- include "sluice.podSpec" $ | nindent 6 }}
+      {{- include "sluice.podSpec" $pod | nindent 6 }}
+      {{- with include "sluice.initContainers" $pod }}
+      initContainers: {{- . | nindent 8 }}
+      {{- end }}
       containers:
         - name: {{ $service }}
-          {{- include "sluice.container" $ | nindent 10 }}
+          {{- include "sluice.container" $pod | nindent 10 }}
           args:
             {{- if $security.enabled }}
             - bash
@@ -102,7 +107,8 @@ spec:
             - --set={{ $prefix }}ssl.truststore.type=PEM
             - --set={{ $prefix }}ssl.truststore.location=/etc/sluice/ca.crt
             {{- end }}
-            {{- range $key, $value := $values.config }}
+            {{- /* $values has passed through JSON, which rounds 64-bit integers. */}}
+            {{- range $key, $value := dig "config" $.Values.serviceDefaults.config $own }}
             - {{ printf "--set=%s=%s" $key (include "sluice.configValue" $value) | quote }}
             {{- end }}
           env:
@@ -112,9 +118,8 @@ spec:
             - name: PASSWORD
               valueFrom: { secretKeyRef: { name: {{ include "sluice.passwordSecret" $ }}, key: services } }
             {{- end }}
-            {{- with $values.env }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
+            {{- include "sluice.entries" $values.env | nindent 12 }}
+          {{- include "sluice.envFrom" (dict "sources" $values.envFrom) | nindent 10 }}
           ports: [{ name: http, containerPort: {{ $port }} }]
           # A service listens only once it has reached the brokers and read its state.
           startupProbe:
@@ -136,6 +141,7 @@ spec:
             {{- if $security.enabled }}
             - { name: tls, mountPath: /etc/sluice }
             {{- end }}
+            {{- include "sluice.entries" $values.extraVolumeMounts | nindent 12 }}
       volumes:
         - { name: data, emptyDir: {} }
         - { name: tmp, emptyDir: {} }
@@ -145,5 +151,6 @@ spec:
             secretName: {{ $security.serviceCertificateSecret | default (print $name "-service-tls") }}
             defaultMode: 0440
         {{- end }}
+        {{- include "sluice.entries" $values.extraVolumes | nindent 8 }}
 {{- end }}
 {{- end }}
