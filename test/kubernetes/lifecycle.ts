@@ -4,23 +4,18 @@ import { once } from 'node:events'
 import { get } from 'node:https'
 import { text } from 'node:stream/consumers'
 import { connect } from 'node:tls'
-import kafkajs from 'kafkajs'
-import { Load, PARTITIONS, TOPIC } from './load.ts'
-import { eventually, Release } from './release.ts'
+import type { Kafka } from 'kafkajs'
+import { externalClient, Load, PARTITIONS, PORTS, TOPIC, timeStep } from './load.ts'
+import { eventually, HOST, Release, SMALL } from './release.ts'
 
-process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1'
-
-/** The node's address in the cluster's own network namespace. */
-const HOST = '10.244.0.1'
-const PORTS = [30_092, 30_093, 30_094]
 const PASSWORD = 'billing-secret'
 
-const release = new Release('secure')
+const release = await Release.create('secure')
 let values: object = {
   security: { enabled: true },
   external: { enabled: true, host: HOST },
   racks: { enabled: true },
-  resources: { requests: { cpu: '100m', memory: '512Mi' }, limits: { memory: '512Mi' } },
+  resources: SMALL,
   apply: {
     secret: 'users',
     file: {
@@ -34,13 +29,7 @@ let values: object = {
 let load: Load | undefined
 let ca = ''
 
-async function step(title: string, run: () => Promise<unknown>): Promise<void> {
-  const startMs = performance.now()
-  await run()
-  const seconds = ((performance.now() - startMs) / 1_000).toFixed(1)
-  const gap = load ? `, longest write gap ${await load.takeLongestGapMs()} ms` : ''
-  console.log(`${title}: ${seconds} s${gap}`)
-}
+const step = (title: string, run: () => Promise<unknown>) => timeStep(title, run, load)
 
 async function upgrade(changes: object): Promise<void> {
   await release.deploy({ ...values, ...changes })
@@ -55,9 +44,7 @@ async function disturbing(pods: readonly string[], run: () => Promise<unknown>):
     const states = await release.brokerStates()
     return pods.every((pod) => states[pod] && states[pod] !== before[pod])
   })
-  await eventually('the cluster is healthy', () =>
-    release.sluice('cluster', 'health').then(Boolean, () => false),
-  )
+  await release.untilHealthy()
 
   const after = await release.brokerStates()
   for (const pod of ['sluice-0', 'sluice-1', 'sluice-2'])
@@ -73,7 +60,7 @@ async function serialAt(port: number): Promise<string> {
 }
 
 async function installDefaults(): Promise<void> {
-  const plain = new Release('plain')
+  const plain = await Release.create('plain')
   await step('Install with only an image', () => plain.deploy({}))
   await step('helm test', () => plain.helm('test', 'sluice'))
 
@@ -81,23 +68,18 @@ async function installDefaults(): Promise<void> {
   assert.equal((await fetch(`http://${spec.clusterIP}:8080/`)).status, 200)
   await assert.rejects(plain.deploy({ security: { enabled: true } }), /security.enabled must stay false/)
   await assert.rejects(plain.deploy({ voters: 1 }), /voters must stay 3/)
-  await plain.helm('uninstall', 'sluice', '--wait')
+  await plain.uninstall()
 }
 
-async function installSecure(): Promise<kafkajs.Kafka> {
-  await release.kubectl('create', 'namespace', 'secure')
-  await release.kubectl('create', 'secret', 'generic', 'users', `--from-literal=BILLING=${PASSWORD}`)
+async function installSecure(): Promise<Kafka> {
+  await release.createSecret('users', { BILLING: PASSWORD })
   await step('Install with security', () => upgrade({}))
   assert.match(await release.sluice('cluster', 'brokers'), /zone-a/)
 
   ca = await release.secret('sluice-node-tls', 'ca.crt')
-  return new kafkajs.Kafka({
-    brokers: PORTS.map((port) => `${HOST}:${port}`),
+  return externalClient({
     ssl: { ca },
     sasl: { mechanism: 'scram-sha-512', username: 'billing', password: PASSWORD },
-    requestTimeout: 1_000,
-    retry: { initialRetryTime: 20, maxRetryTime: 200, retries: 10 },
-    logLevel: kafkajs.logLevel.NOTHING,
   })
 }
 
@@ -178,3 +160,4 @@ await step('Certificate rotation', rotateCertificates)
 await step('All services', () => startServices(adminPassword))
 await step('helm test', () => release.helm('test', 'sluice'))
 console.log(`OK: all ${await load.verify()} acknowledged records were read`)
+await release.uninstall()

@@ -1,10 +1,33 @@
 /** A kafkajs producer that writes to every partition without a pause, and remembers what was acknowledged. */
-import type { Kafka } from 'kafkajs'
+import kafkajs, { type Kafka, type KafkaConfig } from 'kafkajs'
 import { pause, until } from '../faults/support/script.ts'
+import { HOST } from './release.ts'
 
+process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1'
+
+export const PORTS = [30_092, 30_093, 30_094]
 export const TOPIC = 'orders'
 export const PARTITIONS = 6
 const BETWEEN_SENDS_MS = 50
+
+export function externalClient(login: Partial<KafkaConfig> = {}): Kafka {
+  return new kafkajs.Kafka({
+    brokers: PORTS.map((port) => `${HOST}:${port}`),
+    requestTimeout: 1_000,
+    retry: { initialRetryTime: 20, maxRetryTime: 200, retries: 10 },
+    logLevel: kafkajs.logLevel.NOTHING,
+    ...login,
+  })
+}
+
+/** Prints how long a step took, and how long it interrupted the writes. */
+export async function timeStep(title: string, run: () => Promise<unknown>, load?: Load): Promise<void> {
+  const startMs = performance.now()
+  await run()
+  const seconds = ((performance.now() - startMs) / 1_000).toFixed(1)
+  const gap = load ? `, longest write gap ${await load.takeLongestGapMs()} ms` : ''
+  console.log(`${title}: ${seconds} s${gap}`)
+}
 
 export class Load {
   readonly #kafka: Kafka

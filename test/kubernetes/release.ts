@@ -1,4 +1,5 @@
 /** The `helm` and `kubectl` command lines, for the release `sluice` in one namespace. */
+import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { resolve } from 'node:path'
 import { promisify } from 'node:util'
@@ -7,6 +8,10 @@ import { pause, until } from '../faults/support/script.ts'
 const CHART = resolve(import.meta.dirname, '../../deploy/helm/sluice')
 const IMAGE = 'local/sluice:test'
 const TIMEOUT_MS = 600_000
+
+/** The node's address in the cluster's own network namespace. */
+export const HOST = '10.244.0.1'
+export const SMALL = { requests: { cpu: '100m', memory: '512Mi' }, limits: { memory: '512Mi' } }
 
 /** Polls slowly, because each attempt starts a process. */
 export function eventually(what: string, isDone: () => Promise<boolean>): Promise<unknown> {
@@ -20,6 +25,25 @@ export class Release {
     this.#namespace = namespace
   }
 
+  /** Creates the namespace, which admits only pods of the restricted security level. */
+  static async create(namespace: string): Promise<Release> {
+    const release = new Release(namespace)
+    await release.kubectl('create', 'namespace', namespace)
+    await release.kubectl('label', 'namespace', namespace, 'pod-security.kubernetes.io/enforce=restricted')
+    await assert.rejects(
+      release.kubectl(
+        'create',
+        'job',
+        'unrestricted',
+        `--image=${IMAGE}`,
+        '--dry-run=server',
+        '--warnings-as-errors',
+      ),
+      /restricted/,
+    )
+    return release
+  }
+
   helm(...args: string[]): Promise<string> {
     return this.#run('helm', args)
   }
@@ -28,15 +52,34 @@ export class Release {
     return this.#run('kubectl', args)
   }
 
-  /** Installs or upgrades, and resolves when all pods are ready. */
-  deploy(values: object): Promise<string> {
+  /** Installs or upgrades, and by default resolves when all pods are ready. */
+  deploy(values: object, flags = ['--wait'], chart = CHART): Promise<string> {
     const json = JSON.stringify({ image: IMAGE, ...values })
-    const options = ['--install', '--create-namespace', '--wait', `--timeout=${TIMEOUT_MS}ms`]
-    return this.helm('upgrade', 'sluice', CHART, ...options, '--set-json', json)
+    const options = ['--install', ...flags, `--timeout=${TIMEOUT_MS}ms`]
+    return this.helm('upgrade', 'sluice', chart, ...options, '--set-json', json)
   }
 
   sluice(...args: string[]): Promise<string> {
     return this.kubectl('exec', 'sluice-0', '--container', 'broker', '--', 'sluice', ...args)
+  }
+
+  untilHealthy(): Promise<unknown> {
+    return eventually('the cluster is healthy', () =>
+      this.sluice('cluster', 'health').then(Boolean, () => false),
+    )
+  }
+
+  shell(script: string): Promise<string> {
+    return this.kubectl('exec', 'sluice-0', '--container', 'broker', '--', 'bash', '-euc', script)
+  }
+
+  uninstall(): Promise<string> {
+    return this.helm('uninstall', 'sluice', '--wait', '--cascade=foreground')
+  }
+
+  createSecret(name: string, data: Record<string, string>): Promise<string> {
+    const literals = Object.entries(data).map(([key, value]) => `--from-literal=${key}=${value}`)
+    return this.kubectl('create', 'secret', 'generic', name, ...literals)
   }
 
   async get(...what: string[]) {
