@@ -147,6 +147,7 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     expect(metadata.labels).toMatchObject({ team: 'data', tier })
     expect(spec).toMatchObject({
       serviceAccountName,
+      serviceAccount: serviceAccountName,
       priorityClassName: 'high',
       topologySpreadConstraints: OWN.topologySpreadConstraints,
     })

@@ -49,7 +49,11 @@ automountServiceAccountToken: false
 enableServiceLinks: false
 securityContext: {{ toJson .values.podSecurityContext }}
 imagePullSecrets: {{ toJson .root.Values.imagePullSecrets }}
-{{- range $key, $value := pick .values "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "schedulerName" "serviceAccountName" }}
+{{- $account := .values.serviceAccountName | default "default" | toYaml }}
+serviceAccountName: {{ $account }}
+# Kubernetes copies the name to this alias and back. Unless Helm owns both, the pods keep an account that a rollback has deleted.
+serviceAccount: {{ $account }}
+{{- range $key, $value := pick .values "nodeSelector" "tolerations" "affinity" "topologySpreadConstraints" "priorityClassName" "schedulerName" }}
 {{- if $value }}
 {{ dict $key $value | toYaml }}
 {{- end }}
