@@ -42,7 +42,10 @@ it('disables what a reader may not do, gives the reason, and runs their query', 
   expect(await visit.violations()).toEqual([])
 
   await visit.goTo('/sql')
-  await visit.page.getByRole('textbox', { name: 'Statements' }).fill('SELECT * FROM orders;')
+  const editor = visit.page.getByRole('textbox', { name: 'Statements' })
+  await editor.press('ControlOrMeta+a')
+  await editor.press('Delete')
+  await editor.fill('SELECT * FROM orders;')
   await visit.click('Run')
   await visit.see('teapot')
   expect(visit.takeProblems()).toEqual([])

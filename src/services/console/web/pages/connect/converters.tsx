@@ -17,6 +17,8 @@ interface SuggestionProps {
 const TYPING_PAUSE_MS = 300
 const CONVERTER_CONFIG = /^(key|value)\.converter/
 
+const aliasOf = (plugin: string): string => shortName(plugin).replace(/Connector$/, '')
+
 function useSettled(text: string): string {
   const [settled, setSettled] = useState(text)
   useEffect(() => {
@@ -27,7 +29,11 @@ function useSettled(text: string): string {
 }
 
 export function ConverterSuggestion({ config, fillsIn, onChange }: SuggestionProps) {
-  const topic = useSettled(firstTopicOf(config))
+  const plugins = useApi('plugins', {}, { refreshMs: false }).data ?? []
+  const plugin = aliasOf(config['connector.class'] ?? '')
+  // A mirror has `topics` too, which are those of another cluster.
+  const isSink = plugins.some(({ name, type }) => type === 'sink' && aliasOf(name) === plugin)
+  const topic = useSettled(isSink ? firstTopicOf(config) : '')
   const suggested = useApi(
     'connector/converters',
     { topic },
