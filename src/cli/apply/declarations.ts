@@ -24,7 +24,7 @@ function entriesOf(section: FileValue, nameKey: string | undefined): FileValue[]
     return section.each((entry) => entry)
 
   return section.pairs().map(([name, entry]) => {
-    if (!entry.isMap && !entry.isEmpty)
+    if (entry.isText && !entry.text().includes(':'))
       entry.fail('start each entry of a list with "- ", or indent its keys below its name')
     const fields = Object.fromEntries(entry.isEmpty ? [] : entry.pairs())
     if ((fields[nameKey]?.text() ?? name) !== name)

@@ -55,6 +55,10 @@ export class FileValue {
     return this.#data instanceof Map
   }
 
+  get isText(): boolean {
+    return typeof this.#data === 'string'
+  }
+
   get isEmpty(): boolean {
     return this.#data === null
   }
@@ -120,6 +124,7 @@ export class FileValue {
   }
 
   pairs(): [string, FileValue][] {
+    if (this.isText && /:(?! )\p{Zs}/u.test(this.text())) this.fail(`replace the no-break space in ${this.#label} with an ordinary one`)
     if (!(this.#data instanceof Map)) this.#expected('keys with values, written as "key: value"')
     return [...this.#data].map(([key, value]) => [String(key), this.#child(value, String(key))])
   }

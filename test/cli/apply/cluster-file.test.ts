@@ -55,6 +55,7 @@ it.each([
   ['topics: []\ntopics: []', '2: Map keys must be unique'],
   ['topics: []\n---\nuser: []', '3: "user" is not a key'],
   ['---\n---\n', '1: the file is empty'],
+  ['topics:\n  a:\n    replicas:\u00a01', '2: replace the no-break space in a'],
   ['topics: {}', '1: topics must be a list'],
   ['topics:\n  name: a', '2: start each entry of a list with "- "'],
   ['topics:\n  a: { name: b }', '2: a has another name inside'],
