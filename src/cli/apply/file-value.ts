@@ -124,7 +124,8 @@ export class FileValue {
   }
 
   pairs(): [string, FileValue][] {
-    if (this.isText && /:(?! )\p{Zs}/u.test(this.text())) this.fail(`replace the no-break space in ${this.#label} with an ordinary one`)
+    if (this.isText && /:(?! )\p{Zs}/u.test(this.text()))
+      this.fail(`replace the no-break space in ${this.#label} with an ordinary one`)
     if (!(this.#data instanceof Map)) this.#expected('keys with values, written as "key: value"')
     return [...this.#data].map(([key, value]) => [String(key), this.#child(value, String(key))])
   }
