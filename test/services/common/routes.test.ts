@@ -165,6 +165,7 @@ describe('the OpenAPI document', () => {
 
     const given = {
       topic: 'new',
+      scope: 'topic',
       group: 'g',
       subject: 's',
       version: 1,
