@@ -20,6 +20,9 @@ x-node: &node
     SLUICE_INTER_BROKER_LISTENER_NAME: INSIDE
     # For `docker compose exec sluice-1 sluice ...`.
     SLUICE_BOOTSTRAP: localhost:29092
+    SLUICE_REGISTRY: http://registry:8081
+    SLUICE_CONNECT: http://connect:8083
+    SLUICE_SQL: http://sql:8088
 
 x-service: &service
   image: sluice

@@ -4,15 +4,15 @@
  * A failure prints one line to standard error and sets exit code 1.
  */
 
-import { type Command, InvalidArgumentError, Option } from 'commander'
 import { ClientError } from '../client/index.ts'
 import { type ClientWorld, Cluster, type ClusterOptions } from '../client/internal.ts'
 import { messageOf } from '../common/errors.ts'
+import { LOGIN_HINT } from '../formats/login-hint.ts'
 import { limits } from '../runtime/limits.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import type { EndpointAccess } from '../security/sasl/oauth-endpoint.ts'
 import { escapeControls, type OutputFormat } from './output.ts'
-import { BOOTSTRAP_DEFAULT, type ConnectionFlags, connectionOptions, reportFallback } from './profile.ts'
+import { type ConnectionFlags, connectionOptions, reportFallback } from './profile.ts'
 
 /** A simulated world has neither HTTP nor files. */
 export type CliWorld = ClientWorld & Partial<EndpointAccess>
@@ -29,130 +29,15 @@ export interface ClusterFlags extends ConnectionFlags {
 /** Long enough for a broker restart, and short enough to report a wrong address promptly. */
 const RETRY_MS = 5_000
 
-/** A hidden option that sets the same value as `target`. */
-class Alias extends Option {
-  readonly #attribute: string
-
-  constructor(flags: string, target: Option) {
-    super(flags)
-    this.#attribute = target.attributeName()
-    if (target.parseArg !== undefined) this.argParser(target.parseArg)
-    this.hideHelp()
-  }
-
-  override attributeName(): string {
-    return this.#attribute
-  }
-}
-
-/** Accepts the spellings of kcat, rpk and Kafka's scripts. `aliases` maps each to an option that `command` has. */
-export function withAliases(command: Command, aliases: Readonly<Record<string, string>>): Command {
-  for (const [alias, long] of Object.entries(aliases)) {
-    const target = command.options.find((option) => option.long === long)
-    if (target === undefined) throw new Error(`${command.name()} has no option ${long}`)
-    command.addOption(new Alias(target.required ? `${alias} <value>` : alias, target))
-  }
-  return command
-}
-
-export function withConnectionFlags(command: Command, context: CliContext): Command {
-  const preset = context.terminal.environment.SLUICE_BOOTSTRAP ?? BOOTSTRAP_DEFAULT
-  command
-    .option('--bootstrap <host:port>', `bootstrap brokers, separated by commas (default: ${preset})`)
-    .option('--command-config <file>', "Kafka's client properties, for TLS and SASL")
-    .option('--profile <name>', 'client properties from ~/.config/sluice/profiles/NAME.properties')
-  return withAliases(command, { '--bootstrap-server': '--bootstrap', '--brokers': '--bootstrap' })
-}
-
-/** Adds the connection flags and `-o` to a command. */
-export function withClusterFlags(command: Command, context: CliContext): Command {
-  return withConnectionFlags(command, context).addOption(outputOption())
-}
-
-/** Every command that has a plan takes both flags, so that a script need not know the command's default. */
-export function withPlanFlags(command: Command, executeHelp: string): Command {
-  return command
-    .option('--execute', executeHelp)
-    .addOption(new Option('--dry-run', 'only print the plan').conflicts('execute'))
-}
-
-export function outputOption(): Option {
-  return new Option('-o, --output <format>', 'output format')
-    .choices(['table', 'json', 'jsonl'])
-    .default('table')
-}
-
-export function parseWholeNumber(text: string): number {
-  const value = Number(text)
-  // Number('') is 0, so check the text as well.
-  if (!/^\d+$/.test(text) || !Number.isSafeInteger(value))
-    throw new InvalidArgumentError('expected a non-negative integer.')
-  return value
-}
-
-export function parseNumberList(text: string): number[] {
-  return text.split(',').map((part) => parseWholeNumber(part.trim()))
-}
-
-const UNIT_MS = { ms: 1, s: 1_000, m: 60_000, h: 3_600_000, d: 86_400_000, w: 604_800_000 } as const
-
-/** Parses `7d` or `1h30m`. Returns null for any other text, such as a number without a unit. */
-export function durationMs(text: string): number | null {
-  if (!/^(\d{1,15}(\.\d+)?(ms|[smhdw]))+$/.test(text)) return null
-  let sum = 0
-  for (const [, amount, unit] of text.matchAll(/([\d.]+)([a-z]+)/g))
-    sum += Number(amount) * UNIT_MS[unit as keyof typeof UNIT_MS]
-  return Math.round(sum)
-}
-
-/** Parses `10MB` (powers of 1000) or `1GiB` (powers of 1024). Returns null for any other text. */
-export function sizeBytes(text: string): number | null {
-  const [, amount, prefix = '', binary] = /^(\d{1,15}(?:\.\d+)?) ?(?:([kmgt])(i?))?b$/i.exec(text) ?? []
-  if (amount === undefined) return null
-  const exponent = ['', 'k', 'm', 'g', 't'].indexOf(prefix.toLowerCase())
-  return Math.round(Number(amount) * (binary ? 1_024 : 1_000) ** exponent)
-}
-
-/** Parses a date, or seconds or milliseconds since 1970. Given `nowMs`, it also parses an age such as `1h`. */
-export function parseTime(text: string, nowMs?: number): bigint {
-  const ageMs = durationMs(text.replace(/^-/, ''))
-  if (ageMs !== null && nowMs !== undefined) return BigInt(Math.max(0, Math.floor(nowMs - ageMs)))
-  // `date +%s` prints ten digits. As milliseconds they would be in early 1970, and select every record.
-  if (/^\d{10}$/.test(text)) return BigInt(text) * 1_000n
-  if (/^\d{16,}$/.test(text)) throw new Error(`"${text}" has too many digits for milliseconds since 1970`)
-  if (/^\d+$/.test(text)) return BigInt(text)
-  if (/^\d\d?([./-])\d\d?\1\d+/.test(text))
-    throw new Error(`"${text}" could start with the day or the month; write YYYY-MM-DD`)
-  const ms = Date.parse(text)
-  if (!Number.isFinite(ms) || !containsYear(text, ms))
-    throw new Error(`"${text}" is neither a date nor milliseconds since 1970`)
-  // ListOffsets gives negative timestamps special meanings.
-  return BigInt(Math.max(0, ms))
-}
-
-/**
- * Date.parse assumes 2001 if the text has no year. "-1", which means "latest" to Kafka's tools, would then
- * select the earliest record.
- */
-function containsYear(text: string, ms: number): boolean {
-  const year = new Date(ms).getUTCFullYear()
-  // Around New Year, the local year can differ from the UTC year.
-  return !text.startsWith('-') && [year - 1, year, year + 1].some((near) => text.includes(String(near)))
-}
-
-/** Collects repeated `key=value` options. */
-export function collectPair(
-  text: string,
-  before: Readonly<Record<string, string>> | undefined,
-): Record<string, string> {
-  const equals = text.indexOf('=')
-  if (equals <= 0) throw new InvalidArgumentError('expected key=value.')
-  return { ...before, [text.slice(0, equals)]: text.slice(equals + 1) }
-}
-
-export function collectText(text: string, before: readonly string[] | undefined): string[] {
-  return [...(before ?? []), text]
-}
+export {
+  outputOption,
+  withAliases,
+  withClusterFlags,
+  withConnectionFlags,
+  withPlanFlags,
+} from './grammar/flags.ts'
+export { collectPair, collectText } from './grammar/repetition.ts'
+export { parseWholeNumber } from './grammar/values.ts'
 
 /** Connects to the cluster, runs `work`, reports any failure and disconnects. */
 export async function withCluster(
@@ -185,7 +70,8 @@ export async function withCluster(
 export function describeError(error: unknown): string {
   if (error instanceof ClientError && !error.message.includes(error.code))
     return `${error.message} (${error.code})`
-  return messageOf(error)
+  const isUnauthenticated = error instanceof Error && 'status' in error && error.status === 401
+  return isUnauthenticated ? `${error.message}\n${LOGIN_HINT}` : messageOf(error)
 }
 
 /** Prints the error and sets the exit code. */

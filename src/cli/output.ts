@@ -107,6 +107,11 @@ export function printResult(
   return terminal.write(`${lines.join('\n')}\n`)
 }
 
+export interface Outcome {
+  readonly text: string | readonly string[]
+  readonly fields: Row
+}
+
 /**
  * Changes each item in turn and reports the outcomes, as an array with `-o json`. If a change fails, the outcomes
  * before it are still reported.
@@ -115,7 +120,7 @@ export async function printEach<Item>(
   terminal: Terminal,
   format: OutputFormat,
   items: readonly Item[],
-  change: (item: Item) => Promise<{ readonly text: string | readonly string[]; readonly fields: Row }>,
+  change: (item: Item) => Promise<Outcome>,
 ): Promise<void> {
   const rows: Row[] = []
   try {
@@ -127,6 +132,14 @@ export async function printEach<Item>(
   } finally {
     if (rows.length > 0) await printRows(terminal, format, rows, [])
   }
+}
+
+/** Like `printEach`, for a command whose JSON is an object, and no array, when it acts on one item. */
+export const printOneOrEach: typeof printEach = async (terminal, format, items, change) => {
+  const [only] = items
+  if (only === undefined || items.length > 1) return printEach(terminal, format, items, change)
+  const { text: sentences, fields } = await change(only)
+  await printResult(terminal, format, sentences, fields)
 }
 
 export function warn(terminal: Terminal, message: string): void {

@@ -12,14 +12,15 @@ import { warn } from './output.ts'
 
 export interface ConnectionFlags {
   readonly bootstrap?: string
-  readonly commandConfig?: string
+  readonly commandConfig?: readonly string[]
   readonly profile?: string
 }
 
 type Environment = Terminal['environment']
 
 interface PropertiesFile {
-  readonly path: string
+  /** A later file overrides an earlier one. */
+  readonly paths: readonly string[]
   /** Relative paths in a profile start at its directory. In a `--command-config` file they start where Kafka's do. */
   readonly baseDirectory: string | null
 }
@@ -70,7 +71,7 @@ export async function connectionOptions(
 
   const hasPrecedence = flags.bootstrap === undefined && (isFlagged || !environment.SLUICE_BOOTSTRAP)
   if (settings && settings.bootstrap === undefined && hasPrecedence)
-    onFallback?.(fallbackOf(file.path, settings.properties, bootstrap))
+    onFallback?.(fallbackOf(file.paths.join(' with '), settings.properties, bootstrap))
 
   // Kafka's clients accept and ignore a listener name in front of an address.
   const addresses = bootstrap.split(',').map((address) => address.replace(/^\s*\w+:\/\//, ''))
@@ -105,26 +106,40 @@ export function propertiesFileOf(
   const { SLUICE_COMMAND_CONFIG, SLUICE_PROFILE } = environment
   return (
     fileOf(flags.commandConfig, flags.profile, environment) ??
-    fileOf(SLUICE_COMMAND_CONFIG || undefined, SLUICE_PROFILE || undefined, environment)
+    fileOf(
+      SLUICE_COMMAND_CONFIG ? [SLUICE_COMMAND_CONFIG] : undefined,
+      SLUICE_PROFILE || undefined,
+      environment,
+    )
   )
 }
 
 function fileOf(
-  path: string | undefined,
+  paths: readonly string[] | undefined,
   profile: string | undefined,
   environment: Environment,
 ): PropertiesFile | undefined {
-  if (path !== undefined && profile !== undefined)
+  if (paths !== undefined && profile !== undefined)
     throw new Error(
       'use either --command-config (SLUICE_COMMAND_CONFIG) or --profile (SLUICE_PROFILE), not both',
     )
   if (profile !== undefined)
-    return { path: profilePath(environment, profile), baseDirectory: profilesDirectory(environment) }
-  return path === undefined ? undefined : { path, baseDirectory: null }
+    return { paths: [profilePath(environment, profile)], baseDirectory: profilesDirectory(environment) }
+  return paths === undefined ? undefined : { paths, baseDirectory: null }
+}
+
+function readProperties(world: LoginWorld, path: string): Properties {
+  try {
+    const bytes = world.readFile(path)
+    if (bytes === null) throw new Error('no such file')
+    return propertiesOf(bytes)
+  } catch (error) {
+    throw new Error(`${path}: ${messageOf(error)}`)
+  }
 }
 
 async function readSettings(
-  { path, baseDirectory }: PropertiesFile,
+  { paths, baseDirectory }: PropertiesFile,
   environment: Environment,
   world: LoginWorld,
 ): Promise<ClientSettings & { readonly properties: Properties }> {
@@ -132,15 +147,13 @@ async function readSettings(
     world.readFile(
       baseDirectory === null || /^([A-Za-z]:)?[\\/]/.test(name) ? name : `${baseDirectory}/${name}`,
     )
+  const properties = new Map(paths.flatMap((path) => [...readProperties(world, path)]))
   try {
-    const bytes = world.readFile(path)
-    if (bytes === null) throw new Error('no such file')
-    const properties = propertiesOf(bytes)
     // An empty profile would select the default address. Scripts for Kafka's tools do pass empty files.
     if (properties.size === 0 && baseDirectory !== null) throw new Error('the profile is empty')
     const jaasFile = jaasFileIn(environment.KAFKA_OPTS)
     return { ...(await clientSettings(properties, { ...world, readFile }, jaasFile)), properties }
   } catch (error) {
-    throw new Error(`${path}: ${messageOf(error)}`)
+    throw new Error(`${paths.join(' with ')}: ${messageOf(error)}`)
   }
 }

@@ -9,19 +9,54 @@ export interface ServiceLogin {
   readonly ca?: string
 }
 
-const LOCAL_URL = /^https?:\/\/(localhost|127\.0\.0\.1|\[::1\])(:\d+)?\/?$/
+/**
+ * Which services receive the profile's password, besides those on this machine.
+ *
+ * `local`: none. The profile is there for the brokers, and a URL elsewhere may belong to somebody else's service.
+ * `named`: one with an https URL, if the profile is named by a flag of the same command.
+ */
+export type LoginScope = 'local' | 'named'
 
-/** Empty unless `url` names this machine and has no login, because a URL elsewhere may belong to somebody else's service. */
-export async function serviceLogin(
+const LOCAL_ADDRESS = /^(https?:\/\/)?(localhost|127\.0\.0\.1|\[::1\])(:\d+)?\/?$/
+const HTTPS_URL_WITHOUT_LOGIN = /^https:\/\/[^@,]+$/
+
+export function isLocalAddress(address: string): boolean {
+  return LOCAL_ADDRESS.test(address)
+}
+
+function readConnection(
   { terminal, world }: CliContext,
-  flags: object,
+  flags: ConnectionFlags,
+): ReturnType<typeof connectionOptions> {
+  return connectionOptions(flags, terminal.environment, { readFile: () => null, ...world })
+}
+
+/** Throws if flags select a cluster elsewhere: the service on this machine may then belong to another one. */
+export async function checkDefaultService(
+  context: CliContext,
+  flags: ConnectionFlags,
+  flag: string,
   url: string,
+): Promise<void> {
+  if ((flags.bootstrap ?? flags.commandConfig ?? flags.profile) === undefined) return
+  const { bootstrap } = await readConnection(context, flags)
+  if (!bootstrap.some(isLocalAddress))
+    throw new Error(
+      `the brokers are at ${bootstrap.join()}, so the service at ${url} may not be theirs; name theirs with ${flag} URL`,
+    )
+}
+
+/** Empty if `url` has a login of its own, or is outside `scope`. */
+export async function serviceLogin(
+  context: CliContext,
+  flags: ConnectionFlags,
+  url: string,
+  scope: LoginScope,
 ): Promise<ServiceLogin> {
-  if (!LOCAL_URL.test(url)) return {}
-  const { sasl, ssl } = await connectionOptions(flags as ConnectionFlags, terminal.environment, {
-    readFile: () => null,
-    ...world,
-  })
+  const isNamed = scope === 'named' && (flags.commandConfig ?? flags.profile) !== undefined
+  if (!isLocalAddress(url) && !(isNamed && HTTPS_URL_WITHOUT_LOGIN.test(url))) return {}
+
+  const { sasl, ssl } = await readConnection(context, flags)
   const ca = url.startsWith('https:') && typeof ssl === 'object' ? ssl.ca : undefined
   const trust = ca === undefined ? {} : { ca }
   if (sasl === undefined || !('password' in sasl)) return trust

@@ -1,12 +1,14 @@
 /** `sluice start`: translates its options into configs. The entry point supplies the function that starts the nodes. */
+
 import { type Command, InvalidArgumentError } from 'commander'
 import { limits } from '../runtime/limits.ts'
-import { collectText } from './context.ts'
-import { parseServiceNames, type ServiceName } from './services/services.ts'
+import { withConfigFlags } from './grammar/flags.ts'
+import { collectJoined, collectText } from './grammar/repetition.ts'
+import { collectServiceNames, type ServiceName } from './services/services.ts'
 
 export interface StartOptions {
-  /** Path of a properties file. */
-  readonly configFile: string | null
+  /** Properties files, of which a later one overrides an earlier one. */
+  readonly configFiles: readonly string[]
   /** The last entry for a config wins. */
   readonly overrides: readonly (readonly [string, string])[]
   /** With more than one, each node runs in a child process. */
@@ -24,7 +26,7 @@ interface Flags {
   readonly listen?: string[]
   readonly advertise?: string[]
   readonly dataDir?: string[]
-  readonly config?: string
+  readonly config?: string[]
   readonly quorum?: string
   readonly nodes?: number
   readonly brokers?: number | 'auto'
@@ -32,13 +34,7 @@ interface Flags {
   readonly demo?: boolean
   readonly roles?: string
   readonly rack?: string
-  readonly set?: [string, string][]
-}
-
-function collectConfig(value: string, before: [string, string][] | undefined): [string, string][] {
-  const equals = value.indexOf('=')
-  if (equals <= 0) throw new InvalidArgumentError('expected key=value.')
-  return [...(before ?? []), [value.slice(0, equals).trim(), value.slice(equals + 1).trim()]]
+  readonly set?: Readonly<Record<string, string>>
 }
 
 /** `HOST:PORT` alone is the PLAINTEXT listener. A port alone stays on loopback, like the default listener. */
@@ -59,7 +55,8 @@ function overridesOf(flags: Flags): [string, string][] {
   if (flags.roles !== undefined)
     overrides.push(['process.roles', flags.roles === 'both' ? 'broker,controller' : flags.roles])
   if (flags.rack !== undefined) overrides.push(['broker.rack', flags.rack])
-  return [...overrides, ...(flags.set ?? [])]
+  for (const [name, value] of Object.entries(flags.set ?? {})) overrides.push([name.trim(), value.trim()])
+  return overrides
 }
 
 function nodeCount(text: string): number {
@@ -76,30 +73,33 @@ function brokerCount(text: string): number | 'auto' {
   return Number(text)
 }
 
-function startOptionsOf(file: string | undefined, flags: Flags): StartOptions {
-  const { nodes = 1, brokers = null, config = file ?? null } = flags
-  if (file !== undefined && flags.config !== undefined)
-    throw new Error(`two properties files are named, ${file} and ${flags.config}; name one`)
+function startOptionsOf(files: readonly string[], flags: Flags): StartOptions {
+  const { nodes = 1, brokers = null, config = files } = flags
+  if (files.length > 0 && flags.config !== undefined)
+    throw new Error(
+      `two properties files are named, ${files[0]} and ${flags.config[0]}; to merge them in order, give each with --config`,
+    )
   if (nodes > 1 && flags.rack !== undefined)
     throw new Error('--rack describes a single node and cannot be combined with --nodes')
   if (nodes > 1 && brokers !== null)
     throw new Error('--nodes imitates several hosts and cannot be combined with --brokers')
   const hasDemo = flags.demo === true
+  const overrides = overridesOf(flags)
   // The brokers would only warn of an unknown config, and the console would run unmasked.
-  if (flags.set?.some(([name]) => name.startsWith('mask.')))
+  if (overrides.some(([name]) => name.startsWith('mask.')))
     throw new Error(
       '--set configures the brokers; give the console its masks in variables such as CONSOLE_MASK_CARDS_FIELDS',
     )
 
-  const services = flags.with ?? (hasDemo ? parseServiceNames('all') : [])
-  return { configFile: config, overrides: overridesOf(flags), nodes, brokers, services, hasDemo }
+  const services = flags.with ?? (hasDemo ? collectServiceNames('all', []) : [])
+  return { configFiles: config, overrides, nodes, brokers, services, hasDemo }
 }
 
 export function addStartCommand(program: Command, start: (options: StartOptions) => Promise<void>): void {
-  program
+  const command = program
     .command('start')
     .description('run a broker in the foreground')
-    .argument('[file]', 'same as --config')
+    .argument('[file...]', 'same as --config')
     .option('--node-id <n>', 'id of this node (node.id)')
     .option(
       '--listen <endpoint>',
@@ -110,7 +110,8 @@ export function addStartCommand(program: Command, start: (options: StartOptions)
     .option('--data-dir <dir>', 'log directory (log.dirs), repeatable', collectText)
     .option(
       '--quorum <voters>',
-      '1@HOST:PORT,2@HOST:PORT,…: the voters of the cluster, the same on every node',
+      '1@HOST:PORT,2@HOST:PORT,…: the voters of the cluster, the same on every node; repeatable',
+      collectJoined,
     )
     .option('--roles <roles>', 'broker, controller or both (process.roles)')
     .option('--rack <rack>', 'rack of this node (broker.rack)')
@@ -124,13 +125,13 @@ export function addStartCommand(program: Command, start: (options: StartOptions)
       'run n brokers on this host, to use more cores; a lower number drains the others (default: as before, or 1)',
       brokerCount,
     )
-    .option('--with <services>', 'also run these services, separated by commas, or all', parseServiceNames)
-    .option('--demo', 'also run the demo, and all services unless --with names some')
-    .option('--config <file>', "a properties file with Kafka's config names (default: $SLUICE_CONFIG)")
     .option(
-      '--set <key=value>',
-      'set a config, repeatable; overrides the file and the environment',
-      collectConfig,
+      '--with <services>',
+      'also run these services, separated by commas, or all; repeatable',
+      collectServiceNames,
     )
-    .action((file: string | undefined, flags: Flags) => start(startOptionsOf(file, flags)))
+    .option('--demo', 'also run the demo, and all services unless --with names some')
+  withConfigFlags(command, "a properties file with Kafka's config names (default: $SLUICE_CONFIG)").action(
+    (files: string[], flags: Flags) => start(startOptionsOf(files, flags)),
+  )
 }

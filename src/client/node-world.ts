@@ -8,6 +8,7 @@ import { nodeRandom } from '../runtime/node/random.ts'
 import { createFactoryNetwork, type SocketFactory } from '../runtime/node/socket-factory.ts'
 import { nodeTls } from '../runtime/node/tls.ts'
 import { createNodeTracer } from '../runtime/node/tracer.ts'
+import { ClientError } from './client-error.ts'
 import { type ClientOptions, clusterOptionsOf } from './client-options.ts'
 import { type ClientWorld, Cluster, DEFAULT_CLIENT_ID } from './cluster.ts'
 import { optionRemedies } from './network/remedies.ts'
@@ -27,6 +28,14 @@ export function createNodeClientWorld(createSocket?: SocketFactory): ClientWorld
 
 /** The connections of an application's `Client` or `Streams`. Throws INVALID_OPTION. */
 export function createApplicationCluster(options: ClientOptions): Cluster {
+  // A simulation's cluster belongs to the client in the `sluice` package, so another copy of the client takes it for options.
+  if ('world' in Object(options))
+    throw new ClientError(
+      'INVALID_OPTION',
+      "a simulation needs the client of its own package: import Client from 'sluice/client'",
+      false,
+    )
+
   const clusterOptions = clusterOptionsOf(options)
   const { clientId = DEFAULT_CLIENT_ID, tracing = true } = options
   const tracer = tracing ? createNodeTracer({ 'messaging.client.id': clientId }) : undefined

@@ -3,7 +3,7 @@
  * is recorded in the history.
  */
 import type { VirtualLinks } from '../simulation/virtual-links.ts'
-import { type Duration, durationMs } from './duration.ts'
+import { type Duration, toMilliseconds } from './duration.ts'
 import type { ApiName } from './error-responses.ts'
 import type { EventHistory } from './event-history.ts'
 import type { DelayFault, FailFault, Fault, FaultRules } from './fault-rules.ts'
@@ -96,7 +96,7 @@ export class ControlledCluster implements TestCluster {
   }
 
   async advance(duration: Duration): Promise<void> {
-    const ms = durationMs(duration)
+    const ms = toMilliseconds(duration)
     this.#world.history.record(`${typeof duration === 'number' ? `${duration} ms` : duration} pass`)
     await this.#world.advance(ms)
   }

@@ -176,7 +176,7 @@ export class EmbeddedNode {
   #config() {
     const { voters, listenerName, settings, storage } = this.#options
     const loaded = loadConfig({
-      file: null,
+      files: [],
       environment: {},
       overrides: Object.entries({
         ...settings,

@@ -23,7 +23,7 @@ import { brokerGreeting, connectable } from './greeting.ts'
 import type { LocalServices } from './local-services.ts'
 
 export interface StartOptions {
-  readonly configFile: string | null
+  readonly configFiles: readonly string[]
   readonly overrides: readonly (readonly [string, string])[]
 }
 
@@ -34,10 +34,10 @@ function fail(terminal: Terminal, problems: readonly string[]): never {
 
 export function loadNodeConfig(
   terminal: Terminal,
-  { configFile, overrides }: StartOptions,
+  { configFiles, overrides }: StartOptions,
 ): LoadedConfig & { ok: true } {
   const sources = {
-    file: configFile,
+    files: configFiles,
     environment: terminal.environment,
     overrides,
     readFile: readHostFile,

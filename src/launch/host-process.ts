@@ -16,9 +16,12 @@ import { clusterGreeting, connectable } from './greeting.ts'
 import { HostSupervisor } from './host-supervisor.ts'
 import type { LocalServices } from './local-services.ts'
 
-function argumentsOf({ configFile, overrides }: StartOptions, broker: HostBroker): string[] {
-  const configs = [...overrides, ...broker.configs].flatMap(([name, value]) => ['--set', `${name}=${value}`])
-  return ['start', ...(configFile === null ? [] : ['--config', configFile]), ...configs]
+function argumentsOf({ configFiles, overrides }: StartOptions, broker: HostBroker): string[] {
+  const configs = [...new Map([...overrides, ...broker.configs])].flatMap(([name, value]) => [
+    '--set',
+    `${name}=${value}`,
+  ])
+  return ['start', ...configFiles.flatMap((file) => ['--config', file]), ...configs]
 }
 
 /** Returns at once if the node is a single broker, which the caller then runs. Otherwise it ends the process when done. */

@@ -20,7 +20,7 @@ export async function runLocalCluster(
   services: LocalServices,
 ): Promise<void> {
   const { nodes, problems, warnings } = planLocalCluster(options.nodes, {
-    file: options.configFile,
+    files: options.configFiles,
     environment: terminal.environment,
     overrides: options.overrides,
     readFile: readHostFile,

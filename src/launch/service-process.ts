@@ -38,14 +38,14 @@ export async function startServiceProcess(
   const overrides = [...options.overrides]
   if (options.bootstrap !== undefined) overrides.push([definition.bootstrapConfig, options.bootstrap])
   const { environment } = terminal
-  const { configFile, commandConfigFile, connection, usesKafkaLogins } = options
+  const { connection, usesKafkaLogins } = options
   const defaults = serviceDefaults(name, options, environment)
   const config = ServiceConfig.load(
-    { file: configFile, environment, overrides, defaults },
+    { files: options.configFiles, environment, overrides, defaults },
     definition.environmentPrefix,
   )
 
-  const configFiles = [configFile, commandConfigFile].flatMap((file) => file ?? [])
+  const configFiles = [...options.configFiles, ...options.commandConfigFiles]
   const explain = (error: NodeJS.ErrnoException): never => {
     if (error.code !== 'EADDRINUSE') throw error
     throw new Error(

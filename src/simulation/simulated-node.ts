@@ -315,7 +315,7 @@ export class SimulatedNode {
     const { voters, settings } = this.#options
     const listed = voters.map((id) => `${id}@${hostOf(id)}:${CONTROLLER_PORT}`).join(',')
     const loaded = loadConfig({
-      file: null,
+      files: [],
       environment: {},
       readFile: this.#machines.hooks.readFile ?? (() => null),
       overrides: Object.entries({

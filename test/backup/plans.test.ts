@@ -154,7 +154,7 @@ it.each([
 ])('refuses to start with %j', (configs, message) => {
   const readFile = (path) => (path === '/short' ? Buffer.from('hunter2') : null)
   const { problems } = loadConfig({
-    file: null,
+    files: [],
     environment: {},
     overrides: Object.entries(configs),
     readFile,

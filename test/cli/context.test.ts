@@ -1,6 +1,6 @@
 /** The argument parsers that the commands share. */
 import { expect, it } from 'vitest'
-import { parseTime } from '../../src/cli/context.ts'
+import { parseTime } from '../../src/cli/grammar/values.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 

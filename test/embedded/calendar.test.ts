@@ -1,7 +1,7 @@
 /** The clocks of node incarnations: which timers a leap fires, and in which order. */
 import { expect, it } from 'vitest'
 import { Calendar } from '../../src/embedded/calendar.ts'
-import { durationMs } from '../../src/embedded/duration.ts'
+import { toMilliseconds } from '../../src/embedded/duration.ts'
 import { SeededRandom } from '../../src/runtime/seeded-random.ts'
 import { EventQueue } from '../../src/simulation/event-queue.ts'
 import { VirtualClock } from '../../src/simulation/virtual-clock.ts'
@@ -100,9 +100,9 @@ it.each([
   ['7d', 604_800_000],
   [42, 42],
 ] as const)('parses %s', (text, ms) => {
-  expect(durationMs(text)).toBe(ms)
+  expect(toMilliseconds(text)).toBe(ms)
 })
 
 it.each(['7', 'd', '1w', '-1s', '1 s', -5, Number.NaN])('rejects %s', (text) => {
-  expect(() => durationMs(text as '7d')).toThrow('is not a duration')
+  expect(() => toMilliseconds(text as '7d')).toThrow('is not a duration')
 })

@@ -121,7 +121,7 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     const { data } = (await objectsOf(name, 'ConfigMap')).find(({ metadata }) => metadata.name === 'sluice')
     const files = { server: data['server.properties'], '/etc/sluice-key/key': 'A'.repeat(43) }
     const readFile = (path: string) => (path in files ? Buffer.from(files[path]) : null)
-    const loaded = loadConfig({ file: 'server', environment: {}, overrides: [['node.id', '0']], readFile })
+    const loaded = loadConfig({ files: ['server'], environment: {}, overrides: [['node.id', '0']], readFile })
     expect(loaded).toMatchObject({ ok: true, warnings: [] })
   })
 

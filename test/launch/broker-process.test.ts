@@ -39,7 +39,7 @@ async function startBroker(dataDirectory: string, overridden: Partial<Terminal> 
     ['log.dirs', dataDirectory],
     ['log.level', 'silent'],
   ] as const
-  await startBrokerProcess(terminal, { configFile: null, overrides }, new LocalServices(terminal, null, []))
+  await startBrokerProcess(terminal, { configFiles: [], overrides }, new LocalServices(terminal, null, []))
   return { signal: (signal: Signal) => onSignal.get(signal)?.(), exitCodes, hasEnded: hasEnded.promise }
 }
 

@@ -73,7 +73,7 @@ it.each([
 it("lowers the cleaner's buffer in a small container, unless it is set", () => {
   const name = 'log.cleaner.dedupe.buffer.size'
   const bufferIn = (container, overrides = []) =>
-    loadConfig({ file: null, environment: {}, overrides }, container).config.statics.get(name)
+    loadConfig({ files: [], environment: {}, overrides }, container).config.statics.get(name)
 
   expect(bufferIn(limitedTo(512))).toBe(String(32 * MiB))
   expect(bufferIn(limitedTo(512), [[name, '100000000']])).toBe('100000000')

@@ -7,7 +7,7 @@ import { loadConfig } from '../../src/broker/config/load-config.ts'
 const GiB = 1024 ** 3
 
 function load(overrides) {
-  const loaded = loadConfig({ file: null, environment: {}, overrides })
+  const loaded = loadConfig({ files: [], environment: {}, overrides })
   if (!loaded.ok) throw new Error(loaded.problems.join('\n'))
   return loaded.config
 }

@@ -277,7 +277,7 @@ describe('a broker and the CLI', () => {
       ]),
     )
   const ofBroker = (variables: object) =>
-    loadConfig({ file: null, environment: environmentOf(variables), overrides: [], readFile: () => null })
+    loadConfig({ files: [], environment: environmentOf(variables), overrides: [], readFile: () => null })
   const ofCli = async (variables: object) =>
     bucketOf(
       { terminal: { environment: environmentOf(variables) } },

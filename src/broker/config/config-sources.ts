@@ -1,8 +1,9 @@
-/** Merges the user's configs. From lowest to highest precedence: properties file, environment, command line. */
+/** Merges the user's configs. From lowest to highest precedence: properties files, environment, command line. */
 
 import { messageOf } from '../../common/errors.ts'
 import type { RealPath } from '../../common/paths.ts'
 import { decodeProperties, parseProperties } from '../../common/properties.ts'
+import { resolveUnit } from '../../common/units.ts'
 import {
   COMMAND_LINE,
   type ConfigEntries,
@@ -16,8 +17,8 @@ import { mountedConfigFile } from './container-defaults.ts'
 import { environmentEntries } from './environment.ts'
 
 export interface ConfigSources {
-  /** Path of the properties file given on the command line. */
-  readonly file: string | null
+  /** The properties files given on the command line. A later one overrides an earlier one. */
+  readonly files: readonly string[]
   readonly environment: Environment
   /** Command-line options, as configs. The last entry for a name wins. */
   readonly overrides: readonly (readonly [string, string])[]
@@ -33,7 +34,7 @@ export function mergeSources(
 ): ConfigEntries {
   const merged = new Map<string, ConfigEntry>()
   for (const entry of [
-    ...fileEntries(sources, { problems, warnings }),
+    ...configPaths(sources).flatMap((path) => fileEntries(path, sources.readFile, { problems, warnings })),
     ...environmentEntries(sources.environment),
     ...sources.overrides.map(([name, value]) => ({ name, value, origin: COMMAND_LINE })),
   ]) {
@@ -43,7 +44,10 @@ export function mergeSources(
       warnings.push(`${entry.name} from ${entry.origin} overrides a different value from ${previous.origin}`)
     merged.set(entry.name, entry)
   }
-  return resolvePlaceholders(merged, sources, problems)
+  const resolved = resolvePlaceholders(merged, sources, problems)
+  return new Map(
+    [...resolved].map(([name, entry]) => [name, { ...entry, value: resolveUnit(name, entry.value) }]),
+  )
 }
 
 function isConflict(previous: ConfigEntry, entry: ConfigEntry, environment: Environment): boolean {
@@ -55,12 +59,13 @@ function isConflict(previous: ConfigEntry, entry: ConfigEntry, environment: Envi
   return previous.origin !== entry.origin && compared(previous) !== compared(entry)
 }
 
-function fileEntries(
-  { file, environment, readFile }: Required<ConfigSources>,
-  { problems, warnings }: Diagnostics,
-): ConfigEntry[] {
-  const path = file ?? (environment.SLUICE_CONFIG || mountedConfigFile(environment, readFile))
-  if (path === undefined) return []
+function configPaths({ files, environment, readFile }: Required<ConfigSources>): readonly string[] {
+  if (files.length > 0) return files
+  const path = environment.SLUICE_CONFIG || mountedConfigFile(environment, readFile)
+  return path === undefined ? [] : [path]
+}
+
+function fileEntries(path: string, readFile: ReadFile, { problems, warnings }: Diagnostics): ConfigEntry[] {
   try {
     const bytes = readFile(path)
     if (bytes === null) throw new Error('no such file')

@@ -21,6 +21,8 @@ const NOT_CONFIGS: readonly RegExp[] = [
   /^KAFKA_(ENABLE_KRAFT|KRAFT_VERSION|SKIP_KRAFT_STORAGE_INIT|CLIENT_LISTENER_NAME)$/,
   // Kubernetes injects these for every service whose name starts with "kafka" or "sluice".
   /_(SERVICE_HOST|SERVICE_PORT\w*|PORT_\d+_TCP\w*)$/,
+  // Where the CLI finds the services.
+  /^SLUICE_(REGISTRY|CONNECT|SQL)(_TOKEN)?$/,
   // Aliases, and variables that other modules read.
   /^(KAFKA|SLUICE)_(KRAFT_CLUSTER_ID|INITIAL_CONTROLLERS|DATA_DIR|CONFIG|BOOTSTRAP|COMMAND_CONFIG|PROFILE|CONTAINER_DEFAULTS|SUPERVISED|HOST_BROKERS|HOST_SIBLINGS)$/,
 ]

@@ -79,8 +79,8 @@ export function planLocalCluster(count: number, sources: Required<ConfigSources>
           ])),
       ['--quorum', voters.join(',')],
       ['--data-dir', `${directory}/${id}`],
-      sources.file === null ? [] : ['--config', sources.file],
-      ...configs.map(([name, value]) => ['--set', `${name}=${value}`]),
+      sources.files.flatMap((file) => ['--config', file]),
+      ...[...new Map(configs)].map(([name, value]) => ['--set', `${name}=${value}`]),
     ]
     return {
       id,

@@ -12,7 +12,7 @@ import {
   backupStep,
 } from '../../protocol/extensions/backup.ts'
 import type { Permissions } from '../security/authorizer.ts'
-import { dependsOn, needsCluster } from './common/access.ts'
+import { dependsOn, needsNamedRight } from './common/access.ts'
 import { type AccessTo, replyAsync, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 import { authorizeCreation } from './create-topics.ts'
@@ -118,7 +118,7 @@ function withoutHidden(response: Partial<BackupResponse>, permissions: Permissio
 }
 
 const access: AccessTo<typeof backup> = dependsOn(({ action }) =>
-  needsCluster(
+  needsNamedRight(
     action === backupAction.status || action === backupAction.list ? 'DESCRIBE' : 'ALTER',
     backupError,
   ),
@@ -137,7 +137,7 @@ export const backupHandler = serve(backup, access, (request, call, permissions) 
 
 export const backupStepHandler = serve(
   backupStep,
-  needsCluster('CLUSTER_ACTION', backupError),
+  needsNamedRight('CLUSTER_ACTION', backupError),
   (request, call) => {
     const { backups } = call.broker
     if (backups === null) call.reply(withoutStore(call.broker))

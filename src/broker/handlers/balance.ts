@@ -8,7 +8,7 @@ import { invalidRequest, type Problem } from '../../coordination/problem.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type BalanceRequest, balance, balanceAction } from '../../protocol/extensions/balance.ts'
 import { COMMAND_TIMEOUT_MS, type ControllerCommand } from '../controller/command.ts'
-import { dependsOn, needsCluster } from './common/access.ts'
+import { dependsOn, needsNamedRight } from './common/access.ts'
 import { serveByController } from './common/handler.ts'
 
 function decideAction(
@@ -63,6 +63,6 @@ export const balanceCommand: ControllerCommand<
 export const balanceHandler = serveByController(
   balanceCommand,
   dependsOn(({ action }) =>
-    needsCluster(action === balanceAction.describe ? 'DESCRIBE' : 'ALTER', balanceCommand.errorResponse),
+    needsNamedRight(action === balanceAction.describe ? 'DESCRIBE' : 'ALTER', balanceCommand.errorResponse),
   ),
 )

@@ -9,7 +9,7 @@ import type { Input } from '../../protocol/schema/field.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { HealthReport } from '../controller/cluster-health.ts'
 import type { ControllerCommand } from '../controller/command.ts'
-import { needsCluster } from './common/access.ts'
+import { needsNamedRight } from './common/access.ts'
 import { continueAfter, serve } from './common/handler.ts'
 
 type Response = Input<typeof describeHealth.response>
@@ -73,7 +73,7 @@ export const describeHealthCommand: ControllerCommand<
 
 export const describeHealthHandler = serve(
   describeHealth,
-  needsCluster('DESCRIBE', describeHealthError),
+  needsNamedRight('DESCRIBE', describeHealthError),
   (request, call, permissions) => {
     const { health, config, controller } = call.broker
     const reply = (response: Response = responseOf(config.nodeId, health.report())): void =>

@@ -9,7 +9,7 @@ import {
 } from '../../protocol/extensions/bucket.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { backupError, withoutStore } from './backup.ts'
-import { dependsOn, needsCluster } from './common/access.ts'
+import { dependsOn, needsNamedRight } from './common/access.ts'
 import { type AccessTo, replyAsync, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 import { authorizeCreation } from './create-topics.ts'
@@ -53,7 +53,7 @@ async function execute(
 }
 
 const access: AccessTo<typeof manageBucket> = dependsOn(({ action }) =>
-  needsCluster(action === bucketAction.status ? 'DESCRIBE' : 'ALTER', backupError),
+  needsNamedRight(action === bucketAction.status ? 'DESCRIBE' : 'ALTER', backupError),
 )
 
 export const manageBucketHandler = serve(manageBucket, access, (request, call, permissions) =>

@@ -8,7 +8,7 @@ import { limits } from '../../runtime/limits.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { appendPages, sumUsage, UsageError } from '../usage/usage-log.ts'
-import { dependsOn, needsCluster } from './common/access.ts'
+import { dependsOn, needsNamedRight } from './common/access.ts'
 import { type AccessTo, replyAsync, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 
@@ -56,7 +56,7 @@ async function execute(
 }
 
 const access: AccessTo<typeof usage> = dependsOn(({ action }) =>
-  needsCluster(action === usageAction.write ? 'CLUSTER_ACTION' : 'DESCRIBE', usageError),
+  needsNamedRight(action === usageAction.write ? 'CLUSTER_ACTION' : 'DESCRIBE', usageError),
 )
 
 export const usageHandler = serve(usage, access, (request, call, permissions) => {

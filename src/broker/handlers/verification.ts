@@ -16,7 +16,7 @@ import { partitionDirName } from '../../storage/directories/partition-dir-names.
 import type { Partition } from '../partitions/partition.ts'
 import { verificationLimits } from '../verification/limits.ts'
 import { digestLog } from '../verification/log-digest.ts'
-import { type Access, allOf, needsAllTopics, needsCluster } from './common/access.ts'
+import { type Access, allOf, needsAllTopics, needsNamedRight } from './common/access.ts'
 import { type Call, replyAsync, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 
@@ -47,7 +47,7 @@ const isOffset = (value: number): boolean => Number.isSafeInteger(value) && valu
 
 function needsOperator<Request extends ReplicaRequest>(onTopic: Operation): Access<Request, Result> {
   return allOf<Request, Result>(
-    needsCluster('ALTER', verificationError),
+    needsNamedRight('ALTER', verificationError),
     needsAllTopics(onTopic, ({ topic }) => [topic], verificationError),
   )
 }

@@ -3,6 +3,7 @@
  * change appears once in a cluster's logs. Partition leaders log ISR changes, and the audit log names the client.
  */
 
+import { listTopics } from '../../common/restart-impact.ts'
 import { brokerDefinition, configResourceType } from '../../coordination/configs/definition.ts'
 import { impairmentsOf, replicaImpairment } from '../../coordination/health/impairments.ts'
 import type { BrokerChange, MetadataDelta, PartitionChange } from '../../coordination/metadata/image/delta.ts'
@@ -92,6 +93,7 @@ export class MetadataChangeLog {
       this.#logReassignment(change)
       this.#logLeader(after, change)
     }
+    this.#logOffline(after, delta.partitionsChanged)
   }
 
   #logTopics(before: MetadataImage, after: MetadataImage, delta: MetadataDelta): void {
@@ -146,10 +148,33 @@ export class MetadataChangeLog {
     const reason = leaderChangeReason(image, before, after)
     const elected = `Changed the leader of ${name} from ${before.leader < 0 ? 'none' : before.leader} to ${after.leader}`
     const outcome = electionOutcome(change)
-    if (outcome === null)
-      this.#outages.warn(`Partition ${name} is offline: ${reason}, and no other replica is eligible`, fields)
-    else if (outcome === 'unclean')
+    if (outcome === 'unclean')
       this.#outages.warn(`${elected} in an unclean election, which may lose records: ${reason}`, fields)
-    else this.#leaders.info(`${elected}: ${reason}`, fields)
+    else if (outcome !== null) this.#leaders.info(`${elected}: ${reason}`, fields)
+  }
+
+  /** A broker that stops takes all of its unreplicated partitions offline at once. They share one line. */
+  #logOffline(image: MetadataImage, changes: readonly PartitionChange[]): void {
+    const outages = changes.flatMap(({ topicName: topic, partition, before, after }) =>
+      before !== undefined && after !== undefined && before.leader >= 0 && after.leader < 0
+        ? [
+            {
+              topic,
+              partition,
+              leaderEpoch: after.leaderEpoch,
+              reason: leaderChangeReason(image, before, after),
+            },
+          ]
+        : [],
+    )
+    for (const [reason, group] of Map.groupBy(outages, (outage) => outage.reason)) {
+      const { topic, partition, leaderEpoch } = group[0] as (typeof outages)[number]
+      const topics = listTopics([...new Set(group.map((outage) => outage.topic))])
+      const total = group.length > 1 ? `. This applies to ${group.length} partitions of ${topics}` : ''
+      this.#outages.warn(
+        `Partition ${topic}-${partition} is offline: ${reason}, and no other replica is eligible${total}`,
+        { topic, partition, leaderEpoch, partitionCount: group.length },
+      )
+    }
   }
 }

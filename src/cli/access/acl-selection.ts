@@ -1,4 +1,5 @@
 /** The options that name resources and operations, which all `sluice acl` commands share. */
+
 import { type Command, InvalidArgumentError } from 'commander'
 import {
   type Acl,
@@ -11,7 +12,8 @@ import {
   WILDCARD,
 } from '../../coordination/acls/acl.ts'
 import { type ServedResourceType, supportedOperations } from '../../coordination/authorized-operations.ts'
-import { type ClusterFlags, collectText } from '../context.ts'
+import type { ClusterFlags } from '../context.ts'
+import { collectList, collectText } from '../grammar/repetition.ts'
 import { escapeControls } from '../output.ts'
 
 export type OperationName = keyof typeof aclOperation
@@ -73,10 +75,6 @@ export function parseOperation(word: string): OperationName {
   return operation
 }
 
-function collectOperations(text: string, before: readonly OperationName[] | undefined): OperationName[] {
-  return [...(before ?? []), ...text.split(',').map(parseOperation)]
-}
-
 /** `host` is in the form of `canonicalHost`. */
 export function isIpAddress(host: string): boolean {
   const isIpv4 = /^((25[0-5]|2[0-4]\d|1\d\d|[1-9]?\d)(\.(?!$)|$)){4}$/.test(host)
@@ -95,7 +93,7 @@ export function withResourceFlags(command: Command): Command {
 
 export function withRightFlags(command: Command): Command {
   return withResourceFlags(command)
-    .option('--operation <names>', 'for example read,write; repeatable', collectOperations)
+    .option('--operation <names>', 'for example read,write; repeatable', collectList(parseOperation))
     .option('--producer', 'write to the topics, also with the transactional ids')
     .option('--consumer', 'read the topics, also as a member of the groups')
 }

@@ -17,7 +17,9 @@ import {
 import { type AclFilter, everyAcl, exactFilter, matchesFilter } from '../../coordination/acls/acl-filter.ts'
 import { GRANTED_BY_ROLE } from '../../formats/acl-roles.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
-import { type CliContext, withCluster, withClusterFlags } from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withClusterFlags } from '../grammar/flags.ts'
+import { collectEach } from '../grammar/repetition.ts'
 import { printRows } from '../output.ts'
 import { checkAccess } from './acl-check.ts'
 import {
@@ -33,9 +35,12 @@ import {
   withRightFlags,
 } from './acl-selection.ts'
 
+/** One ACL is added or removed for each right and host. */
+type ChangeFlags = Omit<AclFlags, 'host'> & { readonly host?: readonly string[] }
+
 const COLUMNS = ['principal', 'permission', 'operation', 'resourceType', 'patternType', 'name', 'host']
 
-function printAcls(terminal: Terminal, flags: AclFlags, acls: readonly Acl[]): Promise<void> {
+function printAcls(terminal: Terminal, flags: ClusterFlags, acls: readonly Acl[]): Promise<void> {
   const keyOf = (acl: Acl): string =>
     [
       acl.principal,
@@ -91,11 +96,13 @@ async function list(
   await printAcls(terminal, flags, acls)
 }
 
-function aclsOf(user: string, flags: AclFlags): Acl[] {
-  return rightsOf(flags, GRANTED_BY_ROLE).map((right) => aclOf(principalOf(user), right, flags))
+function aclsOf(user: string, { host: hosts = [WILDCARD], ...flags }: ChangeFlags): Acl[] {
+  return rightsOf(flags, GRANTED_BY_ROLE).flatMap((right) =>
+    [...new Set(hosts)].map((host) => aclOf(principalOf(user), right, { ...flags, host })),
+  )
 }
 
-async function add(terminal: Terminal, cluster: Cluster, user: string, flags: AclFlags): Promise<void> {
+async function add(terminal: Terminal, cluster: Cluster, user: string, flags: ChangeFlags): Promise<void> {
   // Both roles include DESCRIBE, so denying one would also break the other.
   if (flags.deny && (flags.producer || flags.consumer))
     throw new Error('--deny needs --operation instead of a role')
@@ -106,7 +113,7 @@ async function add(terminal: Terminal, cluster: Cluster, user: string, flags: Ac
     terminal.writeError('To join a group or commit offsets, the consumer also needs --group\n')
 }
 
-function allAclsOf(user: string, flags: AclFlags): AclFilter[] {
+function allAclsOf(user: string, flags: Omit<AclFlags, 'host'>): AclFilter[] {
   const filters = resourcesOf(flags).map((resource) =>
     resourceFilter(resource, patternTypeOf(resource, flags)),
   )
@@ -121,7 +128,7 @@ async function remove(
   terminal: Terminal,
   cluster: Cluster,
   user: string,
-  flags: AclFlags & { readonly all?: boolean },
+  flags: ChangeFlags & { readonly all?: boolean },
 ): Promise<void> {
   const filters = flags.all ? allAclsOf(user, flags) : aclsOf(user, flags).map(exactFilter)
   const removed = (
@@ -145,24 +152,24 @@ function withAclFlags(command: Command): Command {
 
 export function registerAclCommands(program: Command, context: CliContext): void {
   const acl = program.command('acl').description('manage who may do what')
-  const define = <User>(
+  const define = <User, Flags extends ClusterFlags>(
     usage: string,
     description: string,
-    run: (terminal: Terminal, cluster: Cluster, user: User, flags: AclFlags) => Promise<void>,
+    run: (terminal: Terminal, cluster: Cluster, user: User, flags: Flags) => Promise<void>,
   ): Command =>
     withClusterFlags(acl.command(usage).description(description), context).action(
-      (user: User, flags: AclFlags) =>
+      (user: User, flags: Flags) =>
         withCluster(context, flags, (cluster) => run(context.terminal, cluster, user, flags)),
     )
   withResourceFlags(define('list [user]', 'show all ACLs, or those that apply to a user or a resource', list))
   withAclFlags(define('add <user>', 'add ACLs; "*" is every user or every name', add)).option(
     '--host <address>',
-    'only for clients at this IP address',
-    parseHost,
+    'only for clients at this IP address, repeatable',
+    collectEach(parseHost),
   )
   // Any text is accepted as the host, so that a useless ACL can be removed.
   withAclFlags(define('remove <user>', 'remove the ACLs that the same options would add', remove))
-    .option('--host <address>', 'the host of the ACLs', canonicalHost)
+    .option('--host <address>', 'the host of the ACLs, repeatable', collectEach(canonicalHost))
     .addOption(
       new Option('--all', "all of the user's ACLs, or all on the named resources").conflicts([
         'operation',

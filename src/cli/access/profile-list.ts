@@ -1,6 +1,7 @@
 /** `sluice profile list`: which cluster each profile names. */
 import type { Command } from 'commander'
-import { type CliContext, outputOption } from '../context.ts'
+import type { CliContext } from '../context.ts'
+import { outputOption } from '../grammar/flags.ts'
 import { type OutputFormat, printRows } from '../output.ts'
 import { profilesDirectory, propertiesFileOf, propertiesOf } from '../profile.ts'
 
@@ -8,7 +9,7 @@ const EXTENSION = '.properties'
 
 async function list({ terminal, world }: CliContext, output: OutputFormat): Promise<void> {
   const directory = profilesDirectory(terminal.environment)
-  const activePath = propertiesFileOf({}, terminal.environment)?.path
+  const activePath = propertiesFileOf({}, terminal.environment)?.paths[0]
   const files = (terminal.listDirectory?.(directory) ?? []).filter((name) => name.endsWith(EXTENSION))
 
   const rows = files.sort().map((file) => {

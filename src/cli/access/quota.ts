@@ -1,16 +1,20 @@
 /** `sluice quota …`: lists, sets and removes the quotas of users, client ids and addresses. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { QuotaEntity } from '../../client/index.ts'
-import { alterEntityQuotas, listQuotas, ONCE } from '../../client/internal.ts'
-import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
-import { escapeControls, printResult, printRows } from '../output.ts'
+import { alterEntityQuotas, type Cluster, listQuotas, ONCE } from '../../client/internal.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withClusterFlags } from '../grammar/flags.ts'
+import { collectText } from '../grammar/repetition.ts'
+import { parseSize } from '../grammar/values.ts'
+import { escapeControls, printOneOrEach, printRows } from '../output.ts'
 
 interface EntityFlags extends ClusterFlags {
-  readonly user?: string
+  readonly user?: readonly string[]
   readonly defaultUser?: true
-  readonly clientId?: string
+  readonly clientId?: readonly string[]
   readonly defaultClientId?: true
-  readonly ip?: string
+  readonly ip?: readonly string[]
   readonly defaultIp?: true
 }
 
@@ -56,47 +60,44 @@ function parseRate(text: string): number {
   return Number(text)
 }
 
-function parseByteRate(text: string): number {
-  const match = /^(\d+(?:\.\d+)?) ?(?:([kmg])(i?)b?|b)?(?:\/s)?$/i.exec(text)
-  if (match === null)
-    throw new InvalidArgumentError('expected bytes per second, such as 500000, 10MB or 1GiB.')
-  const [, amount, prefix = '', binary] = match
-  return Math.round(
-    Number(amount) * (binary ? 1_024 : 1_000) ** ['', 'k', 'm', 'g'].indexOf(prefix.toLowerCase()),
-  )
-}
-
 export function parserOf(unit: (typeof QUOTAS)[number]['unit']): (text: string) => number {
-  return unit === 'bytes' ? parseByteRate : parseRate
+  return unit === 'bytes' ? parseSize : parseRate
 }
 
 function withEntityFlags(command: Command, context: CliContext): Command {
   return withClusterFlags(command, context)
-    .option('--user <name>', 'a user, without "User:"')
+    .option('--user <name>', 'a user, without "User:"; repeatable', collectText)
     .addOption(new Option('--default-user', 'each user that has no quota of its own').conflicts('user'))
-    .option('--client-id <id>', 'a client id')
+    .option('--client-id <id>', 'a client id, repeatable', collectText)
     .addOption(
       new Option('--default-client-id', 'each client id that has no quota of its own').conflicts('clientId'),
     )
-    .option('--ip <address>', 'a client address')
+    .option('--ip <address>', 'a client address, repeatable', collectText)
     .addOption(new Option('--default-ip', 'each address that has no quota of its own').conflicts('ip'))
 }
 
-function entityOf({ user, clientId, ip, ...flags }: EntityFlags): QuotaEntity {
-  const parts = {
+/** Every combination of the named users, client ids and addresses. Without any, the entity that matches all. */
+function selectEntities({ user, clientId, ip, ...flags }: EntityFlags): QuotaEntity[] {
+  const parts: Record<string, readonly (string | null)[] | undefined> = {
     // Kafka would store the prefix, and the quota would silently match nobody.
-    user: flags.defaultUser ? null : user?.replace(/^User:/, ''),
-    clientId: flags.defaultClientId ? null : clientId,
-    ip: flags.defaultIp ? null : ip,
+    user: flags.defaultUser ? [null] : user?.map((name) => name.replace(/^User:/, '')),
+    clientId: flags.defaultClientId ? [null] : clientId,
+    ip: flags.defaultIp ? [null] : ip,
   }
-  return Object.fromEntries(Object.entries(parts).filter(([, name]) => name !== undefined))
+  let entities: QuotaEntity[] = [{}]
+  for (const [type, names] of Object.entries(parts))
+    if (names !== undefined)
+      entities = entities.flatMap((entity) =>
+        [...new Set(names)].map((name) => ({ ...entity, [type]: name })),
+      )
+  return entities
 }
 
-function requireEntity(flags: EntityFlags): QuotaEntity {
-  const entity = entityOf(flags)
-  if (Object.keys(entity).length === 0)
+function requireEntities(flags: EntityFlags): QuotaEntity[] {
+  const entities = selectEntities(flags)
+  if (entities.some((entity) => Object.keys(entity).length === 0))
     throw new Error('name the clients with --user, --client-id or --ip, or with a --default-… flag')
-  return entity
+  return entities
 }
 
 function nameText(name: string | null | undefined): string | null {
@@ -110,48 +111,48 @@ export function entityText(entity: QuotaEntity): string {
   return escapeControls(parts.join(', '))
 }
 
-export function addQuotaCommands(program: Command, context: CliContext): void {
-  const quota = program.command('quota').description('manage the quotas of users, client ids and addresses')
-  withEntityFlags(quota.command('list').description('show quotas'), context).action((flags: EntityFlags) =>
-    withCluster(context, flags, async (cluster) => {
-      const rows = (await listQuotas(cluster, entityOf(flags))).flatMap(({ entity, values }) =>
-        Object.entries(values).map(([key, value]) => ({
-          user: nameText(entity.user),
-          clientId: nameText(entity.clientId),
-          ip: nameText(entity.ip),
-          quota: key,
-          value,
-        })),
-      )
-      await printRows(context.terminal, flags.output, rows, ['user', 'clientId', 'ip', 'quota', 'value'])
-    }),
+async function list({ terminal }: CliContext, cluster: Cluster, flags: EntityFlags): Promise<void> {
+  const found = await Promise.all(selectEntities(flags).map((entity) => listQuotas(cluster, entity)))
+  const rows = found.flat().flatMap(({ entity, values }) =>
+    Object.entries(values).map(([key, value]) => ({
+      user: nameText(entity.user),
+      clientId: nameText(entity.clientId),
+      ip: nameText(entity.ip),
+      quota: key,
+      value,
+    })),
   )
+  await printRows(terminal, flags.output, rows, ['user', 'clientId', 'ip', 'quota', 'value'])
+}
 
-  const set = withEntityFlags(quota.command('set').description('set quotas'), context)
-  for (const { flag, unit, meaning } of QUOTAS) set.option(`--${flag} <${unit}>`, meaning, parserOf(unit))
-  set.action((flags: QuotaFlags<number>) =>
-    withCluster(context, flags, async (cluster) => {
-      const entity = requireEntity(flags)
-      const values = QUOTAS.flatMap(({ flag, key }) =>
-        flags[flag] === undefined ? [] : [[key, flags[flag]] as const],
-      )
-      if (values.length === 0)
-        throw new Error(`nothing to set; use ${QUOTAS.map(({ flag }) => `--${flag}`).join(', ')}`)
-      await alterEntityQuotas(cluster, [{ entity, values: Object.fromEntries(values) }], ONCE)
-      const text = `Set ${values.map((pair) => pair.join('=')).join(', ')} for ${entityText(entity)}`
-      await printResult(context.terminal, flags.output, text, { entity, set: Object.fromEntries(values) })
-    }),
+async function setQuotas(
+  { terminal }: CliContext,
+  cluster: Cluster,
+  flags: QuotaFlags<number>,
+): Promise<void> {
+  const entities = requireEntities(flags)
+  const pairs = QUOTAS.flatMap(({ flag, key }) =>
+    flags[flag] === undefined ? [] : [[key, flags[flag]] as const],
   )
+  if (pairs.length === 0)
+    throw new Error(`nothing to set; use ${QUOTAS.map(({ flag }) => `--${flag}`).join(', ')}`)
 
-  const remove = withEntityFlags(
-    quota.command('remove').description('remove the named quotas, or all'),
-    context,
-  )
-  for (const { flag, key } of QUOTAS) remove.option(`--${flag}`, `remove ${key}`)
-  remove.action((flags: QuotaFlags<true>) =>
-    withCluster(context, flags, async (cluster) => {
-      const entity = requireEntity(flags)
-      const named = QUOTAS.filter(({ flag }) => flags[flag]).map(({ key }): string => key)
+  const values = Object.fromEntries(pairs)
+  await printOneOrEach(terminal, flags.output, entities, async (entity) => {
+    await alterEntityQuotas(cluster, [{ entity, values }], ONCE)
+    const text = `Set ${pairs.map((pair) => pair.join('=')).join(', ')} for ${entityText(entity)}`
+    return { text, fields: { entity, set: values } }
+  })
+}
+
+async function removeQuotas(
+  { terminal }: CliContext,
+  cluster: Cluster,
+  flags: QuotaFlags<true>,
+): Promise<void> {
+  const named = QUOTAS.filter(({ flag }) => flags[flag]).map(({ key }): string => key)
+  const removals = await Promise.all(
+    requireEntities(flags).map(async (entity) => {
       const stored = (await listQuotas(cluster, entity)).find(
         (found) => Object.keys(found.entity).length === Object.keys(entity).length,
       )
@@ -159,10 +160,34 @@ export function addQuotaCommands(program: Command, context: CliContext): void {
         (key) => named.length === 0 || named.includes(key),
       )
       if (keys.length === 0) throw new Error(`${entityText(entity)} has no such quota`)
-      const values = Object.fromEntries(keys.map((key) => [key, null]))
-      await alterEntityQuotas(cluster, [{ entity, values }], ONCE)
-      const text = `Removed ${keys.join(', ')} from ${entityText(entity)}`
-      await printResult(context.terminal, flags.output, text, { entity, removed: keys })
+      return { entity, keys }
     }),
   )
+
+  await printOneOrEach(terminal, flags.output, removals, async ({ entity, keys }) => {
+    const values = Object.fromEntries(keys.map((key) => [key, null]))
+    await alterEntityQuotas(cluster, [{ entity, values }], ONCE)
+    return {
+      text: `Removed ${keys.join(', ')} from ${entityText(entity)}`,
+      fields: { entity, removed: keys },
+    }
+  })
+}
+
+export function addQuotaCommands(program: Command, context: CliContext): void {
+  const quota = program.command('quota').description('manage the quotas of users, client ids and addresses')
+  const define = <Flags extends EntityFlags>(
+    name: string,
+    description: string,
+    run: (context: CliContext, cluster: Cluster, flags: Flags) => Promise<void>,
+  ): Command =>
+    withEntityFlags(quota.command(name).description(description), context).action((flags: Flags) =>
+      withCluster(context, flags, (cluster) => run(context, cluster, flags)),
+    )
+
+  define('list', 'show quotas', list)
+  const set = define('set', 'set quotas', setQuotas)
+  for (const { flag, unit, meaning } of QUOTAS) set.option(`--${flag} <${unit}>`, meaning, parserOf(unit))
+  const remove = define('remove', 'remove the named quotas, or all', removeQuotas)
+  for (const { flag, key } of QUOTAS) remove.option(`--${flag}`, `remove ${key}`)
 }

@@ -1,16 +1,13 @@
 /** `sluice token …`: manages delegation tokens. Commands name a token by its id, so no HMAC shows in a process list. */
-import { type Command, InvalidArgumentError } from 'commander'
+
+import type { Command } from 'commander'
 import type { DelegationToken } from '../../client/index.ts'
 import { type Cluster, createToken, describeTokens, expireToken, renewToken } from '../../client/internal.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
-import {
-  type CliContext,
-  type ClusterFlags,
-  collectText,
-  durationMs,
-  withCluster,
-  withClusterFlags,
-} from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withClusterFlags } from '../grammar/flags.ts'
+import { collectText } from '../grammar/repetition.ts'
+import { parsePositiveDuration } from '../grammar/values.ts'
 import { printResult, printRows } from '../output.ts'
 import { principalOf } from './acl-selection.ts'
 
@@ -19,18 +16,15 @@ interface TokenFlags extends ClusterFlags {
   readonly renewer?: readonly string[]
   readonly maxLifetime?: number
   readonly period?: number
+}
+
+interface ListFlags extends ClusterFlags {
+  readonly owner?: readonly string[]
   readonly showHmac?: boolean
 }
 
 /** The latest time that a Date can hold. */
 const DATE_MS_MAX = 8.64e15
-
-function parseDuration(text: string): number {
-  const ms = durationMs(text)
-  if (ms === null || !Number.isSafeInteger(ms) || ms < 1)
-    throw new InvalidArgumentError('expected a duration such as 30m, 12h or 7d.')
-  return ms
-}
 
 function timeText(ms: number): string {
   return ms > DATE_MS_MAX ? 'never' : new Date(ms).toISOString()
@@ -52,8 +46,8 @@ async function create(terminal: Terminal, cluster: Cluster, flags: TokenFlags): 
   await printResult(terminal, flags.output, lines, { ...token })
 }
 
-async function list(terminal: Terminal, cluster: Cluster, flags: TokenFlags): Promise<void> {
-  const owners = flags.owner === undefined ? undefined : [principalOf(flags.owner)]
+async function list(terminal: Terminal, cluster: Cluster, flags: ListFlags): Promise<void> {
+  const owners = flags.owner?.map(principalOf)
   const rows = (await cluster.retrying(() => describeTokens(cluster, owners))).map(({ hmac, ...token }) => ({
     ...token,
     ...(flags.showHmac && { hmac }),
@@ -76,8 +70,6 @@ export function addTokenCommands(program: Command, context: CliContext): void {
   const token = program.command('token').description('manage delegation tokens')
   const command = (usage: string, description: string): Command =>
     withClusterFlags(token.command(usage).description(description), context)
-  const running = (work: typeof create) => (flags: TokenFlags) =>
-    withCluster(context, flags, (cluster) => work(terminal, cluster, flags))
   const changing = (change: typeof renewToken) => (tokenId: string, flags: TokenFlags) =>
     withCluster(context, flags, async (cluster) => {
       const expiresMs = await change(cluster, (await find(cluster, tokenId)).hmac, flags.period)
@@ -91,20 +83,28 @@ export function addTokenCommands(program: Command, context: CliContext): void {
   command('create', 'create a token, and print how to log in with it')
     .option('--owner <user>', 'the user whose rights the token has (default: you)')
     .option('--renewer <user>', 'another user who may renew and expire it, repeatable', collectText)
-    .option('--max-lifetime <duration>', "for example 12h (default: the broker's maximum)", parseDuration)
-    .action(running(create))
+    .option(
+      '--max-lifetime <duration>',
+      "for example 12h (default: the broker's maximum)",
+      parsePositiveDuration,
+    )
+    .action((flags: TokenFlags) => withCluster(context, flags, (cluster) => create(terminal, cluster, flags)))
 
   command('list', 'list the tokens that you may see')
     .alias('ls')
-    .option('--owner <user>', 'only those that this user owns, requested or may renew')
+    .option(
+      '--owner <user>',
+      'only those that this user owns, requested or may renew; repeatable',
+      collectText,
+    )
     .option('--show-hmac', 'include the HMACs, which are passwords')
-    .action(running(list))
+    .action((flags: ListFlags) => withCluster(context, flags, (cluster) => list(terminal, cluster, flags)))
 
   command('renew <id>', "extend a token's expiry time")
-    .option('--period <duration>', "from now (default: the broker's maximum)", parseDuration)
+    .option('--period <duration>', "from now (default: the broker's maximum)", parsePositiveDuration)
     .action(changing(renewToken))
 
   command('expire <id>', 'revoke a token; its open connections last until they re-authenticate')
-    .option('--period <duration>', 'let it expire after this time, instead of now', parseDuration)
+    .option('--period <duration>', 'let it expire after this time, instead of now', parsePositiveDuration)
     .action(changing(expireToken))
 }

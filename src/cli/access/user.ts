@@ -17,17 +17,14 @@ import {
   scramMechanismByName,
   scramMechanisms,
 } from '../../protocol/scram-mechanisms.ts'
-import {
-  type CliContext,
-  type ClusterFlags,
-  parseWholeNumber,
-  withCluster,
-  withClusterFlags,
-} from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withClusterFlags } from '../grammar/flags.ts'
+import { collector } from '../grammar/repetition.ts'
+import { parseWholeNumber } from '../grammar/values.ts'
 import { escapeControls, jsonText, printResult, printRows } from '../output.ts'
 
 interface UserFlags extends ClusterFlags {
-  readonly mechanism?: ScramMechanism
+  readonly mechanism?: readonly ScramMechanism[]
   readonly iterations?: number
   readonly passwordFile?: string
   readonly generatePassword?: boolean
@@ -71,8 +68,11 @@ export function parseMechanism(text: string): ScramMechanism {
 }
 
 function mechanismOption(fallback: string): Option {
-  return new Option('--mechanism <name>', `SCRAM-SHA-256 or SCRAM-SHA-512 (${fallback})`).argParser(
-    parseMechanism,
+  return new Option(
+    '--mechanism <name>',
+    `SCRAM-SHA-256 or SCRAM-SHA-512, repeatable (${fallback})`,
+  ).argParser(
+    collector<ScramMechanism[]>((text, before = []) => [...new Set([...before, parseMechanism(text)])]),
   )
 }
 
@@ -96,24 +96,22 @@ async function create(context: CliContext, cluster: Cluster, user: string, flags
     throw new Error(
       `user ${escapeControls(user)} already exists; use sluice user alter to change its password`,
     )
-  const mechanisms = flags.mechanism === undefined ? scramMechanisms : [flags.mechanism]
+  const mechanisms = flags.mechanism ?? scramMechanisms
   const credentials = mechanisms.map((mechanism) => ({ user, mechanism, iterations: SCRAM_ITERATIONS_MIN }))
   await store(context, cluster, user, credentials, flags, 'Created')
 }
 
 async function alter(context: CliContext, cluster: Cluster, user: string, flags: UserFlags): Promise<void> {
   const existing = await existingCredentials(cluster, user)
-  const { mechanism } = flags
-  const iterations =
-    existing.find((credential) => credential.mechanism === mechanism)?.iterations ?? SCRAM_ITERATIONS_MIN
-  await store(
-    context,
-    cluster,
-    user,
-    mechanism === undefined ? existing : [{ user, mechanism, iterations }],
-    flags,
-    'Updated',
+  const named = flags.mechanism?.map(
+    (mechanism) =>
+      existing.find((credential) => credential.mechanism === mechanism) ?? {
+        user,
+        mechanism,
+        iterations: SCRAM_ITERATIONS_MIN,
+      },
   )
+  await store(context, cluster, user, named ?? existing, flags, 'Updated')
 }
 
 async function remove(
@@ -123,11 +121,10 @@ async function remove(
   flags: UserFlags,
 ): Promise<void> {
   const existing = await existingCredentials(cluster, user)
-  const mechanisms =
-    flags.mechanism === undefined ? existing.map(({ mechanism }) => mechanism) : [flags.mechanism]
+  const mechanisms = flags.mechanism ?? existing.map(({ mechanism }) => mechanism)
   for (const mechanism of mechanisms)
     await new Admin(cluster).deleteCredentials([{ user, mechanism: nameOfMechanism(mechanism) }])
-  const part = mechanisms.length < existing.length ? `the ${flags.mechanism?.name} credential of ` : ''
+  const part = mechanisms.length < existing.length ? `the ${mechanisms[0]?.name} credential of ` : ''
   await printResult(terminal, flags.output, `Deleted ${part}user ${user}`, {
     user,
     deleted: mechanisms.map(({ name }) => name),

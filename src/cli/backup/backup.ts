@@ -11,7 +11,9 @@ import {
 } from '../../client/internal.ts'
 import { type Loss, lossesByPartition } from '../../common/restore-losses.ts'
 import type { BackupResponse } from '../../protocol/extensions/backup.ts'
-import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withClusterFlags } from '../grammar/flags.ts'
+import { parseDuration } from '../grammar/values.ts'
 import { countOf, printResult, printRows, sizeText, warn } from '../output.ts'
 import { withProgress } from '../progress.ts'
 import {
@@ -21,11 +23,9 @@ import {
   choiceOf,
   type OpenBucket,
   type PointFlags,
-  parseDuration,
   pointRow,
   storeTimeoutOption,
   withBucketFlags,
-  withJsonFlag,
   withPointFlags,
 } from './bucket.ts'
 import { lossAmount, printLosses } from './losses.ts'
@@ -194,7 +194,7 @@ async function verify(
 export function addBackupCommands(program: Command, context: CliContext, open: OpenBucket): void {
   const backup = program.command('backup').description('manage the restore points in the object store')
   const add = (name: string, description: string): Command =>
-    withJsonFlag(withClusterFlags(backup.command(name).description(description), context))
+    withClusterFlags(backup.command(name).description(description), context)
   const addReader = <Flags extends ClusterFlags>(
     command: Command,
     work: (context: CliContext, source: Points, flags: Flags) => Promise<void>,

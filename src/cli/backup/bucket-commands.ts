@@ -4,19 +4,15 @@ import type { Command } from 'commander'
 import { type Cluster, requestBucket } from '../../client/internal.ts'
 import type { ManageBucketResponse } from '../../protocol/extensions/bucket.ts'
 import { randomUuid } from '../../runtime/random.ts'
-import {
-  type CliContext,
-  type ClusterFlags,
-  withCluster,
-  withClusterFlags,
-  withPlanFlags,
-} from '../context.ts'
-import { countOf, printResult, type Row, table } from '../output.ts'
-import { withJsonFlag } from './bucket.ts'
+import type { Terminal } from '../../runtime/terminal.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withClusterFlags, withPlanFlags } from '../grammar/flags.ts'
+import { collectText } from '../grammar/repetition.ts'
+import { countOf, type Outcome, printOneOrEach, printResult, type Row, table } from '../output.ts'
 
 interface Flags extends ClusterFlags {
   readonly execute?: boolean
-  readonly prefix?: string
+  readonly prefix?: readonly string[]
 }
 
 const NO_CHANGE = 'Nothing was changed. To do this, repeat the command with --execute.'
@@ -113,7 +109,19 @@ async function status({ terminal }: CliContext, cluster: Cluster, { output }: Fl
 }
 
 async function discard({ terminal }: CliContext, cluster: Cluster, flags: Flags): Promise<void> {
-  const { prefix = null, execute = false, output } = flags
+  const prefixes = flags.prefix === undefined ? [null] : [...new Set(flags.prefix)]
+  await printOneOrEach(terminal, flags.output, prefixes, (prefix) =>
+    discardPrefix(terminal, cluster, prefix, flags),
+  )
+}
+
+/** A null prefix stands for the unknown objects of this cluster. */
+async function discardPrefix(
+  terminal: Terminal,
+  cluster: Cluster,
+  prefix: string | null,
+  { execute = false, output }: Flags,
+): Promise<Outcome> {
   const plan = await requestBucket(cluster, 'discard', { prefix, validateOnly: true })
   const listing = [
     ...section('To delete:', plan.prefixes, ['prefix', 'role', 'objectCount']),
@@ -137,12 +145,7 @@ async function discard({ terminal }: CliContext, cluster: Cluster, flags: Flags)
     !execute && NO_CHANGE,
   ].filter((line) => line !== false)
   const fields = { ...fieldsOf(plan, 'prefixes', 'unknown', 'expiredCount'), isExecuted: execute }
-  await printResult(
-    terminal,
-    output,
-    count === 0 && !resumes ? 'There is nothing to discard.' : lines,
-    fields,
-  )
+  return { text: count === 0 && !resumes ? 'There is nothing to discard.' : lines, fields }
 }
 
 async function acceptLoss(
@@ -196,7 +199,7 @@ export function addBucketCommands(program: Command, context: CliContext): void {
     .command('bucket')
     .description('check the object store, and decide on unknown or lost objects')
   const add = (name: string, description: string): Command =>
-    withJsonFlag(withClusterFlags(bucket.command(name).description(description), context))
+    withClusterFlags(bucket.command(name).description(description), context)
   const run = (work: typeof status) => (flags: Flags) =>
     withCluster(context, flags, (cluster) => work(context, cluster, flags))
 
@@ -212,7 +215,11 @@ export function addBucketCommands(program: Command, context: CliContext): void {
     add('discard', 'delete the unknown objects, and resume sweeping'),
     'delete; without it, only list',
   )
-    .option('--prefix <prefix>', 'instead, delete an earlier backup or the tiered objects of another cluster')
+    .option(
+      '--prefix <prefix>',
+      'instead, delete an earlier backup or the tiered objects of another cluster; repeatable',
+      collectText,
+    )
     .action(run(discard))
   withPlanFlags(
     add('accept-loss', 'skip unreadable tiered records, and acknowledge damaged restore points'),

@@ -1,12 +1,13 @@
 /** The flags and the host of the commands that read a bucket without a cluster. */
 
-import { type Command, InvalidArgumentError, Option } from 'commander'
+import { type Command, Option } from 'commander'
 import type { PointChoice, RestorePointListing } from '../../client/internal.ts'
 import type { Loss } from '../../common/restore-losses.ts'
 import type { ObjectStoreOptions } from '../../runtime/objects/object-store.ts'
 import { parseStoreOptions } from '../../runtime/objects/store-options.ts'
-import { type CliContext, durationMs, parseTime } from '../context.ts'
-import type { OutputFormat, Row } from '../output.ts'
+import type { CliContext } from '../context.ts'
+import { parseDuration, parseTime } from '../grammar/values.ts'
+import type { Row } from '../output.ts'
 import { copyTime, type StalePartition } from './partial-points.ts'
 
 const STORE_TIMEOUT_MS = 600_000
@@ -93,12 +94,6 @@ export function withBucketFlags(command: Command, from: Option): Command {
     .option('--region <name>', "the bucket's region (default: AWS_REGION, or us-east-1)")
 }
 
-export function parseDuration(text: string): number {
-  const ms = durationMs(text)
-  if (ms === null) throw new InvalidArgumentError('expected a duration such as 90s or 1h.')
-  return ms
-}
-
 export function storeTimeoutOption(): Option {
   return new Option(
     '--store-timeout <duration>',
@@ -116,12 +111,6 @@ export function withPointFlags(command: Command): Command {
         'point',
       ),
     )
-}
-
-export function withJsonFlag(command: Command): Command {
-  return command.addOption(
-    new Option('--json', 'the same as -o json').implies({ output: 'json' satisfies OutputFormat }),
-  )
 }
 
 export function choiceOf({ world }: CliContext, { point, at }: PointFlags): PointChoice {

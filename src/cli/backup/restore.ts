@@ -3,14 +3,10 @@
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { lossesByPartition } from '../../common/restore-losses.ts'
 import { withoutUnits } from '../cluster/config-changes.ts'
-import {
-  type CliContext,
-  collectText,
-  describeError,
-  outputOption,
-  parseWholeNumber,
-  withPlanFlags,
-} from '../context.ts'
+import { type CliContext, describeError } from '../context.ts'
+import { outputOption, withPlanFlags } from '../grammar/flags.ts'
+import { collectEach, collectText } from '../grammar/repetition.ts'
+import { parseWholeNumber } from '../grammar/values.ts'
 import { countOf, type OutputFormat, printResult, sizeText, table, warn } from '../output.ts'
 import { perSecond, withProgress } from '../progress.ts'
 import {
@@ -25,7 +21,6 @@ import {
   type RestoreResult,
   storeTimeoutOption,
   withBucketFlags,
-  withJsonFlag,
   withPointFlags,
 } from './bucket.ts'
 import { lossAmount, printLosses } from './losses.ts'
@@ -63,10 +58,10 @@ function parseClusterId(text: string): string {
   return text
 }
 
-function collectOverride(text: string, before: readonly ConfigOverride[] = []): ConfigOverride[] {
+function parseOverride(text: string): ConfigOverride {
   const [, pattern = '*', name, value = ''] = /^(?:([^:=]+):)?([^:=]+)=(.*)$/.exec(text) ?? []
   if (name === undefined) throw new InvalidArgumentError('expected key=value or pattern:key=value.')
-  return [...before, { pattern, name, value: withoutUnits({ [name]: value })[name] as string }]
+  return { pattern, name, value: withoutUnits({ [name]: value })[name] as string }
 }
 
 function planText({ point, topics, omittedTopics, isResumed }: RestorePlan): string {
@@ -199,13 +194,13 @@ export function addRestoreCommand(program: Command, context: CliContext, open: O
     .option(
       '-c, --config <key=value>',
       'replace a config of all topics, or of some with pattern:key=value; repeatable',
-      collectOverride,
+      collectEach(parseOverride),
     )
     .option('--accept-loss', 'go on past missing and corrupt objects, and list the lost offsets')
     .option('--restart', 'discard an interrupted restore in the directory instead of resuming it')
     .addOption(storeTimeoutOption())
     .addOption(outputOption())
-  withJsonFlag(withPlanFlags(command, 'restore; without it, only show what would be restored')).action(
-    (flags: Flags) => restore(context, open, flags),
+  withPlanFlags(command, 'restore; without it, only show what would be restored').action((flags: Flags) =>
+    restore(context, open, flags),
   )
 }

@@ -13,17 +13,12 @@ import {
 } from '../../client/internal.ts'
 import { type Loss, lossesByPartition } from '../../common/restore-losses.ts'
 import { withoutUnits } from '../cluster/config-changes.ts'
-import {
-  type CliContext,
-  type ClusterFlags,
-  collectPair,
-  describeError,
-  withCluster,
-  withClusterFlags,
-} from '../context.ts'
+import { type CliContext, type ClusterFlags, describeError, withCluster } from '../context.ts'
+import { withClusterFlags } from '../grammar/flags.ts'
+import { collectPair } from '../grammar/repetition.ts'
 import { countOf, printResult, sizeText, warn } from '../output.ts'
 import { withProgress } from '../progress.ts'
-import { choiceOf, type PointFlags, pointRow, withJsonFlag, withPointFlags } from './bucket.ts'
+import { choiceOf, type PointFlags, pointRow, withPointFlags } from './bucket.ts'
 import { lossAmount, printLosses } from './losses.ts'
 import { partialPointWarning } from './partial-points.ts'
 
@@ -170,7 +165,7 @@ export function addTopicRestoreCommand(parent: Command, context: CliContext): vo
   const command = parent
     .command('restore <name>')
     .description('bring a topic back from the backup, with its offsets')
-  withJsonFlag(withClusterFlags(withPointFlags(command), context))
+  withClusterFlags(withPointFlags(command), context)
     .option('--as <name>', 'restore it under another name')
     .option(
       '-c, --config <key=value>',

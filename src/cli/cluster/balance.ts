@@ -4,13 +4,8 @@ import { type Command, Option } from 'commander'
 import { Admin, type Cluster, callBalancer, ONCE } from '../../client/internal.ts'
 import type { BalanceResponse } from '../../protocol/extensions/balance.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
-import {
-  type CliContext,
-  type ClusterFlags,
-  withCluster,
-  withClusterFlags,
-  withPlanFlags,
-} from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withClusterFlags, withPlanFlags } from '../grammar/flags.ts'
 import { CLEAR_LINE, countOf, sizeText, table } from '../output.ts'
 
 interface BalanceFlags extends ClusterFlags {

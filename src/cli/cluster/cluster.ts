@@ -10,7 +10,8 @@ import {
   quorumOf,
   updateFeatures,
 } from '../../client/internal.ts'
-import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withClusterFlags } from '../grammar/flags.ts'
 import { printRows, type Row } from '../output.ts'
 import { addBalanceCommand } from './balance.ts'
 import { addHealthCommand } from './health.ts'

@@ -13,9 +13,10 @@ import {
   type ResourceKind,
 } from '../../client/internal.ts'
 import { MIN_ISR_CONFIG } from '../../common/restart-impact.ts'
+import { resolveUnit, unitProblem } from '../../common/units.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
-import { type ClusterFlags, durationMs, sizeBytes } from '../context.ts'
+import type { ClusterFlags } from '../context.ts'
 import { printResult, warn } from '../output.ts'
 
 export interface ChangeFlags extends ClusterFlags {
@@ -27,12 +28,12 @@ export interface ChangeFlags extends ClusterFlags {
 
 /** Resolves units such as `retention.ms=7d` and `segment.bytes=1GiB`, because brokers accept only numbers. */
 export function withoutUnits(configs: Readonly<Record<string, string>> = {}): Record<string, string> {
-  const numberOf = (name: string, value: string): number | null => {
-    if (name.endsWith('.ms')) return durationMs(value)
-    return /\.(bytes|rate)(\.|$)/.test(name) ? sizeBytes(value) : null
-  }
   return Object.fromEntries(
-    Object.entries(configs).map(([name, value]) => [name, String(numberOf(name, value) ?? value)]),
+    Object.entries(configs).map(([name, value]) => {
+      const problem = unitProblem(name, value)
+      if (problem !== null) throw new Error(problem)
+      return [name, resolveUnit(name, value)]
+    }),
   )
 }
 

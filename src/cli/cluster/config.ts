@@ -2,14 +2,9 @@
 
 import { type Command, Option } from 'commander'
 import type { ResourceKind } from '../../client/internal.ts'
-import {
-  type CliContext,
-  type ClusterFlags,
-  collectPair,
-  collectText,
-  withCluster,
-  withClusterFlags,
-} from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withClusterFlags } from '../grammar/flags.ts'
+import { collectPair, collectText } from '../grammar/repetition.ts'
 import { printRows } from '../output.ts'
 import { alterConfigs, type ChangeFlags, changesOf, fetchConfigs } from './config-changes.ts'
 

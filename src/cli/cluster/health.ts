@@ -2,7 +2,8 @@
 import type { Command } from 'commander'
 import { clusterHealth, healthProblems, numberOrNull, restartVerdict } from '../../client/internal.ts'
 import type { DescribeHealthResponse } from '../../protocol/extensions/describe-health.ts'
-import { type CliContext, type ClusterFlags, withCluster, withClusterFlags } from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withClusterFlags } from '../grammar/flags.ts'
 import { countOf, escapeControls, jsonText, table } from '../output.ts'
 
 /** With the start of the process, the verdict comes within 5 s. */

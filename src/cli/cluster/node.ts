@@ -14,13 +14,9 @@ import {
   quorumOf,
   removeNode,
 } from '../../client/internal.ts'
-import {
-  type CliContext,
-  type ClusterFlags,
-  parseWholeNumber,
-  withCluster,
-  withClusterFlags,
-} from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withClusterFlags } from '../grammar/flags.ts'
+import { parseWholeNumber } from '../grammar/values.ts'
 import { printResult } from '../output.ts'
 import {
   type ReassignmentFlags,

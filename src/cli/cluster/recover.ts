@@ -1,6 +1,9 @@
 /** `sluice recover`: continues a cluster from one surviving voter. The entry point supplies the offline work. */
+
 import type { Command } from 'commander'
-import { type CliContext, collectText, outputOption, parseWholeNumber, withPlanFlags } from '../context.ts'
+import type { CliContext } from '../context.ts'
+import { outputOption, withPlanFlags } from '../grammar/flags.ts'
+import { collectNumbers, collectText } from '../grammar/repetition.ts'
 import { type OutputFormat, printRows } from '../output.ts'
 
 export type Recover = (options: {
@@ -74,11 +77,13 @@ export function addRecoverCommand(program: Command, { terminal }: CliContext, re
     .description('continue a cluster from one stopped voter after the majority of voters is lost')
     .requiredOption(
       '--data-dir <dir>',
-      "the survivor's data directory; repeat it for each of its directories",
+      "the survivor's data directory, repeatable; name all that it has",
       collectText,
     )
-    .option('--keep <ids>', 'other voters whose data survived, separated by commas', (text) =>
-      text.split(',').map(parseWholeNumber),
+    .option(
+      '--keep <ids>',
+      'other voters whose data survived, separated by commas; repeatable',
+      collectNumbers,
     )
     .addOption(outputOption())
     .action(async ({ dataDir, keep = [], execute = false, output }: Flags) => {

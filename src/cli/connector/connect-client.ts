@@ -4,9 +4,10 @@ import type { Command } from 'commander'
 import { ConnectClient, type ConnectError, parseServerUrl } from '../../formats/connect-client.ts'
 import type { HttpRequest } from '../../runtime/http-client.ts'
 import type { CliContext } from '../context.ts'
-import { serviceLogin } from '../service-login.ts'
+import type { ConnectionFlags } from '../profile.ts'
+import { checkDefaultService, type LoginScope, serviceLogin } from '../service-login.ts'
 
-export interface ConnectFlags {
+export interface ConnectFlags extends ConnectionFlags {
   readonly connect?: string
   readonly connectCa?: string
 }
@@ -27,16 +28,22 @@ export function withConnectFlags(command: Command): Command {
     .option('--connect-ca <file>', "PEM file with the authority of the worker's certificate")
 }
 
-export async function connectOf(context: CliContext, flags: ConnectFlags): Promise<CallConnect> {
+export async function connectOf(
+  context: CliContext,
+  flags: ConnectFlags,
+  scope: LoginScope = 'named',
+): Promise<CallConnect> {
   const { terminal, world } = context
   const { http, readFile } = world
   if (!http) throw new Error('HTTP is not available in a simulation')
 
   const { SLUICE_CONNECT, SLUICE_CONNECT_TOKEN: token } = terminal.environment
   const url = flags.connect ?? (SLUICE_CONNECT || CONNECT_DEFAULT)
+  if (scope === 'named' && !(flags.connect ?? SLUICE_CONNECT))
+    await checkDefaultService(context, flags, '--connect', url)
   const address = parseServerUrl(url)
   if (address === null) throw new Error(`--connect: expected a URL such as ${CONNECT_DEFAULT}`)
-  const login = await serviceLogin(context, flags, url)
+  const login = await serviceLogin(context, flags, url, scope)
   const ca = flags.connectCa === undefined ? login.ca : readFile?.(flags.connectCa)
   if (ca === null) throw new Error(`cannot read ${flags.connectCa}: no such file`)
 

@@ -4,7 +4,9 @@ import type { Command } from 'commander'
 import { messageOf } from '../../common/errors.ts'
 import { parseProperties } from '../../common/properties.ts'
 import { overallState } from '../../formats/connector-state.ts'
-import { type CliContext, collectPair, outputOption } from '../context.ts'
+import type { CliContext } from '../context.ts'
+import { withClusterFlags } from '../grammar/flags.ts'
+import { collectPair, collectText } from '../grammar/repetition.ts'
 import { escapeControls, type OutputFormat, printResult, printRows, type Row } from '../output.ts'
 import { readText } from '../schema/schema-file.ts'
 import { type CallConnect, type ConnectFlags, connectOf, withConnectFlags } from './connect-client.ts'
@@ -12,7 +14,7 @@ import { addVerifyCommand } from './verify.ts'
 
 interface Flags extends ConnectFlags {
   readonly output: OutputFormat
-  readonly file?: string
+  readonly file?: readonly string[]
   readonly set?: Readonly<Record<string, string>>
   readonly failed?: boolean
   readonly all?: boolean
@@ -61,12 +63,9 @@ async function locateJsonError(text: string): Promise<string> {
 }
 
 /** A file has a body of `POST /connectors`, a JSON config, or properties. */
-async function readConfig(
-  { terminal, flags }: Call,
-  name: string | undefined,
-): Promise<Record<string, string> & { name: string }> {
-  const text = flags.file === undefined ? '' : await readText(terminal, flags.file, 'auto', FILE_BYTES_MAX)
-  const isJson = flags.file?.endsWith('.json') || /^\s*\{/.test(text)
+async function readConfigFile({ terminal }: Call, file: string): Promise<object> {
+  const text = await readText(terminal, file, 'auto', FILE_BYTES_MAX)
+  const isJson = file.endsWith('.json') || /^\s*\{/.test(text)
   let parsed: { name?: string; config?: object }
   try {
     parsed = isJson
@@ -77,11 +76,29 @@ async function readConfig(
     const problem = isJson
       ? `not valid JSON${await locateJsonError(text)}`
       : 'neither JSON nor a valid properties file'
-    throw new Error(`${flags.file} is ${problem}`)
+    throw new Error(`${file} is ${problem}`)
   }
-  const own = name ?? flags.set?.name ?? parsed.name
+  return { ...(parsed.config ?? parsed), ...(parsed.name !== undefined && { name: parsed.name }) }
+}
+
+async function readConfig(
+  call: Call,
+  name: string | undefined,
+): Promise<Record<string, string> & { name: string }> {
+  const { file: files = [], set } = call.flags
+  const config: Record<string, string> = {}
+  for (const file of files) {
+    const earlierName = config.name
+    Object.assign(config, await readConfigFile(call, file))
+    if (earlierName !== undefined && config.name !== earlierName)
+      throw new Error(
+        `the files are merged into one config, but name both ${earlierName} and ${config.name}; sluice apply takes several connectors`,
+      )
+  }
+
+  const own = name ?? set?.name ?? config.name
   if (own === undefined) throw new Error('name the connector, as an argument or in its file')
-  return Object.assign({}, parsed.config ?? parsed, flags.set, { name: own })
+  return { ...config, ...set, name: own }
 }
 
 async function list({ terminal, connect, flags }: Call): Promise<void> {
@@ -225,8 +242,9 @@ export function addConnectorCommands(program: Command, context: CliContext): voi
     description: string,
     run: (call: Call, first: string, second: string) => Promise<void>,
   ): Command => {
-    const command = withConnectFlags(connector.command(usage).description(description)).addOption(
-      outputOption(),
+    const command = withClusterFlags(
+      withConnectFlags(connector.command(usage).description(description)),
+      context,
     )
     return command.action(async () => {
       const flags = command.opts<Flags>()
@@ -255,7 +273,11 @@ export function addConnectorCommands(program: Command, context: CliContext): voi
     add('validate [name]', 'check a config without storing it', validate),
   ])
     command
-      .option('-f, --file <path>', 'JSON or properties; - is standard input')
+      .option(
+        '-f, --file <path>',
+        'JSON or properties; - is standard input; repeatable, and a later file overrides an earlier one',
+        collectText,
+      )
       .option('--set <key=value>', 'set a config, repeatable; overrides the file', collectPair)
 
   add('pause <name>', 'pause the tasks', simple('PUT', '/pause', 'pause', 'Pausing'))

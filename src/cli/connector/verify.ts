@@ -11,7 +11,10 @@ import {
   type VerificationReport,
 } from '../../formats/connector-verification.ts'
 import { pause } from '../../runtime/waiting.ts'
-import { type CliContext, collectText, outputOption, parseWholeNumber } from '../context.ts'
+import type { CliContext } from '../context.ts'
+import { outputOption, withConnectionFlags } from '../grammar/flags.ts'
+import { collectText } from '../grammar/repetition.ts'
+import { parseWholeNumber } from '../grammar/values.ts'
 import { CLEAR_LINE, type OutputFormat, printResult, table } from '../output.ts'
 import { type CallConnect, type ConnectFlags, connectOf, withConnectFlags } from './connect-client.ts'
 
@@ -98,7 +101,7 @@ async function verify(context: CliContext, name: string, flags: Flags): Promise<
 
 export function addVerifyCommand(connector: Command, context: CliContext): void {
   const starting = ['repair', 'rate', 'table']
-  withConnectFlags(connector.command('verify <name>'))
+  withConnectFlags(withConnectionFlags(connector.command('verify <name>'), context))
     .description('compare captured tables with their topics; exits with 1 unless all are equal')
     .option('--repair', 'send the missing and stale rows, and delete the surplus keys')
     .option('--table <name>', 'only this table, such as public.orders; repeatable', collectText)

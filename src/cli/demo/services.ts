@@ -32,13 +32,13 @@ async function requireSameCluster(client: Client, theirs: unknown): Promise<void
 }
 
 async function openRegistry(context: CliContext, flags: ServiceFlags): Promise<RegistryClient> {
-  const registry = await registryOf(context, flags)
+  const registry = await registryOf(context, flags, 'local')
   await registry.listSchemaTypes()
   return registry
 }
 
 async function openConnect(context: CliContext, flags: ServiceFlags, client: Client): Promise<CallConnect> {
-  const call = await connectOf(context, flags)
+  const call = await connectOf(context, flags, 'local')
   await requireSameCluster(client, JSON.parse(await call('GET', '/')).kafka_cluster_id)
   // Unlike the first route, this one needs rights.
   await call('GET', '/connectors')
@@ -46,7 +46,7 @@ async function openConnect(context: CliContext, flags: ServiceFlags, client: Cli
 }
 
 async function openSql(context: CliContext, flags: ServiceFlags, client: Client): Promise<RunSql> {
-  const server = await serverOf(context, { ...flags, server: flags.sql, serverCa: flags.sqlCa })
+  const server = await serverOf(context, { ...flags, server: flags.sql, serverCa: flags.sqlCa }, 'local')
   // SQL's API has the same form of errors as Connect's.
   const api = new ConnectClient(context.world.http as HttpClient, server)
   const info = JSON.parse(await api.call('GET', '/info', undefined, SQL_TIMEOUT_MS))

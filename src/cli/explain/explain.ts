@@ -1,13 +1,9 @@
 /** `sluice explain group|topic|partition`: causes and remedies, followed by the recent history. */
 import type { Command } from 'commander'
 import { type Explanation, explainGroup, explainTopic, type Finding } from '../../client/internal.ts'
-import {
-  type CliContext,
-  type ClusterFlags,
-  parseWholeNumber,
-  withCluster,
-  withClusterFlags,
-} from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withClusterFlags } from '../grammar/flags.ts'
+import { parseWholeNumber } from '../grammar/values.ts'
 import { countOf, escapeControls } from '../output.ts'
 
 interface ExplainFlags extends ClusterFlags {

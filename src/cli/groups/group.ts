@@ -13,7 +13,9 @@ import {
   partitionName,
 } from '../../client/internal.ts'
 import { serviceOfGroup } from '../../formats/service-state.ts'
-import { type CliContext, type ClusterFlags, collectText, withCluster, withClusterFlags } from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withClusterFlags } from '../grammar/flags.ts'
+import { collectText } from '../grammar/repetition.ts'
 import { escapeControls, printEach, printRows, type Row, table } from '../output.ts'
 import { confirmDeletion, shownRows } from '../service-state.ts'
 import { addResetCommand } from './reset.ts'

@@ -1,5 +1,7 @@
 /** `sluice group reset`: moves a group's committed offsets or start offsets. At a terminal it shows the plan and asks first. */
+
 import type { Command } from 'commander'
+import { ClientError } from '../../client/index.ts'
 import {
   alterPositions,
   type Cluster,
@@ -7,16 +9,9 @@ import {
   listPositions,
   partitionName,
 } from '../../client/internal.ts'
-import {
-  type CliContext,
-  type ClusterFlags,
-  collectText,
-  parseNumberList,
-  withAliases,
-  withCluster,
-  withClusterFlags,
-  withPlanFlags,
-} from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withAliases, withClusterFlags, withPlanFlags } from '../grammar/flags.ts'
+import { collectNumbers, collectText } from '../grammar/repetition.ts'
 import { printRows, table, warn } from '../output.ts'
 import {
   fetchPartitions,
@@ -37,6 +32,8 @@ interface ResetFlags extends ClusterFlags {
   readonly execute?: boolean
 }
 
+/** How a coordinator refuses the offsets of a caller that is not among the members. */
+const ACTIVE_GROUP_CODES: readonly string[] = ['UNKNOWN_MEMBER_ID', 'NON_EMPTY_GROUP']
 const COLUMNS = ['topic', 'partition', 'offset', 'previousOffset']
 
 function targetOf({ to, value }: ResetFlags, nowMs: number): Position {
@@ -77,15 +74,23 @@ async function reset(
   const rows = offsets.map((one) => ({ ...one, previousOffset: previous.get(partitionName(one)) ?? null }))
   if (committed.length === 0 && type === null)
     warn(terminal, `group ${groupId} does not exist; a reset creates it`)
+
+  const commit = (): Promise<void> =>
+    alterPositions(cluster, group, offsets).catch((error: unknown) => {
+      if (!(error instanceof ClientError && ACTIVE_GROUP_CODES.includes(error.code))) throw error
+      throw new Error(
+        `group ${groupId} has members. Stop its consumers first; sluice group describe --members lists them (${error.code})`,
+      )
+    })
   const ask = flags.dryRun || flags.execute ? undefined : terminal.readLine
   // With its output captured, the command runs in a script, even if that script has a terminal.
   if (ask !== undefined && terminal.outputIsTerminal) {
     await terminal.write(table(rows, COLUMNS))
     if (!/^y(es)?$/i.test((await ask('Commit these offsets? [y/N] ')).trim()))
       throw new Error('nothing was changed')
-    return alterPositions(cluster, group, offsets)
+    return commit()
   }
-  if (!flags.dryRun) await alterPositions(cluster, group, offsets)
+  if (!flags.dryRun) await commit()
   await printRows(terminal, flags.output, rows, COLUMNS)
 }
 
@@ -104,7 +109,11 @@ export function addResetCommand(group: Command, context: CliContext): void {
     )
     .requiredOption('--to <position>', `${POSITION_HELP}; or offset or time, with --value`)
     .option('--value <text>', 'the offset for --to offset, or the time for --to time')
-    .option('-p, --partition <numbers>', 'reset only these partitions, separated by commas', parseNumberList)
+    .option(
+      '-p, --partition <numbers>',
+      'reset only these partitions, separated by commas; repeatable',
+      collectNumbers,
+    )
     .option('--share', 'create a group that does not exist as a share group')
   withPlanFlags(withAliases(command, { '--topics': '--topic' }), 'do not ask at a terminal').action(
     (groupId: string, flags: ResetFlags) =>

@@ -10,14 +10,10 @@ import {
   findHangingTransactions,
   listAllTransactions,
 } from '../../client/internal.ts'
-import {
-  type CliContext,
-  type ClusterFlags,
-  collectText,
-  parseWholeNumber,
-  withCluster,
-  withClusterFlags,
-} from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withClusterFlags } from '../grammar/flags.ts'
+import { collectNumbers, collectText } from '../grammar/repetition.ts'
+import { durationIn, parseWholeNumber } from '../grammar/values.ts'
 import { type Cell, printRows, type Row } from '../output.ts'
 
 interface ListFlags extends ClusterFlags {
@@ -26,11 +22,15 @@ interface ListFlags extends ClusterFlags {
   readonly transactionalIdPattern?: string
 }
 
-interface ProducersFlags extends ClusterFlags, TopicPartition {
+interface ProducersFlags extends ClusterFlags {
+  readonly topic: readonly string[]
+  readonly partition: readonly number[]
   readonly brokerId?: number
 }
 
-interface FindFlags extends ClusterFlags, Partial<TopicPartition> {
+interface FindFlags extends ClusterFlags {
+  readonly topic?: readonly string[]
+  readonly partition?: readonly number[]
   readonly brokerId?: number
   readonly maxTransactionTimeout: number
 }
@@ -83,13 +83,21 @@ async function describe(
   await printRows(terminal, flags.output, [row], Object.keys(row))
 }
 
+function combine(topics: readonly string[], partitions: readonly number[]): TopicPartition[] {
+  return [...new Set(topics)].flatMap((topic) =>
+    [...new Set(partitions)].map((partition) => ({ topic, partition })),
+  )
+}
+
 async function describeProducers(
   { terminal }: CliContext,
   cluster: Cluster,
   flags: ProducersFlags,
 ): Promise<void> {
-  const producers = await new Admin(cluster).describeProducers([flags], { brokerId: flags.brokerId })
+  const partitions = combine(flags.topic, flags.partition)
+  const producers = await new Admin(cluster).describeProducers(partitions, { brokerId: flags.brokerId })
   await printRows(terminal, flags.output, producers.map(producerRow), [
+    ...(partitions.length > 1 ? ['topic', 'partition'] : []),
     'producerId',
     'producerEpoch',
     'coordinatorEpoch',
@@ -105,12 +113,12 @@ async function partitionsToSearch(
 ): Promise<TopicPartition[]> {
   if (partition !== undefined) {
     if (topic === undefined) throw new Error('--partition requires --topic')
-    return [{ topic, partition }]
+    return combine(topic, partition)
   }
   const topics =
     topic === undefined
       ? (await cluster.retrying(() => cluster.refresh(null))).topics
-      : [await cluster.topic(topic)]
+      : await Promise.all([...new Set(topic)].map((name) => cluster.topic(name)))
   // A mistyped id must not look like a broker without hanging transactions.
   if (brokerId !== undefined && !cluster.nodes.some(({ nodeId }) => nodeId === brokerId))
     throw new Error(`broker ${brokerId} is not in the cluster metadata`)
@@ -174,7 +182,7 @@ export function addTransactionCommands(program: Command, context: CliContext): v
 
   command('list', 'list transactional ids')
     .option('--state <name>', 'only ids in this state, such as Ongoing (repeatable)', collectText)
-    .option('--duration-filter <ms>', 'only transactions that have been running for longer', parseWholeNumber)
+    .option('--duration-filter <ms>', 'only transactions that have been running for longer', durationIn(1))
     .option('--transactional-id-pattern <regex>', 'only ids that match this regular expression')
     .action(action(list))
 
@@ -183,20 +191,20 @@ export function addTransactionCommands(program: Command, context: CliContext): v
       withCluster(context, flags, (cluster) => describe(context, cluster, id, flags)),
   )
 
-  command('describe-producers', 'show the active producers of a partition')
-    .requiredOption('-t, --topic <name>', 'topic of the partition')
-    .requiredOption('-p, --partition <n>', 'partition number', parseWholeNumber)
+  command('describe-producers', 'show the active producers of partitions')
+    .requiredOption('-t, --topic <name>', 'topic of the partitions, repeatable', collectText)
+    .requiredOption('-p, --partition <numbers>', 'partition number, repeatable', collectNumbers)
     .option('--broker-id <id>', "inspect this broker's replica instead of the leader", parseWholeNumber)
     .action(action(describeProducers))
 
   command('find-hanging', 'find open transactions that no coordinator will end')
-    .option('-t, --topic <name>', 'search only this topic')
-    .option('-p, --partition <n>', 'search only this partition of --topic', parseWholeNumber)
+    .option('-t, --topic <name>', 'search only this topic, repeatable', collectText)
+    .option('-p, --partition <numbers>', 'search only this partition of --topic, repeatable', collectNumbers)
     .option('--broker-id <id>', "search this broker's replicas instead of the leaders", parseWholeNumber)
     .option(
       '--max-transaction-timeout <minutes>',
       'skip transactions with a more recent write',
-      parseWholeNumber,
+      durationIn(MINUTE_MS),
       TIMEOUT_MINUTES_MAX,
     )
     .action(action(findHanging))

@@ -4,14 +4,8 @@ import { ClientError } from '../../client/index.ts'
 import { type Cluster, describeBrokers, logDirectories } from '../../client/internal.ts'
 import { errorName } from '../../protocol/errors.ts'
 import type { DescribeLogDirsResponse } from '../../protocol/messages/describe-log-dirs.ts'
-import {
-  type CliContext,
-  type ClusterFlags,
-  describeError,
-  fail,
-  withCluster,
-  withClusterFlags,
-} from '../context.ts'
+import { type CliContext, type ClusterFlags, describeError, fail, withCluster } from '../context.ts'
+import { withClusterFlags } from '../grammar/flags.ts'
 import { printRows, type Row, warn } from '../output.ts'
 
 const DIRECTORY_COLUMNS = ['broker', 'directory', 'state', 'partitions', 'sizeBytes', 'freeBytes']

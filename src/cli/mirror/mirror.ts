@@ -1,7 +1,11 @@
 /** `sluice mirror` and `sluice mirror status`. The entry point supplies the functions that do the work. */
-import { type Command, InvalidArgumentError, Option } from 'commander'
+
+import { type Command, Option } from 'commander'
 import type { ClusterOptions } from '../../client/internal.ts'
-import { type CliContext, collectPair, collectText, durationMs, outputOption } from '../context.ts'
+import type { CliContext } from '../context.ts'
+import { outputOption } from '../grammar/flags.ts'
+import { collectJoined, collectPair, collectText } from '../grammar/repetition.ts'
+import { parseDuration } from '../grammar/values.ts'
 import { escapeControls, jsonText, type OutputFormat, type Row, table } from '../output.ts'
 import { connectionOptions, reportFallback } from '../profile.ts'
 
@@ -37,9 +41,11 @@ export interface MirrorHost {
 }
 
 type Side = 'from' | 'to'
-type FlagName = Side | `${Side}Config` | `${Side}Profile` | keyof typeof CONFIG_OF_FLAG | 'prefix' | 'acls'
+type FlagName = Side | `${Side}Profile` | keyof typeof CONFIG_OF_FLAG | 'prefix' | 'acls'
 
 interface Flags extends Readonly<Partial<Record<FlagName, string>>> {
+  readonly fromConfig?: readonly string[]
+  readonly toConfig?: readonly string[]
   readonly set?: Readonly<Record<string, string>>
 }
 
@@ -59,12 +65,6 @@ const CONFIG_OF_FLAG = {
 const QUIET_MS = 2_000
 const RECHECK_MS = 500
 const BLOCKERS_SHOWN_MAX = 20
-
-function parseDuration(text: string): number {
-  const ms = durationMs(text)
-  if (ms === null) throw new InvalidArgumentError('expected a duration such as 30s or 5m.')
-  return ms
-}
 
 function connectionOf({ terminal, world }: CliContext, flags: Flags, side: Side): Promise<Connection> {
   const bootstrap = flags[side]
@@ -163,11 +163,23 @@ function withFlowFlags(command: Command): Command {
         `--${side} <host:port>`,
         `brokers of the ${role}; with a file, the alias of the only ${role} to use`,
       )
-      .option(`--${side}-config <file>`, `Kafka's client properties for the ${role}, for TLS and SASL`)
+      .option(
+        `--${side}-config <file>`,
+        `Kafka's client properties for the ${role}, for TLS and SASL; repeatable`,
+        collectText,
+      )
       .option(`--${side}-profile <name>`, `a profile for the ${role}`)
   return command
-    .option('--topics <patterns>', 'regular expressions, separated by commas (default: all)')
-    .option('--groups <patterns>', 'the groups whose offsets are translated (default: all)')
+    .option(
+      '--topics <patterns>',
+      'regular expressions, separated by commas; repeatable (default: all)',
+      collectJoined,
+    )
+    .option(
+      '--groups <patterns>',
+      'the groups whose offsets are translated, repeatable (default: all)',
+      collectJoined,
+    )
     .option('--prefix <alias>', 'name each copy ALIAS.TOPIC (default: keep the names)')
     .addOption(
       new Option('--acls <scope>', 'the ACLs to copy (default: read)').choices(['read', 'all', 'none']),

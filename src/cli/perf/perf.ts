@@ -1,18 +1,11 @@
 /** `sluice perf produce|consume`: measures throughput and latency with the producer and consumer of `sluice/client`. */
+
 import { type Command, InvalidArgumentError } from 'commander'
 import { type Cluster, Producer } from '../../client/internal.ts'
 import { limits } from '../../runtime/limits.ts'
-import {
-  type CliContext,
-  type ClusterFlags,
-  durationMs,
-  parseWholeNumber,
-  sizeBytes,
-  stopOnSignal,
-  withAliases,
-  withCluster,
-  withClusterFlags,
-} from '../context.ts'
+import { type CliContext, type ClusterFlags, stopOnSignal, withCluster } from '../context.ts'
+import { withAliases, withClusterFlags } from '../grammar/flags.ts'
+import { durationIn, parsePositiveDuration, parseSize, parseWholeNumber } from '../grammar/values.ts'
 import { printResult, type Row, sizeText } from '../output.ts'
 import { perSecond, withProgress } from '../progress.ts'
 import { EARLIEST } from '../records/positions.ts'
@@ -202,19 +195,13 @@ function parsePositive(text: string): number {
   return parseWholeNumber(text)
 }
 
-function parseSize(text: string): number {
-  const size = /^\d+$/.test(text) ? Number(text) : sizeBytes(text)
-  if (size === null || size > limits.frameSizeBytesMax)
+function parseRecordSize(text: string): number {
+  const size = parseSize(text)
+  if (size > limits.frameSizeBytesMax)
     throw new InvalidArgumentError(
       `expected a size such as 100 or 1KiB, up to ${limits.frameSizeBytesMax} bytes.`,
     )
   return size
-}
-
-function parseDuration(text: string): number {
-  const ms = durationMs(text)
-  if (!ms) throw new InvalidArgumentError('expected a duration such as 30s or 5m.')
-  return ms
 }
 
 export function addPerfCommands(program: Command, context: CliContext): void {
@@ -227,18 +214,18 @@ export function addPerfCommands(program: Command, context: CliContext): void {
           `stop after this many records (default: ${recordsDefault})`,
           parsePositive,
         )
-        .option('-d, --duration <time>', 'stop after this time, such as 30s', parseDuration),
+        .option('-d, --duration <duration>', 'stop after this time, such as 30s', parsePositiveDuration),
       { '--num-records': '--records' },
     )
   withDeliveryFlags(
     define('produce <topic>', 'write generated records to a topic', `${RECORDS_DEFAULT} without --duration`),
   )
-    .option('-s, --record-size <bytes>', 'size of each value', parseSize, 1_000)
+    .option('-s, --record-size <bytes>', 'size of each value', parseRecordSize, 1_000)
     .option('--throughput <n>', 'records per second; -1 or none means as fast as possible', (text) =>
       text === '-1' ? Number.POSITIVE_INFINITY : parsePositive(text),
     )
-    .option('--linger-ms <ms>', 'how long a batch waits for more records', parseWholeNumber)
-    .option('--batch-bytes <bytes>', 'size at which a batch is full', parseSize)
+    .option('--linger-ms <ms>', 'how long a batch waits for more records', durationIn(1))
+    .option('--batch-bytes <bytes>', 'size at which a batch is full', parseRecordSize)
     .action((topic: string, flags: ProduceFlags) =>
       withCluster(context, flags, (cluster) => perfProduce(context, cluster, topic, flags)),
     )

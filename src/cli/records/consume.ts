@@ -8,17 +8,10 @@ import type { ConsumerRecord } from '../../client/index.ts'
 import type { Cluster } from '../../client/internal.ts'
 import { printRecord, type RecordCodecs } from '../../formats/record-json.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
-import {
-  type CliContext,
-  collectText,
-  describeError,
-  parseNumberList,
-  parseWholeNumber,
-  stopOnSignal,
-  withAliases,
-  withCluster,
-  withConnectionFlags,
-} from '../context.ts'
+import { type CliContext, describeError, stopOnSignal, withCluster } from '../context.ts'
+import { withAliases, withConnectionFlags } from '../grammar/flags.ts'
+import { collectNumbers, collectText } from '../grammar/repetition.ts'
+import { parseWholeNumber } from '../grammar/values.ts'
 import { escapeControls, type OutputFormat, warn } from '../output.ts'
 import type { ConnectionFlags } from '../profile.ts'
 import { perSecond, withProgress } from '../progress.ts'
@@ -198,7 +191,7 @@ function outputOrOffsetOption(command: Command, { world }: CliContext): Option {
       if (OUTPUTS.includes(text)) return text
       if (parsePosition(splitRange(text)[0], world.clock.wallMs()) === null)
         throw new InvalidArgumentError(`expected ${OUTPUTS.join(', ')} or an offset.`)
-      command.setOptionValueWithSource('offset', text, 'cli')
+      command.parseOptions([`--offset=${text}`])
       return before
     })
 }
@@ -215,7 +208,11 @@ export function addConsumeCommand(parent: Command, context: CliContext): void {
       '--timestamp <time>',
       'start at this time: a date, an age such as 1h, or seconds or ms since 1970',
     )
-    .option('-p, --partition <numbers>', 'read only these partitions, separated by commas', parseNumberList)
+    .option(
+      '-p, --partition <numbers>',
+      'read only these partitions, separated by commas; repeatable',
+      collectNumbers,
+    )
     .option('-g, --group <id>', 'join this consumer group, start at its offsets and commit')
     .option('-f, --format <text>', 'record format; see below', '%v\\n')
     .option('-F, --follow', 'wait for new records; starts at the end by default')

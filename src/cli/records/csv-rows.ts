@@ -24,6 +24,8 @@ const ROW = /([^"\r\n]*(?:"[^"]*"[^"\r\n]*)*)(?:\r\n|\n|\r)/gy
 /** Workbooks of Excel since 2007 and of LibreOffice, and those of older versions. */
 const WORKBOOK_MARKS = ['PK\x03\x04', '\xd0\xcf\x11\xe0']
 
+const TITLE_ROWS_MAX = 50
+
 /** The parser's own messages quote the content. */
 const PROBLEMS: Readonly<Record<string, string>> = {
   CSV_QUOTE_NOT_CLOSED: 'a quote is not closed',
@@ -118,6 +120,28 @@ class RowParser {
   }
 }
 
+/** A title or a comment would pass for the header of a single column, and the lines below it for its rows. */
+async function* refuseTitle(firstRows: AsyncIterable<CsvRow>, headerRow: number): AsyncGenerator<CsvRow> {
+  const rows: CsvRow[] = []
+  let failure: unknown
+  try {
+    for await (const row of firstRows) rows.push(row)
+  } catch (error) {
+    failure = error
+  }
+
+  const cellCounts = rows
+    .slice(headerRow - 1, headerRow + TITLE_ROWS_MAX)
+    .map(({ cells }) => cells.filter((cell) => !isBlank(cell)).length)
+  const wider = cellCounts.findIndex((count) => count > 1)
+  if (wider >= 0 && cellCounts.find((count) => count > 0) === 1)
+    throw new Error(
+      `the header has one cell, but row ${headerRow + wider} has ${cellCounts[wider]}; use --header-row ${headerRow + wider} if that is the header, or quote a cell that contains the delimiter`,
+    )
+  yield* rows
+  if (failure !== undefined) throw failure
+}
+
 /** Yields every row that a spreadsheet would show, blank ones too. */
 export async function* csvRowsOf(
   input: AsyncIterable<Buffer>,
@@ -135,7 +159,7 @@ export async function* csvRowsOf(
     const layout = layoutOf(head.toString('latin1', 0, HEAD_BYTES_MAX), headerRow, delimiter)
     if (layout) {
       parser = new RowParser(layout)
-      yield* parser.parse(head.subarray(layout.skipBytes))
+      yield* refuseTitle(parser.parse(head.subarray(layout.skipBytes)), headerRow)
     } else if (head.length > HEAD_BYTES_MAX) break
   }
 

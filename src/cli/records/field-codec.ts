@@ -35,7 +35,7 @@ export async function codecsOf(flags: CodecFlags, context: CliContext): Promise<
     const schema = flags[`${field}Schema`]
     const message = flags[`${field}Message`]
     if (encoding === 'readable' || encoding === 'schema') {
-      registry ??= await registryOf(context, flags)
+      registry ??= await registryOf(context, flags, 'local')
       return schemaCodec(registry, { field, encoding, schema, message }, (text) =>
         warn(context.terminal, text),
       )

@@ -2,12 +2,14 @@
 
 import type { OffsetSpec, PartitionOffset, TopicPartition } from '../../client/index.ts'
 import { type Cluster, listOffsets } from '../../client/internal.ts'
-import { parseTime } from '../context.ts'
+import { parseTime } from '../grammar/values.ts'
 
 export type Position =
   | { readonly kind: 'offset'; readonly offset: number }
   | { readonly kind: 'earliest' | 'latest'; readonly distance: number }
   | { readonly kind: 'time'; readonly timeMs: number }
+
+const ISO_DATE = /^\d{4}-\d\d-\d\d/
 
 export const EARLIEST: Position = { kind: 'earliest', distance: 0 }
 export const LATEST: Position = { kind: 'latest', distance: 0 }
@@ -22,6 +24,7 @@ export function parsePosition(text: string, nowMs: number): Position | null {
   if (['earliest', 'beginning', 'start', 'oldest'].includes(text)) return EARLIEST
   if (['latest', 'end', 'newest'].includes(text)) return LATEST
   if (/^s?@/.test(text)) return timePosition(text.slice(text.indexOf('@') + 1), nowMs)
+  if (ISO_DATE.test(text)) return timePosition(text, nowMs)
   if (!/^[+-]?\d+$/.test(text) || !Number.isSafeInteger(Number(text))) return null
   if (/^\d/.test(text)) return { kind: 'offset', offset: Number(text) }
   return { kind: text.startsWith('+') ? 'earliest' : 'latest', distance: Number(text) }
@@ -29,7 +32,8 @@ export function parsePosition(text: string, nowMs: number): Position | null {
 
 /** Splits rpk's `START:END`, of which either may be empty. A time has colons too, so `@` or a word must follow it. */
 export function splitRange(text: string): [start: string, end: string | undefined] {
-  const [, start = text, end] = (/^s?@/.test(text) ? /^(.*?):([@a-z].*|)$/ : /^(.*?):(.*)$/).exec(text) ?? []
+  const isTime = /^s?@/.test(text) || ISO_DATE.test(text)
+  const [, start = text, end] = (isTime ? /^(.*?):([@a-z].*|)$/ : /^(.*?):(.*)$/).exec(text) ?? []
   return end === undefined ? [start, end] : [start || 'earliest', end || undefined]
 }
 

@@ -3,6 +3,7 @@
  *
  * Whatever ends it early, it reports what was stored and where to resume.
  */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { ClientError, DeliveryError, type ProducerRecord, type RecordHeaders } from '../../client/index.ts'
 import { type Cluster, Producer, roundRobinPartitioner } from '../../client/internal.ts'
@@ -11,16 +12,17 @@ import {
   type ClusterFlags,
   describeError,
   fail,
-  parseWholeNumber,
   readSource,
   SIGNAL_EXIT_CODES,
   stopOnSignal,
-  withAliases,
   withCluster,
-  withClusterFlags,
 } from '../context.ts'
+import { withAliases, withClusterFlags } from '../grammar/flags.ts'
+import { collectEach, collectText } from '../grammar/repetition.ts'
+import { parseWholeNumber } from '../grammar/values.ts'
 import { countOf, printResult, warn } from '../output.ts'
 import { perSecond, withProgress } from '../progress.ts'
+import { hasValueSubject } from '../schema/subject-probe.ts'
 import { BatchSender } from './batch-sender.ts'
 import { unescaped } from './bytes.ts'
 import { type CodecFlags, codecsOf, withCodecFlags, withWriterSchemaFlags } from './field-codec.ts'
@@ -32,7 +34,8 @@ export interface DeliveryFlags {
   readonly compression: 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 }
 
-interface ProduceFlags extends ClusterFlags, InputFlags, CodecFlags, DeliveryFlags {
+interface ProduceFlags extends ClusterFlags, Omit<InputFlags, 'file'>, CodecFlags, DeliveryFlags {
+  readonly file?: readonly string[]
   readonly topic?: string
   readonly idempotent?: boolean
 }
@@ -85,26 +88,26 @@ function codecFlagsOf(flags: ProduceFlags): CodecFlags {
   }
 }
 
-async function sendInput(
+type Send = (records: readonly ProducerRecord[]) => Promise<unknown>
+
+/** Returns the number of acknowledged records, and a message if the file was not sent in full. */
+async function sendFile(
   context: CliContext,
-  send: (records: readonly ProducerRecord[]) => Promise<unknown>,
-  topic: string,
-  flags: ProduceFlags,
-): Promise<void> {
+  send: Send,
+  file: string,
+  input: RecordInput,
+  stop: AbortController,
+): Promise<{ readonly sentCount: number; readonly failure: string | null }> {
   const { terminal, world } = context
-  const input = new RecordInput(flags, await codecsOf(codecFlagsOf(flags), context), topic, (message) =>
-    warn(terminal, message),
-  )
-  const stop = stopOnSignal(context)
   const sender = new BatchSender(world.clock, send, () => stop.abort())
-  const isTyped = flags.file === '-' && terminal.inputIsTerminal
+  const isTyped = file === '-' && terminal.inputIsTerminal
   const status = (elapsedMs: number): string | null =>
     isTyped ? null : `${sender.sentCount} records sent, ${perSecond(sender.sentCount, elapsedMs)}/s`
 
   let reason: string | null = null
   await withProgress(context, status, async () => {
     try {
-      for await (const record of input.read(readSource(terminal, flags.file, stop.signal))) {
+      for await (const record of input.read(readSource(terminal, file, stop.signal))) {
         stop.signal.throwIfAborted()
         await sender.add(record, input.position)
       }
@@ -115,18 +118,45 @@ async function sendInput(
     await sender.drain()
   })
 
-  if (reason === null && sender.failures.length === 0) {
-    terminal.writeError(`${countOf(sender.sentCount, 'record')} sent to ${topic}\n`)
-    if (flags.output !== 'table')
-      await printResult(terminal, flags.output, [], { topic, records: sender.sentCount })
+  const { sentCount, failures } = sender
+  if (reason === null && failures.length === 0) return { sentCount, failure: null }
+  const signal: unknown = stop.signal.reason
+  return {
+    sentCount,
+    failure: stopMessage(typeof signal === 'string' ? `stopped by ${signal}` : (reason ?? ''), input, sender),
+  }
+}
+
+/** Says which of several files are done, if the one at `failedIndex` has stopped the command. */
+function progressText(files: readonly string[], failedIndex: number): string {
+  const done = files.slice(0, failedIndex).join(', ') || 'none'
+  return `Sent in full: ${done}. Not begun: ${files.slice(failedIndex + 1).join(', ') || 'none'}.`
+}
+
+async function sendInput(context: CliContext, send: Send, topic: string, flags: ProduceFlags): Promise<void> {
+  const { terminal } = context
+  const { file: files = ['-'] } = flags
+  const codecs = await codecsOf(codecFlagsOf(flags), context)
+  const stop = stopOnSignal(context)
+
+  let records = 0
+  for (const [index, file] of files.entries()) {
+    const prefix = files.length > 1 ? `${file}: ` : ''
+    const input = new RecordInput({ ...flags, file }, codecs, topic, (message) =>
+      warn(terminal, prefix + message),
+    )
+    const { sentCount, failure } = await sendFile(context, send, file, input, stop)
+    records += sentCount
+    if (failure === null) continue
+
+    fail(terminal, files.length > 1 ? `${prefix}${failure}\n${progressText(files, index)}` : failure)
+    const signal: keyof typeof SIGNAL_EXIT_CODES | Error | undefined = stop.signal.reason
+    if (typeof signal === 'string') terminal.setExitCode(SIGNAL_EXIT_CODES[signal])
     return
   }
-  const signal: keyof typeof SIGNAL_EXIT_CODES | Error | undefined = stop.signal.reason
-  fail(
-    terminal,
-    stopMessage(typeof signal === 'string' ? `stopped by ${signal}` : (reason ?? ''), input, sender),
-  )
-  if (typeof signal === 'string') terminal.setExitCode(SIGNAL_EXIT_CODES[signal])
+
+  terminal.writeError(`${countOf(records, 'record')} sent to ${topic}\n`)
+  if (flags.output !== 'table') await printResult(terminal, flags.output, [], { topic, records })
 }
 
 /** The broker may create a missing topic, which hides a misspelt name. */
@@ -174,12 +204,11 @@ function parseDelimiter(text: string): Buffer {
   return unescaped(text)
 }
 
-/** A name may repeat. */
-function collectHeader(text: string, before: RecordHeaders | undefined): RecordHeaders {
+function parseHeader(text: string): RecordHeaders[number] {
   // rpk writes name:value.
   const at = text.indexOf(text.includes('=') ? '=' : ':')
   if (at <= 0) throw new InvalidArgumentError('expected name=value.')
-  return [...(before ?? []), { key: text.slice(0, at), value: Buffer.from(text.slice(at + 1)) }]
+  return { key: text.slice(0, at), value: Buffer.from(text.slice(at + 1)) }
 }
 
 export function withDeliveryFlags(command: Command): Command {
@@ -218,7 +247,7 @@ export function addProduceCommand(parent: Command, context: CliContext): void {
   )
     .usage('[options] <topic>')
     .addOption(new Option('-t, --topic <name>').hideHelp())
-    .option('-f, --file <path>', 'file to read; - is standard input', '-')
+    .option('-f, --file <path>', 'file to read, repeatable; - is standard input, the default', collectText)
     .addOption(
       new Option(
         '-i, --input <format>',
@@ -244,7 +273,7 @@ export function addProduceCommand(parent: Command, context: CliContext): void {
       parseDelimiter,
     )
     .option('-k, --key <text>', 'key for every record that has none')
-    .option('-H, --header <name=value>', 'header for every record, repeatable', collectHeader)
+    .option('-H, --header <name=value>', 'header for every record, repeatable', collectEach(parseHeader))
     .option('-p, --partition <n>', 'send to this partition', parseWholeNumber)
     .addOption(
       new Option('--keep-partition', 'send each JSON record to the partition that it names').conflicts(
@@ -268,6 +297,20 @@ export function addProduceCommand(parent: Command, context: CliContext): void {
       return command.error(
         `error: both ${named} and ${flags.topic} are named as the topic; name a file with -f`,
       )
-    return withCluster(context, flags, (cluster) => produce(context, cluster, topic, flags))
+    if (flags.skip !== undefined && (flags.file?.length ?? 0) > 1)
+      return command.error('error: --skip applies to one file; send the others with another command')
+    const isDefault = (name: string): boolean => command.getOptionValueSource(name) === 'default'
+    return withCluster(context, flags, async (cluster, { bootstrap }) => {
+      if (
+        isDefault('valueEncoding') &&
+        ['lines', 'csv'].includes(flags.input) &&
+        (await hasValueSubject(context, flags, bootstrap, topic))
+      )
+        warn(
+          context.terminal,
+          `topic ${topic} has a schema, which these values will lack; --value-encoding readable encodes them with it, and --value-encoding raw omits this warning`,
+        )
+      await produce(context, cluster, topic, { ...flags, isInputDefault: isDefault('input') })
+    })
   })
 }

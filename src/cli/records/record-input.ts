@@ -1,10 +1,12 @@
 /** Turns the input of `produce` into records, and warns where the input may not be what it was taken for. */
+
 import type { RecordHeaders } from '../../client/index.ts'
 import { utf8Of } from '../../formats/bytes.ts'
 import { type InputRecord, NotARecordError, parseRecord } from '../../formats/record-json.ts'
 import { printable } from './bytes.ts'
 import type { DecimalMark } from './csv-cells.ts'
 import type { TypedCodecs } from './field-codec.ts'
+import { guessOtherFormat } from './format-guess.ts'
 import { jsonObjectsOf, piecesOf, wholeOf } from './split.ts'
 import { decodedInput, peek } from './text-input.ts'
 
@@ -12,6 +14,8 @@ export interface InputFlags {
   /** `-` is standard input. */
   readonly file: string
   readonly input: 'lines' | 'json' | 'jsonl' | 'csv' | 'whole'
+  /** The user has not named `input`. */
+  readonly isInputDefault?: boolean
   readonly inputEncoding: string
   readonly delimiter?: Buffer
   readonly keySeparator?: Buffer
@@ -27,6 +31,7 @@ export interface InputFlags {
   readonly skip?: number
 }
 
+const GUESSED_BYTES_MAX = 4_096
 const LINE_FEED = Buffer.of(0x0a)
 const CARRIAGE_RETURN = Buffer.of(0x0d)
 const SUSPICIOUS: Readonly<Record<string, string>> = {
@@ -65,11 +70,14 @@ export class RecordInput {
   readonly #topic: string
   readonly #onWarning: (message: string) => void
   readonly #warnings = new Set<string>()
+  /** Null once the format needs no more guessing. */
+  #firstLines: string[] | null
 
   constructor(flags: InputFlags, codecs: TypedCodecs, topic: string, onWarning: (message: string) => void) {
     checkFlags(flags)
     const isLines = flags.input === 'lines' && flags.delimiter === undefined
     this.unit = flags.input === 'csv' ? 'row' : isLines ? 'line' : 'record'
+    this.#firstLines = isLines && flags.isInputDefault && !flags.skip && !flags.keySeparator ? [] : null
     this.#flags = flags
     this.#codecs = codecs
     this.#topic = topic
@@ -166,6 +174,7 @@ export class RecordInput {
         `no "${printable(keySeparator)}" between key and value: ${printable(piece).slice(0, 60)}`,
       )
     }
+    this.#guessFormat(piece)
     if (this.unit === 'line' && inputEncoding !== 'binary') this.#warnOnce(suspicionOf(piece))
     if (this.unit === 'line' && piece.length === 0 && file !== '-' && !nullOnEmpty)
       this.#warnOnce('is empty; --skip-empty omits such lines')
@@ -175,6 +184,14 @@ export class RecordInput {
       value: nullOnEmpty && text.length === 0 ? null : await this.#codecs.value.toBytes(text, this.#topic),
       headers: [],
     }
+  }
+
+  #guessFormat(line: Buffer): void {
+    if (this.#firstLines === null) return
+    this.#firstLines.push(line.toString('utf8', 0, GUESSED_BYTES_MAX))
+    const guess = guessOtherFormat(this.#flags.file, this.#firstLines)
+    if (guess !== null) this.#onWarning(`the input ${guess}. --input lines omits this warning.`)
+    if (guess !== null || this.#firstLines.length === 2) this.#firstLines = null
   }
 
   #warnOnce(suspicion: string | undefined): void {

@@ -3,16 +3,17 @@
 import type { Command } from 'commander'
 import { RegistryClient } from '../../serde/registry/client.ts'
 import type { CliContext } from '../context.ts'
-import { serviceLogin } from '../service-login.ts'
+import type { ConnectionFlags } from '../profile.ts'
+import { checkDefaultService, type LoginScope, serviceLogin } from '../service-login.ts'
 
-export interface RegistryFlags {
+export interface RegistryFlags extends ConnectionFlags {
   readonly registry?: string
   readonly registryCa?: string
   readonly registryCert?: string
   readonly registryKey?: string
 }
 
-const REGISTRY_DEFAULT = 'http://127.0.0.1:8081'
+export const REGISTRY_DEFAULT = 'http://127.0.0.1:8081'
 /** Enough for an election, and short enough to report a wrong address promptly. */
 const RETRIES = 4
 
@@ -27,26 +28,34 @@ export function withRegistryFlags(command: Command): Command {
     .option('--registry-key <file>', 'PEM file with the key of that certificate')
 }
 
-export async function registryOf(context: CliContext, flags: RegistryFlags): Promise<RegistryClient> {
+export async function readRegistryOptions(
+  context: CliContext,
+  flags: RegistryFlags,
+  scope: LoginScope,
+): Promise<ConstructorParameters<typeof RegistryClient>[0]> {
   const { terminal, world } = context
   const { SLUICE_REGISTRY, SLUICE_REGISTRY_TOKEN: token } = terminal.environment
-  const { clock, http, readFile } = world
-  if (!http) throw new Error('HTTP is not available in a simulation')
-
   const url = flags.registry ?? (SLUICE_REGISTRY || REGISTRY_DEFAULT)
-  const login = await serviceLogin(context, flags, url)
+  if (scope === 'named' && !(flags.registry ?? SLUICE_REGISTRY))
+    await checkDefaultService(context, flags, '--registry', url)
+  const login = await serviceLogin(context, flags, url, scope)
   const [ca = login.ca, cert, key] = [flags.registryCa, flags.registryCert, flags.registryKey].map((path) => {
-    const pem = path === undefined ? undefined : readFile?.(path)
+    const pem = path === undefined ? undefined : world.readFile?.(path)
     if (pem === null) throw new Error(`cannot read ${path}: no such file`)
     return pem
   })
+  return { url, auth: token ? { token } : login.auth, ssl: ca || cert || key ? { ca, cert, key } : undefined }
+}
+
+export async function registryOf(
+  context: CliContext,
+  flags: RegistryFlags,
+  scope: LoginScope = 'named',
+): Promise<RegistryClient> {
+  const { clock, http } = context.world
+  if (!http) throw new Error('HTTP is not available in a simulation')
   return new RegistryClient(
-    {
-      url,
-      auth: token ? { token } : login.auth,
-      ssl: ca || cert || key ? { ca, cert, key } : undefined,
-      retries: RETRIES,
-    },
+    { ...(await readRegistryOptions(context, flags, scope)), retries: RETRIES },
     { clock, http },
   )
 }

@@ -1,4 +1,5 @@
 /** Reads a schema from a file, as editors and shells save it. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { utf8Of } from '../../formats/bytes.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
@@ -7,6 +8,7 @@ import type { NewSchema } from '../../serde/registry/types.ts'
 import type { SchemaReference, SchemaType } from '../../serde/schema.ts'
 import { blankComments } from '../../serde/schema-text.ts'
 import { readSource } from '../context.ts'
+import { collectEach, collectText } from '../grammar/repetition.ts'
 import { decodedInput, parseInputEncoding } from '../records/text-input.ts'
 
 const TYPES = { avro: 'AVRO', json: 'JSON', protobuf: 'PROTOBUF' } as const
@@ -34,21 +36,21 @@ export function withSchemaFileFlags(command: Command): Command {
     .option(
       '-r, --reference <name=subject:version>',
       'a schema that the file refers to, repeatable',
-      collectReference,
+      collectEach(parseReference),
     )
     .addOption(
       new Option('-I, --proto-path <directory>', "where to find a Protobuf file's imports, repeatable")
-        .argParser((directory, before: readonly string[] = []) => [...before, directory])
+        .argParser(collectText)
         .conflicts('reference'),
     )
     .addOption(inputEncodingOption())
 }
 
-function collectReference(text: string, before: readonly SchemaReference[] | undefined): SchemaReference[] {
+function parseReference(text: string): SchemaReference {
   const [, name, subject, version] = /^([^=]+)=(.+):(\d{1,10}|latest)$/.exec(text) ?? []
   if (!name || !subject)
     throw new InvalidArgumentError('expected NAME=SUBJECT:VERSION, such as money.proto=money:1.')
-  return [...(before ?? []), { name, subject, version: version === 'latest' ? -1 : Number(version) }]
+  return { name, subject, version: version === 'latest' ? -1 : Number(version) }
 }
 
 /** `-` is standard input. */

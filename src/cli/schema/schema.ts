@@ -7,7 +7,9 @@ import { REGISTRY_ERROR_CODES as CODES, RegistryError } from '../../serde/regist
 import type { NewSchema, StoredSchema, VersionSelector } from '../../serde/registry/types.ts'
 import type { ParsedSchema } from '../../serde/schema.ts'
 import { typescriptTypes } from '../../serde/typescript-types.ts'
-import { type CliContext, outputOption, parseWholeNumber, stopOnSignal } from '../context.ts'
+import { type CliContext, stopOnSignal } from '../context.ts'
+import { outputOption, withConnectionFlags } from '../grammar/flags.ts'
+import { parseWholeNumber } from '../grammar/values.ts'
 import {
   countOf,
   escapeControls,
@@ -246,7 +248,9 @@ export function addSchemaCommands(program: Command, context: CliContext): void {
     description: string,
     run: (call: Call, ...words: string[]) => Promise<void>,
   ): Command => {
-    const command = withRegistryFlags(parent.command(usage).description(description))
+    const command = withRegistryFlags(
+      withConnectionFlags(parent.command(usage).description(description), context),
+    )
     return command.action(async () => {
       const flags = command.opts<Flags>()
       return await run({ ...context, registry: await registryOf(context, flags), flags }, ...command.args)
@@ -278,7 +282,9 @@ export function addSchemaCommands(program: Command, context: CliContext): void {
     .addOption(versionOption('delete only this version'))
     .option('--permanent', 'delete for good; records with these schemas become unreadable')
     .addOption(outputOption())
-  add('export', 'print all schemas and configs as one JSON document', exportAll)
+  add('export', 'print all schemas and configs as one JSON document', exportAll).addOption(
+    outputOption().choices(['json']).default('json'),
+  )
   add('import <file>', 'restore an export, with its ids and versions', importAll)
     .addOption(inputEncodingOption())
     .addOption(outputOption())

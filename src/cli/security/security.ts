@@ -1,9 +1,13 @@
 /** `sluice security`: sets up a secure cluster and maintains its certificates. It needs no running node. */
+
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import { limits } from '../../runtime/limits.ts'
 import type { PrivateFiles } from '../../runtime/private-files.ts'
-import { type CliContext, outputOption, parseWholeNumber } from '../context.ts'
-import { type OutputFormat, printRows } from '../output.ts'
+import type { CliContext } from '../context.ts'
+import { outputOption } from '../grammar/flags.ts'
+import { collector } from '../grammar/repetition.ts'
+import { parseWholeNumber } from '../grammar/values.ts'
+import { type OutputFormat, printResult, printRows } from '../output.ts'
 import { profilePath } from '../profile.ts'
 import {
   type ClusterLayout,
@@ -27,6 +31,7 @@ export interface SecurityHost {
 interface CommonFlags {
   readonly dir: string
   readonly days: number
+  readonly output: OutputFormat
 }
 
 interface InitFlags extends CommonFlags {
@@ -49,17 +54,18 @@ function numberUpTo(max: number): (text: string) => number {
   }
 }
 
-function parseHosts(text: string): string[] {
-  const hosts = text.split(',').map((host) => host.trim())
+const collectHosts = collector<string[]>((text, before = []) => {
+  const hosts = [...before, ...text.split(',').map((host) => host.trim())]
   if (new Set(hosts).size < hosts.length || hosts.some((host) => host.includes('*')))
     throw new InvalidArgumentError('expected a different host name or IP address for each node.')
   return hosts
-}
+})
 
 function withCommonFlags(command: Command): Command {
   return command
     .option('--dir <dir>', 'directory of the authority and the generated files', 'sluice-security')
     .option('--days <n>', 'lifetime of the new certificates', numberUpTo(DAYS_MAX), 365)
+    .addOption(outputOption())
 }
 
 function layoutOf({ nodes, compose, hosts, port }: InitFlags, directory: string): ClusterLayout {
@@ -96,7 +102,7 @@ function startHints(
   ]
 }
 
-function nextSteps(flags: InitFlags, directory: string, host: SecurityHost): string {
+function nextSteps(flags: InitFlags, directory: string, host: SecurityHost): string[] {
   const login =
     flags.profile === undefined
       ? `SLUICE_COMMAND_CONFIG=${host.quote(`${directory}/admin.properties`)}`
@@ -109,8 +115,7 @@ function nextSteps(flags: InitFlags, directory: string, host: SecurityHost): str
     `  ${host.shellCommand(['cluster', 'info'])}`,
     `The node certificates expire in ${flags.days} days. Renew them without a restart:`,
     `  ${host.shellCommand(['security', 'renew', '--dir', flags.dir])}`,
-    '',
-  ].join('\n')
+  ]
 }
 
 export function addSecurityCommands(
@@ -131,7 +136,11 @@ export function addSecurityCommands(
       numberUpTo(limits.localNodesMax),
     )
     .addOption(new Option('--compose', 'run the nodes with Docker Compose').conflicts('hosts'))
-    .option('--hosts <hosts>', 'run one node on each of these hosts, separated by commas', parseHosts)
+    .option(
+      '--hosts <hosts>',
+      'run one node on each of these hosts, separated by commas; repeatable',
+      collectHosts,
+    )
     .option(
       '--port <port>',
       'client port of the first node',
@@ -147,12 +156,13 @@ export function addSecurityCommands(
         composeFile: flags.compose ? composeFile(layout.nodes, flags.port) : null,
         profileFile: flags.profile === undefined ? null : profilePath(terminal.environment, flags.profile),
       })
-      await terminal.write(nextSteps(flags, directory.path, host))
+      await printResult(terminal, flags.output, nextSteps(flags, directory.path, host), {
+        directory: directory.path,
+      })
     })
   withCommonFlags(security.command('renew'))
     .description('replace the keys and certificates of the nodes')
-    .addOption(outputOption())
-    .action(async ({ dir, days, output }: CommonFlags & { readonly output: OutputFormat }) => {
+    .action(async ({ dir, days, output }: CommonFlags) => {
       const rows = (await open(dir)).renew(days).map(({ file, certificate }) => ({
         file,
         serialNumber: certificate.serialNumber,
@@ -166,10 +176,13 @@ export function addSecurityCommands(
   withCommonFlags(security.command('issue'))
     .description('issue a client certificate')
     .argument('<name>', 'name of the client; its principal is User:CN=<name>')
-    .action(async (name: string, { dir, days }: CommonFlags) => {
+    .action(async (name: string, { dir, days, output }: CommonFlags) => {
       const { principal, directory } = (await open(dir)).issueClient(name, days)
-      await terminal.write(
-        `Wrote the certificate and the client properties of ${principal} to ${directory}\n`,
+      await printResult(
+        terminal,
+        output,
+        `Wrote the certificate and the client properties of ${principal} to ${directory}`,
+        { principal, directory },
       )
     })
 }

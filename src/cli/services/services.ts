@@ -2,7 +2,9 @@
 
 import { type Command, InvalidArgumentError } from 'commander'
 import type { ClusterOptions } from '../../client/internal.ts'
-import { type CliContext, collectPair } from '../context.ts'
+import type { CliContext } from '../context.ts'
+import { withConfigFlags, withConnectionFlags } from '../grammar/flags.ts'
+import { collector } from '../grammar/repetition.ts'
 import { warn } from '../output.ts'
 import { type ConnectionFlags, connectionOptions, propertiesFileOf } from '../profile.ts'
 
@@ -20,13 +22,13 @@ export type ServiceName = keyof typeof SERVICES
 const NAMES = Object.keys(SERVICES) as ServiceName[]
 
 export interface ServiceOptions {
-  readonly configFile: string | null
+  readonly configFiles: readonly string[]
   readonly overrides: readonly (readonly [string, string])[]
   /** The configs that `--registry`, `--connect` and `--sql` have set. */
   readonly serviceUrls: readonly (readonly [config: string, url: string])[]
   readonly usesKafkaLogins: boolean
   /** Where `connection` comes from. */
-  readonly commandConfigFile: string | undefined
+  readonly commandConfigFiles: readonly string[]
   /** Set if the flag was given, which overrides the configs. */
   readonly bootstrap: string | undefined
   /** What the other commands would connect with. The configs override it. */
@@ -41,17 +43,17 @@ interface Flags extends ConnectionFlags {
   readonly connect?: string
   readonly sql?: string
   readonly kafkaLogins?: boolean
-  readonly config?: string
+  readonly config?: readonly string[]
   readonly set?: Readonly<Record<string, string>>
 }
 
 /** Parses the value of `sluice start --with`. */
-export function parseServiceNames(text: string): ServiceName[] {
-  const wanted = text.split(',').map((name) => name.trim())
+export const collectServiceNames = collector<ServiceName[]>((text, before = []) => {
+  const wanted = [...before, ...text.split(',').map((name) => name.trim())]
   if (wanted.some((name) => name !== 'all' && !Object.hasOwn(SERVICES, name)))
     throw new InvalidArgumentError(`expected all, or some of ${NAMES.join(',')}.`)
   return NAMES.filter((name) => wanted.includes(name) || wanted.includes('all'))
-}
+})
 
 export function defaultPortOf(name: ServiceName): number {
   return SERVICES[name].port
@@ -81,50 +83,44 @@ async function loadOptions(
     ({ message }) => warn(terminal, `${message}. An address in the service's own configs takes precedence.`),
   )
   return {
-    configFile: flags.config ?? null,
+    configFiles: flags.config ?? [],
     overrides: [...overrides, ...serviceUrls],
     serviceUrls,
     usesKafkaLogins: flags.kafkaLogins === true,
-    commandConfigFile: propertiesFileOf(flags, terminal.environment)?.path,
+    commandConfigFiles: propertiesFileOf(flags, terminal.environment)?.paths ?? [],
     bootstrap: flags.bootstrap,
     connection,
   }
 }
 
-export function addServiceCommands(program: Command, context: CliContext, start: StartService): void {
-  for (const name of NAMES) {
-    const { title, port, usesRegistry } = SERVICES[name]
-    const command: Command = program
-      .command(name)
-      .description(`run ${title}`)
-      .command('start')
-      .description(`run ${title} in the foreground`)
-      .option('--bootstrap <host:port>', 'bootstrap brokers, separated by commas')
-      .option('--command-config <file>', "Kafka's client properties, for TLS and SASL")
-      .option('--profile <name>', 'client properties from ~/.config/sluice/profiles/NAME.properties')
-      .option(
-        '--listen <host:port>',
-        `address to listen on; port 0 picks a free one (default: 127.0.0.1:${port})`,
-      )
-      .option(
-        '--kafka-logins',
-        'on a secured cluster, log callers in to Kafka, and log in to the other services',
-      )
-      .option('--config <file>', 'a properties file')
-      .option(
-        '--set <key=value>',
-        'set a config, repeatable; overrides the file and the environment',
-        collectPair,
-      )
-      .action(async () => start(name, await loadOptions(context, name, command.opts(), command.args)))
-    if (name === 'connect')
-      command.argument(
-        '[connectors...]',
-        'connector files to run standalone, with offset.storage.file.filename set',
-      )
-    if (name === 'console' || name === 'sql')
-      command.option('--connect <url>', `a Connect worker (${connectConfigOf(name)})`)
-    if (name === 'console') command.option('--sql <url>', 'a SQL server (sql.url)')
-    if (usesRegistry) command.option('--registry <url>', 'the Schema Registry (schema.registry.url)')
-  }
+/** Returns the parent of `start`. */
+export function addServiceCommand(
+  program: Command,
+  context: CliContext,
+  name: ServiceName,
+  start: StartService,
+): Command {
+  const { title, port, usesRegistry } = SERVICES[name]
+  const parent = program.command(name).description(`run ${title}`)
+  const command = parent.command('start').description(`run ${title} in the foreground`)
+  withConnectionFlags(withConfigFlags(command, 'a properties file'), context)
+    .option(
+      '--listen <host:port>',
+      `address to listen on; port 0 picks a free one (default: 127.0.0.1:${port})`,
+    )
+    .option(
+      '--kafka-logins',
+      'on a secured cluster, log callers in to Kafka, and log in to the other services',
+    )
+    .action(async () => start(name, await loadOptions(context, name, command.opts(), command.args)))
+  if (name === 'connect')
+    command.argument(
+      '[connectors...]',
+      'connector files to run standalone, with offset.storage.file.filename set',
+    )
+  if (name === 'console' || name === 'sql')
+    command.option('--connect <url>', `a Connect worker (${connectConfigOf(name)})`)
+  if (name === 'console') command.option('--sql <url>', 'a SQL server (sql.url)')
+  if (usesRegistry) command.option('--registry <url>', 'the Schema Registry (schema.registry.url)')
+  return parent
 }

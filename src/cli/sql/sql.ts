@@ -2,8 +2,12 @@
 
 import type { Command } from 'commander'
 import type { TlsClientOptions } from '../../runtime/tls.ts'
-import { type CliContext, collectPair } from '../context.ts'
-import { serviceLogin } from '../service-login.ts'
+import type { CliContext } from '../context.ts'
+import { outputOption, withConnectionFlags } from '../grammar/flags.ts'
+import { collector, collectPair } from '../grammar/repetition.ts'
+import type { OutputFormat } from '../output.ts'
+import type { ConnectionFlags } from '../profile.ts'
+import { checkDefaultService, type LoginScope, serviceLogin } from '../service-login.ts'
 
 type Input = { readonly sql: string } | { readonly file: string }
 type Variables = Readonly<Record<string, string>>
@@ -28,26 +32,32 @@ export interface SqlHost {
   }): Promise<void>
 }
 
-interface Flags {
+interface Flags extends ConnectionFlags {
   readonly server?: string | undefined
   readonly serverCa?: string | undefined
   readonly define?: Variables
-  readonly json?: boolean
+  readonly output?: OutputFormat
   readonly extensionDir?: string
 }
 
 const SERVER_DEFAULT = 'http://127.0.0.1:8088'
 const DEFINE = ['-d, --define <name=value>', 'define a variable, repeatable'] as const
 
-export async function serverOf(context: CliContext, flags: Flags): Promise<Server> {
+export async function serverOf(
+  context: CliContext,
+  flags: Flags,
+  scope: LoginScope = 'named',
+): Promise<Server> {
   const { terminal, world } = context
   const { SLUICE_SQL, SLUICE_SQL_TOKEN: token } = terminal.environment
   const address = flags.server ?? (SLUICE_SQL || SERVER_DEFAULT)
+  if (scope === 'named' && !(flags.server ?? SLUICE_SQL))
+    await checkDefaultService(context, flags, '--server', address)
   if (!/^https?:\/\//.test(address) || !URL.canParse(address))
     throw new Error(`--server: expected a URL such as ${SERVER_DEFAULT}`)
   const { origin, pathname, username, password, protocol } = new URL(address)
   const login = Buffer.from(decodeURIComponent(`${username}:${password}`)).toString('base64')
-  const profile = await serviceLogin(context, flags, address)
+  const profile = await serviceLogin(context, flags, address, scope)
   const ca = flags.serverCa === undefined ? profile.ca : world.readFile?.(flags.serverCa)
   if (ca === null) throw new Error(`cannot read ${flags.serverCa}: no such file`)
   if (ca && protocol !== 'https:') throw new Error('--server-ca needs an https URL')
@@ -59,28 +69,31 @@ export async function serverOf(context: CliContext, flags: Flags): Promise<Serve
 }
 
 /** Extends the command that already has `sluice sql start`. */
-export function addSqlCommands(program: Command, context: CliContext, host: SqlHost): void {
-  const sql = program.commands.find((command) => command.name() === 'sql') as Command
+export function addSqlCommands(sql: Command, context: CliContext, host: SqlHost): void {
   // One list for both flags, so that they run in the order given.
   const inputs: Input[] = []
-  sql
+  withConnectionFlags(sql, context)
     .description('run streaming SQL in a shell, test it, or run a SQL server')
     .option('--server <url>', `with USER:PASSWORD@ if needed (default: $SLUICE_SQL or ${SERVER_DEFAULT})`)
     .option('--server-ca <file>', "PEM file with the authority of the server's certificate")
-    .option('-e, --execute <sql>', 'run these statements and exit, repeatable', (text) =>
-      inputs.push({ sql: text }),
+    .option(
+      '-e, --execute <sql>',
+      'run these statements and exit, repeatable',
+      collector((text) => inputs.push({ sql: text })),
     )
-    .option('-f, --file <file>', 'run a file, or - for standard input, and exit; repeatable', (file) =>
-      inputs.push({ file }),
+    .option(
+      '-f, --file <file>',
+      'run a file, or - for standard input, and exit; repeatable',
+      collector((file) => inputs.push({ file })),
     )
     .option(...DEFINE, collectPair)
-    .option('--json', 'print one JSON object per row or response')
+    .addOption(outputOption('json and jsonl print one object per row or response'))
     .action(async (flags: Flags) =>
       host.shell({
         server: await serverOf(context, flags),
         inputs,
         variables: flags.define ?? {},
-        isJson: flags.json === true,
+        isJson: flags.output !== 'table',
       }),
     )
   sql

@@ -2,13 +2,8 @@
 import type { Command } from 'commander'
 import { Client } from '../../client/index.ts'
 import { executeReset, planReset } from '../../streams/topics/reset.ts'
-import {
-  type CliContext,
-  type ClusterFlags,
-  withCluster,
-  withClusterFlags,
-  withPlanFlags,
-} from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withClusterFlags, withPlanFlags } from '../grammar/flags.ts'
 import { escapeControls, jsonText } from '../output.ts'
 
 export function addStreamsCommands(program: Command, context: CliContext): void {

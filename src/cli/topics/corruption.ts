@@ -3,15 +3,10 @@ import type { Command } from 'commander'
 import type { PartitionVerification, ReplicaDifference, VerifyProgress } from '../../client/index.ts'
 import { Admin, type DiscardReport, discardCorruptRecords } from '../../client/internal.ts'
 import { corruptionRemedy, offsetsText } from '../../common/corruption.ts'
-import {
-  type CliContext,
-  type ClusterFlags,
-  parseNumberList,
-  parseWholeNumber,
-  withCluster,
-  withClusterFlags,
-  withPlanFlags,
-} from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withClusterFlags, withPlanFlags } from '../grammar/flags.ts'
+import { collectNumbers } from '../grammar/repetition.ts'
+import { parseWholeNumber } from '../grammar/values.ts'
 import { countOf, printResult, printRows, sizeText } from '../output.ts'
 import { perSecond, withProgress } from '../progress.ts'
 
@@ -92,7 +87,7 @@ export function addVerify(parent: Command, context: CliContext): void {
     .description(
       'check and compare the replicas of all partitions, or of the given topics; exits with 2 if one is corrupt or differs',
     )
-    .option('--partitions <numbers>', 'only these partitions', parseNumberList)
+    .option('--partitions <numbers>', 'only these partitions; repeatable', collectNumbers)
   withClusterFlags(command, context).action((topics: string[], flags: VerifyFlags) =>
     withCluster(context, flags, async (cluster) => {
       const { partitions, output } = flags

@@ -12,6 +12,7 @@ import {
   type PartitionMove,
   type PlacedPartition,
   parseReassignments,
+  partitionName,
   placesOf,
   planMoves,
   requestElections,
@@ -19,13 +20,9 @@ import {
 import { messageOf } from '../../common/errors.ts'
 import { decodeProperties } from '../../common/properties.ts'
 import { errorName } from '../../protocol/errors.ts'
-import {
-  type CliContext,
-  type ClusterFlags,
-  parseNumberList,
-  withCluster,
-  withClusterFlags,
-} from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withClusterFlags } from '../grammar/flags.ts'
+import { collectNumbers, collectText } from '../grammar/repetition.ts'
 import { countOf, escapeControls, printResult, printRows } from '../output.ts'
 import { addDiscardCorrupt, addVerify } from './corruption.ts'
 import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
@@ -34,7 +31,7 @@ const FILE_MIB_MAX = 64
 
 interface ReassignFlags extends ClusterFlags, ReassignmentFlags {
   readonly to?: number[]
-  readonly file?: string
+  readonly file?: readonly string[]
   readonly partitions?: number[]
   readonly exactly?: boolean
 }
@@ -98,18 +95,37 @@ async function readPlan(cluster: Cluster, { terminal }: CliContext, path: string
   })
 }
 
+async function readPlans(
+  cluster: Cluster,
+  context: CliContext,
+  paths: readonly string[],
+): Promise<PartitionMove[]> {
+  const plan: PartitionMove[] = []
+  const sources = new Map<string, string>()
+  for (const path of new Set(paths))
+    for (const move of await readPlan(cluster, context, path)) {
+      const name = partitionName(move)
+      if (sources.has(name)) throw new Error(`both ${sources.get(name)} and ${path} reassign ${name}`)
+      sources.set(name, path)
+      plan.push(move)
+    }
+  return plan
+}
+
 function addReassign(parent: Command, context: CliContext): void {
   const described = parent
     .command('reassign [topic...]')
     .description('reassign replicas to other brokers; only prints the plan without --execute')
-    .option('--to <brokers>', 'target broker ids, separated by commas', parseNumberList)
-    .option('--partitions <numbers>', 'only these partitions', parseNumberList)
+    .option('--to <brokers>', 'target broker ids, separated by commas; repeatable', collectNumbers)
+    .option('--partitions <numbers>', 'only these partitions; repeatable', collectNumbers)
     .option('--exactly', 'assign every partition to exactly these brokers, in this order')
     .addOption(
       new Option(
         '--file <path>',
-        "take the plan from Kafka's reassignment JSON; - is standard input",
-      ).conflicts(['to', 'partitions', 'exactly']),
+        "take the plan from Kafka's reassignment JSON; - is standard input; repeatable",
+      )
+        .argParser(collectText)
+        .conflicts(['to', 'partitions', 'exactly']),
     )
   withReassignmentFlags(withClusterFlags(described, context)).action(
     (topics: string[], flags: ReassignFlags) =>
@@ -117,7 +133,7 @@ function addReassign(parent: Command, context: CliContext): void {
         if (flags.file !== undefined && topics.length > 0) throw new Error('--file names the topics itself')
         const plan = await (flags.file === undefined
           ? buildPlan(cluster, topics, flags)
-          : readPlan(cluster, context, flags.file))
+          : readPlans(cluster, context, flags.file))
         await runReassignmentPlan(cluster, context, flags, plan)
       }),
   )
@@ -194,7 +210,7 @@ function addElect(parent: Command, context: CliContext): void {
       .description('elect the preferred leaders of all partitions, or of the given topics'),
     context,
   )
-    .option('--partitions <numbers>', 'only these partitions', parseNumberList)
+    .option('--partitions <numbers>', 'only these partitions; repeatable', collectNumbers)
     .option('--unclean', 'elect an out-of-sync replica for partitions without a leader; may lose records')
     .action((topics: string[], flags: ElectFlags) =>
       withCluster(context, flags, async (cluster) => {
@@ -207,7 +223,9 @@ function addElect(parent: Command, context: CliContext): void {
             ? null
             : (await describeTopics(cluster, topics)).map(({ name, partitions }) => ({
                 topic: name ?? '',
-                partitions: flags.partitions ?? partitions.map(({ partitionIndex }) => partitionIndex),
+                partitions: [
+                  ...new Set(flags.partitions ?? partitions.map(({ partitionIndex }) => partitionIndex)),
+                ],
               }))
         const results = await requestElections(cluster, requested, flags.unclean === true)
         const rows = results.map((result) => ({
@@ -216,6 +234,10 @@ function addElect(parent: Command, context: CliContext): void {
           result: result.errorCode === 0 ? 'elected' : errorName(result.errorCode),
         }))
         await printRows(context.terminal, flags.output, rows, ['topic', 'partition', 'result'])
+        if (rows.length === 0)
+          context.terminal.writeError(
+            `No election was needed: every partition has ${flags.unclean ? 'a' : 'its preferred'} leader.\n`,
+          )
         if (
           results.some(({ errorCode }) => errorCode !== 0 && errorName(errorCode) !== 'ELECTION_NOT_NEEDED')
         )

@@ -3,7 +3,7 @@
  * for them.
  */
 
-import { type Command, InvalidArgumentError } from 'commander'
+import type { Command } from 'commander'
 import { ClientError } from '../../client/index.ts'
 import {
   alterReassignments,
@@ -17,7 +17,9 @@ import {
   unfinished,
 } from '../../client/internal.ts'
 import { warnOfRestarts } from '../cluster/config-changes.ts'
-import { type CliContext, type ClusterFlags, withPlanFlags } from '../context.ts'
+import type { CliContext, ClusterFlags } from '../context.ts'
+import { withPlanFlags } from '../grammar/flags.ts'
+import { parseSize } from '../grammar/values.ts'
 import { CLEAR_LINE, countOf, printRows } from '../output.ts'
 
 export interface ReassignmentFlags {
@@ -37,19 +39,20 @@ export const REPLICA_CONFIGS = [
   'follower.replication.throttled.replicas',
 ]
 
-function parseRate(text: string): number {
-  const match = /^(\d+)([KMG]?)$/i.exec(text)
-  const factor = { '': 1, K: 1024, M: 1024 ** 2, G: 1024 ** 3 }[match?.[2]?.toUpperCase() ?? '']
-  if (match === null || factor === undefined)
-    throw new InvalidArgumentError('expected bytes per second, such as 50M.')
-  return Number(match[1]) * factor
+/** On this flag alone, released versions read `50M` as 50 MiB, and scripts keep that meaning. */
+function parseThrottle(text: string): number {
+  return parseSize(text.replace(/(?<=\d)[kmg]$/i, '$&iB'))
 }
 
 export function withReassignmentFlags(command: Command): Command {
   return withPlanFlags(command, 'execute the plan instead of only printing it')
     .option('--kafka-json', 'print the plan as kafka-reassign-partitions.sh does')
     .option('--no-wait', 'do not wait for the reassignments to complete')
-    .option('--throttle <rate>', 'replication limit per broker in bytes per second, such as 50M', parseRate)
+    .option(
+      '--throttle <rate>',
+      'replication limit per broker in bytes per second, such as 50MB',
+      parseThrottle,
+    )
 }
 
 /** The topics whose replication factor the plan changes. A topic is as weak as its smallest assignment. */

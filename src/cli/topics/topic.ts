@@ -1,19 +1,13 @@
 /** `sluice topic …`: list, create, describe, delete, alter, add-partitions, delete-records. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { ClientError, type CreatedTopic, type PartitionOffset } from '../../client/index.ts'
+import type { CreatedTopic, PartitionOffset } from '../../client/index.ts'
 import {
   Admin,
   type Cluster,
-  type ConfigEntry,
   deleteRecords,
-  describePartitions,
   describeTopics,
-  EARLIEST,
-  LATEST,
-  lookUpOffset,
   ONCE,
-  type PartitionDescription,
   replicationFactorPlan,
   type TopicLayout,
 } from '../../client/internal.ts'
@@ -25,26 +19,19 @@ import {
   alterConfigs,
   type ChangeFlags,
   changesOf,
-  fetchConfigs,
   warnOfIneffective,
   warnOfRestarts,
   withoutUnits,
 } from '../cluster/config-changes.ts'
-import {
-  type CliContext,
-  type ClusterFlags,
-  collectPair,
-  collectText,
-  parseWholeNumber,
-  withAliases,
-  withCluster,
-  withClusterFlags,
-  withPlanFlags,
-} from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { withAliases, withClusterFlags, withPlanFlags } from '../grammar/flags.ts'
+import { collectPair, collectText } from '../grammar/repetition.ts'
+import { parseWholeNumber } from '../grammar/values.ts'
 import { printEach, printResult, printRows, warn } from '../output.ts'
 import { addConsumeCommand } from '../records/consume.ts'
 import { addProduceCommand } from '../records/produce.ts'
 import { confirmDeletion, shownRows } from '../service-state.ts'
+import { addDescribe } from './describe.ts'
 import { type ReassignmentFlags, runReassignmentPlan, withReassignmentFlags } from './reassignments.ts'
 import { fetchSizes, SIZE_COLUMNS } from './sizes.ts'
 
@@ -56,6 +43,7 @@ interface CreateFlags extends ClusterFlags {
 }
 
 interface AlterFlags extends ChangeFlags, ReassignmentFlags {
+  readonly partitions?: number
   readonly replicationFactor?: number
 }
 
@@ -178,88 +166,6 @@ function addCreate(topic: Command, context: CliContext): void {
   )
 }
 
-function addDescribe(topic: Command, context: CliContext): void {
-  withClusterFlags(
-    topic.command('describe <name>').description("show a topic's partitions, offsets and configs"),
-    context,
-  ).action((name: string, flags: ClusterFlags) =>
-    withCluster(context, flags, async (cluster) => {
-      const [described] = await describeTopics(cluster, [name])
-      const partitions = await describePartitions(cluster, name)
-      const configs = await changedConfigs(cluster, name)
-      const isTiered = configs?.some((one) => one.name === 'remote.storage.enable' && one.value === 'true')
-      const sizesOf = isTiered ? await fetchSizes(context, cluster, partitions) : null
-
-      const rows = await Promise.all(
-        partitions.map(async (partition) => ({
-          partition: partition.partitionIndex,
-          leader: partition.leaderId,
-          leaderEpoch: partition.leaderEpoch,
-          replicas: partition.replicaNodes.join(','),
-          isr: partition.isrNodes.join(','),
-          elr: (partition.eligibleLeaderReplicas ?? []).join(','),
-          lastKnownElr: (partition.lastKnownElr ?? []).join(','),
-          replicaIds: partition.replicaNodes,
-          isrIds: partition.isrNodes,
-          elrIds: partition.eligibleLeaderReplicas ?? [],
-          lastKnownElrIds: partition.lastKnownElr ?? [],
-          startOffset: await offsetOf(cluster, name, partition, EARLIEST),
-          endOffset: await offsetOf(cluster, name, partition, LATEST),
-          ...sizesOf?.(name, [partition]),
-        })),
-      )
-      const columns = [
-        'partition',
-        'leader',
-        'leaderEpoch',
-        'replicas',
-        'isr',
-        'elr',
-        'lastKnownElr',
-        'startOffset',
-        'endOffset',
-        ...(isTiered ? SIZE_COLUMNS : []),
-      ]
-
-      if (flags.output !== 'table') {
-        const shared = { topic: name, topicId: described?.topicId ?? null, configs }
-        await printRows(
-          context.terminal,
-          flags.output,
-          rows.map((row) => ({ ...row, ...shared })),
-          columns,
-        )
-        return
-      }
-      await context.terminal.write(`topic ${name}  id ${described?.topicId}\n\n`)
-      await printRows(context.terminal, 'table', rows, columns)
-      const lines = (configs ?? []).map((config) => `${config.name}=${config.value}  (${config.source})`)
-      if (configs === null) warn(context.terminal, `not authorized to describe the configs of topic ${name}`)
-      if (lines.length > 0) await printResult(context.terminal, 'table', ['', ...lines], {})
-    }),
-  )
-}
-
-/** The configs that are not at their default. Null if the user may describe the topic but not its configs. */
-async function changedConfigs(cluster: Cluster, topic: string): Promise<ConfigEntry[] | null> {
-  try {
-    return (await fetchConfigs(cluster, 'topic', topic)).filter(({ source }) => source !== 'default')
-  } catch (error) {
-    if (error instanceof ClientError && error.code === 'TOPIC_AUTHORIZATION_FAILED') return null
-    throw error
-  }
-}
-
-/** Returns null if the partition has no leader to query. */
-function offsetOf(
-  cluster: Cluster,
-  topic: string,
-  { partitionIndex, leaderId }: PartitionDescription,
-  timestamp: bigint,
-): Promise<number> | null {
-  return leaderId < 0 ? null : lookUpOffset(cluster, topic, partitionIndex, timestamp)
-}
-
 async function fetchMatchingTopics(
   cluster: Cluster,
   patterns: string[],
@@ -312,13 +218,38 @@ function addDelete(topic: Command, context: CliContext): void {
     )
 }
 
+async function addPartitions(
+  { terminal }: CliContext,
+  cluster: Cluster,
+  topic: string,
+  count: number,
+  { output }: ClusterFlags,
+): Promise<void> {
+  await new Admin(cluster).createPartitions([{ topic, count }], ONCE)
+  await printResult(terminal, output, `Topic ${topic} now has ${count} partitions`, {
+    topic,
+    partitions: count,
+  })
+  warn(
+    terminal,
+    `keys of topic ${topic} now move to other partitions, so a key's new records may be read before its old ones`,
+  )
+}
+
 function addAlter(topic: Command, context: CliContext): void {
   const command = withClusterFlags(
-    topic.command('alter <name>').description("change a topic's configs or replication factor"),
+    topic
+      .command('alter <name>')
+      .description("change a topic's configs, partition count or replication factor"),
     context,
   )
     .option('--set <key=value>', 'set a config, repeatable', collectPair)
     .option('--unset <key>', 'reset a config to its default, repeatable', collectText)
+    .addOption(
+      new Option('-p, --partitions <n>', 'the new partition count, which can only grow')
+        .argParser(parseWholeNumber)
+        .conflicts(['set', 'unset', 'replicationFactor', 'dryRun']),
+    )
     .addOption(
       new Option(
         '-r, --replication-factor <n>',
@@ -329,10 +260,14 @@ function addAlter(topic: Command, context: CliContext): void {
     )
   withReassignmentFlags(command).action((name: string, flags: AlterFlags) =>
     withCluster(context, flags, async (cluster) => {
+      if (flags.partitions !== undefined)
+        return addPartitions(context, cluster, name, flags.partitions, flags)
       const factor = flags.replicationFactor
       if (factor === undefined) {
         if (changesOf(flags).length === 0)
-          throw new Error('nothing to change; use --set key=value, --unset key or --replication-factor')
+          throw new Error(
+            'nothing to change; use --set key=value, --unset key, --partitions or --replication-factor',
+          )
         if (flags.dryRun) throw new Error('--dry-run applies only to --replication-factor')
         return alterConfigs(context.terminal, cluster, 'topic', name, flags)
       }
@@ -362,11 +297,7 @@ function addGrow(topic: Command, context: CliContext): void {
     .argument('<name>', 'the topic')
     .argument('<count>', 'the new total', parseWholeNumber)
     .action((name: string, count: number, flags: ClusterFlags) =>
-      withCluster(context, flags, async (cluster) => {
-        await new Admin(cluster).createPartitions([{ topic: name, count }], ONCE)
-        const text = `Topic ${name} now has ${count} partitions`
-        await printResult(context.terminal, flags.output, text, { topic: name, partitions: count })
-      }),
+      withCluster(context, flags, (cluster) => addPartitions(context, cluster, name, count, flags)),
     )
   withClusterFlags(
     topic.command('delete-records').description('delete the records before an offset'),

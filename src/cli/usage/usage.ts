@@ -5,13 +5,8 @@ import type { UsagePeriod, UsageRow } from '../../client/index.ts'
 import { describeUsage } from '../../client/internal.ts'
 import { messageOf } from '../../common/errors.ts'
 import { csv } from '../../formats/csv.ts'
-import {
-  type CliContext,
-  type ClusterFlags,
-  outputOption,
-  withCluster,
-  withConnectionFlags,
-} from '../context.ts'
+import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
+import { outputOption, withConnectionFlags } from '../grammar/flags.ts'
 import { type OutputFormat, printRows, type Row, table, warn } from '../output.ts'
 import { formatHour, parsePeriod } from './period.ts'
 

@@ -4,6 +4,7 @@
  * Read-only configs cannot change dynamically, per-broker configs cannot be set cluster-wide, and security
  * configs need a listener prefix. Unknown names are accepted, because plugins may read them.
  */
+import { unitProblem } from '../../common/units.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { Problem } from '../problem.ts'
 import { brokerDefinition, listenerPrefixable } from './definition.ts'
@@ -92,7 +93,7 @@ export function staticConfigProblems(values: Iterable<readonly [string, string]>
     const definition = brokerDefinition(name)
     if (definition === undefined) continue
     const parsed = parseConfigValue(definition, text)
-    if (!parsed.ok) problems.push(parsed.problem)
+    if (!parsed.ok) problems.push(unitProblem(name, text) ?? parsed.problem)
   }
   const problem = retentionProblem(given) ?? requirementProblem(given)
   return problem === undefined ? problems : [...problems, problem]

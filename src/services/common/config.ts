@@ -1,12 +1,13 @@
-/** The configs of a service, under the original's names: from a properties file, then the environment, then `--set`. */
+/** The configs of a service, under the original's names: from properties files, then the environment, then `--set`. */
 
 import { messageOf } from '../../common/errors.ts'
 import { decodeProperties, parseProperties } from '../../common/properties.ts'
+import { resolveUnit } from '../../common/units.ts'
 import { configNameOf } from '../../common/variable-names.ts'
 import { readHostFile } from '../../runtime/node/host-files.ts'
 
 export interface ConfigSources {
-  readonly file: string | null
+  readonly files: readonly string[]
   readonly environment: Readonly<Record<string, string | undefined>>
   readonly overrides: readonly (readonly [string, string])[]
   readonly defaults?: readonly (readonly [string, string])[]
@@ -61,15 +62,15 @@ export class ServiceConfig {
   }
 
   static load(
-    { file, environment, overrides, defaults }: ConfigSources,
+    { files, environment, overrides, defaults }: ConfigSources,
     environmentPrefix: string,
   ): ServiceConfig {
     return new ServiceConfig(
       [
-        ...(file === null ? [] : fileEntries(file)),
+        ...files.flatMap(fileEntries),
         ...environmentEntries(environment, environmentPrefix),
         ...overrides,
-      ],
+      ].map(([name, value]) => [name, resolveUnit(name, value)]),
       defaults,
     )
   }

@@ -26,7 +26,7 @@ function load(text: string, environment: Record<string, string> = {}, overrides:
 
 describe('loadConfig', () => {
   it('starts without any config', () => {
-    const loaded = loadConfig({ file: null, environment: {}, overrides: [] })
+    const loaded = loadConfig({ files: [], environment: {}, overrides: [] })
     if (!loaded.ok) return expect.unreachable(loaded.problems.join())
     expect(loaded.config.listeners).toEqual([{ name: 'PLAINTEXT', host: '127.0.0.1', port: 9092 }])
     expect(loaded.config.logDirectories).toEqual(['./data'])

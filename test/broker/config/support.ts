@@ -19,7 +19,7 @@ export function sourcesOf({
   files = {},
 }: Setup): Required<ConfigSources> {
   return {
-    file: properties === undefined ? null : 'server.properties',
+    files: properties === undefined ? [] : ['server.properties'],
     environment,
     overrides: Object.entries(overrides),
     realPath: normalizePath,

@@ -19,7 +19,7 @@ it.each([
   const folder = temporaryDirectory('sluice-connections-')
   onTestFinished(folder.remove)
   const loaded = loadConfig({
-    file: null,
+    files: [],
     environment: {},
     overrides: Object.entries({ ...configs, 'log.dirs': folder.path, listeners: 'PLAINTEXT://127.0.0.1:0' }),
   })

@@ -13,7 +13,7 @@ it.each([
   const directory = temporaryDirectory('sluice-listener-')
   onTestFinished(directory.remove)
   const overrides = Object.entries({ ...configs, 'log.dirs': directory.path })
-  const loaded = loadConfig({ file: null, environment: {}, overrides })
+  const loaded = loadConfig({ files: [], environment: {}, overrides })
   if (!loaded.ok) throw new Error(loaded.problems.join())
   const world = createNodeWorld(silentLog, noPeers)
   const hosts: string[] = []

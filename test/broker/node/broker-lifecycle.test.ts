@@ -42,7 +42,7 @@ const clock = new TestClock()
 const lease = new ControllerLease(() => 10)
 
 function lifecycleOf(controller: OwnController, overrides: readonly (readonly [string, string])[] = []) {
-  const loaded = loadConfig({ file: null, environment: {}, overrides })
+  const loaded = loadConfig({ files: [], environment: {}, overrides })
   if (!loaded.ok) throw new Error(loaded.problems.join())
   return new BrokerLifecycle({
     config: loaded.config,

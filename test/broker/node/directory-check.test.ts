@@ -20,7 +20,7 @@ function check(files: Record<string, string>, configs: Record<string, string> = 
     replaceFileSync(disk, path, Buffer.from(text))
   }
   const loaded = loadConfig({
-    file: null,
+    files: [],
     environment: {},
     overrides: Object.entries({ 'log.dirs': '/a,/b', ...configs }),
   })

@@ -17,7 +17,7 @@ function brokerAt(
   options: BrokerOptions = {},
 ): Broker {
   const overrides = Object.entries({ 'log.dirs': directory, listeners: `PLAINTEXT://127.0.0.1:${port}` })
-  const loaded = loadConfig({ file: null, environment: {}, overrides })
+  const loaded = loadConfig({ files: [], environment: {}, overrides })
   if (!loaded.ok) throw new Error(loaded.problems.join())
   return createBroker(loaded.config, { ...createNodeWorld(silentLog, noPeers), network }, options)
 }

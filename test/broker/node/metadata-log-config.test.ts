@@ -13,7 +13,7 @@ describe('the metadata log', () => {
   it('ignores retention and flush configs', async () => {
     const directory = mkdtempSync(join(tmpdir(), 'sluice-metadata-'))
     const loaded = loadConfig({
-      file: null,
+      files: [],
       environment: {},
       overrides: [
         ['log.dirs', directory],

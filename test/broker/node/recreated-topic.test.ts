@@ -40,7 +40,7 @@ class Bench {
 
   async start(): Promise<void> {
     const { clock, disk, random } = this.world
-    const loaded = loadConfig({ file: null, environment: {}, overrides: [['log.dirs', this.#directories]] })
+    const loaded = loadConfig({ files: [], environment: {}, overrides: [['log.dirs', this.#directories]] })
     if (!loaded.ok) throw new Error(loaded.problems.join())
     const world = { clock, calendar: clock, disk, random, log: silentLog, descriptorsMax: 1_000 }
     const { config } = loaded

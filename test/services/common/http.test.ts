@@ -58,12 +58,13 @@ describe('configs', () => {
       X_HEAP_OPTS: '-Xmx1g',
     }
     const sources = {
-      file: file('a.properties', '\uFEFFa=1\r\nb=1\r\nc=1'),
+      files: [file('z.properties', 'a=0\nwait.ms=2s'), file('a.properties', '\uFEFFa=1\r\nb=1\r\nc=1')],
       environment,
       overrides: [['c', '3']],
     }
     const config = ServiceConfig.load(sources, 'X_')
     expect(['a', 'b', 'c'].map((name) => config.text(name))).toEqual(['1', '2', '3'])
+    expect(config.integer('wait.ms', 1)).toBe(2_000)
     expect(config.checkUnused()).toEqual(['a_b-c.d'])
   })
 

@@ -112,6 +112,16 @@ export function needsCluster<Request, Response>(
   )
 }
 
+/** For Sluice's own APIs, whose denial names the missing right. Kafka's APIs keep Kafka's message. */
+export function needsNamedRight<Request, Response>(
+  operation: Operation,
+  errorResponse: ErrorResponse<NoInfer<Request>, NoInfer<Response>>,
+): Access<Request, Response> {
+  return needsCluster(operation, (request, code, message, apiVersion) =>
+    errorResponse(request, code, `${message} You need ${operation} on the cluster.`, apiVersion),
+  )
+}
+
 /**
  * A forwarded request has the rights of its client, and only a broker may send one. That broker has checked those rights
  * too, but its ACLs may be stale.

@@ -1,5 +1,7 @@
 /** Declares a plugin's configs, and parses and validates their values. */
+
 import { messageOf } from '../../../common/errors.ts'
+import { resolveUnit } from '../../../common/units.ts'
 import { ConfigError } from './errors.ts'
 
 export type Properties = Readonly<Record<string, string>>
@@ -149,7 +151,8 @@ export function validateConfig<Config>(
     const text = names.map((one) => properties[one]).find((one) => one !== undefined)
     for (const one of names) undeclared.delete(one)
     try {
-      if (text !== undefined) config[name] = declared.parse(text)
+      const isInteger = declared.type === 'INT' || declared.type === 'LONG'
+      if (text !== undefined) config[name] = declared.parse(isInteger ? resolveUnit(name, text) : text)
       else if (declared.default !== undefined) config[name] = declared.default
       else problems.set(name, 'is required')
     } catch (error) {

@@ -154,7 +154,10 @@ function presetsOf({ prefix }: NonNullable<MirrorInput['clusters']>): [string, s
 
 async function readProperties({ configFile: file, overrides, clusters }: MirrorInput): Promise<Properties> {
   const all = [...(clusters ? presetsOf(clusters) : []), ...overrides]
-  const config = ServiceConfig.load({ file, environment: {}, overrides: all }, '')
+  const config = ServiceConfig.load(
+    { files: file === null ? [] : [file], environment: {}, overrides: all },
+    '',
+  )
   // The operator writes these configs, so they may name any file.
   const providers = new ConfigProviders(config, null)
   return (await providers.resolve(Object.fromEntries(config.section('', /^/)))).properties

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { messageOf, toError } from '../../../common/errors.ts'
 import { escapeControls } from '../../../formats/escape-controls.ts'
+import { LOGIN_HINT } from '../../../formats/login-hint.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { ServerAddress, StreamingHttpClient } from '../../../runtime/http-client.ts'
 import { createNodeClock } from '../../../runtime/node/clock.ts'
@@ -139,7 +140,7 @@ function withRemedy(error: Error): Error {
   const cause = error instanceof ServerError ? error : error.cause
   if (!(cause instanceof ServerError)) return error
   if (cause.status === 401)
-    return new Error(`${error.message} (put USER:PASSWORD@ in the server's URL, or set SLUICE_SQL_TOKEN)`)
+    return new Error(`${error.message}\n${LOGIN_HINT} For a token, set SLUICE_SQL_TOKEN.`)
   return cause.message.includes('ECONNREFUSED')
     ? new Error(`${error.message}. Run sluice sql start, or pass --server`)
     : error
