@@ -85,6 +85,8 @@ await runProgram({
   world,
   startBroker,
   startService,
+  checkConfig: async (options) =>
+    (await import('./launch/config-check.ts')).checkHostConfig(terminal, options),
   recover: recoverQuorum,
   openBucket: async (options, keyFile) =>
     (await import('./launch/bucket.ts')).openHostBucket(options, keyFile),

@@ -48,6 +48,7 @@ const MAY_IMPORT: Record<string, readonly string[]> = {
 const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   node: [
     'handlers',
+    'checklist',
     'bucket',
     'tiering',
     'backup',
@@ -74,6 +75,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
     'config',
   ],
   handlers: [
+    'checklist',
     'bucket',
     'tiering',
     'backup',
@@ -100,6 +102,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   ],
   health: ['forwarding', 'controller', 'requests', 'network', 'partitions', 'quorum', 'config'],
   verification: ['config'],
+  checklist: ['security', 'config'],
   explain: ['coordinators', 'partitions'],
   monitoring: ['coordinators', 'controller', 'peers', 'partitions', 'config'],
   bucket: ['tiering', 'backup', 'object-store'],

@@ -26,6 +26,7 @@ import { addCompletionCommand } from './completion.ts'
 import { addConnectorCommands } from './connector/connector.ts'
 import { type CliContext, fail } from './context.ts'
 import { addDemoCommand } from './demo/demo.ts'
+import { addDoctorCommand, type CheckConfig } from './doctor/doctor.ts'
 import { addExplainCommands } from './explain/explain.ts'
 import { outputOption, withConnectionFlags } from './grammar/flags.ts'
 import { applyGrammar } from './grammar/grammar.ts'
@@ -54,6 +55,7 @@ export type StartBroker = (options: StartOptions) => Promise<void>
 export interface ProgramHost extends CliContext {
   readonly startBroker: StartBroker
   readonly startService: StartService
+  readonly checkConfig: CheckConfig
   readonly recover: Recover
   readonly openBucket: OpenBucket
   readonly security: SecurityHost
@@ -85,6 +87,7 @@ export function buildProgram(host: ProgramHost): Command {
 
   program.commandsGroup('Cluster:')
   addHealthCommand(program, context, 'status')
+  addDoctorCommand(program, context, host.checkConfig)
   addExplainCommands(program, context)
   addClusterCommands(program, context)
   addNodeCommands(program, context)

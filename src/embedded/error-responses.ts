@@ -13,6 +13,7 @@ import { describeScramError } from '../coordination/scram/describe-credentials.t
 import { backup, backupStep } from '../protocol/extensions/backup.ts'
 import { balance } from '../protocol/extensions/balance.ts'
 import { manageBucket } from '../protocol/extensions/bucket.ts'
+import { checkNode } from '../protocol/extensions/check-node.ts'
 import { describeHealth } from '../protocol/extensions/describe-health.ts'
 import { drainProducers } from '../protocol/extensions/drain-producers.ts'
 import { explain } from '../protocol/extensions/explain.ts'
@@ -151,6 +152,7 @@ export const errorResponders = {
   ListTransactions: responder(listTransactions, errorResponses.ListTransactions),
   DescribeAcls: responder(describeAcls, describeAclsError),
   Balance: commandResponder(balance),
+  CheckNode: responder(checkNode, describeHealthError),
   DescribeHealth: responder(describeHealth, describeHealthError),
   Usage: responder(usage, usageError),
   Backup: responder(backup, backupError),

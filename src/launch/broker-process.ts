@@ -6,6 +6,7 @@
  */
 
 import type { BrokerConfig } from '../broker/config/broker-config.ts'
+import type { ConfigSources } from '../broker/config/config-sources.ts'
 import { formatAddress } from '../broker/config/endpoints.ts'
 import { type LoadedConfig, loadConfig } from '../broker/config/load-config.ts'
 import { quorumExposureWarning } from '../broker/config/quorum-exposure.ts'
@@ -32,18 +33,15 @@ function fail(terminal: Terminal, problems: readonly string[]): never {
   return terminal.exit(1)
 }
 
-export function loadNodeConfig(
-  terminal: Terminal,
+export function hostConfigSources(
+  { environment }: Terminal,
   { configFiles, overrides }: StartOptions,
-): LoadedConfig & { ok: true } {
-  const sources = {
-    files: configFiles,
-    environment: terminal.environment,
-    overrides,
-    readFile: readHostFile,
-    realPath: realHostPath,
-  }
-  const loaded = loadConfig(sources, containerLimits())
+): Required<ConfigSources> {
+  return { files: configFiles, environment, overrides, readFile: readHostFile, realPath: realHostPath }
+}
+
+export function loadNodeConfig(terminal: Terminal, options: StartOptions): LoadedConfig & { ok: true } {
+  const loaded = loadConfig(hostConfigSources(terminal, options), containerLimits())
   return loaded.ok ? loaded : fail(terminal, loaded.problems)
 }
 

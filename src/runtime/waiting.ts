@@ -30,6 +30,22 @@ export function timeoutSignal(clock: Clock, timeoutMs: number): AbortSignal {
   return controller.signal
 }
 
+/** Rejects with `timeoutError` if `work` takes longer. The work itself goes on. */
+export async function withTimeout<T>(
+  clock: Clock,
+  timeoutMs: number,
+  work: Promise<T>,
+  timeoutError: () => Error,
+): Promise<T> {
+  const late = Promise.withResolvers<never>()
+  const timer = clock.schedule(timeoutMs, () => late.reject(timeoutError()))
+  try {
+    return await Promise.race([work, late.promise])
+  } finally {
+    timer.cancel()
+  }
+}
+
 /** Like `setInterval`. */
 export function repeat(clock: Clock, intervalMs: number, callback: () => void): Timer {
   const run = (): void => {

@@ -4,12 +4,12 @@ import { usesSasl } from '../../security/security-protocol.ts'
 import type { BrokerConfig } from './broker-config.ts'
 import { formatAddress } from './endpoints.ts'
 
-const LOOPBACK = /^(localhost|::1|127(\.\d+){3})$/i
+export const LOOPBACK_HOST = /^(localhost|::1|127(\.\d+){3})$/i
 
 /** Null if there is nothing to warn about. */
 export function quorumExposureWarning({ quorum, securityProtocols, statics }: BrokerConfig): string | null {
   const { listener, tls, tlsMode } = quorum
-  if (listener === null || LOOPBACK.test(listener.host) || (tls !== null && tlsMode === 'require'))
+  if (listener === null || LOOPBACK_HOST.test(listener.host) || (tls !== null && tlsMode === 'require'))
     return null
   const restrictsClients =
     [...securityProtocols.values()].some(usesSasl) ||

@@ -8,6 +8,7 @@ import { alterReplicaLogDirsHandler } from './alter-replica-log-dirs.ts'
 import { apiVersionsHandler } from './api-versions.ts'
 import { backupHandler, backupStepHandler } from './backup.ts'
 import { balanceHandler } from './balance.ts'
+import { checkNodeHandler } from './check-node.ts'
 import type { Handler } from './common/handler.ts'
 import { createPartitionsHandler } from './create-partitions.ts'
 import { createTopicsHandler } from './create-topics.ts'
@@ -113,6 +114,7 @@ export const handlers: readonly Handler[] = [
   listTransactionsHandler,
   balanceHandler,
   describeHealthHandler,
+  checkNodeHandler,
   explainHandler,
   usageHandler,
   backupHandler,

@@ -11,6 +11,7 @@
  */
 
 import { mayBeElected } from '../../coordination/replication/partition-leader.ts'
+import { checkNode } from '../../protocol/extensions/check-node.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { describeLogDirs } from '../../protocol/messages/describe-log-dirs.ts'
@@ -50,9 +51,15 @@ export interface GuardedBroker {
 }
 
 const SERVED_WHILE_FENCED: ReadonlySet<number> = new Set(
-  [apiVersions, saslHandshake, saslAuthenticate, describeHealth, describeQuorum, describeLogDirs].map(
-    ({ key }) => key,
-  ),
+  [
+    apiVersions,
+    saslHandshake,
+    saslAuthenticate,
+    describeHealth,
+    checkNode,
+    describeQuorum,
+    describeLogDirs,
+  ].map(({ key }) => key),
 )
 
 const REASONS: Readonly<Record<Exclude<MetadataState, 'current'>, string>> = {

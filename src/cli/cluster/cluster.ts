@@ -144,20 +144,26 @@ async function features(cluster: Cluster) {
 }
 
 /** Targets the newest level of any broker, so that the controller names a node that was not upgraded. */
-async function upgrade(
+export async function fetchUpgradePlan(
   cluster: Cluster,
-  { terminal }: CliContext,
-  flags: ClusterFlags & { readonly dryRun?: boolean },
-): Promise<void> {
-  const plan = (await describeFeatures(cluster))
-    // The quorum raises kraft.version by itself.
-    .filter(({ name }) => name !== 'kraft.version')
+): Promise<{ feature: string; finalized: number; target: number }[]> {
+  // The quorum raises kraft.version by itself.
+  const features = (await describeFeatures(cluster)).filter(({ name }) => name !== 'kraft.version')
+  return features
     .map(({ name, finalizedLevel, maxLevels }) => ({
       feature: name,
       finalized: finalizedLevel,
       target: Math.max(...maxLevels.values()),
     }))
     .filter(({ finalized, target }) => target > finalized)
+}
+
+async function upgrade(
+  cluster: Cluster,
+  { terminal }: CliContext,
+  flags: ClusterFlags & { readonly dryRun?: boolean },
+): Promise<void> {
+  const plan = await fetchUpgradePlan(cluster)
   const isTable = flags.output === 'table'
   if (plan.length === 0 && isTable)
     return terminal.write('Every feature is at the newest level that the brokers support\n')

@@ -1,7 +1,9 @@
 /** Asks a Sluice broker for the health of its cluster. */
+
 import { corruptionRemedy, corruptionText } from '../../common/corruption.ts'
 import { listTopics } from '../../common/restart-impact.ts'
 import { type DescribeHealthResponse, describeHealth } from '../../protocol/extensions/describe-health.ts'
+import { withTimeout } from '../../runtime/waiting.ts'
 import { brokerError, ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
 
@@ -10,17 +12,14 @@ const CORRUPTIONS_LISTED_MAX = 10
 
 /** Asks the first broker that responds. Rejects if there is no answer within `timeoutMs`. */
 export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promise<DescribeHealthResponse> {
-  const late = Promise.withResolvers<never>()
-  const timer = cluster.world.clock.schedule(timeoutMs, () =>
-    late.reject(new ClientError('REQUEST_TIMED_OUT', `no broker answered within ${timeoutMs} ms`, true)),
+  const response = await withTimeout(
+    cluster.world.clock,
+    timeoutMs,
+    cluster.request(null, describeHealth, {}),
+    () => new ClientError('REQUEST_TIMED_OUT', `no broker answered within ${timeoutMs} ms`, true),
   )
-  try {
-    const response = await Promise.race([cluster.request(null, describeHealth, {}), late.promise])
-    if (response.errorCode !== 0) throw brokerError(response.errorCode, 'the cluster', response.errorMessage)
-    return response
-  } finally {
-    timer.cancel()
-  }
+  if (response.errorCode !== 0) throw brokerError(response.errorCode, 'the cluster', response.errorMessage)
+  return response
 }
 
 /** Whether the node is safe to restart, and which writes that would stop. */

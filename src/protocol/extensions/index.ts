@@ -8,6 +8,7 @@ import type { Api } from '../schema/message.ts'
 import { backup, backupStep, updateBackup } from './backup.ts'
 import { balance } from './balance.ts'
 import { manageBucket, updateBucket } from './bucket.ts'
+import { checkNode } from './check-node.ts'
 import { describeHealth } from './describe-health.ts'
 import { drainProducers } from './drain-producers.ts'
 import { explain } from './explain.ts'
@@ -34,6 +35,7 @@ export const extensionApis = [
   discardCorrupt,
   updateBucket,
   manageBucket,
+  checkNode,
 ] as unknown as readonly Api[]
 
 export const SLUICE_SOFTWARE_NAME = 'sluice'

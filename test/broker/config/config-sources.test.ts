@@ -1,6 +1,9 @@
 // biome-ignore-all lint/suspicious/noTemplateCurlyInString: config providers use this syntax
+import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { accepted, formatted, refusal } from './support.ts'
+import { parse } from 'yaml'
+import { loadConfig } from '../../../src/broker/config/load-config.ts'
+import { accepted, formatted, refusal, sourcesOf } from './support.ts'
 
 describe('properties files', () => {
   const clean = 'log.dirs=/srv/bücher,\\\n  /srv/b\n# Région\nbroker.rack=Malmö\n'
@@ -139,4 +142,30 @@ describe('config providers', () => {
   ])('refuses %s', (placeholder, cause) => {
     expect(refusal(withProviders(`log.dirs=${placeholder}`))).toContain(cause)
   })
+})
+
+it('merges several files in order, and reads units in them', () => {
+  const files = {
+    a: 'authorizer.class.name=StandardAuthorizer\nlog.retention.ms=1d',
+    b: 'log.retention.ms=2s',
+  }
+  const load = (...names) => loadConfig({ ...sourcesOf({ files }), files: names })
+  expect(Object.fromEntries(load('a', 'b').config.statics)).toMatchObject({
+    'authorizer.class.name': 'StandardAuthorizer',
+    'log.retention.ms': '2000',
+  })
+  expect(load('gone', 'b').problems).toEqual(['cannot read gone: no such file'])
+  expect(refusal({ properties: 'log.segment.bytes=1gig' })).toMatch(/KiB, MiB.*server.properties:1/)
+})
+
+it("does not take the services' addresses in the Compose file for configs", () => {
+  const { environment } = parse(readFileSync('docker-compose.yml', 'utf8'), { merge: true }).services[
+    'sluice-1'
+  ]
+  expect(environment).toMatchObject({
+    SLUICE_REGISTRY: 'http://registry:8081',
+    SLUICE_CONNECT: 'http://connect:8083',
+    SLUICE_SQL: 'http://sql:8088',
+  })
+  expect(accepted({ environment }).warnings).toEqual([])
 })

@@ -9,6 +9,7 @@ import { consumerProtocolSubscription } from '../../../src/protocol/consumer-pro
 import { backup, backupAction, backupStep, stepAction } from '../../../src/protocol/extensions/backup.ts'
 import { balance, balanceAction } from '../../../src/protocol/extensions/balance.ts'
 import { bucketAction, manageBucket } from '../../../src/protocol/extensions/bucket.ts'
+import { checkNode } from '../../../src/protocol/extensions/check-node.ts'
 import { describeHealth } from '../../../src/protocol/extensions/describe-health.ts'
 import { drainProducers } from '../../../src/protocol/extensions/drain-producers.ts'
 import { explain } from '../../../src/protocol/extensions/explain.ts'
@@ -227,6 +228,7 @@ const groupRequests: readonly TypicalRequest[] = [
 ]
 
 const adminRequests: readonly TypicalRequest[] = [
+  typical(checkNode, () => ({})),
   typical(describeHealth, () => ({})),
   typical(usage, () => ({ action: usageAction.describe, toMs: 1 })),
   typical(backup, () => ({ action: backupAction.status })),

@@ -43,14 +43,14 @@ export interface BrokerServices {
   readonly metrics: MetricsRegistry
   readonly audit: AuditLog
   readonly authorizer: Authorizer
-  readonly tls: Pick<BrokerTls, 'validate'>
+  readonly tls: Pick<BrokerTls, 'validate' | 'expiringCertificates'>
   readonly settings: Settings
   readonly handlers: readonly SupportedApi[]
   readonly quorum: MetadataQuorum
   readonly controller: Controller
   readonly controllerLease: ControllerLease
   readonly health: ClusterHealth
-  readonly clusterClock: Pick<ClusterClock, 'nearestWallMs'>
+  readonly clusterClock: Pick<ClusterClock, 'nearestWallMs' | 'problem'>
   readonly isrChanges: Pick<IsrChangeLog, 'historyOf'>
   readonly partitions: PartitionRegistry
   readonly logDirectoryMoves: LogDirectoryMoves

@@ -1,4 +1,5 @@
 /** TLS for all listeners of a node: handshakes, principals, and the rotation of certificates. */
+
 import { messageOf } from '../../../common/errors.ts'
 import type { BrokerConfigLayers, ConfigLookup } from '../../../coordination/configs/resolve.ts'
 import { parseAuthorizerConfig } from '../../../coordination/configs/security/authorizer-configs.ts'
@@ -11,10 +12,12 @@ import type { PeerTls } from '../../../runtime/peers.ts'
 import type { Tls } from '../../../runtime/tls.ts'
 import type { World } from '../../../runtime/world.ts'
 import { ANONYMOUS, type SecurityProtocol, usesTls } from '../../../security/security-protocol.ts'
+import type { CertificateFacts } from '../../../security/tls/key-stores.ts'
 import type { BrokerConfig } from '../../config/broker-config.ts'
 import type { Parsed } from '../../config/endpoints.ts'
 import { type ListenerTlsSettings, listenerPrefix, tlsSettings } from '../../config/tls-settings.ts'
 import type { ListenerTls, TlsSession } from '../listener-security.ts'
+import { findExpiring } from './expiry-monitor.ts'
 import type { ListenerCertificates, ListenerPeers, TlsEnvironment } from './listener-certificates.ts'
 import { type QuorumGate, quorumTls, superUserGate } from './quorum-tls.ts'
 
@@ -155,6 +158,10 @@ export class BrokerTls implements ListenerTls {
       (key) => changes.get(key) !== null && !prefixes.some((own) => key.startsWith(own)),
     )
     return stray === undefined ? null : `${stray} names no TLS listener of broker ${this.#config.nodeId}`
+  }
+
+  expiringCertificates(nowMs: number): CertificateFacts[] {
+    return [...this.#listeners.values()].flatMap(({ material }) => findExpiring(material, nowMs) ?? [])
   }
 
   close(): void {

@@ -28,9 +28,9 @@ export class ExpiryMonitor {
   }
 
   check(nowMs: number): void {
-    const { subject, serialNumber, notBeforeMs, notAfterMs } = firstToExpire(this.#material())
-    const periodMs = Math.min(WARNING_PERIOD_MS, (notAfterMs - notBeforeMs) * WARNING_SHARE_OF_LIFETIME)
-    if (nowMs < notAfterMs - periodMs) return
+    const certificate = findExpiring(this.#material(), nowMs)
+    if (certificate === null) return
+    const { subject, serialNumber, notAfterMs } = certificate
     const hasExpired = nowMs > notAfterMs
     const what = `${serialNumber} ${hasExpired}`
     if (this.#warned?.what === what && nowMs - this.#warned.atMs < DAY_MS) return
@@ -40,6 +40,14 @@ export class ExpiryMonitor {
       this.#log.error('A TLS certificate has expired, so new connections fail; replace it', fields)
     else this.#log.warn('A TLS certificate expires soon; replace it', fields)
   }
+}
+
+/** The listener's certificate or an authority above it, if that has expired or is due for renewal. */
+export function findExpiring(material: TlsMaterial, nowMs: number): CertificateFacts | null {
+  const certificate = firstToExpire(material)
+  const { notBeforeMs, notAfterMs } = certificate
+  const periodMs = Math.min(WARNING_PERIOD_MS, (notAfterMs - notBeforeMs) * WARNING_SHARE_OF_LIFETIME)
+  return nowMs < notAfterMs - periodMs ? null : certificate
 }
 
 /** Of the certificates with an issuer's name, in the chain or the trust store, the longest valid one counts. */

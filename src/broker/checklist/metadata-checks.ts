@@ -1,0 +1,154 @@
+/** The checks of the production checklist that read the metadata: topics, hosts and backups. */
+import { sharesHost } from '../../common/hosts.ts'
+import { listTopics, MIN_ISR_CONFIG, type TopicReplication } from '../../common/restart-impact.ts'
+import { backupStatus, backupWarnings } from '../../coordination/backup/backup-status.ts'
+import { configResourceType } from '../../coordination/configs/definition.ts'
+import { relaxesFlushing } from '../../coordination/configs/flush-policy.ts'
+import { DEFAULT_REPLICAS } from '../../coordination/metadata/config-layers.ts'
+import { hostWarnings } from '../../coordination/metadata/describe/host-warnings.ts'
+import { hostCount, hostsOf } from '../../coordination/metadata/hosts.ts'
+import { configsOf, type MetadataImage } from '../../coordination/metadata/image/image.ts'
+import { targetReplicas } from '../../coordination/metadata/partitions/reassignment.ts'
+import { bucketWarnings } from '../../coordination/object-store/bucket-status.ts'
+import { tierWarnings } from '../../coordination/tiering/tier-state.ts'
+import type { Findings } from '../../protocol/extensions/check-node.ts'
+import type { BrokerConfig } from '../config/broker-config.ts'
+import { LOOPBACK_HOST } from '../config/quorum-exposure.ts'
+import type { Settings } from '../config/settings.ts'
+
+interface TopicFacts extends TopicReplication {
+  /** These two count only a topic's own configs. The broker's defaults have their own findings. */
+  readonly allowsUnclean: boolean
+  readonly skipsSyncs: boolean
+}
+
+function listTopicFacts(image: MetadataImage, settings: Settings): TopicFacts[] {
+  const defaults = settings.leaderSettings('')
+  return [...image.topics.values()].map(({ name, partitions }) => {
+    const own = configsOf(image, { type: configResourceType.topic, name })
+    const { insyncReplicasMin, allowsUnclean } = own.size === 0 ? defaults : settings.leaderSettings(name)
+    let replicationFactor = Number.POSITIVE_INFINITY
+    for (const partition of partitions.values())
+      replicationFactor = Math.min(replicationFactor, targetReplicas(partition).length)
+    return {
+      name,
+      replicationFactor,
+      minIsr: insyncReplicasMin,
+      allowsUnclean: own.has('unclean.leader.election.enable') && allowsUnclean === true,
+      skipsSyncs: (own.has('flush.messages') || own.has('flush.ms')) && relaxesFlushing(own, settings.layers),
+    }
+  })
+}
+
+/** A topic that the caller may not see is counted, but not named. */
+export function checkTopics(
+  findings: Findings,
+  image: MetadataImage,
+  settings: Settings,
+  isVisible: (topic: string) => boolean,
+): void {
+  const topics = listTopicFacts(image, settings)
+  const report = (isAffected: (topic: TopicFacts) => boolean, add: (names: string) => void): void => {
+    const names = topics.filter(isAffected).map(({ name }) => name)
+    if (names.length > 0) add(listTopics(names.filter(isVisible), names.length))
+  }
+  const alter = (flags: string): string => `For each: sluice topic alter TOPIC ${flags}`
+  const replicate = alter(`--replication-factor ${DEFAULT_REPLICAS} --execute`)
+
+  report(
+    ({ replicationFactor }) => replicationFactor === 1,
+    (names) => findings.error('replication', `A lost disk loses the only replica of ${names}.`, replicate),
+  )
+  report(
+    ({ replicationFactor }) => replicationFactor === 2,
+    (names) => findings.warning('replication', `There are only two replicas of ${names}.`, replicate),
+  )
+  report(
+    ({ replicationFactor, minIsr }) => replicationFactor > 1 && minIsr === 1,
+    (names) =>
+      findings.warning(
+        'min-isr',
+        `One replica alone can acknowledge a write to ${names}.`,
+        alter(`--set ${MIN_ISR_CONFIG}=2`),
+      ),
+  )
+  report(
+    ({ replicationFactor, minIsr }) => replicationFactor > 1 && minIsr >= replicationFactor,
+    (names) =>
+      findings.error(
+        'min-isr',
+        `Writes with acks=all to ${names} stop whenever a replica restarts.`,
+        `Give each ${DEFAULT_REPLICAS} replicas and ${MIN_ISR_CONFIG}=2, with sluice topic alter.`,
+      ),
+  )
+  report(
+    ({ allowsUnclean }) => allowsUnclean,
+    (names) =>
+      findings.error(
+        'durability',
+        `An unclean election can discard acknowledged records of ${names}.`,
+        alter('--unset unclean.leader.election.enable'),
+      ),
+  )
+  report(
+    ({ skipsSyncs }) => skipsSyncs,
+    (names) =>
+      findings.warning(
+        'durability',
+        `Records of ${names} are acknowledged before they are synced.`,
+        alter('--unset flush.messages --unset flush.ms'),
+      ),
+  )
+}
+
+/**
+ * Brokers run on one machine if they replicate at one address, or if they advertise loopback with different ports, as containers do.
+ * An equal address of another listener proves nothing: it may be a load balancer's.
+ */
+function findUndeclaredNeighbours(image: MetadataImage, { interBrokerListener }: BrokerConfig): number[] {
+  const endpoints = [...image.brokers.values()].flatMap(({ id, endPoints }) =>
+    endPoints
+      .filter(({ name, host }) => name === interBrokerListener || LOOPBACK_HOST.test(host))
+      .map((endpoint) => ({ ...endpoint, id })),
+  )
+  const ids = [...Map.groupBy(endpoints, ({ name, host }) => `${name} ${host}`).values()].flatMap((group) =>
+    group
+      .filter((one) =>
+        group.some((other) => other.port !== one.port && !sharesHost(hostsOf(image), one.id, [other.id])),
+      )
+      .map(({ id }) => id),
+  )
+  return [...new Set(ids)].sort((a, b) => a - b)
+}
+
+export function checkHosts(
+  findings: Findings,
+  image: MetadataImage,
+  config: BrokerConfig,
+  voters: readonly number[],
+): void {
+  const remedy = `Spread the voters and each partition's replicas over ${DEFAULT_REPLICAS} machines. See docs/operate/hosts.md.`
+  if (hostCount(image) < DEFAULT_REPLICAS)
+    findings.error('hosts', `The brokers run on fewer than ${DEFAULT_REPLICAS} hosts.`, remedy)
+  for (const warning of hostWarnings(image, voters)) findings.error('hosts', warning, remedy)
+
+  const neighbours = findUndeclaredNeighbours(image, config)
+  if (neighbours.length > 0)
+    findings.error(
+      'hosts',
+      `Brokers ${neighbours.join(', ')} share a machine, but hold replicas as if each had its own.`,
+      'Move them apart, or give the brokers of a machine the same broker.host.id.',
+    )
+}
+
+export function checkBucket(
+  findings: Findings,
+  image: MetadataImage,
+  config: BrokerConfig,
+  nowMs: number,
+): void {
+  for (const warning of backupWarnings(image, backupStatus(image, config, nowMs)))
+    findings.error('backups', warning, 'Remove the cause, and then run: sluice backup create')
+  for (const warning of [...tierWarnings(image), ...bucketWarnings(image)])
+    findings.error('backups', warning, 'See sluice bucket status, and docs/operate/bucket.md.')
+}

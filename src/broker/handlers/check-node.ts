@@ -1,0 +1,65 @@
+/** CheckNode (1016): Sluice's API for `sluice doctor`. It sends no request to another node, so it responds without a quorum too. */
+import { errorCode } from '../../protocol/errors.ts'
+import { checkNode, Findings } from '../../protocol/extensions/check-node.ts'
+import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
+import { checkConfigs, checkVoterCount } from '../checklist/config-checks.ts'
+import { checkCertificates, checkDisk, checkLimits } from '../checklist/machine-checks.ts'
+import { checkBucket, checkHosts, checkTopics } from '../checklist/metadata-checks.ts'
+import { mayBeKafkajs, shortClientId } from '../forwarding/legacy-producer.ts'
+import { needsNamedRight } from './common/access.ts'
+import { serve } from './common/handler.ts'
+import type { BrokerServices } from './common/services.ts'
+import { describeHealthError } from './describe-health.ts'
+
+const CLIENTS_LISTED_MAX = 5
+
+function checkClients(findings: Findings, { legacyProducers }: BrokerServices): void {
+  const producers = legacyProducers.all.filter(({ connection }) => mayBeKafkajs(connection))
+  const ids = [...new Set(producers.map(({ clientId }) => JSON.stringify(shortClientId(clientId))))].sort()
+  if (ids.length === 0) return
+  const omitted = ids.length > CLIENTS_LISTED_MAX ? ` and ${ids.length - CLIENTS_LISTED_MAX} more` : ''
+  findings.warning(
+    'clients',
+    `These producers seem to be kafkajs, which can lose acknowledged records when a broker crashes: ${ids.slice(0, CLIENTS_LISTED_MAX).join(', ')}${omitted}.`,
+    'Install the replacement for kafkajs, or wrap send(). See docs/build/kafkajs.md.',
+  )
+}
+
+// The findings reveal configs.
+export const checkNodeHandler = serve(
+  checkNode,
+  needsNamedRight('DESCRIBE_CONFIGS', describeHealthError),
+  (_request, call, permissions) => {
+    const { config, settings, world, tls, logs, quorum, clusterClock } = call.broker
+    const directories = logs.describe()
+    const wallMs = world.clock.wallMs()
+
+    const node = new Findings()
+    checkConfigs(node, config, settings)
+    checkCertificates(node, tls, wallMs)
+    for (const directory of directories) checkDisk(node, directory)
+    checkLimits(node, world, settings, directories.flatMap(({ replicas }) => replicas).length)
+    checkClients(node, call.broker)
+    if (clusterClock.problem !== null)
+      node.error(
+        'clocks',
+        `The node distrusts its time: ${clusterClock.problem}.`,
+        'Synchronize the clock with NTP.',
+      )
+
+    const cluster = new Findings()
+    const voters = quorum.status.voters.map(({ id }) => id)
+    checkVoterCount(cluster, voters.length)
+    checkTopics(cluster, quorum.image, settings, (topic) => permissions.allows('DESCRIBE', 'Topic', topic))
+    checkHosts(cluster, quorum.image, config, voters)
+    checkBucket(cluster, quorum.image, config, wallMs)
+
+    call.reply({
+      ...describeHealthError(null, errorCode.NONE, null),
+      softwareVersion: SOFTWARE_VERSION,
+      wallMs,
+      nodeFindings: node.all,
+      clusterFindings: cluster.all,
+    })
+  },
+)
