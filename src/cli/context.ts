@@ -29,16 +29,6 @@ export interface ClusterFlags extends ConnectionFlags {
 /** Long enough for a broker restart, and short enough to report a wrong address promptly. */
 const RETRY_MS = 5_000
 
-export {
-  outputOption,
-  withAliases,
-  withClusterFlags,
-  withConnectionFlags,
-  withPlanFlags,
-} from './grammar/flags.ts'
-export { collectPair, collectText } from './grammar/repetition.ts'
-export { parseWholeNumber } from './grammar/values.ts'
-
 /** Connects to the cluster, runs `work`, reports any failure and disconnects. */
 export async function withCluster(
   context: CliContext,

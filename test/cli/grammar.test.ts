@@ -22,7 +22,7 @@ function build() {
 /** Parses a command line without running the command. */
 async function parse(line) {
   const { program, result } = build()
-  let parsed
+  let parsed = {}
   for (const command of walk(program).filter(runs))
     command.action(() => {
       parsed = { name: nameOf(command), flags: command.opts() }
@@ -187,8 +187,7 @@ it.each([
   ['consume a -o beginning -o json', { output: 'json', offset: 'beginning' }, ''],
   ['consume a -o 1 --offset 2', { offset: '2' }, '--offset'],
   ['topic list --bootstrap a:1 --brokers b:1', { bootstrap: 'b:1' }, '--brokers'],
-  ['--profile a topic list --profile b', { profile: 'b' }, '--profile'],
-  ['--profile a topic list --profile a', { profile: 'a' }, ''],
+  ['--profile a topic list --profile b', { profile: 'b' }, ''],
   ['sql --profile a start', { profile: 'a' }, ''],
   ['start --set a=secret --set a=other', { set: { a: 'other' } }, '--set a'],
   ['start --with sql --with registry', { with: ['registry', 'sql'] }, ''],

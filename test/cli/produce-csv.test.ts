@@ -53,7 +53,7 @@ it.each([
   ['PK\x03\x04', '1: the input is a workbook'],
   ['a,b;c\n', '1: the header may be separated by "," or ";"'],
   ['a,b,a\n', '1: the header has the column "a" twice'],
-  ['Orders\na;b\n1;2\n', '2: cell 2 has no name in the header'],
+  ['Orders\na;b\n1;2\n', '1: the header has one cell, but row 2 has 2'],
   ['a,b\n1,2\n3,4,5\n', '3: cell 3 has no name', 1],
   ['a,b\n1,2\n3', '3: it ends before the column "b"', 1],
   ['a,b\n1,2\n\ufeffa,b\n', '3: it repeats the header', 1],

@@ -2,14 +2,9 @@
 
 import { Argument, type Command, Option } from 'commander'
 import { withConnectFlags } from '../connector/connect-client.ts'
-import {
-  type CliContext,
-  collectText,
-  withCluster,
-  withClusterFlags,
-  withConnectionFlags,
-  withPlanFlags,
-} from '../context.ts'
+import { type CliContext, withCluster } from '../context.ts'
+import { withClusterFlags, withConnectionFlags, withPlanFlags } from '../grammar/flags.ts'
+import { collectText } from '../grammar/repetition.ts'
 import { withRegistryFlags } from '../schema/registry-flags.ts'
 import { type ApplyFlags, type ExportFlags, SECTION_NAMES, type SectionName } from './section.ts'
 

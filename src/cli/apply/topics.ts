@@ -1,4 +1,5 @@
 /** The `topics` of a cluster file. It never moves replicas, and leaves internal topics and the services' topics alone. */
+
 import { ClientError, type NewTopic } from '../../client/index.ts'
 import {
   Admin,
@@ -10,6 +11,7 @@ import {
   type PlannedReplication,
 } from '../../client/internal.ts'
 import { MIN_ISR_CONFIG } from '../../common/restart-impact.ts'
+import { resolveUnit, unitProblem } from '../../common/units.ts'
 import { type ConfigDefinition, topicDefinitions } from '../../coordination/configs/definition.ts'
 import { canonicalText, parseConfigValue } from '../../coordination/configs/parse-value.ts'
 import {
@@ -19,7 +21,7 @@ import {
 } from '../../coordination/metadata/topic-name.ts'
 import { serviceOfTopic } from '../../formats/service-state.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
-import { warnOfIneffective, warnOfRestarts, withoutUnits } from '../cluster/config-changes.ts'
+import { warnOfIneffective, warnOfRestarts } from '../cluster/config-changes.ts'
 import { warn } from '../output.ts'
 import { REPLICA_CONFIGS } from '../topics/reassignments.ts'
 import { duplicateGuard, type FileValue, suggestionFor } from './file-value.ts'
@@ -55,9 +57,9 @@ function readConfig(definition: ConfigDefinition, value: FileValue): string {
   const { name, type } = definition
   const items = type === 'LIST' ? value.list() : [value]
   const written = items.map((item) => item.numberText()).join(',')
-  const text = withoutUnits({ [name]: written })[name] ?? written
+  const text = resolveUnit(name, written)
   const parsed = parseConfigValue(definition, text)
-  if (!parsed.ok) value.fail(parsed.problem)
+  if (!parsed.ok) value.fail(unitProblem(name, text) ?? parsed.problem)
   return canonicalText(definition, text)
 }
 

@@ -97,7 +97,7 @@ async function create(
   const onStatus = (status: BackupResponse): void => {
     pendingBytes = status.pendingBytes
     if (status.problem !== null && status.problem !== reported)
-      warn(terminal, `${status.problem}. Still waiting.`)
+      warn(terminal, `${status.problem.replace(/\.$/, '')}. Still waiting.`)
     reported = status.problem
     if (world.clock.monotonicMs() > deadlineMs)
       throw new Error(

@@ -4,7 +4,7 @@ import type { Terminal } from '../../runtime/terminal.ts'
 import { escapeControls, warn } from '../output.ts'
 import { EXAMPLES } from './examples.ts'
 import { CONNECTION_HEADING } from './flags.ts'
-import { overrideWarning, reportOverrides } from './repetition.ts'
+import { reportOverrides } from './repetition.ts'
 
 const PARENT_EXAMPLES_MAX = 3
 
@@ -33,8 +33,8 @@ function reportUsageErrors(command: Command, terminal: Terminal): void {
     })
 }
 
-/** Hands the connection flags that precede a command to that command. Its own flags take precedence. */
-function forwardConnectionFlags(parent: Command | null, command: Command, terminal: Terminal): void {
+/** Hands the connection flags that precede a command to that command. They are defaults, as in a shell alias, so its own flags replace them. */
+function forwardConnectionFlags(parent: Command | null, command: Command): void {
   if (parent === null) return
   for (const option of parent.options) {
     const name = option.attributeName()
@@ -44,10 +44,8 @@ function forwardConnectionFlags(parent: Command | null, command: Command, termin
     if (!command.options.some((own) => own.attributeName() === name))
       command.error(`error: ${commandPath(command)} does not take ${option.long}`)
     if (command.getOptionValueSource(name) !== 'cli') command.setOptionValueWithSource(name, value, 'cli')
-    else if (String(command.getOptionValue(name)) !== String(value))
-      warn(terminal, overrideWarning(`${option.long}`))
   }
-  forwardConnectionFlags(parent.parent, command, terminal)
+  forwardConnectionFlags(parent.parent, command)
 }
 
 function applyToTree(command: Command, terminal: Terminal): void {
@@ -60,6 +58,6 @@ function applyToTree(command: Command, terminal: Terminal): void {
 }
 
 export function applyGrammar(program: Command, terminal: Terminal): void {
-  program.hook('preAction', (_program, command) => forwardConnectionFlags(command.parent, command, terminal))
+  program.hook('preAction', (_program, command) => forwardConnectionFlags(command.parent, command))
   applyToTree(program, terminal)
 }

@@ -46,7 +46,7 @@ export function isRepeatable({ parseArg, variadic }: Option): boolean {
 }
 
 /** The values stay out of the message, because a URL or a config may hold a password. */
-export function overrideWarning(subject: string): string {
+function overrideWarning(subject: string): string {
   return `${subject} is given more than once; only its last value is used`
 }
 

@@ -82,7 +82,7 @@ it.each([
     'topics:\n  - name: a\n    configs:\n      retention.mss: 1',
     '4: "retention.mss" is not a topic config; did you mean retention.ms?',
   ],
-  ['topics:\n  - name: a\n    configs:\n      retention.ms: 7 days', '4: Invalid value 7 days'],
+  ['topics:\n  - name: a\n    configs:\n      retention.ms: 7 days', '4: retention.ms: "7 days" is not'],
   ['topics:\n  - name: a\n    configs:\n      retention.ms:', '4: retention.ms is empty'],
   ['users:\n  - name: a', '2: user a needs a password'],
   ['users:\n  - name: a\n    password: hunter2', '3: a password must not be in the file'],
@@ -109,7 +109,7 @@ it.each([
     '2: the host 10.0.0.0/8 is not',
   ],
   ['quotas:\n  - { user: "User:a", produce: 1 }', '2: write the user of a quota without'],
-  ['quotas:\n  - user: a\n    produce: 1,5MB', '3: produce is "1,5MB": expected bytes per second'],
+  ['quotas:\n  - user: a\n    produce: 1,5MB', '3: produce is "1,5MB": expected bytes, or a size'],
 ])('reports %j with its line', async (file, message) => {
   const { output, errors, exitCode } = await applyIn(world, file, '--execute')
   expect([exitCode, output, errors]).toEqual([1, '', expect.stringContaining(`\nc.yaml:${message}`)])

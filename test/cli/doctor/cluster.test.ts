@@ -208,12 +208,12 @@ it('finds a feature level that is not finalized', async () => {
 
 it('reports a node that is down, and never passes one that it could not check', async () => {
   const { world, doctor } = await start()
-  world.fail('CheckNode', { code: 'UNKNOWN_SERVER_ERROR', node: 2, times: 1 })
+  world.fail('CheckNode', { code: 'UNKNOWN_SERVER_ERROR', times: 1 })
   expect(await doctor()).toMatchObject({
     exitCode: 1,
     isReady: false,
     findings: [],
-    failures: starting('Node 2'),
+    failures: starting('UNKNOWN_SERVER_ERROR'),
   })
   await world.kill(2)
   await world.advance('3s')
