@@ -303,7 +303,7 @@ export class Node {
       const voters = quorum.status.voters.map(({ id }) => id).join(', ')
       if (quorum.status.leaderId < 0)
         log.warn(
-          `Waiting for a controller quorum: a majority of the voters ${voters} must run with their data. If that majority is lost, run \`sluice recover\` on a surviving voter.`,
+          `Waiting for a controller quorum: a majority of the voters ${voters} must run with their data. If they do, check this node's network and certificate. Only if that majority is lost, run \`sluice recover\` on a surviving voter.`,
         )
     })
     await quorum.whenCaughtUp().finally(() => timer.cancel())

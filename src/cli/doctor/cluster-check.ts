@@ -1,3 +1,4 @@
+/** Collects the findings of all brokers, and adds those that only a comparison of the brokers shows. */
 import { brokerError, type Cluster, clusterHealth, healthProblems } from '../../client/internal.ts'
 import {
   type CheckNodeResponse,

@@ -240,6 +240,36 @@ function withCsvFlags(command: Command): Command {
     )
 }
 
+function run(
+  context: CliContext,
+  command: Command,
+  named: string | undefined,
+  flags: ProduceFlags,
+): Promise<void> {
+  const topic = named ?? flags.topic
+  if (topic === undefined) return command.error("error: missing required argument 'topic'")
+  if (named !== undefined && flags.topic !== undefined)
+    return command.error(
+      `error: both ${named} and ${flags.topic} are named as the topic; name a file with -f`,
+    )
+  if (flags.skip !== undefined && (flags.file?.length ?? 0) > 1)
+    return command.error('error: --skip applies to one file; send the others with another command')
+
+  const isDefault = (name: string): boolean => command.getOptionValueSource(name) === 'default'
+  return withCluster(context, flags, async (cluster, { bootstrap }) => {
+    if (
+      isDefault('valueEncoding') &&
+      ['lines', 'csv'].includes(flags.input) &&
+      (await hasValueSubject(context, flags, bootstrap, topic))
+    )
+      warn(
+        context.terminal,
+        `topic ${topic} has a schema, which these values will lack; --value-encoding readable encodes them with it, and --value-encoding raw omits this warning`,
+      )
+    await produce(context, cluster, topic, { ...flags, isInputDefault: isDefault('input') })
+  })
+}
+
 export function addProduceCommand(parent: Command, context: CliContext): void {
   const command = withClusterFlags(
     parent.command('produce [topic]').description('produce one record per line of standard input'),
@@ -290,27 +320,5 @@ export function addProduceCommand(parent: Command, context: CliContext): void {
     )
   withAliases(withWriterSchemaFlags(withCodecFlags(withDeliveryFlags(withCsvFlags(command)))), {
     '--tombstone': '--null-on-empty',
-  }).action((named: string | undefined, flags: ProduceFlags) => {
-    const topic = named ?? flags.topic
-    if (topic === undefined) return command.error("error: missing required argument 'topic'")
-    if (named !== undefined && flags.topic !== undefined)
-      return command.error(
-        `error: both ${named} and ${flags.topic} are named as the topic; name a file with -f`,
-      )
-    if (flags.skip !== undefined && (flags.file?.length ?? 0) > 1)
-      return command.error('error: --skip applies to one file; send the others with another command')
-    const isDefault = (name: string): boolean => command.getOptionValueSource(name) === 'default'
-    return withCluster(context, flags, async (cluster, { bootstrap }) => {
-      if (
-        isDefault('valueEncoding') &&
-        ['lines', 'csv'].includes(flags.input) &&
-        (await hasValueSubject(context, flags, bootstrap, topic))
-      )
-        warn(
-          context.terminal,
-          `topic ${topic} has a schema, which these values will lack; --value-encoding readable encodes them with it, and --value-encoding raw omits this warning`,
-        )
-      await produce(context, cluster, topic, { ...flags, isInputDefault: isDefault('input') })
-    })
-  })
+  }).action((named: string | undefined, flags: ProduceFlags) => run(context, command, named, flags))
 }
