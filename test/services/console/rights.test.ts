@@ -114,7 +114,8 @@ describe('SQL', () => {
 describe('denials', () => {
   it.each([
     ['topic', ['READ topic orders'], 'write alter configure empty delete'],
-    ['topic', ['WRITE topic orders', 'ALTER topic orders', 'ALTER cluster'], 'read configure empty delete'],
+    ['topic', ['WRITE topic orders', 'ALTER topic orders', 'CREATE cluster'], 'read configure empty delete'],
+    ['topic', ['READ topic orders', 'DELETE cluster'], 'write alter configure empty'],
     ['topic', ['DELETE topic orders', 'ALTER_CONFIGS topic orders'], 'read write alter'],
     ['topic', ['READ topic orders', 'ALL cluster'], 'write alter configure empty'],
     ['cluster', ['DESCRIBE cluster'], 'alter configure edit-connectors'],

@@ -50,15 +50,15 @@ async function clusterDenials(session: Session, router: Router): Promise<Denials
 async function topicDenials(session: Session, name: string): Promise<Denials> {
   const [bits, onCluster] = await Promise.all([fetchBits(session, name), fetchBits(session, CLUSTER)])
   const unless = (operation: Operation): string | undefined => denialOf(bits, operation, `topic ${name}`)
-  // ALL on the cluster includes deleting any topic, which a broker does not report.
-  const mayHaveAll = allows(onCluster, 'ALTER') && allows(onCluster, 'CLUSTER_ACTION')
+  // DELETE on the cluster allows deleting any topic. A broker reports only the DESCRIBE that it implies.
+  const mayDeleteAny = allows(onCluster, 'DESCRIBE')
   return {
     'topic:read': unless('READ'),
     'topic:write': unless('WRITE'),
     'topic:alter': unless('ALTER'),
     'topic:configure': unless('ALTER_CONFIGS'),
     'topic:empty': unless('DELETE'),
-    'topic:delete': mayHaveAll ? undefined : unless('DELETE'),
+    'topic:delete': mayDeleteAny ? undefined : unless('DELETE'),
   }
 }
 
