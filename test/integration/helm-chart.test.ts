@@ -125,6 +125,33 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
     expect(loaded).toMatchObject({ ok: true, warnings: [] })
   })
 
+  it.each([
+    [false, 'http://', ''],
+    [
+      true,
+      'https://sluice-services:a%2F%40%2C@',
+      ' --connect-ca /etc/sluice/ca.crt --registry-ca /etc/sluice/ca.crt',
+    ],
+  ])('gives the apply job its services, with security %s', async (enabled, prefix, flags) => {
+    const values = { services, security: { enabled }, apply: { file: { schemas: [], connectors: [] } } }
+    const [{ args, env }] = parseAllDocuments(
+      await helm(['template', 'sluice', '--show-only', 'templates/apply.yaml'], values),
+    )
+      .map((document) => document.toJS())
+      .find(({ kind }) => kind === 'Job').spec.template.spec.containers
+    const secrets = env
+      .filter(({ valueFrom }) => valueFrom?.secretKeyRef.key === 'services')
+      .map(({ name }) => [name, 'a/@,'])
+
+    const sluice = 'sluice() { [[ $1 != apply ]] || echo "$SLUICE_REGISTRY $SLUICE_CONNECT $*"; }'
+    const { stdout } = await execute('bash', ['-euc', `${sluice}\n${args[2]}`], {
+      env: { PATH: process.env.PATH, ...Object.fromEntries(secrets) },
+    })
+    expect(stdout).toBe(
+      `${prefix}sluice-registry:8081 ${prefix}sluice-connect:8083 apply --file /etc/sluice-job/cluster.json --execute${flags}\n`,
+    )
+  })
+
   it('restarts the brokers for a config, and not for scaling or the rollout policy', async () => {
     const podOf = async (values: object) =>
       parseAllDocuments(await helm(['template', '--show-only', 'templates/brokers.yaml'], values))

@@ -112,7 +112,7 @@ external:
   annotations: {}
   loadBalancerSourceRanges: []
 
-# Topics, users, ACLs and quotas, which `sluice apply` sets after each installation and upgrade.
+# Topics, users, ACLs, quotas, schemas and connectors, which `sluice apply` sets after each installation and upgrade.
 apply:
   # The content of its file, such as `topics: [{ name: orders, partitions: 6 }]`.
   file: {}

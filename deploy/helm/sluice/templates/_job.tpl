@@ -1,6 +1,6 @@
 {{/*
 Runs `script` as a Helm hook, with the rights of a node. Takes `root`, `name`, `hook` and `script`, and optionally `weight`,
-`retries`, `isConfigOptional`, a `configMap` to mount and a `secret` for its environment.
+`retries`, `isConfigOptional`, a `configMap` to mount and a `secret` and `env` for its environment.
 */}}
 {{- define "sluice.job" -}}
 {{- $resources := dict "requests" (dict "cpu" "100m" "memory" "128Mi") "limits" (dict "memory" "512Mi") }}
@@ -38,7 +38,7 @@ spec:
               {{- .script | trim | nindent 14 }}
           env:
             - { name: SLUICE_COMMAND_CONFIG, value: /etc/sluice/client.properties }
-            {{- include "sluice.entries" $values.env | nindent 12 }}
+            {{- include "sluice.entries" (concat (.env | default list) ($values.env | default list)) | nindent 12 }}
           {{- include "sluice.envFrom" (dict "secret" .secret "sources" $values.envFrom) | nindent 10 }}
           resources: {{ toJson $values.resources }}
           volumeMounts:
