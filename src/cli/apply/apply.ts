@@ -53,7 +53,7 @@ async function plan(planning: Omit<Planning, 'prunesUser'>): Promise<Step[]> {
   const isPruning = flags.prune === true
   const mistakes = new Mistakes()
   const files = await readClusterFiles(terminal, findClusterFiles(terminal, flags.file, isPruning), mistakes)
-  const declarations = readDeclarations(files, flags)
+  const declarations = readDeclarations(files, flags, (message) => warn(terminal, message))
   mistakes.throwIfAny()
 
   let steps: Step[] = []

@@ -1,12 +1,14 @@
 /** The `connectors` of a cluster file. The worker resolves their placeholders, so a secret is in neither the file nor the config topic. */
-import { Admin, type Cluster } from '../../client/internal.ts'
+import type { Cluster } from '../../client/internal.ts'
 import { messageOf } from '../../common/errors.ts'
 import { ConnectError, connectorPath } from '../../formats/connect-client.ts'
 import { ConnectorSecrets, HIDDEN, scrub } from '../../formats/connector-secrets.ts'
-import { type CallConnect, connectOf } from '../connector/connect-client.ts'
+import type { CallConnect } from '../connector/connect-client.ts'
 import { warn } from '../output.ts'
 import { checkNewName, duplicateGuard, type FileValue } from './file-value.ts'
+import { isLikelySecret } from './likely-secrets.ts'
 import type { Change, Exporting, Planning, Section, Step } from './section.ts'
+import { openWorker } from './services.ts'
 
 type Config = Readonly<Record<string, string>>
 
@@ -14,6 +16,13 @@ interface WantedConnector {
   readonly source: FileValue
   readonly name: string
   readonly config: Config
+  /** It never applies to an existing connector, so that a run does not undo an operator's pause. */
+  readonly initialState: string
+}
+
+interface StoredConnector {
+  readonly info: { readonly config: Config }
+  readonly status?: { readonly connector: { readonly state: string } }
 }
 
 interface Validation {
@@ -23,6 +32,7 @@ interface Validation {
   }[]
 }
 
+const IDLE_STATES = ['paused', 'stopped']
 const CLASS = 'connector.class'
 const PLACEHOLDER_ADVICE = `write a placeholder of one of the worker's config.providers, such as \${file:PATH:KEY}`
 
@@ -42,7 +52,8 @@ function reportAt({ source }: WantedConnector, key: string, message: string): vo
 function readConnectors(entries: FileValue): WantedConnector[] {
   const checkUnique = duplicateGuard()
   return entries.each((source) => {
-    source.fields(['name', 'config'])
+    const fields = source.fields(['name', 'initialState', 'config'])
+    const initialState = fields.initialState?.choice(['running', ...IDLE_STATES]) ?? 'running'
     const name = source.require('name').name()
     // A URL collapses dots, and the worker trims a name.
     if (/^\.\.?$/.test(name) || name !== name.trim())
@@ -65,33 +76,28 @@ function readConnectors(entries: FileValue): WantedConnector[] {
     })
     const config: Config = { name, ...Object.fromEntries(pairs) }
     if (config.name !== name) given.require('name').fail(`connector ${name} has another name in its config`)
-    return { source, name, config }
+    return { source, name, config, initialState }
   })
 }
 
-/** `--bootstrap` does not change the worker's default address, which could then be that of another cluster's worker. */
-async function fetchConnectors(call: CallConnect, cluster: Cluster): Promise<Map<string, Config>> {
-  const { kafka_cluster_id: workerCluster } = JSON.parse(await call('GET', '/'))
-  const { clusterId } = await new Admin(cluster).describeCluster()
-  if (workerCluster !== clusterId)
-    throw new Error(
-      `the Connect worker belongs to the cluster ${workerCluster}, and the brokers to ${clusterId}; check --connect and --bootstrap`,
-    )
-
-  const all: Record<string, { info: { config: Config } }> = JSON.parse(
-    await call('GET', '/connectors?expand=info'),
+async function fetchConnectors(call: CallConnect): Promise<Map<string, StoredConnector>> {
+  const all: Record<string, StoredConnector> = JSON.parse(
+    await call('GET', '/connectors?expand=info&expand=status'),
   )
-  return new Map(
-    Object.entries(all)
-      .sort(([a], [b]) => (a < b ? -1 : 1))
-      .map(([name, { info }]) => [name, info.config]),
-  )
+  return new Map(Object.entries(all).sort(([a], [b]) => (a < b ? -1 : 1)))
 }
 
-/** Kafka's worker returns passwords, and only the plugin knows which keys they are. */
-async function fetchSecrets(call: CallConnect, config: Config): Promise<ConnectorSecrets> {
+/** Kafka's worker returns passwords, and only the plugin knows which keys they are. `isSecret` selects more keys of `config`. */
+async function fetchSecrets(
+  call: CallConnect,
+  config: Config,
+  isSecret: (key: string, value: string) => boolean,
+): Promise<ConnectorSecrets> {
   const keys: { name: string; type: string }[] = JSON.parse(await call('GET', pluginPath(config)))
-  return new ConnectorSecrets(keys.filter(({ type }) => type === 'PASSWORD').map(({ name }) => name))
+  return new ConnectorSecrets([
+    ...keys.filter(({ type }) => type === 'PASSWORD').map(({ name }) => name),
+    ...Object.entries(config).flatMap(([key, value]) => (isSecret(key, value) ? [key] : [])),
+  ])
 }
 
 /** `[hidden]`, which an export has, keeps a stored secret. It must not send that secret to another host. */
@@ -111,9 +117,11 @@ function secretProblems(secrets: ConnectorSecrets, config: Config, stored: Confi
 function differences({ name, config }: WantedConnector, stored: Config): Change[] {
   return Object.keys({ ...config, ...stored })
     .filter((key) => config[key] !== stored[key])
-    .map((key) =>
-      changeOf('update', name, config[key] === undefined ? `${key} is removed` : `${key}=${config[key]}`),
-    )
+    .map((key) => {
+      const value = config[key]
+      if (value === undefined) return changeOf('update', name, `${key} is removed`)
+      return changeOf('update', name, isLikelySecret(key, value) ? `${key} is set` : `${key}=${value}`)
+    })
 }
 
 async function planConnector(
@@ -121,27 +129,29 @@ async function planConnector(
   wanted: WantedConnector,
   existing: Config | undefined,
 ): Promise<Step[]> {
-  const { source, name, config } = wanted
+  const { source, name, config, initialState } = wanted
+  const startsIdle = existing === undefined && IDLE_STATES.includes(initialState)
   const stored = existing ?? {}
   if (existing === undefined) source.attempt(() => checkNewName(name))
 
-  const secrets = await fetchSecrets(call, config)
+  const secrets = await fetchSecrets(call, config, (_key, value) => value === HIDDEN)
   const problems = secretProblems(secrets, config, stored)
   for (const [key, problem] of problems) reportAt(wanted, key, `${key} ${problem}; ${PLACEHOLDER_ADVICE}`)
   const changes = existing
     ? differences(wanted, secrets.hideAll(stored))
-    : [changeOf('create', name, `${CLASS}=${config[CLASS]}`)]
+    : [changeOf('create', name, `${CLASS}=${config[CLASS]}${startsIdle ? `, ${initialState}` : ''}`)]
   if (problems.length > 0 || changes.length === 0) return []
 
   const hide = (text: string): string => scrub(text, secrets.valuesIn(stored))
-  const put = (path: string): Promise<string> =>
-    call('PUT', path, JSON.stringify(secrets.restore(config, stored))).catch((error: unknown) => {
+  const restored = secrets.restore(config, stored)
+  const send = (method: 'PUT' | 'POST', path: string, body: object): Promise<string> =>
+    call(method, path, JSON.stringify(body)).catch((error: unknown) => {
       throw new ConnectError(
         error instanceof ConnectError ? error.status : null,
         `connector ${name}: ${hide(messageOf(error))}`,
       )
     })
-  const validation: Validation = JSON.parse(await put(`${pluginPath(config)}/validate`))
+  const validation: Validation = JSON.parse(await send('PUT', `${pluginPath(config)}/validate`, restored))
   for (const { name: key, errors } of validation.configs.flatMap(({ value }) => value ?? []))
     for (const error of errors) reportAt(wanted, key, `connector ${name}: ${hide(error)}`)
 
@@ -150,18 +160,23 @@ async function planConnector(
     warnings.push(
       `connector ${name} gets another address or class, and continues from the offsets that it has`,
     )
-  return [{ changes, warnings, run: () => put(connectorPath(name, '/config')) }]
+
+  const run = (): Promise<string> =>
+    startsIdle
+      ? send('POST', '/connectors', { name, config, initial_state: initialState.toUpperCase() })
+      : send('PUT', connectorPath(name, '/config'), restored)
+  return [{ changes, warnings, run }]
 }
 
 async function planConnectors(entries: FileValue, planning: Planning): Promise<Step[]> {
   const wanted = readConnectors(entries)
-  const call = await connectOf(planning, planning.flags)
-  const existing = await fetchConnectors(call, planning.cluster)
+  const call = await openWorker(planning, planning.cluster)
+  const existing = await fetchConnectors(call)
 
   const steps: Step[] = []
   for (const one of wanted)
     try {
-      steps.push(...(await planConnector(call, one, existing.get(one.name))))
+      steps.push(...(await planConnector(call, one, existing.get(one.name)?.info.config)))
     } catch (error) {
       if (!(error instanceof ConnectError && (error.status === 400 || error.status === 404))) throw error
       one.source.reportError(error)
@@ -179,16 +194,18 @@ async function planConnectors(entries: FileValue, planning: Planning): Promise<S
 }
 
 async function exportConnectors(cluster: Cluster, exporting: Exporting): Promise<object[]> {
-  const call = await connectOf(exporting, exporting.flags)
+  const call = await openWorker(exporting, cluster)
   const entries: object[] = []
-  for (const [name, { name: _, ...stored }] of await fetchConnectors(call, cluster)) {
-    const config = (await fetchSecrets(call, stored)).hideAll(stored)
+  for (const [name, { info, status }] of await fetchConnectors(call)) {
+    const { name: _, ...stored } = info.config
+    const config = (await fetchSecrets(call, stored, isLikelySecret)).hideAll(stored)
     if (Object.values(config).some((value) => value.includes(HIDDEN)))
       warn(
         exporting.terminal,
         `connector ${name} has a secret, which is exported as ${HIDDEN}; ${PLACEHOLDER_ADVICE}`,
       )
-    entries.push({ name, config })
+    const initialState = IDLE_STATES.find((state) => state === status?.connector.state.toLowerCase())
+    entries.push({ name, ...(initialState && { initialState }), config })
   }
   return entries
 }

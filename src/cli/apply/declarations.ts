@@ -47,6 +47,7 @@ function readDocument(root: FileValue): Contribution[] {
 export function readDeclarations(
   files: readonly ClusterFile[],
   flags: ApplyFlags,
+  onWarning: (message: string) => void,
 ): Map<SectionName, Declaration> {
   const strimzi = new StrimziReader(flags.secretsDir)
   const contributions = files.flatMap(({ roots, hasExplicitEnd }) => {
@@ -71,5 +72,13 @@ export function readDeclarations(
     if (entries !== undefined)
       declarations.set(name, { entries, users: users.length === parts.length ? new Set(users) : null })
   }
+
+  // In Strimzi, removing the block revokes the user's rights.
+  const prunesAllAcls = declarations.get('acls')?.users === null
+  if (flags.prune && !prunesAllAcls)
+    for (const user of strimzi.usersWithoutAuthorization)
+      onWarning(
+        `KafkaUser ${user} has no authorization, so its ACLs are kept; to delete them, write "authorization: { type: simple, acls: [] }"`,
+      )
   return declarations
 }

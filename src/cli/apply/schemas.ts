@@ -5,11 +5,11 @@ import type { RegistryClient } from '../../serde/registry/client.ts'
 import { RegistryError } from '../../serde/registry/errors.ts'
 import type { NewSchema, SubjectVersion } from '../../serde/registry/types.ts'
 import { warn } from '../output.ts'
-import { registryOf } from '../schema/registry-flags.ts'
 import type { FileValue } from './file-value.ts'
 import { checkNewName } from './file-value.ts'
 import { readSchemas, type WantedSchema } from './schema-entries.ts'
 import type { Change, Exporting, Planning, Section, Step } from './section.ts'
+import { openRegistry } from './services.ts'
 
 /** For TOPIC-key, TOPIC-value and TOPIC-RECORD, in any context. Empty for other subjects. */
 function topicOf(subject: string): string {
@@ -156,7 +156,7 @@ async function planDeletions(
 
 async function planSchemas(entries: FileValue, planning: Planning): Promise<Step[]> {
   const wanted = await readSchemas(planning.terminal, entries)
-  const registry = await registryOf(planning, planning.flags)
+  const registry = await openRegistry(planning, planning.cluster)
   // A wrong address or login fails here, and not once for each entry.
   const existing = await registry.listSubjects()
   const planner = new SubjectPlanner(registry, planning)
@@ -176,8 +176,8 @@ async function planSchemas(entries: FileValue, planning: Planning): Promise<Step
     : steps
 }
 
-async function exportSchemas(_cluster: Cluster, exporting: Exporting): Promise<object[]> {
-  const registry = await registryOf(exporting, exporting.flags)
+async function exportSchemas(cluster: Cluster, exporting: Exporting): Promise<object[]> {
+  const registry = await openRegistry(exporting, cluster)
   const latest = new Map<string, SubjectVersion>()
   for (const subject of (await registry.listSubjects()).filter(isManaged).sort())
     latest.set(subject, await registry.getVersion(subject))

@@ -124,6 +124,7 @@ function usesCertificate(authentication: FileValue): boolean {
 }
 
 export class StrimziReader {
+  readonly usersWithoutAuthorization: string[] = []
   readonly #secretsDirectory: string
   readonly #checkUnique = duplicateGuard()
   /** The first `strimzi.io/cluster` label. */
@@ -183,6 +184,7 @@ export class StrimziReader {
     const hasCertificate = authentication !== undefined && usesCertificate(authentication)
     const user = hasCertificate ? `CN=${name.name()}` : name.name()
     this.#checkUnique(user, name, `user ${user} is listed twice`)
+    if (authorization === undefined) this.usersWithoutAuthorization.push(user)
 
     const part = (
       section: SectionName,

@@ -67,12 +67,24 @@ function readInto(
   })
 }
 
-function addRoutes(context: RouteContext, isModeMutable: boolean): void {
+function addRoutes(context: RouteContext, { admin }: Client, isModeMutable: boolean): void {
   const general = context.routes.requiring('login')
   general.add(
     'GET /',
     { id: 'ping', summary: 'Check that the registry responds', response: s.object({}) },
     () => ({}),
+  )
+  const clusters = s.object({ 'kafka-cluster': s.nullable(s.string) })
+  general.add(
+    'GET /v1/metadata/id',
+    {
+      id: 'getIds',
+      summary: 'Get the id of the cluster that stores the schemas',
+      response: s.object({ scope: s.object({ path: s.array(s.string), clusters }) }),
+    },
+    async () => ({
+      scope: { path: [], clusters: { 'kafka-cluster': (await admin.describeCluster()).clusterId } },
+    }),
   )
   // Confluent's serializers look a topic's subject up here, and fall back to the subject name strategy.
   general.add(
@@ -139,7 +151,7 @@ export function startRegistry(context: ServiceContext): Promise<RunningService> 
       parser: new RegistryParser(state),
       yieldToRequests: () => pause(clock, 0),
     }
-    addRoutes(routeContext(server.app, view, store), options.isModeMutable)
+    addRoutes(routeContext(server.app, view, store), client, options.isModeMutable)
     new Gauge({
       name: 'sluice_registry_leader',
       help: '1 if this instance is the leader.',

@@ -2,6 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { afterAll, describe, expect, it } from 'vitest'
 import { stringify } from 'yaml'
+import { openRegistry, openWorker } from '../../../src/cli/apply/services.ts'
 import { runProgram } from '../../../src/cli/program.ts'
 import { createNodeClientWorld } from '../../../src/client/node-world.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
@@ -29,11 +30,12 @@ afterAll(async () => {
   directory.remove()
 })
 
-async function sluice(words: string, files = {}, http = nodeHttpClient) {
+async function sluice(words: string, files = {}, http = nodeHttpClient, variables = {}) {
   const environment = {
     SLUICE_BOOTSTRAP: cluster.bootstrap.join(),
     SLUICE_REGISTRY: cluster.registryUrl,
     SLUICE_CONNECT: worker.url,
+    ...variables,
   }
   const { terminal, result } = capturingTerminal(words, environment, fileTree(files))
   await runProgram({ terminal, world: { ...createNodeClientWorld(), http } })
@@ -133,6 +135,38 @@ describe('schemas', () => {
   })
 })
 
+describe("another cluster's services", () => {
+  it.each([openRegistry, openWorker])(
+    'are not called at the default address if a variable names remote brokers',
+    async (open) => {
+      const { terminal } = capturingTerminal('', { SLUICE_BOOTSTRAP: 'kafka.invalid:9092' })
+      await expect(open({ terminal, flags: {}, world: { http: {} } }, null)).rejects.toThrow(
+        'may not be theirs',
+      )
+    },
+  )
+
+  it.each([
+    ['', 'x', 200, 1, /belongs to the cluster x.*--registry URL/],
+    ['http://shared.invalid', 'x', 200, 0, /^Warning: the registry belongs/],
+    ['', '', 200, 0, /^$/],
+    ['', 'x', 404, 0, /^$/],
+  ])('registry "%s" with the id prefix "%s" and status %i', async (url, prefix, status, exitCode, errors) => {
+    const request = async (sent) => {
+      const response = await nodeHttpClient.request({
+        ...sent,
+        url: sent.url.replace(/^http:..[^/]+/, cluster.registryUrl),
+      })
+      if (!sent.url.endsWith('/metadata/id')) return response
+      return { ...response, status, body: response.body.replace(/(?<=kafka-cluster":")/, prefix) }
+    }
+    expect(await sluice('export schemas', {}, { request }, { SLUICE_REGISTRY: url })).toMatchObject({
+      exitCode,
+      errors: expect.stringMatching(errors),
+    })
+  })
+})
+
 describe('connectors', () => {
   const config = {
     'connector.class': 'FileStreamSink',
@@ -197,6 +231,42 @@ describe('connectors', () => {
       refusal('when an address changes'),
     )
   })
+
+  it('neither prints nor exports a likely secret, and keeps it', async () => {
+    const likely = {
+      '_private.key': 'hunter2',
+      _headers: 'Accept:text/plain,X-Api-Key: hunter2',
+      _url: 'https://api.invalid/?token=hunter2',
+      _login: 'Bearer hunter2',
+    }
+    const visible = {
+      '_primary.key': 'id',
+      _db: `jdbc:postgresql://db/a?password=\${file:${directory.path}/secrets:token}`,
+    }
+    expect(rowsOf(await apply(sink({ ...likely, ...visible })))).toContain(
+      'update connector sink: _url is set',
+    )
+    const exported = JSON.parse((await sluice('export connectors -o json')).output).connectors[0].config
+    expect(exported).toMatchObject(visible)
+
+    expect(rowsOf(await apply(sink({ ...exported, _note: 'y' })))).toEqual(['update connector sink: _note=y'])
+    expect((await callWorker('GET /connectors/sink/config')).body).toMatchObject(likely)
+  })
+
+  it.each(['paused', 'stopped'])(
+    'creates and exports a connector that is %s, and never resumes it',
+    async (initialState) => {
+      const idle = { name: initialState, initialState, config }
+      const fetchExport = async () =>
+        JSON.parse((await sluice('export connectors -o json')).output).connectors
+      expect(rowsOf(await apply({ connectors: [idle] }))[0]).toContain(`FileStreamSink, ${initialState}`)
+      await expect.poll(fetchExport, { timeout: 30_000 }).toContainEqual(idle)
+
+      expect(rowsOf(await apply({ connectors: [{ ...idle, initialState: 'running' }] }))).toEqual([])
+      expect((await apply({ connectors: [{ ...idle, config: { ...config, _note: 'x' } }] })).exitCode).toBe(0)
+      await callWorker(`DELETE /connectors/${initialState}`)
+    },
+  )
 
   it("refuses another cluster's worker", async () => {
     expect(await apply(sink(), '--execute', rewriting(/(?<=kafka_cluster_id":")/, 'x'))).toMatchObject(

@@ -90,6 +90,16 @@ it.each([
   )
 })
 
+it.each([
+  [true, user(''), '--prune'],
+  [false, user(''), '--dry-run'],
+  [false, user(acls()), '--prune'],
+  [false, `${user('')}acls: []\n...`, '--prune'],
+])('warns that a user without authorization keeps its ACLs: %s', async (warns, file, flag) => {
+  const { errors } = await applyIn(world, file, flag)
+  expect(errors.includes('KafkaUser a has no authorization')).toBe(warns)
+})
+
 it('says that it keeps the other users', async () => {
   const result = await sluiceIn(world, 'apply -f - -o json --prune', streamOf(user(SCRAM)), {}, () =>
     Buffer.from('x'),

@@ -44,7 +44,7 @@ const SELECT = { ksql: 'SELECT * FROM `$` LIMIT 1;' }
 
 const registry = [
   [/^GET \/(schemas\/types|config|mode|contexts)?$/, []],
-  [/^GET \/associations/, []],
+  [/^GET \/(associations|v1\/metadata\/id)/, []],
   [/^GET \/(subjects|schemas)$/, [READ], { lists: '$-value' }],
   [/^(PUT|DELETE) \/config$/, ALTER, { input: { compatibility: 'BACKWARD' } }],
   [/^(PUT|DELETE) \/mode/, ALTER, { input: { mode: 'READWRITE' } }],
