@@ -9,7 +9,7 @@ import { alterPartitionReassignments } from '../../src/protocol/messages/alter-p
 import { createTopics } from '../../src/protocol/messages/create-topics.ts'
 import { describeQuorum } from '../../src/protocol/messages/describe-quorum.ts'
 import { metadata } from '../../src/protocol/messages/metadata.ts'
-import { measureFailover } from '../faults/failover.ts'
+import { measureFailover } from '../faults/scenarios/failover.ts'
 import { until } from '../faults/support/script.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
 import { kafkaOf, readTopic } from './support/kafkajs-client.ts'

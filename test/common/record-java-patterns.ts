@@ -15,7 +15,7 @@ const [seed = 1, count = 3_000] = process.argv.slice(2).map(Number)
 const lineOf = (words: string[]) => words.map(encodeURIComponent).join('\t')
 
 function withJavaResults(cases: string[][]): string[][] {
-  const oracle = join(import.meta.dirname, '../interop/java/PatternOracle.java')
+  const oracle = join(import.meta.dirname, '../interop/support/java/PatternOracle.java')
   const input = cases.map(lineOf).join('\n')
   const results = execFileSync('java', [oracle], { input, encoding: 'utf8', maxBuffer: 2 ** 30 }).split('\n')
   return cases.map((words, index) => [...words, decodeURIComponent(results[index])])

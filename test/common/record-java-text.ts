@@ -2,7 +2,7 @@
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { java } from '../interop/programs.ts'
+import { java } from '../interop/support/programs.ts'
 
 const TIMES = ['2024-02-29T00:05:09.007Z', '2001-12-30T12:59:00.450Z', '1979-07-06T23:00:59.999Z']
 const QUOTES = "'at' HH 'o''clock' '' (.*)"

@@ -1,6 +1,6 @@
 /** A short run of the flipped bits script. */
 import { expect, test } from 'vitest'
-import { flipBits } from './flipped-bits.ts'
+import { flipBits } from './scenarios/flipped-bits.ts'
 
 test('kafkajs reads every record unchanged, and the replicas repair each other', {
   timeout: 120_000,

@@ -3,7 +3,7 @@
  * disk.
  */
 import { expect, it } from 'vitest'
-import { runFullDisk } from './full-disk.ts'
+import { runFullDisk } from './scenarios/full-disk.ts'
 
 it('rejects writes on a full disk, loses nothing, and resumes when space is freed', async () => {
   const report = await runFullDisk('limit')

@@ -3,8 +3,8 @@
  * times.
  */
 import { expect, it } from 'vitest'
-import { runHostile } from './hostile.ts'
-import { KINDS } from './hostile-load.ts'
+import { runHostile } from './scenarios/hostile.ts'
+import { KINDS } from './support/hostile-load.ts'
 
 // Other tests share the CPU, so this limit shows only that the normal client is not starved.
 const P99_FACTOR_MAX = 30

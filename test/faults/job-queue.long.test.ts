@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { IS_FULL } from '../support/counts.ts'
-import { runJobQueue } from './job-queue.ts'
+import { runJobQueue } from './scenarios/job-queue.ts'
 
 test('workers on one partition finish every job while they and its leader are killed', async () => {
   expect(

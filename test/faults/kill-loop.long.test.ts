@@ -1,6 +1,6 @@
 /** A few rounds of the kill loop. The `kill-loop.ts` script runs two hundred. */
 import { expect, it } from 'vitest'
-import { runKillLoop } from './kill-loop.ts'
+import { runKillLoop } from './scenarios/kill-loop.ts'
 
 const ROUNDS = 4
 

@@ -3,7 +3,7 @@ import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 
-const SCRIPT = join(import.meta.dirname, 'leader-moves.ts')
+const SCRIPT = join(import.meta.dirname, 'scenarios/leader-moves.ts')
 /** Few enough to leave a core to the other tests. */
 const PRODUCERS = '^(keys|idempotent|transactional|wakes-.*)$'
 

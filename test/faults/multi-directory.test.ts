@@ -3,7 +3,7 @@
  * instead.
  */
 import { expect, it } from 'vitest'
-import { runMultiDirectory } from './multi-directory.ts'
+import { runMultiDirectory } from './scenarios/multi-directory.ts'
 
 it('serves the remaining log directory after one fails, and both after a restart', async () => {
   const report = await runMultiDirectory('rename')

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { DEFAULTS, runSickNodes } from './sick-nodes.ts'
+import { DEFAULTS, runSickNodes } from './scenarios/sick-nodes.ts'
 
 it('kafkajs sends a file through a full disk, hanging syncs and three full disks', async () => {
   const { isIntact } = await runSickNodes(DEFAULTS)

@@ -11,7 +11,7 @@ import { freePort } from '../cluster/support/free-port.ts'
 import { hasPrerequisite } from '../support/prerequisites.ts'
 
 const run = promisify(execFile)
-const POM = resolve(import.meta.dirname, '../interop/java/pom.xml')
+const POM = resolve(import.meta.dirname, '../interop/support/java/pom.xml')
 const LIBS = join(tmpdir(), 'sluice-interop/kafka')
 
 export const hasMaven = hasPrerequisite('Maven', spawnSync('mvn', ['--version']).status === 0)

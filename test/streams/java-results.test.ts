@@ -1,12 +1,12 @@
 /**
- * Replays what Kafka Streams 4.3.1 emitted for generated topologies. `node test/interop/streams/record.ts` records them.
+ * Replays what Kafka Streams 4.3.1 emitted for generated topologies. `node test/interop/scenarios/streams-record.ts` records them.
  *
  * A case has its steps, and then a line per input: `SOURCE KEY VALUE TIME > NODE:KEY=VALUE@TIME ...`.
  */
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { OPERATORS } from '../interop/streams/cases.ts'
-import { runCase } from '../interop/streams/run-case.ts'
+import { OPERATORS } from '../interop/support/streams/cases.ts'
+import { runCase } from '../interop/support/streams/run-case.ts'
 
 const cases = readFileSync(new URL('java-results.txt', import.meta.url), 'utf8')
   .trim()

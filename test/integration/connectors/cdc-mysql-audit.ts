@@ -2,7 +2,7 @@
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { testSource } from '../../../src/services/connect/api/index.ts'
 import { jdbcSource } from '../../../src/services/connect/connectors/jdbc/source/connector.ts'
-import { hasSnapshot, startTask, takeUntil } from '../../interop/cdc-mysql/comparison.ts'
+import { hasSnapshot, startTask, takeUntil } from '../../interop/support/cdc-mysql/comparison.ts'
 import { binlogConfig } from './cdc-mysql-support.ts'
 import { captured, changesOf, range, statusOf, validate } from './cdc-mysql-tasks.ts'
 import { PASSWORD } from './servers.ts'

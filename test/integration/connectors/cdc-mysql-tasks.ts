@@ -2,7 +2,7 @@
 import { expect } from 'vitest'
 import { createNodeClock } from '../../../src/runtime/node/clock.ts'
 import { parseConfig } from '../../../src/services/connect/api/index.ts'
-import { CONNECTORS, startTask } from '../../interop/cdc-mysql/comparison.ts'
+import { CONNECTORS, startTask } from '../../interop/support/cdc-mysql/comparison.ts'
 import { binlogConfig } from './cdc-mysql-support.ts'
 
 export const changesOf = (records) =>

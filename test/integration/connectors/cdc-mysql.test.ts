@@ -1,6 +1,6 @@
 /** Change data capture on real servers: the guards of MySQL and MariaDB, and a short run with kills for each database. */
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
-import { hasSnapshot, startTask, takeUntil } from '../../interop/cdc-mysql/comparison.ts'
+import { hasSnapshot, startTask, takeUntil } from '../../interop/support/cdc-mysql/comparison.ts'
 import { runCaptureKills } from './cdc-kills.ts'
 import { describeAudit } from './cdc-mysql-audit.ts'
 import { describeHistory } from './cdc-mysql-history.ts'

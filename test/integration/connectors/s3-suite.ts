@@ -1,4 +1,4 @@
-/** The S3 sink against a real store, and against the fake that the quick tests use. `test/interop/s3-files.ts` has other tools read its Avro and Parquet files. */
+/** The S3 sink against a real store, and against the fake that the quick tests use. `test/interop/scenarios/sinks.ts` has other tools read its Avro and Parquet files. */
 
 import { randomBytes } from 'node:crypto'
 import { gunzipSync } from 'node:zlib'

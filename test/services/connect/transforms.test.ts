@@ -1,11 +1,16 @@
-/** Replays what Kafka's converters, transforms and predicates returned. `node test/interop/connect/transforms.ts --record` records it. */
+/** Replays what Kafka's converters, transforms and predicates returned. `node test/interop/scenarios/transforms.ts --record` records it. */
 
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { schemas } from '../../../src/services/connect/api/index.ts'
 import { cached } from '../../../src/services/connect/converters/values.ts'
 import { Plugins } from '../../../src/services/connect/plugins/plugins.ts'
-import { JAVA, printSnapshot, resultsInSluice, SNAPSHOT } from '../../interop/connect/transform-results.ts'
+import {
+  JAVA,
+  printSnapshot,
+  resultsInSluice,
+  SNAPSHOT,
+} from '../../interop/support/connect/transform-results.ts'
 
 it("returns Java's values and refuses what Java refuses, apart from the known differences", async () => {
   const recorded = readFileSync(SNAPSHOT, 'utf8').replace(new RegExp(`${JAVA}.*`, 'g'), '')

@@ -8,7 +8,7 @@ import { mysqlConfig } from '../../../../src/services/connect/connectors/cdc/mys
 import { classify } from '../../../../src/services/connect/connectors/cdc/mysql/statements.ts'
 import { Plugins } from '../../../../src/services/connect/plugins/plugins.ts'
 import { startRegistry } from '../../../../src/services/registry/registry.ts'
-import { CONFIGS } from '../../../interop/cdc-mysql/cases.ts'
+import { CONFIGS } from '../../../interop/support/cdc-mysql/cases.ts'
 import {
   comparable,
   configOf,
@@ -20,8 +20,8 @@ import {
   startTask,
   takeUntil,
   toWire,
-} from '../../../interop/cdc-mysql/comparison.ts'
-import { play } from '../../../interop/cdc-mysql/tape.ts'
+} from '../../../interop/support/cdc-mysql/comparison.ts'
+import { play } from '../../../interop/support/cdc-mysql/tape.ts'
 import { startVirtual } from '../../virtual.ts'
 
 const recorded = JSON.parse(String(gunzipSync(readFileSync(RECORDING))))

@@ -7,8 +7,8 @@ import {
   statusOf,
   validate,
 } from '../../../../integration/connectors/cdc-mysql-tasks.ts'
-import { startTask } from '../../../../interop/cdc-mysql/comparison.ts'
-import { intercept } from '../../../../interop/cdc-mysql/tape.ts'
+import { startTask } from '../../../../interop/support/cdc-mysql/comparison.ts'
+import { intercept } from '../../../../interop/support/cdc-mysql/tape.ts'
 import { TestClock } from '../../test-clock.ts'
 import { ScriptedServer } from './scripted-server.ts'
 

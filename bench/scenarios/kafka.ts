@@ -1,0 +1,65 @@
+/**
+ * `npm run bench:kafka`: Sluice and Apache Kafka take the same loads in turns. Needs Linux, Java and Maven.
+ *
+ * - Words select the scenarios that have a row whose name contains one of them.
+ * - `--rounds N` (3) follow one unmeasured turn of each scenario.
+ * - `--warm-up SECONDS` (60) of load precede them, and twice that on three nodes.
+ * - `--baseline FILE` compares with the `bin/sluice.js` of another build instead of Kafka.
+ * - `--chart FILE` writes the ratios as SVG.
+ */
+import { writeFileSync } from 'node:fs'
+import { parseArgs } from 'node:util'
+import { awaitQuiet, type Cluster, KAFKA, SLUICE, startCluster } from '../support/kafka/cluster.ts'
+import { measureFloor } from '../support/kafka/floor.ts'
+import { chart, type Result, tableHead, tableRow } from '../support/kafka/report.ts'
+import { type Scenario, scenarios, warmUp } from '../support/kafka/scenarios.ts'
+
+const { values: options, positionals: words } = parseArgs({
+  allowPositionals: true,
+  options: {
+    rounds: { type: 'string', default: '3' },
+    'warm-up': { type: 'string', default: '60' },
+    baseline: { type: 'string' },
+    chart: { type: 'string' },
+  },
+})
+const [rounds, warmUpSeconds] = [Number(options.rounds), Number(options['warm-up'])]
+if (!(Number.isInteger(rounds) && rounds > 0)) throw new Error('--rounds takes a positive integer')
+if (!(warmUpSeconds >= 0)) throw new Error('--warm-up takes a number of seconds')
+const selected = scenarios.filter(
+  ({ rows }) => words.length === 0 || rows.some(({ name }) => words.some((word) => name.includes(word))),
+)
+if (selected.length === 0) throw new Error(`No row contains ${words.join(' or ')}`)
+const peer = options.baseline === undefined ? KAFKA : { name: 'Baseline', program: options.baseline }
+// Exiting runs the handlers that stop the brokers.
+for (const signal of ['SIGINT', 'SIGTERM']) process.on(signal, () => process.exit(1))
+
+async function measure(scenario: Scenario, clusters: readonly Cluster[]): Promise<Result[]> {
+  const results: Result[] = scenario.rows.map((row) => ({ ...row, samples: [[], []], floors: [] }))
+  for (const cluster of clusters) await scenario.turn(cluster, true)
+  for (let round = 0; round < rounds; round++) {
+    for (const cluster of round % 2 === 0 ? clusters : clusters.toReversed()) {
+      await awaitQuiet(clusters)
+      for (const [index, value] of (await scenario.turn(cluster, false)).entries())
+        results[index].samples[clusters.indexOf(cluster)].push(value)
+    }
+    for (const { floorGigabytes, floors } of results)
+      if (floorGigabytes !== undefined) floors.push(await measureFloor(floorGigabytes))
+  }
+  return results
+}
+
+const all: Result[] = []
+console.log(tableHead([SLUICE, peer]))
+for (const [nodes, group] of Map.groupBy(selected, (scenario) => scenario.nodes)) {
+  const hasTls = nodes === 1
+  const clusters = [await startCluster(SLUICE, nodes, hasTls), await startCluster(peer, nodes, hasTls)]
+  for (const cluster of clusters) await warmUp(cluster, warmUpSeconds * (nodes === 1 ? 1_000 : 2_000))
+  for (const scenario of group)
+    for (const result of await measure(scenario, clusters)) {
+      all.push(result)
+      console.log(tableRow(result))
+    }
+  for (const cluster of clusters) await cluster.close()
+}
+if (options.chart !== undefined) writeFileSync(options.chart, chart(all))

@@ -1,0 +1,164 @@
+/** Starts one or three nodes of Sluice or Apache Kafka with the same configs. Linux only. */
+import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { metadata } from '../../../src/protocol/messages/metadata.ts'
+import { createAuthority, issueCertificate } from '../../../src/security/tls/certificates.ts'
+import { freePort } from '../../../test/cluster/support/free-port.ts'
+import { kafkaClassPath } from '../../../test/integration/client-kafka.ts'
+import { megabytes } from '../process-usage.ts'
+import { cpuSecondsOf, cpuTimesOf } from '../servers.ts'
+import { type Endpoint, Link } from './link.ts'
+
+export interface Product {
+  readonly name: string
+  /** The entry point of a build of Sluice. Null for Kafka. */
+  readonly program: string | null
+}
+
+export interface Cluster {
+  readonly product: Product
+  /** The plaintext listeners. Node ids start at 1. */
+  readonly nodes: readonly Endpoint[]
+  /** Node 1's TLS listener, if one was requested. */
+  readonly tls: Endpoint
+  /** From starting the processes until every node listed all brokers. */
+  readonly startMs: number
+  /** Summed over the nodes. */
+  cpuSeconds(): number
+  userSeconds(): number
+  residentMegabytes(): number
+  /** Shuts the nodes down gracefully. */
+  stop(): Promise<void>
+  /** Kills the nodes, and removes their data. */
+  close(): Promise<void>
+}
+
+const CLUSTER_ID = 'AAAAAAAAQACAAAAAAAAAAQ'
+export const SLUICE: Product = {
+  name: 'Sluice',
+  program: resolve(import.meta.dirname, '../../../bin/sluice.js'),
+}
+export const KAFKA: Product = { name: 'Kafka', program: null }
+/** The defaults of kafka-server-start.sh. */
+const JVM = [
+  ...['-Xmx1G', '-Xms1G', '-server', '-XX:+UseG1GC', '-XX:MaxGCPauseMillis=20'],
+  ...['-XX:InitiatingHeapOccupancyPercent=35', '-XX:+ExplicitGCInvokesConcurrent', '-XX:MaxInlineLevel=15'],
+]
+
+const QUIET = { windowMs: 500, coresPerNode: 0.05, waitMsMax: 10_000 }
+
+interface Ports {
+  readonly plain: number
+  readonly tls: number
+  readonly controller: number
+}
+
+function propertiesOf(
+  product: Product,
+  id: number,
+  ports: readonly Ports[],
+  directory: string,
+  hasTls: boolean,
+): string {
+  const own = ports[id - 1]
+  const listeners = [`PLAINTEXT://127.0.0.1:${own.plain}`, ...(hasTls ? [`SSL://127.0.0.1:${own.tls}`] : [])]
+  const quorum = {
+    listeners: `${listeners},CONTROLLER://127.0.0.1:${own.controller}`,
+    'controller.listener.names': 'CONTROLLER',
+    'controller.quorum.voters': ports.map(({ controller }, index) => `${index + 1}@127.0.0.1:${controller}`),
+  }
+  const properties = {
+    'process.roles': 'broker,controller',
+    'node.id': id,
+    // A single Sluice node needs no controller listener.
+    ...(product.program !== null && ports.length === 1 ? { listeners } : quorum),
+    'advertised.listeners': listeners,
+    'listener.security.protocol.map': 'PLAINTEXT:PLAINTEXT,SSL:SSL,CONTROLLER:PLAINTEXT',
+    'log.dirs': join(directory, `data-${id}`),
+    // A deleted topic must not be written back, or removed, during a later turn.
+    'log.segment.delete.delay.ms': 0,
+    ...(hasTls && { 'ssl.keystore.type': 'PEM', 'ssl.keystore.location': join(directory, 'node.pem') }),
+  }
+  return Object.entries(properties)
+    .map(([name, value]) => `${name}=${value}\n`)
+    .join('')
+}
+
+async function commandOf(product: Product, file: string): Promise<string[]> {
+  if (product.program !== null)
+    return [process.execPath, product.program, 'start', '--config', file, '--set', 'log.level=error']
+  const java = ['-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp', await kafkaClassPath()]
+  execFileSync('java', [...java, 'kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', file])
+  return ['java', ...JVM, ...java, 'kafka.Kafka', file]
+}
+
+async function awaitBrokers(endpoint: Endpoint, count: number, child: ChildProcess): Promise<void> {
+  for (; child.exitCode === null; await sleep(10)) {
+    const link = await Link.open(endpoint).catch(() => null)
+    const response = await link?.request(metadata, 12, { topics: [] }).finally(() => link.close())
+    if (response?.brokers.length === count) return
+  }
+  throw new Error(`The node on port ${endpoint.port} exited with code ${child.exitCode}`)
+}
+
+/** Waits until background work, mostly a JVM's compiler, would no longer take cores from the next turn. */
+export async function awaitQuiet(clusters: readonly Cluster[]): Promise<void> {
+  const cpuSeconds = (): number => clusters.reduce((sum, cluster) => sum + cluster.cpuSeconds(), 0)
+  const nodes = clusters.flatMap((cluster) => cluster.nodes).length
+  for (let waitedMs = 0; waitedMs < QUIET.waitMsMax; waitedMs += QUIET.windowMs) {
+    const before = cpuSeconds()
+    await sleep(QUIET.windowMs)
+    if ((cpuSeconds() - before) * 1_000 <= QUIET.windowMs * QUIET.coresPerNode * nodes) return
+  }
+}
+
+export async function startCluster(product: Product, count: number, hasTls = false): Promise<Cluster> {
+  const directory = mkdtempSync(join(tmpdir(), 'sluice-bench-'))
+  const authority = createAuthority({ name: 'bench', nowMs: Date.now() })
+  const node = issueCertificate(authority, { name: 'node', hosts: ['127.0.0.1'], nowMs: Date.now() })
+  writeFileSync(join(directory, 'node.pem'), node.key + node.certificate)
+  const ports: Ports[] = []
+  while (ports.length < count)
+    ports.push({ plain: await freePort(), tls: await freePort(), controller: await freePort() })
+  const commands: string[][] = []
+  for (let id = 1; id <= count; id++) {
+    const file = join(directory, `${id}.properties`)
+    writeFileSync(file, propertiesOf(product, id, ports, directory, hasTls))
+    commands.push(await commandOf(product, file))
+  }
+  const startedMs = performance.now()
+  const children = commands.map(([file, ...args]) =>
+    spawn(file, args, { stdio: ['ignore', 'ignore', 'inherit'] }),
+  )
+  const exits = children.map((child) => once(child, 'exit'))
+  const kill = (): void => {
+    for (const child of children) child.kill('SIGKILL')
+  }
+  const remove = (): void => rmSync(directory, { recursive: true, force: true, maxRetries: 5 })
+  process.on('exit', kill).on('exit', remove)
+  const nodes = ports.map(({ plain }) => ({ port: plain }))
+  await Promise.all(nodes.map((endpoint, index) => awaitBrokers(endpoint, count, children[index])))
+  return {
+    product,
+    nodes,
+    tls: { port: ports[0].tls, ca: authority.certificate },
+    startMs: performance.now() - startedMs,
+    cpuSeconds: () => children.reduce((sum, { pid }) => sum + cpuSecondsOf(pid), 0),
+    userSeconds: () => children.reduce((sum, { pid }) => sum + cpuTimesOf(pid).userSeconds, 0),
+    residentMegabytes: () => children.reduce((sum, child) => sum + megabytes({ child }, 'VmRSS'), 0),
+    async stop() {
+      for (const child of children) child.kill('SIGTERM')
+      await Promise.all(exits)
+    },
+    async close() {
+      process.off('exit', kill).off('exit', remove)
+      kill()
+      await Promise.all(exits)
+      remove()
+    },
+  }
+}

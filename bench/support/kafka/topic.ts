@@ -1,0 +1,76 @@
+/** The topic of one turn. Partition `p` is led by node `p % nodes + 1`, and has a replica on every node. */
+import { setTimeout as sleep } from 'node:timers/promises'
+import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
+import { deleteTopics } from '../../../src/protocol/messages/delete-topics.ts'
+import { listOffsets } from '../../../src/protocol/messages/list-offsets.ts'
+import type { Cluster } from './cluster.ts'
+import { check, type Endpoint, Link } from './link.ts'
+
+export type Durability = 'no sync' | 'sync' | 'default'
+
+const FLUSH_CONFIGS: Record<Durability, { name: string; value: string }[]> = {
+  'no sync': [{ name: 'flush.messages', value: '9223372036854775807' }],
+  sync: [{ name: 'flush.messages', value: '1' }],
+  default: [],
+}
+const TIMEOUT_MS = 300_000
+
+export interface Leader {
+  readonly endpoint: Endpoint
+  readonly partitions: readonly number[]
+}
+
+export interface Topic {
+  readonly name: string
+  readonly leaders: readonly Leader[]
+}
+
+let created = 0
+
+export async function withLink<Result>(
+  endpoint: Endpoint,
+  use: (link: Link) => Promise<Result>,
+): Promise<Result> {
+  const link = await Link.open(endpoint)
+  return await use(link).finally(() => link.close())
+}
+
+/** Resolves once every leader serves its partitions. */
+export async function createTopic({ nodes }: Cluster, count: number, durability: Durability): Promise<Topic> {
+  const name = `bench-${created++}`
+  const indexes = Array.from({ length: count }, (_, index) => index)
+  const assignments = indexes.map((partitionIndex) => ({
+    partitionIndex,
+    brokerIds: nodes.map((_, rank) => ((partitionIndex + rank) % nodes.length) + 1),
+  }))
+  const minIsr = { name: 'min.insync.replicas', value: String(Math.min(2, nodes.length)) }
+  const configs = [minIsr, ...FLUSH_CONFIGS[durability]]
+  const topics = [{ name, numPartitions: -1, replicationFactor: -1, assignments, configs }]
+  const response = await withLink(nodes[0], (link) =>
+    link.request(createTopics, 7, { topics, timeoutMs: TIMEOUT_MS }),
+  )
+  check(response.topics[0].errorCode, 'CreateTopics')
+  const leaders = nodes
+    .map((endpoint, rank) => ({ endpoint, partitions: indexes.filter((p) => p % nodes.length === rank) }))
+    .filter(({ partitions }) => partitions.length > 0)
+  for (const leader of leaders) while ((await endOffsets(name, leader)) === null) await sleep(50)
+  return { name, leaders }
+}
+
+/** The sum of the high watermarks, or null while the node does not serve a partition. */
+export async function endOffsets(name: string, { endpoint, partitions }: Leader): Promise<number | null> {
+  const topics = [
+    { name, partitions: partitions.map((partitionIndex) => ({ partitionIndex, timestamp: -1n })) },
+  ]
+  const response = await withLink(endpoint, (link) => link.request(listOffsets, 7, { replicaId: -1, topics }))
+  const found = response.topics[0].partitions
+  if (found.some(({ errorCode }) => errorCode !== 0)) return null
+  return found.reduce((sum, { offset }) => sum + Number(offset), 0)
+}
+
+export async function deleteTopic({ nodes }: Cluster, { name }: Topic): Promise<void> {
+  const { responses } = await withLink(nodes[0], (link) =>
+    link.request(deleteTopics, 5, { topicNames: [name], timeoutMs: TIMEOUT_MS }),
+  )
+  check(responses[0].errorCode, 'DeleteTopics')
+}

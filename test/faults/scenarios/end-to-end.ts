@@ -1,0 +1,100 @@
+/**
+ * Starts three nodes with default configs from a fresh clone of HEAD. kafkajs and @platformatic/kafka each send a file to an
+ * auto-created topic while every node is killed in turn and one loses its data. Consumer groups then read everything back.
+ *
+ *   npm run faults:end-to-end -- --mode compose --file FILE
+ *   npm run faults:end-to-end -- --mode nodes --file FILE [--port FIRST_PORT]
+ *
+ * `--acks all` overrides the default of @platformatic/kafka, acks=1, with which a killed leader can lose records.
+ */
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join, resolve } from 'node:path'
+import type { PartitionMetadata } from 'kafkajs'
+import { createKafka, kafkajsClient, platformaticClient } from '../support/end-to-end/clients.ts'
+import {
+  composeDeployment,
+  DEFAULT_PORT,
+  type Deployment,
+  nodesDeployment,
+} from '../support/end-to-end/deployments.ts'
+import { FileTransfer } from '../support/end-to-end/file-transfer.ts'
+import { conclude, numberArgument, textArgument, until, wordArgument } from '../support/script.ts'
+
+const NODES = [1, 2, 3]
+/** The file is sent in equal parts: one at the start, and one during each kill and each restart. */
+const PHASES = 1 + 2 * NODES.length
+const FILE_BYTES_MIN = 100_000
+const ISR_TIMEOUT_MS = 180_000
+
+function waitForFullIsr(brokers: string[], topics: string[]): Promise<PartitionMetadata[]> {
+  return until('every partition has three in-sync replicas', ISR_TIMEOUT_MS, async () => {
+    const admin = createKafka(brokers).admin()
+    await admin.connect()
+    const metadata = await admin.fetchTopicMetadata({ topics }).finally(() => admin.disconnect())
+    const partitions = metadata.topics.flatMap((topic) => topic.partitions)
+    return partitions.every(({ isr }) => isr.length === NODES.length) ? partitions : null
+  })
+}
+
+async function run(
+  deployment: Deployment,
+  brokers: string[],
+  file: Buffer,
+  acksAll: boolean,
+): Promise<string[]> {
+  await deployment.start()
+  const clients = [await kafkajsClient(brokers), platformaticClient(brokers, acksAll)]
+  const topics = clients.map(({ name }) => name)
+  const transfers = clients.map((client) => new FileTransfer(client, file))
+  let phase = 0
+  const sendDuring = async (event: string, action: Promise<void>): Promise<void> => {
+    const share = ++phase / PHASES
+    let isPending = true
+    const done = action.then(() => {
+      isPending = false
+    })
+    await Promise.all([done, ...transfers.map((transfer) => transfer.sendUpTo(share, () => isPending))])
+    console.log(`${event}; ${Math.round(share * 100)} % acknowledged after ${Math.round(process.uptime())} s`)
+  }
+  await sendDuring('started the cluster', Promise.resolve())
+  const [first] = await waitForFullIsr(brokers, topics)
+  if (first === undefined) throw new Error('no topic was created')
+  // A leader loses its data first, so that the later failovers depend on its rebuilt replicas.
+  for (const node of [first.leader, ...NODES.filter((id) => id !== first.leader)]) {
+    await sendDuring(`killed node ${node}`, deployment.kill(node))
+    const losesData = node === first.leader
+    if (losesData) await deployment.wipe(node)
+    await sendDuring(
+      `restarted node ${node}${losesData ? ' without its data' : ''}`,
+      deployment.restart(node),
+    )
+    await waitForFullIsr(brokers, topics)
+  }
+  return (await Promise.all(transfers.map((transfer) => transfer.verify()))).flat()
+}
+
+const mode = wordArgument('mode', ['compose', 'nodes'])
+const acksAll = wordArgument('acks', ['default', 'all']) === 'all'
+const path = textArgument('file')
+if (mode === null || !path)
+  throw new Error('usage: --mode compose|nodes --file FILE [--port FIRST_PORT] [--acks all]')
+const file = readFileSync(path)
+if (file.length < FILE_BYTES_MIN) throw new Error(`${path} must have at least ${FILE_BYTES_MIN} bytes`)
+const port = mode === 'nodes' ? numberArgument('port', DEFAULT_PORT) : DEFAULT_PORT
+
+const clone = mkdtempSync(join(tmpdir(), 'sluice-end-to-end-'))
+execFileSync('git', ['clone', '--quiet', resolve(import.meta.dirname, '../../..'), clone])
+const deployment = mode === 'compose' ? composeDeployment(clone) : nodesDeployment(clone, port)
+const aborted = new Promise<never>((_, reject) => {
+  for (const event of ['SIGINT', 'SIGTERM', 'uncaughtException']) process.on(event, reject)
+})
+const brokers = NODES.map((node) => `localhost:${port + node - 1}`)
+const violations = await Promise.race([run(deployment, brokers, file, acksAll), aborted]).catch(
+  (error: unknown) => [String(error)],
+)
+if (violations.length > 0) console.log(await deployment.logs())
+await deployment.remove()
+rmSync(clone, { recursive: true, force: true })
+conclude(violations, `both clients read back all ${file.length} bytes`)

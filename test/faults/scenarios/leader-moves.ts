@@ -1,0 +1,242 @@
+/**
+ * Restarts nodes and moves leaders under stock kafkajs producers, and counts their acknowledged records.
+ *
+ *   node test/faults/scenarios/leader-moves.ts [--restarts 100] [--moves 500] [--network direct|secure|proxy] [--forwarding off]
+ *                                    [--only REGEX]
+ *
+ * A move is a preferred election or a reassignment of three partitions. Halfway through the moves a fourth node joins, and
+ * the balancer fills it. At the end it is drained and stopped. `secure` is TLS with SASL and ACLs. `proxy` puts a proxy
+ * before each node that accepts connections even while its node is down, as Docker's does.
+ */
+import { execFile } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { connect, createServer } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { promisify } from 'node:util'
+import { Client } from '../../../src/client/index.ts'
+import { createAuthority, issueCertificate } from '../../../src/security/tls/certificates.ts'
+import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
+import { PROGRAM } from '../../cluster/support/broker-process.ts'
+import { freePort } from '../../cluster/support/free-port.ts'
+import { untilSettled } from '../support/leaders-of.ts'
+import { conclude, numberArgument, pause, textArgument, until, wordArgument } from '../support/script.ts'
+import { seededRandom } from '../support/seeded-random.ts'
+import { readBack, type SenderKind, StockSender } from '../support/stock-sender.ts'
+import { outcomeOf } from '../support/test-client.ts'
+
+const TOPIC = 'moved'
+const PARTITIONS = 12
+const STEP_MS_MAX = 120_000
+
+const KINDS: Record<string, SenderKind> = {
+  keys: { delivery: 'plain', keys: true, pauseMs: 20 },
+  'no-keys': { delivery: 'plain', keys: false },
+  concurrent: { delivery: 'plain', keys: false, concurrency: 20, pauseMs: 200 },
+  unawaited: { delivery: 'plain', keys: true, isUnawaited: true, pauseMs: 50, gzip: true },
+  'wakes-down': { delivery: 'plain', keys: false, wakes: 'down' },
+  'wakes-back': { delivery: 'plain', keys: true, wakes: 'back' },
+  idempotent: { delivery: 'idempotent', keys: true },
+  'idempotent-pausing': { delivery: 'idempotent', keys: false, pauseMs: 700 },
+  'idempotent-no-keys': { delivery: 'idempotent', keys: false, gzip: true },
+  'idempotent-concurrent': { delivery: 'idempotent', keys: false, concurrency: 20 },
+  'idempotent-one-partition': { delivery: 'idempotent', keys: true, concurrency: 5, partition: 0 },
+  'idempotent-unawaited': { delivery: 'idempotent', keys: true, isUnawaited: true, pauseMs: 200 },
+  'idempotent-wakes-down': { delivery: 'idempotent', keys: true, wakes: 'down' },
+  'idempotent-wakes-back': { delivery: 'idempotent', keys: false, wakes: 'back' },
+  transactional: { delivery: 'transactional', keys: false },
+  'transactional-pausing': { delivery: 'transactional', keys: false, pauseMs: 1_300 },
+  'transactional-concurrent': { delivery: 'transactional', keys: true, concurrency: 20 },
+}
+
+const restarts = numberArgument('restarts', 100)
+const moves = numberArgument('moves', 500)
+const network = wordArgument('network', ['direct', 'secure', 'proxy']) ?? 'direct'
+const only = new RegExp(textArgument('only') ?? '')
+const directory = mkdtempSync(join(tmpdir(), 'sluice-leader-moves-'))
+const authority = createAuthority({ name: 'test', nowMs: Date.now() })
+
+/** These get an error for a stored request when a node stops, as the kafkajs page of the manual explains. */
+function mayRepeat({ delivery, isUnawaited, keys, concurrency }: SenderKind): boolean {
+  if (delivery === 'plain' || isUnawaited) return true
+  return network === 'proxy' && delivery === 'idempotent' && (!keys || concurrency !== undefined)
+}
+
+function login(user: string): string {
+  return `org.apache.kafka.common.security.scram.ScramLoginModule required username="${user}" password="secret";`
+}
+
+function secureSettings(): Record<string, string> {
+  const { key, certificate } = issueCertificate(authority, {
+    name: 'node',
+    hosts: ['127.0.0.1'],
+    nowMs: Date.now(),
+  })
+  return {
+    'listener.security.protocol.map': 'PLAINTEXT:SASL_SSL,CONTROLLER:SSL',
+    'inter.broker.listener.name': 'PLAINTEXT',
+    'ssl.keystore.key': key,
+    'ssl.keystore.certificate.chain': certificate,
+    'ssl.truststore.certificates': authority.certificate,
+    'sasl.enabled.mechanisms': 'SCRAM-SHA-256',
+    'listener.name.plaintext.scram-sha-256.sasl.jaas.config': login('node'),
+    'sasl.scram.initial.users':
+      'SCRAM-SHA-256=[name=node,password=secret];SCRAM-SHA-256=[name=app,password=secret]',
+    'authorizer.class.name': 'org.apache.kafka.metadata.authorizer.StandardAuthorizer',
+    'super.users': 'User:node;User:CN=node',
+  }
+}
+
+function security(username: string) {
+  if (network !== 'secure') return {}
+  return {
+    ssl: { ca: authority.certificate },
+    sasl: { mechanism: 'scram-sha-256', username, password: 'secret' },
+  }
+}
+
+async function startProxy() {
+  const [port, inside, outside] = [await freePort(), await freePort(), await freePort()]
+  createServer({ allowHalfOpen: true, noDelay: true }, (client) => {
+    const broker = connect({ host: '127.0.0.1', port: outside, allowHalfOpen: true, noDelay: true })
+    client.on('error', () => broker.destroy()).pipe(broker)
+    broker.on('error', () => client.destroy()).pipe(client)
+  }).listen(port, '127.0.0.1')
+  const settings = {
+    listeners: `INSIDE://127.0.0.1:${inside},OUTSIDE://127.0.0.1:${outside}`,
+    'advertised.listeners': `INSIDE://127.0.0.1:${inside},OUTSIDE://127.0.0.1:${port}`,
+    'listener.security.protocol.map': 'INSIDE:PLAINTEXT,OUTSIDE:PLAINTEXT,CONTROLLER:PLAINTEXT',
+    'inter.broker.listener.name': 'INSIDE',
+  }
+  return { address: `127.0.0.1:${port}`, settings }
+}
+
+const proxies = network === 'proxy' ? await Promise.all([1, 2, 3].map(startProxy)) : []
+if (proxies.length > 0 && moves > 0) throw new Error('A proxy matters only in restarts. Pass --moves 0.')
+const cluster = await BrokerCluster.start({
+  settings: {
+    'leader.imbalance.check.interval.seconds': '1',
+    ...(network === 'secure' && secureSettings()),
+    ...(textArgument('forwarding') === 'off' && { 'produce.forwarding.enable': 'false' }),
+  },
+  settingsOf: (node) => proxies[node - 1]?.settings ?? {},
+})
+const bootstrap = proxies.map(({ address }) => address).join() || cluster.bootstrap
+const client = new Client({ bootstrap, ...security('node') })
+const { admin } = client
+const senders = Object.entries(KINDS)
+  .filter(([name]) => only.test(name))
+  .map(
+    ([name, kind]) =>
+      new StockSender(name, kind, TOPIC, { brokers: bootstrap.split(','), ...security('app') }),
+  )
+
+async function sluice(...words: string[]): Promise<void> {
+  const config = join(directory, 'client.properties')
+  writeFileSync(join(directory, 'ca.pem'), authority.certificate)
+  const properties = [
+    'security.protocol=SASL_SSL',
+    'sasl.mechanism=SCRAM-SHA-256',
+    `sasl.jaas.config=${login('node')}`,
+    'ssl.truststore.type=PEM',
+    `ssl.truststore.location=${join(directory, 'ca.pem')}`,
+  ]
+  writeFileSync(config, network === 'secure' ? properties.join('\n') : '')
+  await promisify(execFile)(process.execPath, [
+    PROGRAM,
+    ...words,
+    '--bootstrap',
+    bootstrap,
+    '--command-config',
+    config,
+  ])
+}
+
+async function wake(when: SenderKind['wakes']): Promise<void> {
+  await Promise.all(senders.filter(({ kind }) => kind.wakes === when).map((sender) => sender.wake()))
+}
+
+function spread(values: number[]): string {
+  const sorted = values.toSorted((a, b) => a - b).map(Math.round)
+  return `median ${sorted[sorted.length >> 1]} ms, longest ${sorted.at(-1)} ms`
+}
+
+async function restartNodes(): Promise<void> {
+  const stopsMs: number[] = []
+  for (let round = 0; round < restarts; round++) {
+    const node = 1 + (round % 3)
+    const startMs = performance.now()
+    await cluster.kill(node, 'SIGTERM')
+    stopsMs.push(performance.now() - startMs)
+    await wake('down')
+    await cluster.startNode(node)
+    await wake('back')
+    await untilSettled(admin, await admin.listTopics({ includeInternal: true }))
+  }
+  if (restarts > 0) console.log(`${restarts} shutdowns: ${spread(stopsMs)}`)
+}
+
+async function moveLeaders(count: number): Promise<void> {
+  const random = seededRandom(count)
+  const longestMs: number[] = []
+  for (let move = 0; move < count; move++) {
+    const startMs = performance.now()
+    const [{ partitions }] = await admin.describeTopics([TOPIC])
+    const first = Math.floor(random() * PARTITIONS)
+    const changes = [0, 1, 2].map((step) => {
+      const partition = (first + step) % PARTITIONS
+      const [leader, ...followers] = partitions[partition].replicas
+      const spare = cluster.runningNodes.find((node) => node !== leader && !followers.includes(node))
+      return {
+        topic: TOPIC,
+        partition,
+        replicas: [...followers.slice(0, 2), move % 2 === 0 ? (spare ?? leader) : leader],
+      }
+    })
+    await admin.alterReassignments(changes)
+    await until('Reassigned', STEP_MS_MAX, async () => (await admin.listReassignments()).length === 0 || null)
+    await Promise.all([untilSettled(admin, [TOPIC]), outcomeOf(admin.electLeaders(changes))])
+    await Promise.all([wake('back'), pause(100)])
+    const during = senders[0].timings.filter((send) => send.startMs + send.durationMs > startMs)
+    longestMs.push(Math.max(0, ...during.map(({ durationMs }) => durationMs)))
+  }
+  console.log(`${count} moves, the slowest send of "${senders[0].name}" in each: ${spread(longestMs)}`)
+}
+
+try {
+  await admin.createTopics([{ name: TOPIC, partitions: PARTITIONS, replicationFactor: 3 }])
+  if (network === 'secure')
+    await admin.createAcls(
+      ['topic', 'group', 'transactionalId'].map((resourceType) => ({
+        principal: 'User:app',
+        operation: 'ALL',
+        resourceType,
+        resourceName: '*',
+      })),
+    )
+  for (const sender of senders) await sender.start()
+
+  await restartNodes()
+  if (moves > 0) {
+    await moveLeaders(Math.ceil(moves / 2))
+    const added = await cluster.addNode()
+    await sluice('cluster', 'balance', '--release', TOPIC)
+    await sluice('cluster', 'balance', '--execute')
+    await sluice('cluster', 'balance', '--pause')
+    await moveLeaders(Math.floor(moves / 2))
+    await sluice('node', 'drain', String(added), '--execute')
+    await cluster.kill(added, 'SIGTERM')
+    await wake('down')
+  }
+
+  await Promise.all(senders.map((sender) => sender.stop()))
+  await readBack(client, TOPIC, senders)
+} finally {
+  await client.close()
+  await cluster.close()
+  rmSync(directory, { recursive: true })
+}
+
+console.table(Object.fromEntries(senders.map(({ name, result }) => [name, result])))
+const violations = senders.flatMap((sender) => sender.violations(mayRepeat(sender.kind)))
+conclude(violations, 'no acknowledged record was lost, and no send failed')

@@ -1,0 +1,78 @@
+/** Four clients share a classic group under load, and restart one by one with KIP-848, and then back. */
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { listAllGroups } from '../../../src/client/admin/groups.ts'
+import { kafkaOf } from '../../cluster/support/kafkajs-client.ts'
+import { pause, until } from '../../faults/support/script.ts'
+import { connectTo } from '../../faults/support/test-client.ts'
+import { franzGo, java, librdkafka } from './programs.ts'
+
+const TIMEOUT_MS = 120_000
+const PARTITIONS = 8
+
+/** Returns the violations. */
+export async function runMigration(bootstrap: string): Promise<string[]> {
+  const programs = {
+    java: java('Member', 'Client'),
+    librdkafka: librdkafka('librdkafka-member.py'),
+    'franz-go': franzGo('./member'),
+    platformatic: [process.execPath, join(import.meta.dirname, 'platformatic-member.ts')],
+  }
+  const topic = `migration-${Date.now()}`
+  const kafka = kafkaOf({ bootstrap })
+  const [admin, producer, client] = [kafka.admin(), kafka.producer(), connectTo(bootstrap, TIMEOUT_MS)]
+  await admin.createTopics({ topics: [{ topic, numPartitions: PARTITIONS }], waitForLeaders: false })
+  await producer.connect()
+  const members = new Map()
+  const seen: number[] = []
+  const violations: string[] = []
+  let sent = 0
+  const start = (name: string, protocol: string) => {
+    const [command, ...args] = programs[name]
+    const member = {
+      process: spawn(command, [...args, bootstrap, topic, protocol], { stdio: ['pipe', 'pipe', 'inherit'] }),
+      last: -1,
+    }
+    createInterface(member.process.stdout).on('line', (line) => {
+      seen.push(Number(line))
+      member.last = Number(line)
+    })
+    members.set(name, member)
+  }
+  const sendUntilAllConsume = async () => {
+    const since = sent
+    await until('every member consumes', TIMEOUT_MS, async () => {
+      const messages = Array.from({ length: PARTITIONS }, (_, partition) => ({
+        partition,
+        value: String(sent++),
+      }))
+      await producer.send({ topic, messages })
+      await pause(100)
+      return [...members.values()].every(({ last }) => last >= since) || null
+    })
+  }
+  try {
+    for (const name of Object.keys(programs)) start(name, 'classic')
+    await sendUntilAllConsume()
+    for (const protocol of ['consumer', 'classic']) {
+      for (const name of Object.keys(programs)) {
+        const { process: former } = members.get(name)
+        former.stdin.write('\n')
+        await once(former, 'close')
+        start(name, protocol)
+        await sendUntilAllConsume()
+      }
+      const { type } = (await listAllGroups(client)).find(({ groupId }) => groupId === topic)
+      console.log(`migration: all four consume with ${protocol}, and the group's type is ${type}`)
+      if (type !== protocol) violations.push(`the group did not become ${protocol}`)
+    }
+    await until('every record is consumed', TIMEOUT_MS, async () => new Set(seen).size >= sent || null)
+    console.log(`migration: ${sent} records sent, none lost, ${seen.length - sent} repeated`)
+  } finally {
+    for (const member of members.values()) member.process.kill('SIGKILL')
+    await Promise.all([admin.disconnect(), producer.disconnect(), client.close()])
+  }
+  return violations
+}
