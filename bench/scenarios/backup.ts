@@ -2,7 +2,7 @@
  * The cost of backups to a broker, the rate of a restore, the memory of both at two sizes, and what merging adds to the uploads
  * of slowly growing partitions. It needs the connectors' servers.
  *
- *   node bench/scenarios/backup.ts [--megabytes 100] [--seconds 15] [--store-dir /dev/shm] [cost] [size] [merging]
+ *   npm run bench -- backup [--megabytes 100] [--seconds 15] [--store-dir /dev/shm] [cost] [size] [merging]
  */
 import { execFile } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'

@@ -1,5 +1,5 @@
 /**
- * `npm run bench`: compares the broker with a minimal skeleton server, and measures startup, restart and
+ * `npm run bench -- broker`: compares the broker with a minimal skeleton server, and measures startup, restart and
  * memory.
  *
  * Compare ratios within one run, not figures from different machines.

@@ -3,7 +3,7 @@
  * a commit to a consumer. It also measures `verify`, and Sluice's memory for one large transaction and behind a stalled broker. It needs
  * Linux, Java, Maven and the servers of `.ci/connector-servers`.
  *
- *   npm run bench:cdc [-- postgres|mysql… --only stream,verify,debezium,memory]
+ *   npm run bench -- cdc [postgres|mysql… --only stream,verify,debezium,memory]
  */
 
 import { setTimeout as sleep } from 'node:timers/promises'

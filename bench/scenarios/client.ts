@@ -1,7 +1,7 @@
 /**
  * Records per CPU second of the client, for Sluice's and the other Node.js clients, against one broker.
  *
- *   npm run bench:client -- [--rdkafka DIRECTORY] [--records 1000000] [--rounds 3] [--only NAME]
+ *   npm run bench -- client [--rdkafka DIRECTORY] [--records 1000000] [--rounds 3] [--only NAME]
  *                           [--mode produce|consume|idle]
  *
  * `--rdkafka` is the directory of an installed node-rdkafka or @confluentinc/kafka-javascript. `--records` applies to

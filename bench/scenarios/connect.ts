@@ -2,7 +2,7 @@
  * Copies a file through a topic with JSON, on Sluice's worker and on Kafka's, and reports each worker's CPU and memory. Then it
  * watches the memory behind a stalled sink. It needs Linux, Java and Maven.
  *
- *   node bench/scenarios/connect.ts BOOTSTRAP [LINES]
+ *   npm run bench -- connect BOOTSTRAP [LINES]
  */
 import { mkdtempSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -14,7 +14,7 @@ import { eventually, spawnWorker } from '../../test/services/connect/support.ts'
 import { cpuSeconds, megabytes } from '../support/process-usage.ts'
 
 const [bootstrap, lineCount = '1000000'] = process.argv.slice(2)
-if (bootstrap === undefined) throw new Error('Usage: node bench/scenarios/connect.ts BOOTSTRAP [LINES]')
+if (bootstrap === undefined) throw new Error('Usage: npm run bench -- connect BOOTSTRAP [LINES]')
 const directory = mkdtempSync(join(tmpdir(), 'connect-bench-'))
 const input = join(directory, 'input')
 writeFileSync(

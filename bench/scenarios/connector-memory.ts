@@ -1,6 +1,6 @@
 /**
- * A worker's peak memory while the JDBC source copies a table and one ten times as large: `node bench/scenarios/connector-memory.ts [ROWS]`.
- * Needs Linux, a build and CONNECTOR_SERVERS.
+ * A worker's peak memory while the JDBC source copies a table and one ten times as large: `npm run bench -- connector-memory [ROWS]`.
+ * Needs Linux and CONNECTOR_SERVERS.
  */
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'

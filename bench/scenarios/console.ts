@@ -1,7 +1,7 @@
 /**
  * Measures the console on one broker: the first view, a filter, memory during a busy live tail, and a list of 10,000 topics.
  *
- *   npm run build && node bench/scenarios/console.ts
+ *   npm run bench -- console
  *
  * It needs Linux and Chromium. Times are the median of three.
  */

@@ -1,7 +1,7 @@
 /**
  * Measures the startup time and memory of `startCluster`.
  *
- *   npm run build && node bench/scenarios/embedded.ts [--starts 200] [--cold 20]
+ *   npm run bench -- embedded [--starts 200] [--cold 20]
  *
  * - Warm: consecutive starts in one process.
  * - Cold: one process per start, from the import until the cluster serves.

@@ -1,7 +1,7 @@
 /**
  * Measures how long ten KIP-848 members that start together need until each has its share of 30 partitions.
  *
- *   node bench/scenarios/group-settle.ts [--peer HOST:PORT]
+ *   npm run bench -- group-settle [--peer HOST:PORT]
  */
 import { Consumer } from '@platformatic/kafka'
 import { startBroker } from '../../test/cluster/support/broker-process.ts'

@@ -1,5 +1,5 @@
 /**
- * `npm run bench:kafka`: Sluice and Apache Kafka take the same loads in turns. Needs Linux, Java and Maven.
+ * `npm run bench -- kafka`: Sluice and Apache Kafka take the same loads in turns. Needs Linux, Java and Maven.
  *
  * - Words select the scenarios that have a row whose name contains one of them.
  * - `--rounds N` (3) follow one unmeasured turn of each scenario.

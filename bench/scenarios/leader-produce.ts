@@ -1,7 +1,7 @@
 /**
  * The leader's CPU time for a small Produce request that it does not forward, in this checkout and in release 0.2.0.
  *
- *   node bench/scenarios/leader-produce.ts
+ *   npm run bench -- leader-produce
  *
  * The cluster has two brokers, so that forwarding is on. The topic has one replica and no syncs, which leaves the request path.
  */

@@ -2,7 +2,7 @@
  * Copies topics between two clusters with `sluice mirror` and with MirrorMaker 2, and reports each one's CPU and memory. Both run
  * exactly once. It needs Linux, Java and Maven.
  *
- *   node bench/scenarios/mirror.ts SOURCE TARGET [RECORDS]
+ *   npm run bench -- mirror SOURCE TARGET [RECORDS]
  */
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -15,7 +15,7 @@ import { JVM_FLAGS, kafkaClasspath } from '../../test/interop/support/connect/ja
 import { cpuSeconds, megabytes } from '../support/process-usage.ts'
 
 const [from, to, recordCount = '1000000'] = process.argv.slice(2)
-if (to === undefined) throw new Error('Usage: node bench/scenarios/mirror.ts SOURCE TARGET [RECORDS]')
+if (to === undefined) throw new Error('Usage: npm run bench -- mirror SOURCE TARGET [RECORDS]')
 const PARTITIONS = 6
 const directory = mkdtempSync(join(tmpdir(), 'mirror-bench-'))
 const [source, target] = [new Client({ bootstrap: from }), new Client({ bootstrap: to })]

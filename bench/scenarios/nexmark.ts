@@ -2,7 +2,7 @@
  * NEXMark on `sluice/streams` and on Java's Kafka Streams, against one broker. Both run exactly once, on RocksDB, with one thread.
  * It fails if their results differ. It needs Linux, Java and Maven.
  *
- *   npm run bench:nexmark -- [--records 300000] [--rounds 3] [--queries q1,q3] [--engines sluice,java]
+ *   npm run bench -- nexmark [--records 300000] [--rounds 3] [--queries q1,q3] [--engines sluice,java]
  */
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'

@@ -1,7 +1,7 @@
 /**
  * Measures the Schema Registry: startup, idle memory, loading 100,000 schemas, and lookups by id beside a bare fastify route.
  *
- *   npm run build && node bench/scenarios/registry.ts
+ *   npm run bench -- registry
  *
  * Each figure is the median of three. Lookups are compared by the server's CPU time, which the load generator cannot limit.
  */

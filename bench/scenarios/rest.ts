@@ -1,7 +1,7 @@
 /**
  * Measures the REST Proxy: startup, idle memory, and batched produce beside `sluice/client`. It needs Linux.
  *
- *   npm run build && node bench/scenarios/rest.ts
+ *   npm run bench -- rest
  *
  * Each figure is the median of three. Rates are per CPU second of the proxy, or of this process while it runs the client.
  */

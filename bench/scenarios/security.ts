@@ -1,9 +1,9 @@
 /**
  * Measures the cost of TLS and of ACLs, and how closely quotas hold. Linux only.
  *
- *   node bench/scenarios/security.ts tls --files DIR [--peer PORT/PID]
- *   node bench/scenarios/security.ts acls
- *   node bench/scenarios/security.ts quotas
+ *   npm run bench -- security tls --files DIR [--peer PORT/PID]
+ *   npm run bench -- security acls
+ *   npm run bench -- security quotas
  *
  * `tls` keeps `ca.pem` and `node.pem` in DIR. Give the peer the same `node.pem` on an SSL listener.
  */

@@ -1,7 +1,7 @@
 /**
  * Measures what two checks cost: the broker's validation of schema ids, and a Kafka login at the registry. It needs Linux.
  *
- *   npm run build && node bench/scenarios/service-checks.ts
+ *   npm run bench -- service-checks
  *
  * Rounds with and without the check alternate. Each rate is the median of five, per CPU second of the server.
  */

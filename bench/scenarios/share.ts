@@ -1,8 +1,8 @@
 /**
  * Acknowledged records per broker CPU second in a share group, and the broker's memory against the backlog.
  *
- *   node bench/scenarios/share.ts [--seconds 5] [--warm-up 10]
- *   node bench/scenarios/share.ts --port 9092 --pid 1234 --warm-up 120    measures a Kafka broker on this machine instead
+ *   npm run bench -- share [--seconds 5] [--warm-up 10]
+ *   npm run bench -- share --port 9092 --pid 1234 --warm-up 120    measures a Kafka broker on this machine instead
  *
  * The consumers send what Java's consumer sends with implicit acknowledgement, but do not decode the records.
  */

@@ -1,8 +1,8 @@
 /**
  * The SQL server: NEXMark's queries beside the same ones written on `sluice/streams`, pull queries, start and idle memory. It needs
- * Linux and a build.
+ * Linux.
  *
- *   npm run bench:sql -- [--records 300000] [--rounds 3] [--queries q1,q3|none]
+ *   npm run bench -- sql [--records 300000] [--rounds 3] [--queries q1,q3|none]
  */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { Agent, request } from 'node:http'

@@ -2,7 +2,7 @@
  * The memory that `sluice/streams` needs for a large state, and the time in which a standby takes over. It needs Linux, and disk
  * space for three times the state.
  *
- *   npm run bench:streams -- [--only state|takeover] [--state-mib 2048] [--rounds 5]
+ *   npm run bench -- streams [--only state|takeover] [--state-mib 2048] [--rounds 5]
  */
 import { execFileSync, fork } from 'node:child_process'
 import { once } from 'node:events'

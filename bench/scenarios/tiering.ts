@@ -2,7 +2,7 @@
  * Reads of tiered history, their effect on the tail, the replacement of a node, and the cost to other topics. It needs the
  * connectors' servers.
  *
- *   node bench/scenarios/tiering.ts [--megabytes 600] [history] [tail] [replace] [others]
+ *   npm run bench -- tiering [--megabytes 600] [history] [tail] [replace] [others]
  */
 import { execFile } from 'node:child_process'
 import { rmSync } from 'node:fs'

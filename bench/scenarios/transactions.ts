@@ -1,7 +1,7 @@
 /**
  * Transactions per second: one producer commits 100 records of 100 bytes per transaction, back to back.
  *
- *   node bench/scenarios/transactions.ts [--nodes 3] [--peer HOST:PORT]
+ *   npm run bench -- transactions [--nodes 3] [--peer HOST:PORT]
  *
  * The peer is a warmed-up Kafka with as many nodes. For the same durability, give it `log.flush.interval.messages=1`.
  */

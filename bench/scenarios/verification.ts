@@ -1,5 +1,5 @@
 /**
- * Produce latency with and without the background check at its default rate: `node bench/scenarios/verification.ts [--rounds 3] [--seconds 15]`.
+ * Produce latency with and without the background check at its default rate: `npm run bench -- verification [--rounds 3] [--seconds 15]`.
  *
  * One broker gets 1,000 records a second with acks=all. The checked segments are in the page cache, so this measures the cost
  * to the event loop, and not the competition for a disk.

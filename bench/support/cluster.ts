@@ -1,5 +1,5 @@
 /**
- * `npm run bench -- --cluster`: the cost of three replicas relative to one, and end-to-end latency with
+ * `npm run bench -- broker --cluster`: the cost of three replicas relative to one, and end-to-end latency with
  * acks=all.
  */
 import { clusterLatencies, type Latencies, latencyFigures } from './latency.ts'

@@ -1,4 +1,4 @@
-/** What frameworks and tracers rely on beyond the documented API. `npm run interop:kafkajs` runs the real ones. */
+/** What frameworks and tracers rely on beyond the documented API. `npm run interop -- kafkajs` runs the real ones. */
 import { inspect } from 'node:util'
 import { errorCodes } from 'kafkajs/src/protocol/error.js'
 import { expect, it, onTestFinished, vi } from 'vitest'

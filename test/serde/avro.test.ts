@@ -1,4 +1,4 @@
-/** Avro. test/interop/support/serde compares the verdicts and the printed text with Java's. */
+/** Avro. `npm run interop -- serde` compares the verdicts and the printed text with Java's. */
 
 import { describe, expect, it } from 'vitest'
 import { Decimal, InvalidSchemaError, SerdeError, Timestamp } from '../../src/serde/index.ts'

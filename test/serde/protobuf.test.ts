@@ -1,4 +1,4 @@
-/** Protobuf. test/interop/support/serde compares the descriptors of the fixtures with buf's. */
+/** Protobuf. `npm run interop -- serde` compares the descriptors of the fixtures with buf's. */
 
 import { create, fromBinary, toBinary } from '@bufbuild/protobuf'
 import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'

@@ -1,5 +1,5 @@
 /**
- * Replays what Kafka Streams 4.3.1 emitted for generated topologies. `node test/interop/scenarios/streams-record.ts` records them.
+ * Replays what Kafka Streams 4.3.1 emitted for generated topologies. `npm run interop -- streams-record` records them.
  *
  * A case has its steps, and then a line per input: `SOURCE KEY VALUE TIME > NODE:KEY=VALUE@TIME ...`.
  */

@@ -1,4 +1,4 @@
-/** Replays the scenario of `npm run interop:tiering-kafka` against what Kafka responded. */
+/** Replays the scenario of `npm run interop -- tiering-kafka` against what Kafka responded. */
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
 import { differencesOf, observeSluice, RECORDING } from '../interop/support/tiering/comparison.ts'

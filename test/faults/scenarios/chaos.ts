@@ -1,7 +1,7 @@
 /**
  * Injects process faults into three real brokers and checks every acknowledged write.
  *
- *   node test/faults/scenarios/chaos.ts --minutes 60 [--seed N]
+ *   npm run faults -- chaos --minutes 60 [--seed N]
  *
  * The faults are SIGKILL of one or more nodes, SIGSTOP for 1 to 30 seconds, graceful shutdowns and a wiped
  * disk. The workload is `ClusterLoad`. After each round the cluster heals and is compared with the

@@ -1,7 +1,7 @@
 /**
  * Repeatedly cuts the power of three brokers at once and checks what they recover.
  *
- *   node test/faults/scenarios/cluster-power-cut.ts --rounds 20 [--relaxed]     (root, Linux: ext4 on loop devices)
+ *   npm run faults -- cluster-power-cut --rounds 20 [--relaxed]     (root, Linux: ext4 on loop devices)
  *
  * Each node has its own disk. Under a replicated workload all disks stop at once, the processes are killed,
  * and the nodes restart on the remounted disks. No acknowledged write may be lost, duplicated, reordered or

@@ -1,7 +1,7 @@
 /**
  * Sends a text file with stock kafkajs to the cluster of `docker-compose.yml`, while each node restarts and a fourth joins.
  *
- *   node test/faults/scenarios/compose-restarts.ts --file FILE
+ *   npm run faults -- compose-restarts --file FILE
  *
  * It needs the ports 9092 to 9095. The file is sent again and again until the balancer has filled the new node. A consumer
  * group must then read every line of every pass.

@@ -1,4 +1,4 @@
-/** The connectors' pipeline at full size: `node test/faults/scenarios/connect-pipeline.ts [ROWS]`. Needs a build and CONNECTOR_SERVERS. */
+/** The connectors' pipeline at full size: `npm run faults -- connect-pipeline [ROWS]`. Needs CONNECTOR_SERVERS. */
 import { runPipeline } from '../../integration/connectors/pipeline.ts'
 import { startMysql, startPostgres, startSearch } from '../../integration/connectors/servers.ts'
 

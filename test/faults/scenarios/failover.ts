@@ -1,8 +1,8 @@
 /**
  * Measures how long partitions are unwritable when one of three real brokers fails.
  *
- *   node test/faults/scenarios/failover.ts --rounds 30 --fault kill|freeze|stop|none
- *   node test/faults/scenarios/failover.ts --rounds 30 --fault alone|deaf|mute     (root, Linux: network namespaces)
+ *   npm run faults -- failover --rounds 30 --fault kill|freeze|stop|none
+ *   npm run faults -- failover --rounds 30 --fault alone|deaf|mute     (root, Linux: network namespaces)
  *
  * `none` measures the machine's own noise. `alone`, `deaf` and `mute` drop all, inbound or outbound traffic
  * of a node, including that of clients.

@@ -1,7 +1,7 @@
 /**
  * Flips bits in the segments of three running nodes under kafkajs load, but never in all copies of one batch.
  *
- *   node test/faults/scenarios/flipped-bits.ts [--flips 100] [--pause-ms 300] [--seed 1]
+ *   npm run faults -- flipped-bits [--flips 100] [--pause-ms 300] [--seed 1]
  *
  * kafkajs, which checks no checksums, must read every record unchanged. Writes must continue, and the replicas' files must end
  * equal without a command.

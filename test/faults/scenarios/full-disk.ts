@@ -1,8 +1,8 @@
 /**
  * Fills a broker's disk, frees it again, and checks that nothing was lost.
  *
- *   node test/faults/scenarios/full-disk.ts            (root: fills a small tmpfs)
- *   node test/faults/scenarios/full-disk.ts --limit    (Linux: limits the file size with prlimit)
+ *   npm run faults -- full-disk            (root: fills a small tmpfs)
+ *   npm run faults -- full-disk --limit    (Linux: limits the file size with prlimit)
  *
  * While the disk is full, producers get KAFKA_STORAGE_ERROR, and commits and topic creation fail. Fetch and
  * Metadata keep working. Once space is freed, everything works again without a restart.

@@ -1,7 +1,7 @@
 /**
  * Loses one of three hosts, each with two brokers, under acks=all load, and checks every acknowledged record.
  *
- *   npm run faults:hosts -- [--seconds 10]    (root, Linux: network namespaces)
+ *   npm run faults -- hosts [--seconds 10]    (root, Linux: network namespaces)
  *
  * The lost host is that of the active controller. Its packets are dropped, its processes are killed and its data is deleted.
  * The records are read back from the two other hosts. The host then returns with an empty disk, and must catch up.

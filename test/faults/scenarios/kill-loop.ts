@@ -1,7 +1,7 @@
 /**
  * Repeatedly kills a loaded broker with SIGKILL and restarts it on the same directory.
  *
- *   node test/faults/scenarios/kill-loop.ts --rounds 200
+ *   npm run faults -- kill-loop --rounds 200
  *
  * No acknowledged record may be lost, duplicated or reordered, committed offsets must not go back, and groups
  * must resume. The workload is idempotent kafkajs producers, Sluice's client with acks=all, and a kafkajs

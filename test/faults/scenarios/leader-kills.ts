@@ -1,7 +1,7 @@
 /**
  * Kills leaders with SIGKILL under producers of kafkajs and of its replacement, and counts their acknowledged records.
  *
- *   node test/faults/scenarios/leader-kills.ts [--kills 100] [--pause-ms 100]
+ *   npm run faults -- leader-kills [--kills 100] [--pause-ms 100]
  *
  * Each call goes to many partitions, with the default options. Only the replacement's results decide the exit status.
  */

@@ -1,7 +1,7 @@
 /**
  * Restarts nodes and moves leaders under stock kafkajs producers, and counts their acknowledged records.
  *
- *   node test/faults/scenarios/leader-moves.ts [--restarts 100] [--moves 500] [--network direct|secure|proxy] [--forwarding off]
+ *   npm run faults -- leader-moves [--restarts 100] [--moves 500] [--network direct|secure|proxy] [--forwarding off]
  *                                    [--only REGEX]
  *
  * A move is a preferred election or a reassignment of three partitions. Halfway through the moves a fourth node joins, and

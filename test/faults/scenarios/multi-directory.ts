@@ -1,8 +1,8 @@
 /**
  * Fails one of a running broker's two log directories.
  *
- *   node test/faults/scenarios/multi-directory.ts            (root: cuts the power of a loop device)
- *   node test/faults/scenarios/multi-directory.ts --rename   (renames the directory)
+ *   npm run faults -- multi-directory            (root: cuts the power of a loop device)
+ *   npm run faults -- multi-directory --rename   (renames the directory)
  *
  * Its partitions must return KAFKA_STORAGE_ERROR, the others must keep working, and DescribeLogDirs must show
  * the failure. A restart without the directory must not replace its logs with empty ones. After a restart

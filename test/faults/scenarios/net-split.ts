@@ -1,7 +1,7 @@
 /**
  * Partitions the network between three real brokers and checks every acknowledged write.
  *
- *   node test/faults/scenarios/net-split.ts --minutes 15 [--seed N] [--log debug]    (root, Linux: network namespaces)
+ *   npm run faults -- net-split --minutes 15 [--seed N] [--log debug]    (root, Linux: network namespaces)
  *
  * A fault isolates one node in one or both directions, with or without the clients; or all nodes from each
  * other; or two nodes while the third reaches both. A node may be restarted meanwhile. The workload is

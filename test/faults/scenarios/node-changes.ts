@@ -1,7 +1,7 @@
 /**
  * Reassigns partitions and replaces a node of a real cluster under load.
  *
- *   node test/faults/scenarios/node-changes.ts [--megabytes 1024] [--partitions 100]
+ *   npm run faults -- node-changes [--megabytes 1024] [--partitions 100]
  *
  * The script reassigns every partition of a filled topic, adds a fourth node as a voter, and drains, stops
  * and removes the first. It then kills each remaining node in turn. No retrying producer may see an error,

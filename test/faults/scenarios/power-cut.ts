@@ -1,7 +1,7 @@
 /**
  * Repeatedly cuts the power of a broker's disk and checks what it recovers.
  *
- *   node test/faults/scenarios/power-cut.ts --rounds 50        (root, Linux: ext4 on a loop device)
+ *   npm run faults -- power-cut --rounds 50        (root, Linux: ext4 on a loop device)
  *
  * The workload is `ClusterLedger`, with rolling segments. Each round stops the disk at a random moment, kills
  * the broker, remounts and restarts. Every fourth round also cuts the power during startup. No acknowledged

@@ -1,7 +1,7 @@
 /**
  * Measures one node under many groups, many connections and a large compacted topic.
  *
- *   node test/faults/scenarios/scale-workloads.ts [--groups 10000] [--connections 10000] [--keys 20000000]     (Linux)
+ *   npm run faults -- scale-workloads [--groups 10000] [--connections 10000] [--keys 20000000]     (Linux)
  *
  * Each cost is measured at a quarter, half and all of the count, and should grow linearly. 0 skips a workload.
  * `--dedupe-mib` (128) sets `log.cleaner.dedupe.buffer.size`. Keys that do not fit into it go through a spill file.

@@ -1,7 +1,7 @@
 /**
  * Measures the cost of many partitions: creation time, idle memory and CPU, failover time and restart time.
  *
- *   node test/faults/scenarios/scale.ts [--one 10000] [--three 1000] [--at-once]     (Linux: reads /proc)
+ *   npm run faults -- scale [--one 10000] [--three 1000] [--at-once]     (Linux: reads /proc)
  *
  * Each cost is measured at a quarter, half and all of the count, and should grow linearly. `--one` is the
  * partition count for one node, and `--three` for three nodes with three replicas; 0 skips that case.

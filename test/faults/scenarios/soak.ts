@@ -1,7 +1,7 @@
 /**
  * Runs a mixed kafkajs load on three nodes, and checks that their memory and file descriptors level off.
  *
- *   node test/faults/scenarios/soak.ts [--minutes 30] [--memory-mib 512]     (Linux: reads /proc)
+ *   npm run faults -- soak [--minutes 30] [--memory-mib 512]     (Linux: reads /proc)
  *
  * Steady producers write to a topic with retention and to a compacted one, with and without transactions. Topics,
  * groups, producers and connections come and go. The peak of the last third of the run is compared with that of the

@@ -1,7 +1,7 @@
 /**
  * Puts three real nodes under steady acks=all load, and fails on any ISR shrink or new quorum epoch in `/metrics`.
  *
- *   node test/faults/scenarios/steady-load.ts --minutes 10 [--saturate]
+ *   npm run faults -- steady-load --minutes 10 [--saturate]
  *
  * With `--saturate`, the writers send large batches without a pause, so that the nodes take all the CPU they can get.
  */

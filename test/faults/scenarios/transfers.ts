@@ -2,7 +2,7 @@
  * Runs examples/exactly-once.js against three real nodes, kills nodes and the application in turn, and checks that every
  * transfer is booked exactly once.
  *
- *   node test/faults/scenarios/transfers.ts --kills 30
+ *   npm run faults -- transfers --kills 30
  */
 import { type ChildProcess, spawn } from 'node:child_process'
 import { resolve } from 'node:path'

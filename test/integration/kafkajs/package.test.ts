@@ -1,4 +1,4 @@
-/** Packs and installs the tarball that replaces kafkajs. Needs the npm registry. `npm run interop:kafkajs` runs frameworks on it. */
+/** Packs and installs the tarball that replaces kafkajs. Needs the npm registry. `npm run interop -- kafkajs` runs frameworks on it. */
 import { cpSync, mkdirSync, renameSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join, resolve } from 'node:path'

@@ -1,7 +1,7 @@
 /**
  * Kills workers, brokers and the database 20 times under a capture, and compares the copy that a JDBC sink makes.
  *
- *   npm run interop:cdc-kills [-- postgres|mysql|mariadb…]
+ *   npm run interop -- cdc-kills [postgres|mysql|mariadb…]
  *
  * It needs the servers of `.ci/connector-servers` and `.ci/mariadb`. It exits with 1 for a lost or repeated change.
  */

@@ -2,7 +2,7 @@
  * Captures the same tables of MySQL and MariaDB with Debezium and with Sluice, and prints the differences. Then Sluice continues a
  * connector that Debezium was running.
  *
- *   npm run interop:cdc-mysql [-- --record]
+ *   npm run interop -- cdc-mysql [--record]
  *
  * It needs Java, Maven and the servers of `.ci/connector-servers` and `.ci/mariadb`. It exits with 1 for an unknown difference.
  * `--record` stores Debezium's events and the servers' responses, which `npm test` replays.

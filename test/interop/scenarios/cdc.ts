@@ -1,7 +1,7 @@
 /**
  * Runs Debezium and Sluice on one PostgreSQL database, and compares their records. Then checks the handover and the memory.
  *
- *   CONNECTOR_SERVERS=$(.ci/connector-servers) npm run interop:cdc [-- events|avro|handover|memory] [--record]
+ *   CONNECTOR_SERVERS=$(.ci/connector-servers) npm run interop -- cdc [events|avro|handover|memory] [--record]
  *
  * It needs Java and Maven, and exits with 1 on a failure. `--record` rewrites the recording that `npm test` replays.
  */

@@ -1,8 +1,8 @@
 /**
  * Runs programs in other languages against Sluice. Needs a JDK with Maven, Python and Go.
  *
- *   npm run interop -- [--only NAME]
- *   npm run interop -- --peer HOST:PORT    runs the clients against another broker, to confirm the expected errors
+ *   npm run interop -- clients [--only NAME]
+ *   npm run interop -- clients --peer HOST:PORT    runs the clients against another broker, to confirm the expected errors
  *
  * Each client commits, aborts and gets fenced. Each framework copies a topic while every node is killed in turn (`--only StormApp`).
  * Four clients move a live group to KIP-848 and back (`--only migration`).

@@ -1,7 +1,7 @@
 /**
  * Gives the same transform chains and REST calls to Kafka's Connect worker and to Sluice's, and prints the differences.
  *
- *   npm run interop:connect [-- BOOTSTRAP]
+ *   npm run interop -- connect [BOOTSTRAP]
  *
  * It needs Java and Maven. Without a cluster, it starts Apache Kafka. It exits with 1 for an unknown difference.
  */

@@ -1,6 +1,6 @@
 /**
  * Runs MapReduce jobs over the S3 sink's Avro and Parquet files in every codec, and compares each value that they read.
- * `npm run interop:hadoop` needs CONNECTOR_SERVERS, and a JDK with Maven.
+ * `npm run interop -- hadoop` needs CONNECTOR_SERVERS, and a JDK with Maven.
  *
  * The jobs run in Hadoop's local runner, and read the bucket through S3A.
  */

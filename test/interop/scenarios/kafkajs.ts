@@ -1,5 +1,5 @@
 /**
- * `npm run interop:kafkajs`: runs frameworks, applications, tracers and bundlers on kafkajs, switches their projects to the
+ * `npm run interop -- kafkajs`: runs frameworks, applications, tracers and bundlers on kafkajs, switches their projects to the
  * tarball as its README says, and expects the same results and spans. It needs the npm registry, `unshare` and `ip`.
  */
 import assert from 'node:assert/strict'

@@ -1,6 +1,6 @@
 /**
  * Copies MySQL's sample database through Avro to PostgreSQL, OpenSearch and Parquet, and compares every value of its 16 tables:
- * `npm run interop:sakila -- DIRECTORY`. The directory has sakila-schema.sql and sakila-data.sql. Needs CONNECTOR_SERVERS, and
+ * `npm run interop -- sakila DIRECTORY`. The directory has sakila-schema.sql and sakila-data.sql. Needs CONNECTOR_SERVERS, and
  * PYTHON with `pip install pyarrow`.
  */
 import assert from 'node:assert/strict'
@@ -141,7 +141,7 @@ async function compare(servers, table: string, deadline: number): Promise<void> 
 }
 
 const [directory] = process.argv.slice(2)
-assert(directory, 'Usage: npm run interop:sakila -- DIRECTORY')
+assert(directory, 'Usage: npm run interop -- sakila DIRECTORY')
 
 await using cleanup = new AsyncDisposableStack()
 const servers = {}

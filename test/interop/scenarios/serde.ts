@@ -2,7 +2,7 @@
  * Compares `sluice/serde` and the registry with other implementations, which it installs in the temporary directory.
  * It needs Java, Maven, Python and the package registries.
  *
- *   npm run interop:serde -- [avro] [protobuf] [clients] [readable] [public]
+ *   npm run interop -- serde [avro] [protobuf] [clients] [readable] [public]
  */
 import { compareWithJava } from '../support/serde/avro-oracle.ts'
 import { exchangeWithConfluent } from '../support/serde/confluent-clients.ts'

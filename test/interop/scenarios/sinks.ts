@@ -1,5 +1,5 @@
 /**
- * Has other implementations read the sinks' files: large ones in every codec, and the extremes of every type. `npm run interop:sinks`
+ * Has other implementations read the sinks' files: large ones in every codec, and the extremes of every type. `npm run interop -- sinks`
  * needs CONNECTOR_SERVERS, and PYTHON with `pip install pyarrow duckdb avro fastavro cramjam`.
  */
 

@@ -1,7 +1,7 @@
 /**
  * Runs ksqlDB's validation cases, which are not part of this project.
  *
- *   npm run interop:sql -- FOLDER [queries|rest] [PATTERN]
+ *   npm run interop -- sql FOLDER [queries|rest] [PATTERN]
  *
  * The folder has `queries.jsonl.gz` and `rest.jsonl.gz`, with one case per line. PATTERN selects cases by id.
  * It exits with 1 if a case fails that is not in `known-failures.txt`.

@@ -1,7 +1,7 @@
 /**
  * Rewrites test/streams/java-results.txt, which `npm test` replays. It needs Java and Maven.
  *
- *   node test/interop/scenarios/streams-record.ts
+ *   npm run interop -- streams-record
  */
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'

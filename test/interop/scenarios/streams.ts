@@ -2,7 +2,7 @@
  * Compares `sluice/streams` with Java's TopologyTestDriver on generated topologies: every node's keys, values and timestamps, after
  * every input record.
  *
- *   npm run interop:streams -- [COUNT] [FIRST_SEED]
+ *   npm run interop -- streams [COUNT] [FIRST_SEED]
  *
  * When one record reaches both sides of a join through different repartition topics, neither engine specifies which side is first.
  * A difference in such a topology is counted as `raced`.

@@ -3,7 +3,7 @@
  * disk and an outage of the bucket. Then kafkajs, librdkafka and the Java client read it. Needs root, SeaweedFS, Java, Maven and
  * Python.
  *
- *   npm run interop:tiering -- [--disk-mib 48] [--times 10]
+ *   npm run interop -- tiering [--disk-mib 48] [--times 10]
  */
 import { execFile } from 'node:child_process'
 import { rmSync } from 'node:fs'

@@ -1,6 +1,6 @@
 /**
  * Sends one record from kafkajs, under OpenTelemetry's instrumentation, through a Streams application to `client.process`, and
- * checks the trace that a collector has received. `npm run interop:tracing` installs both in a temporary directory. It needs Python.
+ * checks the trace that a collector has received. `npm run interop -- tracing` installs both in a temporary directory. It needs Python.
  */
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'

@@ -1,7 +1,7 @@
 /**
  * Compares Kafka's converters, transforms and predicates, and Debezium's transforms, with Sluice's, and with the snapshot that `npm test` replays.
  *
- *   node test/interop/scenarios/transforms.ts [--record]
+ *   npm run interop -- transforms [--record]
  *
  * It needs Java and Maven. It exits with 1 for a difference that is not listed here, and otherwise `--record` rewrites the snapshot.
  */
@@ -112,6 +112,6 @@ const snapshot = printSnapshot(
 if (unknown.length > 0) process.exitCode = 1
 else if (process.argv.includes('--record')) writeFileSync(SNAPSHOT, snapshot)
 else if (readFileSync(SNAPSHOT, 'utf8') !== snapshot) {
-  console.log('The snapshot is out of date. Run: node test/interop/scenarios/transforms.ts --record')
+  console.log('The snapshot is out of date. Run: npm run interop -- transforms --record')
   process.exitCode = 1
 }

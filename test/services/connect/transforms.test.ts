@@ -1,4 +1,4 @@
-/** Replays what Kafka's converters, transforms and predicates returned. `node test/interop/scenarios/transforms.ts --record` records it. */
+/** Replays what Kafka's converters, transforms and predicates returned. `npm run interop -- transforms --record` records it. */
 
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'

@@ -52,7 +52,7 @@ export function play(tape: Tape): Disposable {
     const call = callOf(method, parameters)
     const responses = left[call]
     if (responses === undefined)
-      throw new Error(`The tape lacks ${call}. Run: npm run interop:cdc-mysql -- --record`)
+      throw new Error(`The tape lacks ${call}. Run: npm run interop -- cdc-mysql --record`)
     if (responses.length === 0) return await new Promise(() => {})
     return decode(method === 'readBinlog' || responses.length > 1 ? responses.shift() : responses[0])
   })

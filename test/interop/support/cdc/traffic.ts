@@ -47,7 +47,7 @@ export function playTraffic(traffic, onStatus = (_user: string, _message: Buffer
         return await new Promise(() => {})
       }
       if (!results[text])
-        throw new Error(`Run npm run interop:cdc -- --record, because the recording lacks: ${text}`)
+        throw new Error(`Run npm run interop -- cdc --record, because the recording lacks: ${text}`)
       return results[text].length > 1 ? results[text].shift() : results[text][0]
     },
   }

@@ -9,7 +9,7 @@ import org.apache.kafka.streams.processor.api.*;
 import org.apache.kafka.streams.processor.api.Record;
 import org.apache.kafka.streams.state.*;
 
-/** Runs the cases of test/interop/support/streams on TopologyTestDriver. It prints one line per input record, with what each node emitted. */
+/** Runs the cases of `npm run interop -- streams` on TopologyTestDriver. It prints one line per input record, with what each node emitted. */
 public class StreamsOracle {
   static final Serde<String> S = Serdes.String();
   final StreamsBuilder builder = new StreamsBuilder();

@@ -1,4 +1,4 @@
-/** Replays what MySQL and MariaDB sent in `npm run interop:cdc-mysql`, and compares the events with Debezium's from that run. */
+/** Replays what MySQL and MariaDB sent in `npm run interop -- cdc-mysql`, and compares the events with Debezium's from that run. */
 import { readFileSync } from 'node:fs'
 import { gunzipSync } from 'node:zlib'
 import { describe, expect, it } from 'vitest'

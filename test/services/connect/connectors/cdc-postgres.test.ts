@@ -1,4 +1,4 @@
-/** Replays what PostgreSQL sent in `npm run interop:cdc`, and compares the records with those that Debezium wrote beside it. */
+/** Replays what PostgreSQL sent in `npm run interop -- cdc`, and compares the records with those that Debezium wrote beside it. */
 import pg from 'pg'
 import { describe, expect, it, onTestFinished, vi } from 'vitest'
 import { parseConfig, testSource, validateConfig } from '../../../../src/services/connect/api/index.ts'

@@ -1,0 +1,125 @@
+/** The fault scenarios, which run real processes: `npm run faults -- NAME [ARGS]`. */
+import {
+  MINUTES,
+  runSuite,
+  type Suite,
+  TENS_OF_MINUTES,
+  UNDER_A_MINUTE,
+} from '../../tools/scenario-runner.ts'
+
+export const faults: Suite = {
+  command: 'faults',
+  directory: import.meta.dirname,
+  scenarios: {
+    chaos: {
+      summary: 'Kills, freezes, stops and wipes three brokers under load',
+      duration: '5 minutes of faults',
+    },
+    'cluster-power-cut': {
+      summary: 'Cuts the power of three brokers at once, 20 times',
+      needs: 'Linux, root, a C compiler',
+      duration: MINUTES,
+    },
+    'compose-restarts': {
+      summary: 'Sends a file while each Compose node restarts and a fourth joins',
+      needs: 'Docker Compose, ports 9092 to 9095, --file FILE',
+      duration: MINUTES,
+    },
+    'connect-pipeline': {
+      summary: 'Copies MySQL to OpenSearch and PostgreSQL, and kills workers and databases',
+      needs: 'the connector servers',
+      duration: TENS_OF_MINUTES,
+    },
+    'end-to-end': {
+      summary: 'Sends a file through node failures, on a fresh clone of HEAD',
+      needs: 'the npm registry, --file FILE, and --mode nodes or (with Docker) --mode compose',
+      duration: MINUTES,
+      skipsBuild: true,
+    },
+    failover: {
+      summary: 'Measures write gaps when one of three brokers fails',
+      needs: 'Linux and root, for network faults only',
+      duration: MINUTES,
+    },
+    'flipped-bits': { summary: 'Flips 100 bits in the segments of three running nodes', duration: MINUTES },
+    'full-disk': {
+      summary: "Fills a broker's disk, and frees it again",
+      needs: 'Linux, and root or --limit',
+      duration: UNDER_A_MINUTE,
+    },
+    hostile: {
+      summary: 'Measures the effect of misbehaving clients on a normal one',
+      needs: 'Linux',
+      duration: '60 seconds for each kind of client',
+    },
+    hosts: {
+      summary: 'Loses one of three hosts, each with two brokers',
+      needs: 'Linux, root',
+      duration: MINUTES,
+    },
+    'job-queue': {
+      summary: 'Kills workers and brokers while a share group finishes 100,000 jobs',
+      duration: MINUTES,
+    },
+    'kill-loop': { summary: 'Kills and restarts a loaded broker 200 times', duration: MINUTES },
+    kubernetes: {
+      summary: 'Runs the Helm chart on a Kubernetes of one node',
+      needs: 'Debian, root, micromamba',
+      duration: TENS_OF_MINUTES,
+      file: '../kubernetes/run',
+      skipsBuild: true,
+    },
+    'leader-kills': {
+      summary: 'Kills 100 leaders under producers of kafkajs and of its replacement',
+      duration: MINUTES,
+    },
+    'leader-moves': {
+      summary: 'Restarts nodes and moves leaders under kafkajs producers',
+      duration: TENS_OF_MINUTES,
+    },
+    'multi-directory': {
+      summary: "Fails one of a broker's two log directories",
+      needs: 'Linux, root and a C compiler, or --rename',
+      duration: UNDER_A_MINUTE,
+    },
+    'net-split': {
+      summary: 'Partitions the network between three brokers',
+      needs: 'Linux, root',
+      duration: '15 minutes of faults',
+    },
+    'node-changes': { summary: 'Reassigns partitions and replaces a node under load', duration: MINUTES },
+    'power-cut': {
+      summary: "Cuts the power of a broker's disk 50 times",
+      needs: 'Linux, root, a C compiler',
+      duration: MINUTES,
+    },
+    scale: { summary: 'Measures the cost of many partitions', needs: 'Linux', duration: MINUTES },
+    'scale-workloads': {
+      summary: 'Measures the cost of many groups, connections and keys',
+      needs: 'Linux',
+      duration: TENS_OF_MINUTES,
+    },
+    'sick-nodes': {
+      summary: 'Sends a file while disks fill up and syncs hang',
+      needs: 'Linux, root, a C compiler',
+      duration: MINUTES,
+    },
+    soak: {
+      summary: 'Checks that memory and file descriptors level off under mixed load',
+      needs: 'Linux, and Docker for --memory-mib',
+      duration: '30 minutes of load',
+    },
+    'steady-load': {
+      summary: 'Checks that load alone causes no ISR shrink and no election',
+      duration: '10 minutes of load',
+    },
+    streams: {
+      summary: 'Kills and pauses Streams instances, and deletes their state',
+      duration: MINUTES,
+      file: '../streams/faults/processes.ts',
+    },
+    transfers: { summary: 'Kills nodes and the exactly-once example in turn', duration: MINUTES },
+  },
+}
+
+if (import.meta.main) runSuite(faults)
