@@ -368,3 +368,13 @@ it.each([
   expect(errors).toContain(`c.json is not valid JSON at ${place}`)
   expect(errors).not.toContain('hunter2')
 })
+
+it('warns of plain values for a topic that has a schema', async () => {
+  expect((await sluice('produce plain', '"a"')).errors).not.toContain('has a schema')
+  await sluice('schema register plain-value - --type avro', '"string"')
+  expect((await sluice('produce plain', '"a"')).errors).toMatch(/has a schema.*--value-encoding readable/)
+  for (const encoding of ['raw', 'readable'])
+    expect((await sluice(`produce plain --value-encoding ${encoding}`, '"a"')).errors).toBe(
+      '1 record sent to plain\n',
+    )
+})

@@ -60,3 +60,29 @@ it('bounds a burst, counts the rest, and logs again in the next window', () => {
     'later',
   ])
 })
+
+it('warns once for all the partitions that one broker takes offline', () => {
+  const { lines, clock, log } = recording()
+  const partitionsChanged = [
+    ['a', 1],
+    ['a', 1],
+    ['b', 1],
+    ['c', 2],
+    ['d', -1],
+  ].map(([topicName, leader], partition) => {
+    const before = { leader, replicas: [leader], isr: [leader] }
+    return { topicName, partition, before, after: { ...before, leader: -1 } }
+  })
+  const delta = {
+    brokersChanged: [],
+    topicsCreated: [],
+    topicsDeleted: [],
+    configsChanged: [],
+    partitionsChanged,
+  }
+  new MetadataChangeLog(clock, { ...log, warn: log.info }).onCommitted(emptyImage, emptyImage, delta)
+  expect(lines).toEqual([
+    expect.stringMatching(/^Partition a-0 is offline: broker 1 .* 3 partitions of a, b$/),
+    expect.stringMatching(/^Partition c-3 is offline: broker 2 .* eligible$/),
+  ])
+})
