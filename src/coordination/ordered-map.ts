@@ -18,7 +18,7 @@ type Node<K, V> = Leaf<K, V> | Branch<K, V>
 /** A node with more entries is split. */
 const NODE_ENTRIES_MAX = 32
 
-/** The index of the first key that is at least `key`. */
+/** The index of the first key that is at least `key`. Every lookup in the metadata runs it, so it avoids the callback of `binarySearch`. */
 function lowerBound<K extends OrderedKey>(keys: readonly K[], key: K): number {
   let low = 0
   let high = keys.length

@@ -10,9 +10,9 @@
  */
 
 import { assert } from '../../common/assert.ts'
+import { partitionKey } from '../../common/partition-key.ts'
 import type { Expiry } from '../../coordination/backup/backup-state.ts'
 import { partialPointOf } from '../../coordination/backup/backup-status.ts'
-import { partitionKey } from '../../coordination/backup/cut.ts'
 import {
   catalogName,
   isLastCatalog,

@@ -1,6 +1,7 @@
 /** One broker's part of a cut (`coordination/backup/cut.ts`), from the hold until the last upload. */
 import { nameMatcher } from '../../common/name-patterns.ts'
-import { type PhaseConfigs, partitionKey, phaseOf } from '../../coordination/backup/cut.ts'
+import { partitionKey } from '../../common/partition-key.ts'
+import { type PhaseConfigs, phaseOf } from '../../coordination/backup/cut.ts'
 import { encodeTierState } from '../../coordination/tiering/tier-state.ts'
 import type { PartitionReport, StepRequest } from '../../protocol/extensions/backup.ts'
 import type { Timer } from '../../runtime/clock.ts'

@@ -2,6 +2,7 @@
 
 import { bestEffort } from '../../common/errors.ts'
 import { nameMatcher } from '../../common/name-patterns.ts'
+import { partitionKey } from '../../common/partition-key.ts'
 import { backupStateOf } from '../../coordination/backup/backup-state.ts'
 import {
   cutPhase,
@@ -9,7 +10,6 @@ import {
   isCutValid,
   isExcluded,
   offlinePartitions,
-  partitionKey,
 } from '../../coordination/backup/cut.ts'
 import { pointRecords } from '../../coordination/backup/point-metadata.ts'
 import { isStale, staleCopy, stalenessOf } from '../../coordination/backup/stale-copies.ts'

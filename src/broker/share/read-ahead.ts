@@ -2,6 +2,7 @@
  * Keeps the unconsumed rest of a share partition's last read. A queue's fetches often take a few records each, and
  * would otherwise each read their batch from the file again.
  */
+import { binarySearch } from '../../common/binary-search.ts'
 import { shareLimits } from '../../coordination/share/limits.ts'
 import type { OfferedBatch } from '../../coordination/share/partition/acquisition.ts'
 import {
@@ -69,13 +70,10 @@ export class Chunk {
 
   /** The index of the first batch that ends at or after `offset`. */
   indexOf(offset: number): number {
-    let low = 0
-    for (let high = this.batches.length; low < high; ) {
-      const middle = (low + high) >>> 1
-      if ((this.batches[middle] as ChunkBatch).lastOffset < offset) low = middle + 1
-      else high = middle
-    }
-    return low
+    return binarySearch(
+      this.batches.length,
+      (index) => (this.batches[index] as ChunkBatch).lastOffset >= offset,
+    )
   }
 
   retain(): this {

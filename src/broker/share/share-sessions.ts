@@ -4,6 +4,7 @@
  * A session lasts until its member closes it or the connection that opened it closes. Its end releases the member's
  * records. A member that opens its session again keeps them.
  */
+import { partitionKey } from '../../common/partition-key.ts'
 import type { SharePartitionId } from '../../coordination/share/coordinator/state.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { MetricsRegistry } from '../../runtime/metrics.ts'
@@ -53,7 +54,7 @@ export class ShareSession {
   }
 
   get(topicId: string, partition: number): SessionPartition | undefined {
-    return this.#partitions.get(`${topicId}:${partition}`)
+    return this.#partitions.get(partitionKey({ topicId, partition }))
   }
 
   add(topicId: string, partition: number): void {
@@ -61,7 +62,7 @@ export class ShareSession {
     if (known?.isFetched) return
     const id = { groupId: this.groupId, topicId, partition }
     const added = { id, isFetched: true, lastErrorCode: null, leader: known?.leader ?? null }
-    this.#partitions.set(`${topicId}:${partition}`, added)
+    this.#partitions.set(partitionKey({ topicId, partition }), added)
   }
 
   forget(topicId: string, partition: number): void {
@@ -69,7 +70,7 @@ export class ShareSession {
     if (known === undefined) return
     known.isFetched = false
     if (known.leader?.state?.isHeldBy(this.memberId)) return
-    this.#partitions.delete(`${topicId}:${partition}`)
+    this.#partitions.delete(partitionKey({ topicId, partition }))
     known.leader?.release(this.memberId)
   }
 

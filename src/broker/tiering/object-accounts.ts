@@ -1,6 +1,7 @@
 /** Accounts for each listed object of tiered storage, by the metadata, the restore points and, where those do not say, its content. */
+
+import { partitionKey } from '../../common/partition-key.ts'
 import { backupStateOf } from '../../coordination/backup/backup-state.ts'
-import { partitionKey } from '../../coordination/backup/cut.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { deletedGenerations, generationName } from '../../coordination/object-store/bucket-state.ts'
 import { isExactCover, isPinned, judgeObject } from '../../coordination/tiering/sweep-plan.ts'

@@ -24,10 +24,6 @@ export interface AcknowledgementBatch {
   acknowledgeTypes: number[]
 }
 
-export function partitionKey({ topicId, partition }: PartitionId): string {
-  return `${topicId} ${partition}`
-}
-
 /** The broker requires ascending batches that do not overlap. Neighbours of one type share a batch. */
 export function acknowledgementBatches(acknowledgements: readonly Acknowledgement[]): AcknowledgementBatch[] {
   const runs: { firstOffset: number; lastOffset: number; type: AcknowledgeType }[] = []

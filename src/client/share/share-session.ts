@@ -4,6 +4,8 @@
  * Session epochs allow one request in flight. The broker releases a session's records when its connection closes, so
  * the session has its own connection, and any failure of it loses every lock.
  */
+
+import { partitionKey } from '../../common/partition-key.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { shareAcknowledge } from '../../protocol/messages/share-acknowledge.ts'
 import { type ShareFetchResponse, shareFetch } from '../../protocol/messages/share-fetch.ts'
@@ -12,12 +14,7 @@ import type { Cluster, Lane } from '../cluster.ts'
 import { Condition } from '../group/condition.ts'
 import { partitionName } from '../group/partitions.ts'
 import type { BrokerConnection } from '../network/connection.ts'
-import {
-  acknowledgementBatches,
-  nestByTopicId,
-  partitionKey,
-  type SharePartition,
-} from './acknowledgements.ts'
+import { acknowledgementBatches, nestByTopicId, type SharePartition } from './acknowledgements.ts'
 import { acquiredRecords } from './acquired-records.ts'
 import { type LockTerm, PartitionLocks, type PendingAcknowledgement } from './partition-locks.ts'
 import type { RecordLock } from './record-lock.ts'

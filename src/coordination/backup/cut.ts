@@ -11,6 +11,7 @@
  *
  * A partition that has no leader from before step 1 until step 4 is left out (`stale-copies.ts`).
  */
+import { partitionKey } from '../../common/partition-key.ts'
 import type { PartitionReport, StepRequest } from '../../protocol/extensions/backup.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'
 import { isInternalTopic } from '../metadata/topic-name.ts'
@@ -42,10 +43,6 @@ export function phaseOf(
  */
 export function isExcluded(topic: string, matchesConfig: (topic: string) => boolean): boolean {
   return isInternalTopic(topic) ? topic === TRANSACTIONS_TOPIC : matchesConfig(topic)
-}
-
-export function partitionKey({ topicId, partition }: { topicId: string; partition: number }): string {
-  return `${topicId}-${partition}`
 }
 
 export function offlinePartitions(image: MetadataImage): StepRequest['offline'] {

@@ -3,13 +3,14 @@
  *
  * A restored log assigns the offsets above its copy again. A group that stayed ahead would skip the records that get them.
  */
+
+import { partitionKey } from '../../common/partition-key.ts'
 import type { PartitionCopy } from '../../protocol/stored/backup.ts'
 import type { ShareStateRecord } from '../../protocol/stored/share-state.ts'
 import type { GroupRecord } from '../groups/record.ts'
 import type { GroupsState } from '../groups/state.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'
 import { type ShareStates, snapshotRecord, UNSET } from '../share/coordinator/state.ts'
-import { partitionKey } from './cut.ts'
 import { isStale } from './stale-copies.ts'
 
 /** The highest position that a group may have in a partition. */

@@ -1,5 +1,6 @@
 /** Combines the metadata image with the brokers' load reports into the planner's input. */
 
+import { partitionKey } from '../../common/partition-key.ts'
 import type { ReportLoadRequest } from '../../protocol/extensions/report-load.ts'
 import { impairmentsOf, isWhollyImpaired } from '../health/impairments.ts'
 import { hostsOf } from '../metadata/hosts.ts'
@@ -29,10 +30,6 @@ export interface ClusterFacts {
   readonly partitions: readonly PartitionFacts[]
   /** By `partitionKey`. */
   readonly loads: ReadonlyMap<string, PartitionLoad>
-}
-
-export function partitionKey(topicId: string, partition: number): string {
-  return `${topicId}:${partition}`
 }
 
 /** Also the brokers that have replicas without being registered. */
@@ -66,7 +63,7 @@ function* partitionLoads({ reports }: Observations): Generator<void, Map<string,
   for (const { topics } of reports.values())
     for (const { topicId, partitions } of topics)
       for (const { partition, sizeBytes, bytesInPerSecond } of partitions) {
-        const key = partitionKey(topicId, partition)
+        const key = partitionKey({ topicId, partition })
         const other = loads.get(key)
         loads.set(key, {
           sizeBytes: Math.max(Number(sizeBytes), other?.sizeBytes ?? 0),
@@ -88,7 +85,7 @@ export function* clusterFacts(
   for (const { id: topicId, partitions: all } of image.topics.values()) {
     const marks = marksOf(image, topicId)
     for (const [index, partition] of all) {
-      const key = partitionKey(topicId, index)
+      const key = partitionKey({ topicId, partition: index })
       const { sizeBytes, bytesInPerSecond } = loads.get(key) ?? { sizeBytes: 0, bytesInPerSecond: 0 }
       const mobility = mobilityOf(partition, markOf(marks, index), observations.recentlyMoved.has(key))
       partitions.push({

@@ -1,9 +1,11 @@
 /** Describes the balancer's running moves and a plan to a client. */
+
+import { partitionKey } from '../../common/partition-key.ts'
 import type { BalanceResponseInput } from '../../protocol/extensions/balance.ts'
 import { coordinationLimits } from '../limits.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'
 import { isReassigning, targetReplicas } from '../metadata/partitions/reassignment.ts'
-import { type PartitionLoad, partitionKey } from './cluster-facts.ts'
+import type { PartitionLoad } from './cluster-facts.ts'
 import { allMarks } from './marks.ts'
 import type { BrokerShare, Plan } from './plan.ts'
 
@@ -31,7 +33,9 @@ export function describeBalance(
       before: replicas.filter((id) => !addingReplicas.includes(id)),
       after: targetReplicas(partition),
       reason: 'running',
-      sizeBytes: addingReplicas.length * (loads.get(partitionKey(topicId, Number(key)))?.sizeBytes ?? 0),
+      sizeBytes:
+        addingReplicas.length *
+        (loads.get(partitionKey({ topicId, partition: Number(key) }))?.sizeBytes ?? 0),
     })
   }
   const moves = [...running, ...plan.moves]

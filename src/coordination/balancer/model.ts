@@ -1,4 +1,5 @@
 /** The balancer's working copy of the cluster. Goals move replicas in it, and the plan is the difference to the start. */
+import { binarySearch } from '../../common/binary-search.ts'
 
 export interface BrokerFacts {
   readonly id: number
@@ -205,14 +206,7 @@ export function keepsSpread({ facts }: ModelPartition, from: ModelBroker, to: Mo
 }
 
 function firstWhere({ partitions }: ModelBroker, holds: (partition: ModelPartition) => boolean): number {
-  let low = 0
-  let high = partitions.length
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if (holds(partitions[middle] as ModelPartition)) high = middle
-    else low = middle + 1
-  }
-  return low
+  return binarySearch(partitions.length, (index) => holds(partitions[index] as ModelPartition))
 }
 
 function firstOfSize(broker: ModelBroker, sizeBytes: number): number {

@@ -3,10 +3,12 @@
  *
  * None of it is stored. A new controller starts every timer again, which only delays the balancer.
  */
+
+import { partitionKey } from '../../common/partition-key.ts'
 import type { ReportLoadRequest } from '../../protocol/extensions/report-load.ts'
 import { coordinationLimits } from '../limits.ts'
 import type { MetadataImage } from '../metadata/image/image.ts'
-import { brokerIdsOf, isUp, type Observations, partitionKey } from './cluster-facts.ts'
+import { brokerIdsOf, isUp, type Observations } from './cluster-facts.ts'
 import type { Move } from './plan.ts'
 
 export class ClusterWatch {
@@ -40,7 +42,7 @@ export class ClusterWatch {
 
   onStarted(moves: readonly Move[], nowMs: number): void {
     for (const { topicId, partition } of moves) {
-      const key = partitionKey(topicId, partition)
+      const key = partitionKey({ topicId, partition })
       this.#movedMs.delete(key)
       this.#movedMs.set(key, nowMs)
     }

@@ -1,4 +1,5 @@
 /** The offsets that clients knew to be committed over time, from acks=all responses, reads and ListOffsets. */
+import { binarySearch } from '../../common/binary-search.ts'
 import type { History } from '../history.ts'
 
 export interface Committed {
@@ -43,12 +44,6 @@ function ascending(list: readonly Committed[]): Committed[] {
 
 /** The end offset known to be committed at `atMs`, or 0. */
 export function committedAt(known: readonly Committed[], atMs: number): number {
-  let low = 0
-  let high = known.length
-  while (low < high) {
-    const middle = (low + high) >> 1
-    if ((known[middle]?.atMs ?? Number.POSITIVE_INFINITY) <= atMs) low = middle + 1
-    else high = middle
-  }
-  return known[low - 1]?.endOffset ?? 0
+  const firstLater = binarySearch(known.length, (index) => (known[index] as Committed).atMs > atMs)
+  return known[firstLater - 1]?.endOffset ?? 0
 }

@@ -5,6 +5,7 @@
  * with small reads, so an index needs no memory. An index is derived data: the log rebuilds one that is in
  * doubt.
  */
+import { binarySearch } from '../../common/binary-search.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import { isTransient } from '../disk-errors.ts'
 import type { PooledFile } from './open-files.ts'
@@ -96,15 +97,11 @@ export class IndexFile {
    * The index of the last entry that satisfies `isAtOrBelow`, or -1. The predicate must hold for a prefix.
    */
   findLast(isAtOrBelow: (bytes: Buffer, start: number) => boolean): number {
-    let low = 0
-    let high = this.count
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      const { bytes, start } = this.entry(middle)
-      if (isAtOrBelow(bytes, start)) low = middle + 1
-      else high = middle
-    }
-    return low - 1
+    const firstAbove = binarySearch(this.count, (index) => {
+      const { bytes, start } = this.entry(index)
+      return !isAtOrBelow(bytes, start)
+    })
+    return firstAbove - 1
   }
 
   /**

@@ -1,5 +1,6 @@
 /** The segments of one log in offset order. The list is never empty, and the last segment is active. */
 
+import { binarySearch } from '../../common/binary-search.ts'
 import type { Segment } from './segment.ts'
 
 export class SegmentList {
@@ -47,16 +48,10 @@ export class SegmentList {
 
   /** The index of the last segment with a base offset at or below `offset`, or -1. */
   indexOf(offset: number): number {
-    let low = 0
-    let high = this.#list.length
+    const count = this.#list.length
     // Most reads and appends are at the end.
-    if (this.active.baseOffset <= offset) return high - 1
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if ((this.#list[middle]?.baseOffset ?? 0) <= offset) low = middle + 1
-      else high = middle
-    }
-    return low - 1
+    if (this.active.baseOffset <= offset) return count - 1
+    return binarySearch(count, (index) => (this.#list[index]?.baseOffset ?? 0) > offset) - 1
   }
 
   /** The segment that contains `offset` and all later ones. */

@@ -5,6 +5,7 @@
  *
  * Blocks are in pooled memory. The cache holds one reference to a block, and each slice or search holds another.
  */
+import { binarySearch } from '../../common/binary-search.ts'
 import type { IndexedBlock, RemoteSegment, SegmentIndex } from '../../protocol/stored/tier.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { selectBatches } from '../log/batch-selection.ts'
@@ -58,13 +59,7 @@ export interface TimestampQuery {
 
 /** The index of the first item that ends above `offset`, or the length. */
 function firstAbove(items: readonly { readonly endOffset: number }[], offset: number): number {
-  let low = 0
-  for (let high = items.length; low < high; ) {
-    const middle = (low + high) >>> 1
-    if ((items[middle]?.endOffset ?? 0) <= offset) low = middle + 1
-    else high = middle
-  }
-  return low
+  return binarySearch(items.length, (index) => (items[index]?.endOffset ?? 0) > offset)
 }
 
 /** A repair may write a segment again with other blocks, which must not be confused with the cached ones. */

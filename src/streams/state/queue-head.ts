@@ -1,8 +1,8 @@
 /** The first entries of a queue, read ahead from its store, so that taking one needs no scan. */
+import { binarySearch } from '../../common/binary-search.ts'
 import { type Bytes, successor } from '../encoding/bytes.ts'
 import type { Entry } from './backend.ts'
 import { entrySizeOf } from './entry-size.ts'
-import { lowerBound } from './sorted-map.ts'
 
 /** One less than the first three pages of `BufferedStore.range`, because the next key is read too. */
 const ENTRIES_MAX = 335
@@ -68,6 +68,6 @@ export class QueueHead {
 
   #indexOf(key: Bytes): number {
     const entries = this.#entries
-    return lowerBound(entries.length, (index) => (entries[index] as Entry)[0], key)
+    return binarySearch(entries.length, (index) => (entries[index] as Entry)[0] >= key)
   }
 }

@@ -1,4 +1,5 @@
 /** A map that can also be scanned in key order. It sorts its keys only from the first scan on, because many stores never scan. */
+import { binarySearch } from '../../common/binary-search.ts'
 import type { Bytes } from '../encoding/bytes.ts'
 
 /** From `from` up to but excluding `to`. */
@@ -9,22 +10,6 @@ export interface KeyRange {
 }
 
 const CHUNK_SIZE = 256
-
-/** The index of the first of `count` sorted keys that is not below `key`. */
-export function lowerBound<Key extends Bytes | number>(
-  count: number,
-  keyAt: (index: number) => Key,
-  key: Key,
-): number {
-  let low = 0
-  let high = count
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (keyAt(middle) < key) low = middle + 1
-    else high = middle
-  }
-  return low
-}
 
 export class SortedMap<Value> {
   readonly #values = new Map<Bytes, Value>()
@@ -93,7 +78,7 @@ function chunksOf(keys: readonly Bytes[]): Bytes[][] {
 
 /** Where `key` is or would be inserted. */
 function locate(chunks: readonly Bytes[][], key: Bytes): { chunkIndex: number; index: number } {
-  const chunkIndex = lowerBound(chunks.length - 1, (at) => chunks[at]?.at(-1) as Bytes, key)
+  const chunkIndex = binarySearch(chunks.length - 1, (at) => (chunks[at]?.at(-1) as Bytes) >= key)
   const chunk = chunks[chunkIndex] ?? []
-  return { chunkIndex, index: lowerBound(chunk.length, (at) => chunk[at] as Bytes, key) }
+  return { chunkIndex, index: binarySearch(chunk.length, (at) => (chunk[at] as Bytes) >= key) }
 }

@@ -5,9 +5,9 @@
  * 1. A key's timeline holds all of that key's entries from the timeline's `fromMs` on.
  * 2. Every entry from the horizon on is in a timeline. Evicting an entry moves the horizon past it.
  */
+import { binarySearch } from '../../common/binary-search.ts'
 import type { Bytes } from '../encoding/bytes.ts'
 import { entrySizeOf } from './entry-size.ts'
-import { lowerBound } from './sorted-map.ts'
 
 /** The entries of a key are ordered by `suffix`, which starts with `timeMs`. */
 export interface TimedEntry {
@@ -36,7 +36,7 @@ function sizeOfEntries(entries: readonly TimedEntry[]): number {
 
 /** The index of the first entry whose suffix is not below `suffix`. */
 export function indexOfSuffix(entries: readonly TimedEntry[], suffix: Bytes): number {
-  return lowerBound(entries.length, (index) => (entries[index] as TimedEntry).suffix, suffix)
+  return binarySearch(entries.length, (index) => (entries[index] as TimedEntry).suffix >= suffix)
 }
 
 /** Approximates LRU with two generations: when the young one is full, the old one is evicted. */

@@ -4,11 +4,11 @@
  *
  * Joins, sessions and sliding windows fetch for every record, so the first fetch starts a `TimelineCache`.
  */
+import { binarySearch } from '../../common/binary-search.ts'
 import { type Bytes, decodeNumber, encodeNumber, prefixEnd, readDelimited } from '../encoding/bytes.ts'
 import { type BufferedStore, keyspace } from './buffered-store.ts'
 import { entrySizeOf } from './entry-size.ts'
 import { SEGMENT_PREFIX_SIZE, Segments } from './segments.ts'
-import { lowerBound } from './sorted-map.ts'
 import { indexOfSuffix, type TimedEntry, TimelineCache } from './timeline-cache.ts'
 
 /** Its methods take delimited keys. */
@@ -96,5 +96,5 @@ export class Timelines {
 
 /** The index of the first entry that is not before `timeMs`. */
 function indexOfTime(entries: readonly TimedEntry[], timeMs: number): number {
-  return lowerBound(entries.length, (index) => (entries[index] as TimedEntry).timeMs, timeMs)
+  return binarySearch(entries.length, (index) => (entries[index] as TimedEntry).timeMs >= timeMs)
 }

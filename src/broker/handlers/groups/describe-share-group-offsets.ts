@@ -3,11 +3,12 @@
  *
  * A partition in which the group has no position, or that does not exist, has offset -1 and no error.
  */
+
+import { partitionKey } from '../../../common/partition-key.ts'
 import {
   contains,
   eachPartition,
   fromList,
-  partitionKey,
   type TopicIdPartition,
   toList,
 } from '../../../coordination/groups/consumer/partitions.ts'

@@ -4,6 +4,7 @@
  * Both changes go into one write of the share state, which the response waits for. A response has a partition only if
  * it is new to the session, was acknowledged, has records, or has or just had an error.
  */
+import { partitionKey } from '../../../common/partition-key.ts'
 import type { SharePartitionId } from '../../../coordination/share/coordinator/state.ts'
 import { shareLimits } from '../../../coordination/share/limits.ts'
 import { invalidRequest, type ShareError } from '../../../coordination/share/partition/acknowledgements.ts'
@@ -133,18 +134,17 @@ function partsOf(
   acknowledged: readonly AcknowledgeResult[],
 ): Iterable<Part> {
   const parts = new Map<string, Part>()
-  const keyOf = ({ topicId, partition }: SharePartitionId): string => `${topicId}:${partition}`
   for (const { entry, source } of targets) {
     const reservation = source instanceof ShareLeader ? reservations.get(source) : undefined
     // Records that were read before a failure are delivered. The next fetch meets the failure again.
     const readError = reservation?.count === 0 ? shareError(reservation.errorCode) : NO_ERROR
     const error = source instanceof ShareLeader ? (source.error ?? readError) : source
     if (reservation !== undefined || error.errorCode !== 0 || entry.lastErrorCode !== 0)
-      parts.set(keyOf(entry.id), { id: entry.id, error, acknowledgeError: NO_ERROR, reservation })
+      parts.set(partitionKey(entry.id), { id: entry.id, error, acknowledgeError: NO_ERROR, reservation })
     entry.lastErrorCode = error.errorCode
   }
   for (const result of acknowledged) {
-    const key = keyOf(result.id)
+    const key = partitionKey(result.id)
     const part = parts.get(key)
     if (part === undefined)
       parts.set(key, { id: result.id, error: NO_ERROR, acknowledgeError: result, reservation: undefined })

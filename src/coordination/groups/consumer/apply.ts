@@ -4,6 +4,8 @@
  * Compaction keeps only the last record of each key, so records may arrive in any order. While a log is replayed, two
  * members may therefore seem to own one partition or instance id. The later record wins.
  */
+
+import { partitionKey } from '../../../common/partition-key.ts'
 import type { OrderedMap } from '../../ordered-map.ts'
 import {
   type ConsumerGroup,
@@ -13,7 +15,7 @@ import {
   newMember,
   noAssignment,
 } from './consumer-group.ts'
-import { eachPartition, fromList, partitionKey } from './partitions.ts'
+import { eachPartition, fromList } from './partitions.ts'
 import { type ConsumerGroupRecord, currentAssignmentOf, memberMetadataOf } from './records.ts'
 
 /** The caller handles the tombstone of the group itself. */

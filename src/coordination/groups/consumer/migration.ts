@@ -3,6 +3,8 @@
  *
  * The first member with the new protocol upgrades a classic group. When the last one has gone, it is downgraded.
  */
+
+import { partitionKey } from '../../../common/partition-key.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Problem } from '../../problem.ts'
 import {
@@ -34,7 +36,7 @@ import {
   topicsOfMember,
 } from './consumer-group.ts'
 import { consumerDraft, sessionTimer } from './draft.ts'
-import { eachPartition, filter, type PartitionSet, partitionKey, union } from './partitions.ts'
+import { eachPartition, filter, type PartitionSet, union } from './partitions.ts'
 import {
   assignmentEpochRecord,
   consumerGroupTombstones,

@@ -1,7 +1,9 @@
 /** Fences the offset commits and fetches of a member whose epoch is out of date. */
+
+import { partitionKey } from '../../../common/partition-key.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { CurrentAssignment } from './consumer-group.ts'
-import { partitionKey, type TopicIdPartition } from './partitions.ts'
+import type { TopicIdPartition } from './partitions.ts'
 
 /** The first version of OffsetCommit that can carry a member epoch. */
 const FIRST_VERSION_WITH_MEMBER_EPOCH = 9

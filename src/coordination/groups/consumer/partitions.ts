@@ -62,7 +62,3 @@ export function isSubset(part: PartitionSet, whole: PartitionSet): boolean {
 export function isSameSet(a: PartitionSet, b: PartitionSet): boolean {
   return a === b || (isSubset(a, b) && isSubset(b, a))
 }
-
-export function partitionKey({ topicId, partition }: TopicIdPartition): string {
-  return `${topicId}:${partition}`
-}

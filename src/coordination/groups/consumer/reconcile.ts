@@ -4,6 +4,8 @@
  * A member first revokes what it lost, and gets a partition only after its previous owner has confirmed the
  * revocation or has been removed. So a partition never has two owners.
  */
+
+import { partitionKey } from '../../../common/partition-key.ts'
 import { type ConsumerGroup, type ConsumerMember, isReconciled } from './consumer-group.ts'
 import {
   contains,
@@ -12,7 +14,6 @@ import {
   noPartitions,
   overlaps,
   type PartitionSet,
-  partitionKey,
   type TopicIdPartition,
   union,
 } from './partitions.ts'

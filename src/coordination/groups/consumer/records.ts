@@ -1,4 +1,6 @@
 /** Converts the parts of a consumer group to Kafka's records and back. */
+
+import { partitionKey } from '../../../common/partition-key.ts'
 import type {
   ConsumerGroupCurrentMemberAssignmentValue,
   ConsumerGroupMemberMetadataValue,
@@ -12,7 +14,7 @@ import {
   memberStates,
   type ResolvedRegex,
 } from './consumer-group.ts'
-import { fromList, type PartitionSet, partitionKey, toList } from './partitions.ts'
+import { fromList, type PartitionSet, toList } from './partitions.ts'
 
 export type ConsumerGroupRecord = Extract<GroupRecord, { readonly type: `ConsumerGroup${string}` }>
 

@@ -4,16 +4,10 @@
  * A member first revokes what it lost. It gets an active task only when no other member has it as active, and it gets a
  * task in any role only when its process has released the task's state directory.
  */
+
+import { partitionKey } from '../../../common/partition-key.ts'
 import { isReconciled } from '../consumer/consumer-group.ts'
-import {
-  contains,
-  eachPartition,
-  filter,
-  isSubset,
-  overlaps,
-  partitionKey,
-  union,
-} from '../consumer/partitions.ts'
+import { contains, eachPartition, filter, isSubset, overlaps, union } from '../consumer/partitions.ts'
 import type { StreamsGroup, StreamsMember } from './streams-group.ts'
 import { byRole, isEmpty, noTasks, type Role, roles, type Task, type Tasks } from './tasks.ts'
 

@@ -1,7 +1,8 @@
 /** Converts the parts of a streams group to Kafka's records, and applies those records. */
+
+import { partitionKey } from '../../../common/partition-key.ts'
 import type { StreamsGroupCurrentMemberAssignmentValue } from '../../../protocol/stored/groups.ts'
 import { memberStates } from '../consumer/consumer-group.ts'
-import { partitionKey } from '../consumer/partitions.ts'
 import type { GroupsContext } from '../decision.ts'
 import type { GroupRecord } from '../record.ts'
 import { type RecordDraft, recordDraft } from '../record-draft.ts'

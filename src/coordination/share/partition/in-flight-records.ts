@@ -1,5 +1,7 @@
 /** The delivery state of each offset between a share partition's start and end offsets, as contiguous ranges. */
+
 import { assert } from '../../../common/assert.ts'
+import { binarySearch } from '../../../common/binary-search.ts'
 import { deliveryState, type StateBatch } from '../state-batches.ts'
 
 export interface Delivery {
@@ -104,12 +106,9 @@ export class InFlightRecords {
 
   /** The index of the first range that ends at or after `offset`. */
   #indexOf(offset: number): number {
-    let low = 0
-    for (let high = this.#ranges.length; low < high; ) {
-      const middle = (low + high) >>> 1
-      if ((this.#ranges[middle] as InFlightRange).lastOffset < offset) low = middle + 1
-      else high = middle
-    }
-    return low
+    return binarySearch(
+      this.#ranges.length,
+      (index) => (this.#ranges[index] as InFlightRange).lastOffset >= offset,
+    )
   }
 }

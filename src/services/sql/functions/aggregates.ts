@@ -1,5 +1,7 @@
 /** The aggregates that keep numbers. */
+
 import { createHash } from 'node:crypto'
+import { binarySearch } from '../../../common/binary-search.ts'
 import { Decimal } from '../../../serde/values.ts'
 import { addDecimals, fitDecimal, subtractDecimals } from '../types/decimals.ts'
 import type { SqlType, SqlValue } from '../types/sql-types.ts'
@@ -112,21 +114,17 @@ const HASHES_MAX = 2_048
 const HASH_BYTES = 6
 
 function insertHash(hashes: Buffer, hash: number): Buffer {
-  let low = 0
-  let high = hashes.length / HASH_BYTES
-  while (low < high) {
-    const middle = (low + high) >> 1
-    const other = hashes.readUIntBE(middle * HASH_BYTES, HASH_BYTES)
-    if (other === hash) return hashes
-    if (other < hash) low = middle + 1
-    else high = middle
-  }
+  const count = hashes.length / HASH_BYTES
+  const hashAt = (index: number): number => hashes.readUIntBE(index * HASH_BYTES, HASH_BYTES)
+  const place = binarySearch(count, (index) => hashAt(index) >= hash)
+  if (place < count && hashAt(place) === hash) return hashes
+
   const inserted = Buffer.allocUnsafe(HASH_BYTES)
   inserted.writeUIntBE(hash, 0, HASH_BYTES)
   return Buffer.concat([
-    hashes.subarray(0, low * HASH_BYTES),
+    hashes.subarray(0, place * HASH_BYTES),
     inserted,
-    hashes.subarray(low * HASH_BYTES),
+    hashes.subarray(place * HASH_BYTES),
   ]).subarray(0, HASHES_MAX * HASH_BYTES)
 }
 

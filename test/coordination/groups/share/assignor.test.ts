@@ -1,10 +1,10 @@
 /** The share assignor, on random groups. */
 import { expect, it } from 'vitest'
+import { partitionKey } from '../../../../src/common/partition-key.ts'
 import {
   eachPartition,
   fromList,
   noPartitions,
-  partitionKey,
 } from '../../../../src/coordination/groups/consumer/partitions.ts'
 import { assignShared } from '../../../../src/coordination/groups/share/assignor.ts'
 import { Random } from '../../random.ts'

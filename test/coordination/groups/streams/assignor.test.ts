@@ -1,6 +1,7 @@
 /** The sticky task assignor. */
 import { expect, it } from 'vitest'
-import { eachPartition, partitionKey } from '../../../../src/coordination/groups/consumer/partitions.ts'
+import { partitionKey } from '../../../../src/common/partition-key.ts'
+import { eachPartition } from '../../../../src/coordination/groups/consumer/partitions.ts'
 import { assignTasks } from '../../../../src/coordination/groups/streams/assignor.ts'
 import { noTasks } from '../../../../src/coordination/groups/streams/tasks.ts'
 import { Random } from '../../random.ts'
