@@ -1,5 +1,7 @@
 /** Prints rows as a table, one JSON document, or JSON lines. Offsets are JSON numbers. */
+
 import { escapeControls } from '../formats/escape-controls.ts'
+import { padCell, textWidth } from '../formats/text-width.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 
 export { escapeControls }
@@ -38,7 +40,7 @@ const COLUMN_WIDTH_MAX = 256
 function layoutOf(rows: readonly Row[], fields: readonly string[]): Column[] {
   return fields.map((field) => {
     const title = field.replace(/([a-z])([A-Z])/g, '$1-$2').toUpperCase()
-    const width = rows.reduce((widest, row) => Math.max(widest, text(row[field]).length), title.length)
+    const width = rows.reduce((widest, row) => Math.max(widest, textWidth(text(row[field]))), title.length)
     const isNumeric =
       rows.length > 0 && rows.every((row) => typeof row[field] === 'number' || row[field] === null)
     return { field, title, width: Math.min(width, COLUMN_WIDTH_MAX), isNumeric }
@@ -47,9 +49,7 @@ function layoutOf(rows: readonly Row[], fields: readonly string[]): Column[] {
 
 function tableLines(layout: readonly Column[], rows: readonly Row[], hasHeader: boolean): string {
   const line = (cellOf: (column: Column) => string): string => {
-    const cells = layout.map((column) =>
-      column.isNumeric ? cellOf(column).padStart(column.width) : cellOf(column).padEnd(column.width),
-    )
+    const cells = layout.map((column) => padCell(cellOf(column), column.width, column.isNumeric))
     return `${cells.join('  ').trimEnd()}\n`
   }
   const header = hasHeader ? line(({ title }) => title) : ''

@@ -1,6 +1,8 @@
 /** The argument parsers that the commands share. */
+
 import { expect, it } from 'vitest'
 import { parseTime } from '../../src/cli/grammar/values.ts'
+import { table } from '../../src/cli/output.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 
@@ -66,4 +68,12 @@ it('never silently takes another address for client properties that name none', 
 
   const byDefault = await run('topic list', '', { environment: { SLUICE_COMMAND_CONFIG: 'p' } })
   expect(byDefault.errors).toContain('p is empty, so the address is localhost:9092')
+})
+
+it('aligns wide characters and combining marks in a table', () => {
+  const rows = [
+    { id: '注文', n: 1 },
+    { id: 'e\u0301', n: 22 },
+  ]
+  expect(table(rows, ['id', 'n'])).toBe('ID     N\n注文   1\ne\u0301     22\n')
 })

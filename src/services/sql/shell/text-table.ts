@@ -1,15 +1,11 @@
 /** Lays out rows as aligned text. Every cell is escaped here, so that no record can act on the terminal. */
+
 import { escapeControls } from '../../../formats/escape-controls.ts'
+import { padCell, textWidth } from '../../../formats/text-width.ts'
 import type { ResultColumn, Section } from '../client/responses.ts'
 
 /** A longer cell is printed in full, but does not pad the other rows to its length. */
 const COLUMN_WIDTH_MAX = 80
-const WIDE = /[\p{Emoji_Presentation}\p{Ideographic}\u3000-\u30ff\uac00-\ud7a3\uff01-\uff60]/gu
-
-function widthOf(text: string): number {
-  if (/^[ -~]*$/.test(text)) return text.length
-  return [...text.replace(/[\p{Mn}\p{Cf}]/gu, '')].length + (text.match(WIDE)?.length ?? 0)
-}
 
 export class TextTable {
   readonly #columns: readonly ResultColumn[]
@@ -17,7 +13,7 @@ export class TextTable {
 
   constructor(columns: readonly ResultColumn[]) {
     this.#columns = columns
-    this.#widths = columns.map(({ name }) => widthOf(escapeControls(name)))
+    this.#widths = columns.map(({ name }) => textWidth(escapeControls(name)))
   }
 
   /** A column widens when a row needs it, and never narrows. */
@@ -25,7 +21,7 @@ export class TextTable {
     const escaped = rows.map((row) => row.map(escapeControls))
     for (const row of escaped)
       for (const [index, cell] of row.entries())
-        this.#widths[index] = Math.max(this.#widths[index] ?? 0, Math.min(COLUMN_WIDTH_MAX, widthOf(cell)))
+        this.#widths[index] = Math.max(this.#widths[index] ?? 0, Math.min(COLUMN_WIDTH_MAX, textWidth(cell)))
     const header = [
       this.#columns.map(({ name }) => escapeControls(name)),
       this.#widths.map((width) => '-'.repeat(width)),
@@ -34,10 +30,9 @@ export class TextTable {
   }
 
   #line(cells: readonly string[]): string {
-    const padded = cells.map((cell, index) => {
-      const padding = ' '.repeat(Math.max(0, (this.#widths[index] ?? 0) - widthOf(cell)))
-      return this.#columns[index]?.isNumeric ? padding + cell : cell + padding
-    })
+    const padded = cells.map((cell, index) =>
+      padCell(cell, this.#widths[index] ?? 0, this.#columns[index]?.isNumeric === true),
+    )
     return padded.join(' | ').trimEnd()
   }
 }
