@@ -5,12 +5,12 @@
  * that number when more brokers join.
  */
 
-import { Gauge, type Registry } from 'prom-client'
 import type { Client, TopicDetails } from '../../client/index.ts'
 import { messageOf } from '../../common/errors.ts'
 import { replicationFactorMax } from '../../common/hosts.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Log } from '../../runtime/log.ts'
+import { Gauge, type Registry } from '../../runtime/node/metrics/prom-client.ts'
 import { repeat } from '../../runtime/waiting.ts'
 
 export interface StateTopic {

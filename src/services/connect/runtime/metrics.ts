@@ -1,5 +1,5 @@
 /** The worker's metrics. A task's series disappear when it stops or moves to another worker. */
-import { Counter, Gauge, type Registry } from 'prom-client'
+import { Counter, Gauge, type Registry } from '../../../runtime/node/metrics/prom-client.ts'
 import type { Properties } from '../api/index.ts'
 
 const COUNTERS = {

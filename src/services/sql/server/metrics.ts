@@ -1,6 +1,6 @@
 /** The queries' metrics. They are read from the queries at each scrape. */
 
-import { Counter, Gauge, type Registry } from 'prom-client'
+import { Counter, Gauge, type Registry } from '../../../runtime/node/metrics/prom-client.ts'
 import type { PersistentQueries, QueryRun } from './persistent-queries.ts'
 import type { QueryProblem } from './query-health.ts'
 import type { TransientQueries } from './transient-queries.ts'
