@@ -102,7 +102,7 @@ const BROKER_MAY_IMPORT: Record<string, readonly string[]> = {
   ],
   health: ['forwarding', 'controller', 'requests', 'network', 'partitions', 'quorum', 'config'],
   verification: ['config'],
-  checklist: ['security', 'config'],
+  checklist: ['peers', 'security', 'config'],
   explain: ['coordinators', 'partitions'],
   monitoring: ['coordinators', 'controller', 'peers', 'partitions', 'config'],
   bucket: ['tiering', 'backup', 'object-store'],

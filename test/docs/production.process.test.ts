@@ -1,6 +1,6 @@
 /** Builds the cluster of the production page with its commands. Three loopback addresses stand for the machines. */
 import { execFile } from 'node:child_process'
-import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { promisify } from 'node:util'
 import kafkajs from 'kafkajs'
 import { expect, it, onTestFinished } from 'vitest'
@@ -93,10 +93,15 @@ it('has no findings, until a kafkajs producer connects and a certificate runs ou
     stdout: expect.stringMatching(/WARNING clients.*kafkajs.*"shop"/),
   })
 
+  const report = async () => (await shell('sluice doctor --profile prod')).stdout
+  appendFileSync(`${directoryOf(2)}/node.pem`, '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n')
+  await expect.poll(report, { timeout: 60_000 }).toContain('ERROR certificates (node 2): The node has refused')
+
   // A certificate that was issued 360 days ago.
   writeFileSync(`${root}/past.cjs`, 'const now = Date.now; Date.now = () => now() - 360 * 86_400_000')
   await shell(`export NODE_OPTIONS='--require ${root}/past.cjs'; sluice security renew`)
   await expect
-    .poll(async () => (await shell('sluice doctor --profile prod')).stdout, { timeout: 60_000 })
+    .poll(report, { timeout: 60_000 })
     .toMatch(/WARNING certificates \(node/)
+  await expect.poll(report, { timeout: 60_000 }).not.toContain('has refused')
 }, 240_000)

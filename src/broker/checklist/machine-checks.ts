@@ -18,9 +18,11 @@ const REPLICA_BYTES = 13_000
 
 export function checkCertificates(
   findings: Findings,
-  tls: Pick<BrokerTls, 'expiringCertificates'>,
+  tls: Pick<BrokerTls, 'expiringCertificates' | 'refusals'>,
   nowMs: number,
 ): void {
+  for (const reason of tls.refusals)
+    findings.error('certificates', `The node has refused its new TLS stores: ${reason}`, 'Correct the files before the node restarts. See docs/secure/tls.md.')
   for (const { subject, notAfterMs } of tls.expiringCertificates(nowMs)) {
     const hasExpired = nowMs > notAfterMs
     findings[hasExpired ? 'error' : 'warning'](

@@ -1,4 +1,5 @@
-/** CheckNode (1016): Sluice's API for `sluice doctor`. It sends no request to another node, so it responds without a quorum too. */
+/** CheckNode (1016): Sluice's API for `sluice doctor`. It needs no controller, so it responds without a quorum too. */
+import { checkPeers } from '../checklist/peer-checks.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { checkNode, Findings } from '../../protocol/extensions/check-node.ts'
 import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
@@ -7,7 +8,7 @@ import { checkCertificates, checkDisk, checkLimits } from '../checklist/machine-
 import { checkBucket, checkHosts, checkTopics } from '../checklist/metadata-checks.ts'
 import { mayBeKafkajs, shortClientId } from '../forwarding/legacy-producer.ts'
 import { needsNamedRight } from './common/access.ts'
-import { serve } from './common/handler.ts'
+import { continueAfter, serve } from './common/handler.ts'
 import type { BrokerServices } from './common/services.ts'
 import { describeHealthError } from './describe-health.ts'
 
@@ -54,12 +55,12 @@ export const checkNodeHandler = serve(
     checkHosts(cluster, quorum.image, config, voters)
     checkBucket(cluster, quorum.image, config, wallMs)
 
-    call.reply({
+    continueAfter(call, checkPeers(node, call.broker), () => call.reply({
       ...describeHealthError(null, errorCode.NONE, null),
       softwareVersion: SOFTWARE_VERSION,
-      wallMs,
+      wallMs: world.clock.wallMs(),
       nodeFindings: node.all,
       clusterFindings: cluster.all,
-    })
+    }))
   },
 )

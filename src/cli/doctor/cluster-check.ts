@@ -41,7 +41,11 @@ interface NodeReport extends CheckNodeResponse {
 /** Null from a release without the API. */
 async function fetchReport(cluster: Cluster, nodeId: number): Promise<NodeReport | null> {
   const { clock } = cluster.world
-  if ((await cluster.connection(nodeId)).versionOf(checkNode) === null) return null
+  const connection = await cluster.connection(nodeId).catch((error: unknown) => {
+    throw new Error(`it runs, so check its advertised.listeners and its certificate: ${describeError(error)}`)
+  })
+  if (connection.versionOf(checkNode) === null) return null
+
   const sentMs = clock.wallMs()
   const response = await cluster.request(nodeId, checkNode, {})
   if (response.errorCode !== 0) throw brokerError(response.errorCode, 'the checklist', response.errorMessage)

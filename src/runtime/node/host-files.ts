@@ -1,4 +1,5 @@
 /** Reads the small files that configure a node. Unlike `Disk`, it handles pipes and /proc, whose size is unknown. */
+import { accessSync, constants } from 'node:fs'
 import { closeSync, lstatSync, openSync, readSync, realpathSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { limits } from '../limits.ts'
@@ -37,5 +38,14 @@ export function realHostPath(path: string): string {
     if (lstatSync(absolute, { throwIfNoEntry: false })?.isSymbolicLink())
       throw new Error(`${absolute} is a link to a missing file`)
     return join(realHostPath(dirname(absolute)), basename(absolute))
+  }
+}
+
+export function isWritableDirectory(path: string): boolean {
+  try {
+    accessSync(`${path}/.`, constants.W_OK | constants.X_OK)
+    return true
+  } catch {
+    return false
   }
 }

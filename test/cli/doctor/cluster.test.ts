@@ -239,3 +239,13 @@ it('needs the right to read configs, and names no hidden topic', async () => {
     failures: Array(3).fill(expect.stringContaining('DESCRIBE_CONFIGS')),
   })
 })
+
+it('finds an advertised address at which no broker listens', async () => {
+  const { doctor, sluice, restartWith } = await start({ topics: [] })
+  await restartWith(3, { 'advertised.listeners': 'PLAINTEXT://node-3:1' })
+  expect(await doctor()).toMatchObject({
+    lines: starting('error health [1,2] Cannot replicate from broker 3 at node-3:1'),
+    failures: [expect.stringMatching(/^Node 3: .*advertised.listeners/)],
+  })
+  expect((await sluice(`doctor ${SKIP}`)).output).toContain('1 error, 0 warnings, 5 skipped, 1 not checked')
+})

@@ -17,7 +17,7 @@ const MIB = 2 ** 20
 const root = mkdtempSync(join(tmpdir(), 'sluice-doctor-'))
 const node = `${root}/keys/node-1`
 
-async function sluice(words, { daysAhead = 0, freePercent = 50, ...machine } = {}) {
+async function sluice(words, { daysAhead = 0, freePercent = 50, isWritable = true, ...machine } = {}) {
   const real = createNodeWorld(silentLog, noPeers)
   const world = {
     ...real,
@@ -32,7 +32,7 @@ async function sluice(words, { daysAhead = 0, freePercent = 50, ...machine } = {
   }
   const { terminal, result } = capturingTerminal(words, {})
   const checkConfig = ({ configFiles: files, overrides }) =>
-    checkOffline({ files, overrides, environment: {}, readFile: readHostFile }, world)
+    checkOffline({ files, overrides, environment: {}, readFile: readHostFile }, world, () => isWritable)
   await runProgram({
     terminal,
     world,
@@ -99,6 +99,7 @@ it.each([
   ['', { daysAhead: 340 }, 'WARNING certificates.*sluice-node expires at'],
   ['', { daysAhead: 366 }, 'ERROR certificates.*expired'],
   ['', { freePercent: 14 }, 'WARNING disk: The disk of /missing/sluice has 14 %'],
+  ['', { isWritable: false }, 'ERROR disk: This user cannot write to /missing/sluice'],
   ['', { descriptorsMax: 9_999 }, 'WARNING limits.*9999 files'],
   ['', { container: { memoryBytes: 511 * MIB, cpus: 1 } }, 'is 511 MiB.\n.*least 512 MiB'],
   ['', { container: { memoryBytes: 512 * MIB, cpus: 0.5 } }, 'WARNING limits: The CPU quota'],

@@ -43,7 +43,7 @@ export interface BrokerServices {
   readonly metrics: MetricsRegistry
   readonly audit: AuditLog
   readonly authorizer: Authorizer
-  readonly tls: Pick<BrokerTls, 'validate' | 'expiringCertificates'>
+  readonly tls: Pick<BrokerTls, 'validate' | 'expiringCertificates' | 'refusals'>
   readonly settings: Settings
   readonly handlers: readonly SupportedApi[]
   readonly quorum: MetadataQuorum

@@ -160,6 +160,10 @@ export class BrokerTls implements ListenerTls {
     return stray === undefined ? null : `${stray} names no TLS listener of broker ${this.#config.nodeId}`
   }
 
+  get refusals(): string[] {
+    return [...this.#listeners.values()].flatMap(({ refusal }) => refusal ?? [])
+  }
+
   expiringCertificates(nowMs: number): CertificateFacts[] {
     return [...this.#listeners.values()].flatMap(({ material }) => findExpiring(material, nowMs) ?? [])
   }

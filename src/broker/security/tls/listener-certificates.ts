@@ -48,6 +48,8 @@ interface InitialState {
 
 export class ListenerCertificates {
   readonly name: string
+  /** Why the configured stores are not the ones in use, or null. */
+  refusal: string | null = null
   readonly #environment: TlsEnvironment
   readonly #mapName: PrincipalMapper
   readonly #isServer: boolean
@@ -163,6 +165,7 @@ export class ListenerCertificates {
   }
 
   refuse(reason: string): void {
+    this.refusal = reason
     this.#refusals.add()
     this.#environment.log.error('Refused the new TLS stores; the current ones stay in use', {
       listener: this.name,
@@ -176,6 +179,7 @@ export class ListenerCertificates {
     this.#replacing = this.#replacing.then(async () => {
       try {
         this.#material = await this.#load(snapshot, isRotation)
+        this.refusal = null
         const [{ subject, serialNumber, notAfterMs }] = this.#material.identity.chain
         const expires = new Date(notAfterMs).toISOString()
         this.#environment.log.info('Reloaded the TLS stores', {
