@@ -25,6 +25,10 @@ export const bench: Suite = {
       needs: 'Linux, Java, Maven, the connector servers',
       duration: TENS_OF_MINUTES,
     },
+    cli: {
+      summary: 'The time of `topic list` and of `doctor`, on three nodes with 10,000 partitions',
+      duration: MINUTES,
+    },
     client: {
       summary: "Records per CPU second of Sluice's client and of other Node.js clients",
       duration: MINUTES,

@@ -1,0 +1,33 @@
+/** Times whole commands on three nodes with 100 topics of 100 partitions, as the median of three: `npm run bench -- cli`. */
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { promisify } from 'node:util'
+import { BrokerCluster } from '../../test/cluster/support/broker-cluster.ts'
+import { PROGRAM } from '../../test/cluster/support/broker-process.ts'
+
+const cluster = await BrokerCluster.start({ nodes: 3 })
+
+/** `doctor` exits with 2, because this cluster has findings. */
+async function time(words: string): Promise<number> {
+  const startMs = performance.now()
+  const command = [PROGRAM, ...words.split(' '), '--bootstrap', cluster.bootstrap]
+  await promisify(execFile)(process.execPath, command).catch((failure) =>
+    assert.equal(failure.code, 2, failure.stdout + failure.stderr),
+  )
+  return Math.round(performance.now() - startMs)
+}
+
+async function report(partitions: number): Promise<void> {
+  for (const words of ['topic list', 'doctor']) {
+    const times = [await time(words), await time(words), await time(words)].sort((a, b) => a - b)
+    console.log(`${words}, ${partitions} partitions: ${times[1]} ms (${times[0]} to ${times[2]})`)
+  }
+}
+
+try {
+  await report(0)
+  for (let topic = 0; topic < 100; topic++) await time(`topic create topic-${topic} -p 100 -r 3`)
+  await report(10_000)
+} finally {
+  await cluster.close()
+}
