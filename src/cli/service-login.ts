@@ -1,5 +1,7 @@
 /** Lets a command log in to the registry, Connect or SQL with the Kafka login of its profile, as `sluice start --with` expects. */
+
 import type { CliContext } from './context.ts'
+import { warn } from './output.ts'
 import { type ConnectionFlags, connectionOptions } from './profile.ts'
 
 export interface ServiceLogin {
@@ -31,19 +33,20 @@ function readConnection(
   return connectionOptions(flags, terminal.environment, { readFile: () => null, ...world })
 }
 
-/** Throws if flags select a cluster elsewhere: the service on this machine may then belong to another one. */
+/** If the cluster is elsewhere, the service on this machine may belong to another one. Throws if flags select that cluster. */
 export async function checkDefaultService(
   context: CliContext,
   flags: ConnectionFlags,
   flag: string,
   url: string,
 ): Promise<void> {
-  if ((flags.bootstrap ?? flags.commandConfig ?? flags.profile) === undefined) return
   const { bootstrap } = await readConnection(context, flags)
-  if (!bootstrap.some(isLocalAddress))
-    throw new Error(
-      `the brokers are at ${bootstrap.join()}, so the service at ${url} may not be theirs; name theirs with ${flag} URL`,
-    )
+  if (bootstrap.some(isLocalAddress)) return
+
+  const message = `the brokers are at ${bootstrap.join()}, so the service at ${url} may not be theirs; name theirs with ${flag} URL`
+  if ((flags.bootstrap ?? flags.commandConfig ?? flags.profile) !== undefined) throw new Error(message)
+  // Released versions accept a cluster that only variables select.
+  warn(context.terminal, message)
 }
 
 /** Empty if `url` has a login of its own, or is outside `scope`. */

@@ -48,9 +48,10 @@ function lastWord(name: string): string {
  */
 export function resolveUnit(name: string, value: string): string {
   const unitMs = CONFIG_UNIT_MS.get(lastWord(name))
-  if (unitMs === undefined) return SIZE_CONFIG.test(name) ? String(sizeBytes(value.trim()) ?? value) : value
   const ms = durationMs(value.trim())
-  return ms !== null && ms % unitMs === 0 ? String(ms / unitMs) : value
+  if (unitMs !== undefined) return ms !== null && ms % unitMs === 0 ? String(ms / unitMs) : value
+  // `retention.bytes=30m` may be meant for `retention.ms`, and would delete all but 30 MB.
+  return SIZE_CONFIG.test(name) && ms === null ? String(sizeBytes(value.trim()) ?? value) : value
 }
 
 /** Explains a number with a unit that `resolveUnit` cannot convert. Returns null for any other value. */

@@ -196,3 +196,7 @@ it.each([
   const errors = overridden && `Warning: ${overridden} is given more than once; only its last value is used\n`
   expect(await parse(line)).toMatchObject({ flags: expected, errors })
 })
+
+it.each(['=1', 'a'])('refuses --set %s', (pair) =>
+  expect(parse(`start --set ${pair}`)).rejects.toThrow('expected key=value'),
+)

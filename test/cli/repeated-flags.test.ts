@@ -89,7 +89,9 @@ it('takes the forms that users of other tools type', async () => {
     { topic: 'a' },
     { topic: 'b' },
   ])
-  expect((await sluiceIn(world, 'topic describe a b')).output).toMatch(/^topic a .*\n\nPARTITION .*\n\ntopic b .*END-OFFSET\n/s)
+  expect((await sluiceIn(world, 'topic describe a b')).output).toMatch(
+    /^topic a .*\n\nPARTITION .*\n\ntopic b .*END-OFFSET\n/s,
+  )
   expect((await sluiceIn(world, 'partition elect-leader')).errors).toContain(
     'every partition has its preferred leader',
   )

@@ -56,7 +56,10 @@ it.each([
     requests: [],
     errors: expect.stringContaining(`${flag} URL`),
   })
-  expect((await run(command, { environment: { SLUICE_BOOTSTRAP: 'far:9092' } })).exitCode).toBe(0)
+  expect(await run(command, { environment: { SLUICE_BOOTSTRAP: 'far:9092' } })).toMatchObject({
+    exitCode: 0,
+    errors: expect.stringMatching(/^Warning: the brokers are at far/),
+  })
 })
 
 it.each(['schema list', 'connector list'])('names the flags after a 401 for %s', async (command) => {

@@ -24,6 +24,7 @@ it.each([
   ['log.retention.hours', '20m', 'not a whole number of hours'],
   ['retention.ms', '1M', 'ms, s, m, h, d and w'],
   ['retention.ms', '7 days', 'ms, s, m, h, d and w'],
+  ['retention.bytes', '30m', 'KiB, MiB'],
   ['retention.bytes', '1,5GB', 'KiB, MiB'],
 ])('refuses %s=%s', (name, text, problem) => {
   expect([resolveUnit(name, text), unitProblem(name, text)]).toEqual([text, expect.stringContaining(problem)])

@@ -94,14 +94,17 @@ it('has no findings, until a kafkajs producer connects and a certificate runs ou
   })
 
   const report = async () => (await shell('sluice doctor --profile prod')).stdout
-  appendFileSync(`${directoryOf(2)}/node.pem`, '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n')
-  await expect.poll(report, { timeout: 60_000 }).toContain('ERROR certificates (node 2): The node has refused')
+  appendFileSync(
+    `${directoryOf(2)}/node.pem`,
+    '-----BEGIN CERTIFICATE-----\nAAAA\n-----END CERTIFICATE-----\n',
+  )
+  await expect
+    .poll(report, { timeout: 60_000 })
+    .toContain('ERROR certificates (node 2): The node has refused')
 
   // A certificate that was issued 360 days ago.
   writeFileSync(`${root}/past.cjs`, 'const now = Date.now; Date.now = () => now() - 360 * 86_400_000')
   await shell(`export NODE_OPTIONS='--require ${root}/past.cjs'; sluice security renew`)
-  await expect
-    .poll(report, { timeout: 60_000 })
-    .toMatch(/WARNING certificates \(node/)
+  await expect.poll(report, { timeout: 60_000 }).toMatch(/WARNING certificates \(node/)
   await expect.poll(report, { timeout: 60_000 }).not.toContain('has refused')
 }, 240_000)

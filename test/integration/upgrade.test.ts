@@ -224,7 +224,11 @@ it.each([SECOND_RELEASE, THIRD_RELEASE])(
       await restart(node, 'checkout')
       await commitTransaction(kafka, `after node ${node}`)
       await untilHealth('Healthy')
-      await vi.waitFor(async () => expect((await sluice(cluster, 'doctor')).text.includes('run different versions')).toBe(node < 3), WAIT)
+      await vi.waitFor(
+        async () =>
+          expect((await sluice(cluster, 'doctor')).text.includes('run different versions')).toBe(node < 3),
+        WAIT,
+      )
     }
 
     isFull = true

@@ -22,7 +22,11 @@ export function checkCertificates(
   nowMs: number,
 ): void {
   for (const reason of tls.refusals)
-    findings.error('certificates', `The node has refused its new TLS stores: ${reason}`, 'Correct the files before the node restarts. See docs/secure/tls.md.')
+    findings.error(
+      'certificates',
+      `The node has refused its new TLS stores: ${reason}`,
+      'Correct the files before the node restarts. See docs/secure/tls.md.',
+    )
   for (const { subject, notAfterMs } of tls.expiringCertificates(nowMs)) {
     const hasExpired = nowMs > notAfterMs
     findings[hasExpired ? 'error' : 'warning'](

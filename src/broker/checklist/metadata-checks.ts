@@ -148,7 +148,11 @@ export function checkBucket(
   nowMs: number,
 ): void {
   for (const warning of backupWarnings(image, backupStatus(image, config, nowMs)))
-    findings.error('backups', warning, 'Remove the cause, and run sluice backup create. For damaged points, follow sluice bucket status.')
+    findings.error(
+      'backups',
+      warning,
+      'Remove the cause, and run sluice backup create. For damaged points, follow sluice bucket status.',
+    )
   for (const warning of [...tierWarnings(image), ...bucketWarnings(image)])
     findings.error('backups', warning, 'See sluice bucket status, and docs/operate/bucket.md.')
 }

@@ -7,8 +7,15 @@ import type { ChannelServices } from '../peers/broker-channel.ts'
 /** Leaves time for the response within the CLI's deadline. */
 const TIMEOUT_MS = 2_500
 
-export async function checkPeers(findings: Findings, { quorum, config, connectToBroker }: ChannelServices): Promise<void> {
-  const options = { clientId: `broker-${config.nodeId}-doctor`, connectTimeoutMs: TIMEOUT_MS, responseTimeoutMs: TIMEOUT_MS }
+export async function checkPeers(
+  findings: Findings,
+  { quorum, config, connectToBroker }: ChannelServices,
+): Promise<void> {
+  const options = {
+    clientId: `broker-${config.nodeId}-doctor`,
+    connectTimeoutMs: TIMEOUT_MS,
+    responseTimeoutMs: TIMEOUT_MS,
+  }
   const checks = [...quorum.image.brokers.values()].map(async ({ id, fenced, endPoints }) => {
     const endpoint = endPoints.find(({ name }) => name === config.interBrokerListener) ?? endPoints[0]
     if (id === config.nodeId || fenced || endpoint === undefined) return

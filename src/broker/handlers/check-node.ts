@@ -1,11 +1,12 @@
 /** CheckNode (1016): Sluice's API for `sluice doctor`. It needs no controller, so it responds without a quorum too. */
-import { checkPeers } from '../checklist/peer-checks.ts'
+
 import { errorCode } from '../../protocol/errors.ts'
 import { checkNode, Findings } from '../../protocol/extensions/check-node.ts'
 import { SOFTWARE_VERSION } from '../../protocol/software-version.ts'
 import { checkConfigs, checkVoterCount } from '../checklist/config-checks.ts'
 import { checkCertificates, checkDisk, checkLimits } from '../checklist/machine-checks.ts'
 import { checkBucket, checkHosts, checkTopics } from '../checklist/metadata-checks.ts'
+import { checkPeers } from '../checklist/peer-checks.ts'
 import { mayBeKafkajs, shortClientId } from '../forwarding/legacy-producer.ts'
 import { needsNamedRight } from './common/access.ts'
 import { continueAfter, serve } from './common/handler.ts'
@@ -55,12 +56,14 @@ export const checkNodeHandler = serve(
     checkHosts(cluster, quorum.image, config, voters)
     checkBucket(cluster, quorum.image, config, wallMs)
 
-    continueAfter(call, checkPeers(node, call.broker), () => call.reply({
-      ...describeHealthError(null, errorCode.NONE, null),
-      softwareVersion: SOFTWARE_VERSION,
-      wallMs: world.clock.wallMs(),
-      nodeFindings: node.all,
-      clusterFindings: cluster.all,
-    }))
+    continueAfter(call, checkPeers(node, call.broker), () =>
+      call.reply({
+        ...describeHealthError(null, errorCode.NONE, null),
+        softwareVersion: SOFTWARE_VERSION,
+        wallMs: world.clock.wallMs(),
+        nodeFindings: node.all,
+        clusterFindings: cluster.all,
+      }),
+    )
   },
 )

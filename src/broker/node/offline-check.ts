@@ -51,7 +51,11 @@ function nearestExisting(world: World, path: string): string {
 }
 
 /** Throws if the config is invalid, because the other checks then cannot run. */
-export async function checkOffline(sources: ConfigSources, world: World, isWritable: (directory: string) => boolean): Promise<Finding[]> {
+export async function checkOffline(
+  sources: ConfigSources,
+  world: World,
+  isWritable: (directory: string) => boolean,
+): Promise<Finding[]> {
   const loaded = loadConfig(sources, world.container)
   if (!loaded.ok) throw new Error(['the node would refuse to start:', ...loaded.problems].join('\n  '))
 
@@ -63,7 +67,12 @@ export async function checkOffline(sources: ConfigSources, world: World, isWrita
   await checkStores(findings, config, settings, world)
   for (const path of dataDirectories(config)) {
     const existing = nearestExisting(world, path)
-    if (!isWritable(existing)) findings.error('disk', `This user cannot write to ${path}.`, 'Create the directory, and give it to the user that runs the node.')
+    if (!isWritable(existing))
+      findings.error(
+        'disk',
+        `This user cannot write to ${path}.`,
+        'Create the directory, and give it to the user that runs the node.',
+      )
     const space = world.disk.space(existing)
     if (space !== null) checkDisk(findings, { path, ...space })
   }

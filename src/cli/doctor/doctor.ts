@@ -52,7 +52,12 @@ async function report(
   const skippedCount = checkup.findings.length - findings.length
   const isReady = failures.length === 0 && (failOn === 'error' ? errorCount : findings.length) === 0
 
-  const counts = [countOf(errorCount, 'error'), countOf(warningCount, 'warning'), ...(skippedCount > 0 ? [`${skippedCount} skipped`] : []), ...(failures.length > 0 ? [`${failures.length} not checked`] : [])].join(', ')
+  const counts = [
+    countOf(errorCount, 'error'),
+    countOf(warningCount, 'warning'),
+    ...(skippedCount > 0 ? [`${skippedCount} skipped`] : []),
+    ...(failures.length > 0 ? [`${failures.length} not checked`] : []),
+  ].join(', ')
   const lines = [
     ...findings.flatMap(findingLines),
     ...failures.map((failure) => `Not checked: ${failure}`),

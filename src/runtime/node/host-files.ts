@@ -1,6 +1,5 @@
 /** Reads the small files that configure a node. Unlike `Disk`, it handles pipes and /proc, whose size is unknown. */
-import { accessSync, constants } from 'node:fs'
-import { closeSync, lstatSync, openSync, readSync, realpathSync } from 'node:fs'
+import { accessSync, closeSync, constants, lstatSync, openSync, readSync, realpathSync } from 'node:fs'
 import { basename, dirname, join, resolve } from 'node:path'
 import { limits } from '../limits.ts'
 
