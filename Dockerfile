@@ -28,7 +28,7 @@ COPY --from=build /sluice/dist ./dist
 # The user "node", by number so that Kubernetes can verify runAsNonRoot.
 USER 1000
 VOLUME /data
-# Configs set here or in CMD would override the user's. The defaults are in src/broker/config/container-defaults.ts.
+# Configs set here or in CMD would override the user's. The defaults are in src/broker/config/sources/container-defaults.ts.
 ENV NODE_ENV=production UV_THREADPOOL_SIZE=16 SLUICE_CONTAINER_DEFAULTS=true
 EXPOSE 9092 9093 9644
 HEALTHCHECK --interval=5s --timeout=3s --start-period=30s --retries=3 CMD ["/sluice/docker/healthcheck"]

@@ -9,15 +9,15 @@ import type { MirrorHost } from './cli/mirror/mirror.ts'
 import { runProgram, type StartBroker } from './cli/program.ts'
 import type { StartService } from './cli/services/services.ts'
 import type { SqlHost } from './cli/sql/sql.ts'
-import { createNodeClock } from './runtime/node/clock.ts'
-import { readHostFile } from './runtime/node/host-files.ts'
+import { readHostFile } from './runtime/node/files/host-files.ts'
+import { nodePrivateFiles } from './runtime/node/files/private-files.ts'
 import { nodeHttpClient } from './runtime/node/http/client.ts'
-import { quote, shellCommand } from './runtime/node/invocation.ts'
-import { nodeNetwork } from './runtime/node/network.ts'
-import { nodePrivateFiles } from './runtime/node/private-files.ts'
+import { nodeNetwork } from './runtime/node/network/network.ts'
+import { quote, shellCommand } from './runtime/node/process/invocation.ts'
+import { createNodeTerminal } from './runtime/node/process/terminal.ts'
 import { nodeRandom } from './runtime/node/random.ts'
-import { createNodeTerminal } from './runtime/node/terminal.ts'
-import { nodeTls } from './runtime/node/tls.ts'
+import { createNodeClock } from './runtime/node/timers/clock.ts'
+import { nodeTls } from './runtime/node/tls/tls.ts'
 
 const terminal = createNodeTerminal()
 const world = {
@@ -36,7 +36,7 @@ async function fitContainer(nodes: number, services: number): Promise<void> {
 
 const startBroker: StartBroker = async (options) => {
   await fitContainer(options.nodes, options.services.length)
-  const { nodeProcesses } = await import('./runtime/node/processes.ts')
+  const { nodeProcesses } = await import('./runtime/node/process/processes.ts')
   const { LocalServices } = await import('./launch/local-services.ts')
   const services = new LocalServices(terminal, nodeProcesses, options.services, options.hasDemo)
   if (options.nodes > 1) {
@@ -73,8 +73,8 @@ const sql: SqlHost = {
 }
 
 const recoverQuorum: Recover = async (options) => {
-  const { recover } = await import('./broker/node/recover.ts')
-  const { createNodeDisk } = await import('./runtime/node/disk.ts')
+  const { recover } = await import('./broker/node/offline/recover.ts')
+  const { createNodeDisk } = await import('./runtime/node/files/disk.ts')
   return await recover({ ...world, disk: createNodeDisk() }, options)
 }
 

@@ -5,7 +5,7 @@ import { join, resolve } from 'node:path'
 import { promisify } from 'node:util'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { startCluster } from '../src/embedded/testing.ts'
-import { temporaryDirectory } from '../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../src/runtime/node/files/temporary-directory.ts'
 
 const ROOT = resolve(import.meta.dirname, '..')
 

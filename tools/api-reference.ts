@@ -3,7 +3,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { dirname, join, resolve } from 'node:path'
-import { temporaryDirectory } from '../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../src/runtime/node/files/temporary-directory.ts'
 import { type Declaration, Declarations } from './api-reference/declarations.ts'
 import { type Entry, entryOf } from './api-reference/entries.ts'
 

@@ -6,8 +6,8 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import loadWabt from 'wabt'
 
-const SOURCE = new URL('../src/protocol/records/block-decoders.wat', import.meta.url)
-export const BINARY_MODULE = new URL('../src/protocol/records/block-decoders-binary.ts', import.meta.url)
+const SOURCE = new URL('../src/protocol/compression/block-decoders.wat', import.meta.url)
+export const BINARY_MODULE = new URL('../src/protocol/compression/block-decoders-binary.ts', import.meta.url)
 
 /** Returns the text of the TypeScript module. */
 export async function assembleWasm() {

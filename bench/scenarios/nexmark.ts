@@ -7,7 +7,7 @@
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
 import { Client } from 'sluice/client'
-import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { startBroker } from '../../test/cluster/support/broker-process.ts'
 import { java } from '../../test/interop/support/programs.ts'
 import { writeEvents } from '../support/nexmark/events.ts'

@@ -4,10 +4,10 @@
  * A failure prints one line to standard error and sets exit code 1.
  */
 
+import { LOGIN_HINT } from '../admin-tools/login-hint.ts'
 import { ClientError } from '../client/index.ts'
 import { type ClientWorld, Cluster, type ClusterOptions } from '../client/internal.ts'
 import { messageOf } from '../common/errors.ts'
-import { LOGIN_HINT } from '../formats/login-hint.ts'
 import { limits } from '../runtime/limits.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import type { EndpointAccess } from '../security/sasl/oauth-endpoint.ts'

@@ -1,9 +1,9 @@
 /** Finds and reads the client properties of a command: a `--command-config` file, or a named profile. */
 
 import type { ClusterOptions } from '../client/internal.ts'
+import { decodeProperties, parseProperties } from '../common/config/properties.ts'
 import { messageOf } from '../common/errors.ts'
 import { closestName } from '../common/options.ts'
-import { decodeProperties, parseProperties } from '../common/properties.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { type ClientSettings, clientSettings } from '../security/client-properties.ts'
 import { jaasFileIn } from '../security/sasl/login-modules.ts'

@@ -2,10 +2,9 @@
 
 export type { CustomSaslOptions, SaslLogin, SaslOptions } from '../security/sasl/sasl-options.ts'
 export type { CallOptions } from './abort.ts'
-export type { Acl, AclFilter, NewAcl } from './admin/acl-names.ts'
 export type { Admin, PartitionSelector } from './admin/admin.ts'
 export { AdminError, type BatchOptions, type ChangeOptions } from './admin/batch.ts'
-export type { Election, NewVoter, Reassignment } from './admin/cluster.ts'
+export type { Election, NewVoter, Reassignment } from './admin/cluster/cluster.ts'
 export type {
   BrokerDetails,
   ClusterDetails,
@@ -13,7 +12,10 @@ export type {
   OngoingReassignment,
   QuorumDetails,
   QuorumReplica,
-} from './admin/cluster-details.ts'
+} from './admin/cluster/cluster-details.ts'
+export type { FeatureUpdate } from './admin/cluster/features.ts'
+export type { LogDir, LogDirReplica, ReplicaLogDir } from './admin/cluster/log-dirs.ts'
+export type { UsagePeriod, UsageReport, UsageRow } from './admin/cluster/usage.ts'
 export type {
   ConfigAlteration,
   ConfigReplacement,
@@ -21,24 +23,24 @@ export type {
   DescribeConfigsOptions,
   ResourceConfigs,
 } from './admin/configs.ts'
-export type { FeatureUpdate } from './admin/features.ts'
-export type { PartitionLag } from './admin/group-offsets.ts'
+export type { PartitionLag } from './admin/groups/group-offsets.ts'
+export type { GroupDetails, GroupListing, GroupMember, MemberIdentity } from './admin/groups/groups.ts'
 export type {
   ShareGroupDetails,
   ShareGroupMember,
   SharePartitionOffset,
-} from './admin/group-types/share-groups.ts'
+} from './admin/groups/share-groups.ts'
 export type {
   StreamsGroupDetails,
   StreamsGroupMember,
   StreamsTask,
   Subtopology,
-} from './admin/group-types/streams-groups.ts'
-export type { GroupDetails, GroupListing, GroupMember, MemberIdentity } from './admin/groups.ts'
-export type { LogDir, LogDirReplica, ReplicaLogDir } from './admin/log-dirs.ts'
+} from './admin/groups/streams-groups.ts'
 export type { ListedOffset, OffsetSpec } from './admin/offsets.ts'
-export type { EntityQuotas, QuotaAlteration, QuotaEntity } from './admin/quotas.ts'
-export type { DelegationToken, NewDelegationToken } from './admin/tokens.ts'
+export type { Acl, AclFilter, NewAcl } from './admin/security/acl-names.ts'
+export type { EntityQuotas, QuotaAlteration, QuotaEntity } from './admin/security/quotas.ts'
+export type { DelegationToken, NewDelegationToken } from './admin/security/tokens.ts'
+export type { NewScramCredential, ScramCredential } from './admin/security/users.ts'
 export type { CreatedTopic, NewPartitions, NewTopic, PartitionDetails, TopicDetails } from './admin/topics.ts'
 export type {
   ActiveProducer,
@@ -46,8 +48,6 @@ export type {
   TransactionFilter,
   TransactionListing,
 } from './admin/transactions.ts'
-export type { UsagePeriod, UsageReport, UsageRow } from './admin/usage.ts'
-export type { NewScramCredential, ScramCredential } from './admin/users.ts'
 export type { ReplicaDifference } from './admin/verification/batch-comparison.ts'
 export type {
   PartitionVerification,

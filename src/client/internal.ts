@@ -1,17 +1,10 @@
 /** What the CLI, Streams, the services and the simulator need of the client beyond `index.ts`. It is not public. */
 
+export { codecOfCode, compress, decompress } from '../protocol/compression/compression.ts'
 export { type ErrorName, errorCode, isRetriable } from '../protocol/errors.ts'
-export { codecOfCode, compress, decompress } from '../protocol/records/compression.ts'
 export { abortable, sharedAbortController } from './abort.ts'
-export { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from './admin/acl-names.ts'
-export {
-  type AclBinding,
-  createBindings,
-  deleteBindings,
-  listAcls,
-  readAuthorizerConfigs,
-} from './admin/acls.ts'
 export { Admin } from './admin/admin.ts'
+export { byTopicAndPartition, existingOnly, mayHaveApplied, numberOrNull, ONCE } from './admin/batch.ts'
 export {
   awaitTopicRestore,
   beginTopicRestore,
@@ -22,8 +15,7 @@ export {
   type RestorePointListing,
   requestBucket,
   verifyRestorePoint,
-} from './admin/backups.ts'
-export { byTopicAndPartition, existingOnly, mayHaveApplied, numberOrNull, ONCE } from './admin/batch.ts'
+} from './admin/cluster/backups.ts'
 export {
   alterReassignments,
   describeBrokers,
@@ -34,7 +26,18 @@ export {
   quorumOf,
   requestElections,
   unfinished,
-} from './admin/cluster.ts'
+} from './admin/cluster/cluster.ts'
+export { describeFeatures, updateFeatures } from './admin/cluster/features.ts'
+export { clusterHealth, healthProblems, restartVerdict } from './admin/cluster/health.ts'
+export {
+  addNode,
+  awaitDrained,
+  cordon,
+  drainPlan,
+  removeNode,
+  replicationFactorPlan,
+} from './admin/cluster/node-changes.ts'
+export { describeUsage } from './admin/cluster/usage.ts'
 export {
   type AnyResource,
   alterConfigs,
@@ -49,11 +52,8 @@ export {
 export type { Explanation, Finding } from './admin/explain/explanation.ts'
 export { explainGroup } from './admin/explain/group.ts'
 export { explainTopic } from './admin/explain/partitions.ts'
-export { describeFeatures, updateFeatures } from './admin/features.ts'
-export { alterGroupOffsets } from './admin/group-offsets.ts'
-export { GROUP_TYPES } from './admin/group-types/group-details.ts'
-export { alterPositions, type GroupPosition, lagOf, listPositions } from './admin/group-types/positions.ts'
-export { alterShareGroupOffsets } from './admin/group-types/share-groups.ts'
+export { GROUP_TYPES } from './admin/groups/group-details.ts'
+export { alterGroupOffsets } from './admin/groups/group-offsets.ts'
 export {
   deleteGroups,
   describeClassicGroups,
@@ -61,25 +61,17 @@ export {
   fetchGroupType,
   type GroupDescription,
   listAllGroups,
-} from './admin/groups.ts'
-export { clusterHealth, healthProblems, restartVerdict } from './admin/health.ts'
+} from './admin/groups/groups.ts'
+export { alterPositions, type GroupPosition, lagOf, listPositions } from './admin/groups/positions.ts'
+export { alterShareGroupOffsets } from './admin/groups/share-groups.ts'
 export {
   fetchCreationWarnings,
   fetchMinIsrs,
   fetchRestartWarnings,
   type PlannedReplication,
 } from './admin/min-isr.ts'
-export {
-  addNode,
-  awaitDrained,
-  cordon,
-  drainPlan,
-  removeNode,
-  replicationFactorPlan,
-} from './admin/node-changes.ts'
 export { deleteRecords, type ListOffsetsOptions, listOffsets } from './admin/offsets.ts'
 export { awaitPropagation } from './admin/propagation.ts'
-export { alterEntityQuotas, listQuotas } from './admin/quotas.ts'
 export { callBalancer } from './admin/reassignment/balancer.ts'
 export { formatReassignments, parseReassignments } from './admin/reassignment/file.ts'
 export {
@@ -89,7 +81,22 @@ export {
   planMoves,
   TooFewBrokers,
 } from './admin/reassignment/plan.ts'
-export { createToken, describeTokens, expireToken, renewToken } from './admin/tokens.ts'
+export { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from './admin/security/acl-names.ts'
+export {
+  type AclBinding,
+  createBindings,
+  deleteBindings,
+  listAcls,
+  readAuthorizerConfigs,
+} from './admin/security/acls.ts'
+export { alterEntityQuotas, listQuotas } from './admin/security/quotas.ts'
+export { createToken, describeTokens, expireToken, renewToken } from './admin/security/tokens.ts'
+export {
+  describeUsers,
+  nameOfMechanism,
+  setCredentials,
+  type UserCredential,
+} from './admin/security/users.ts'
 export {
   createPartitions,
   createTopics,
@@ -100,8 +107,6 @@ export {
   type TopicLayout,
 } from './admin/topics.ts'
 export { abortTransaction, findHangingTransactions, listAllTransactions } from './admin/transactions.ts'
-export { describeUsage } from './admin/usage.ts'
-export { describeUsers, nameOfMechanism, setCredentials, type UserCredential } from './admin/users.ts'
 export { type DiscardReport, discardCorruptRecords } from './admin/verification/discard.ts'
 export { brokerError, isLoginRefused } from './client-error.ts'
 export { type ClientWorld, Cluster, type ClusterOptions, type Lane, type TopicMetadata } from './cluster.ts'

@@ -1,12 +1,12 @@
 /** The world of a client in a user's process. */
 
-import { createNodeClock } from '../runtime/node/clock.ts'
 import { nodeCodecPool } from '../runtime/node/codec-pool.ts'
 import { emitWarning, publishDiagnostic } from '../runtime/node/diagnostics.ts'
-import { nodeNetwork } from '../runtime/node/network.ts'
+import { nodeNetwork } from '../runtime/node/network/network.ts'
+import { createFactoryNetwork, type SocketFactory } from '../runtime/node/network/socket-factory.ts'
 import { nodeRandom } from '../runtime/node/random.ts'
-import { createFactoryNetwork, type SocketFactory } from '../runtime/node/socket-factory.ts'
-import { nodeTls } from '../runtime/node/tls.ts'
+import { createNodeClock } from '../runtime/node/timers/clock.ts'
+import { nodeTls } from '../runtime/node/tls/tls.ts'
 import { createNodeTracer } from '../runtime/node/tracer.ts'
 import { ClientError } from './client-error.ts'
 import { type ClientOptions, clusterOptionsOf } from './client-options.ts'

@@ -10,7 +10,7 @@
  * if every node had gone silent.
  */
 import type { Clock } from '../runtime/clock.ts'
-import { IncarnationClock } from './incarnation-clock.ts'
+import { IncarnationClock } from './real-time/incarnation-clock.ts'
 
 export interface IncarnationClocks {
   readonly clock: IncarnationClock

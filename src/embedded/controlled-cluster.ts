@@ -4,9 +4,9 @@
  */
 import type { VirtualLinks } from '../simulation/virtual-links.ts'
 import { type Duration, toMilliseconds } from './duration.ts'
-import type { ApiName } from './error-responses.ts'
 import type { EventHistory } from './event-history.ts'
-import type { DelayFault, FailFault, Fault, FaultRules } from './fault-rules.ts'
+import type { ApiName } from './faults/error-responses.ts'
+import type { DelayFault, FailFault, Fault, FaultRules } from './faults/fault-rules.ts'
 import type { TestCluster } from './test-cluster.ts'
 
 /** How much of an `advance` also moves the failure detection clock. Every such timeout has fired by then. */

@@ -1,6 +1,6 @@
 /** A duration: `'500ms'`, `'90s'`, `'15m'`, `'36h'`, `'7d'`, or a number of milliseconds. */
 
-import { durationMs } from '../common/units.ts'
+import { durationMs } from '../common/config/units.ts'
 
 export type Duration = number | `${number}${'ms' | 's' | 'm' | 'h' | 'd' | 'w'}`
 

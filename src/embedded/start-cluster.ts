@@ -9,7 +9,7 @@ import {
 import type { RunningService } from '../services/common/service.ts'
 import type { StorageKind, TestClusterOptions } from './cluster-options.ts'
 import { ControlledCluster } from './controlled-cluster.ts'
-import { RealWorld } from './real-world.ts'
+import { RealWorld } from './real-time/real-world.ts'
 import type { ClientOptions, PasswordMechanism, SecurityOptions } from './security/security-options.ts'
 import type { TestCluster } from './test-cluster.ts'
 import { validateOptions } from './validate-options.ts'

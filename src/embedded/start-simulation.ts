@@ -4,7 +4,7 @@
  * Time moves only during `settled` and `advance`, which run the brokers and the clients. The same seed and
  * calls produce the same history.
  */
-import { hostTurn } from '../runtime/node/host-turn.ts'
+import { hostTurn } from '../runtime/node/timers/host-turn.ts'
 import { requireRealTimers } from '../runtime/node/timers/real-timers.ts'
 import type { TestClusterOptions } from './cluster-options.ts'
 import type { SimulatedCluster } from './test-cluster.ts'

@@ -4,8 +4,8 @@
  */
 import type { Cluster, ClusterOptions } from '../client/internal.ts'
 import type { Duration } from './duration.ts'
-import type { ApiName } from './error-responses.ts'
-import type { DelayFault, FailFault, Fault } from './fault-rules.ts'
+import type { ApiName } from './faults/error-responses.ts'
+import type { DelayFault, FailFault, Fault } from './faults/fault-rules.ts'
 
 export interface TestCluster extends AsyncDisposable {
   /** The ids of all nodes, running or not, starting at 1. */

@@ -8,8 +8,8 @@ export type {
   TopicOptions,
 } from './cluster-options.ts'
 export type { Duration } from './duration.ts'
-export type { ApiName } from './error-responses.ts'
-export type { DelayFault, FailFault, Fault, FaultCode } from './fault-rules.ts'
+export type { ApiName } from './faults/error-responses.ts'
+export type { DelayFault, FailFault, Fault, FaultCode } from './faults/fault-rules.ts'
 export type {
   AclOperation,
   AclOptions,

@@ -6,8 +6,8 @@
 
 import { parse } from 'csv-parse/sync'
 import type { UsageRow } from '../client/index.ts'
+import { decodeProperties } from '../common/config/properties.ts'
 import { messageOf } from '../common/errors.ts'
-import { decodeProperties } from '../common/properties.ts'
 import { escapeControls } from './escape-controls.ts'
 
 const PRICE_COLUMNS = ['per_gib_in', 'per_gib_out', 'per_gib_month'] as const

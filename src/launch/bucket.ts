@@ -1,14 +1,14 @@
 /** Gives the CLI access to a bucket without a cluster. */
 import { checkEndpoint, readBackupKey } from '../broker/config/object-store-config.ts'
-import { openBucket } from '../broker/node/bucket.ts'
+import { openBucket } from '../broker/node/offline/bucket.ts'
 import type { OpenBucket } from '../cli/backup/bucket.ts'
 import { messageOf } from '../common/errors.ts'
 import { silentLog } from '../runtime/log.ts'
-import { createNodeClock } from '../runtime/node/clock.ts'
-import { createNodeDisk } from '../runtime/node/disk.ts'
-import { readHostFile } from '../runtime/node/host-files.ts'
+import { createNodeDisk } from '../runtime/node/files/disk.ts'
+import { readHostFile } from '../runtime/node/files/host-files.ts'
 import { nodeObjectStores } from '../runtime/node/objects/stores.ts'
 import { nodeRandom } from '../runtime/node/random.ts'
+import { createNodeClock } from '../runtime/node/timers/clock.ts'
 import { parseStoreUrl } from '../runtime/objects/object-store.ts'
 
 function checked<T>(flag: string, read: () => T): T {

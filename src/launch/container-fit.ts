@@ -1,6 +1,6 @@
 /** Fits a server to its container before it starts. */
 import { type ContainerLimits, limits } from '../runtime/limits.ts'
-import { containerLimits, restartWithHeapFor } from '../runtime/node/cgroup.ts'
+import { containerLimits, restartWithHeapFor } from '../runtime/node/process/cgroup.ts'
 
 const MiB = 1024 * 1024
 

@@ -6,7 +6,7 @@ import { quorumExposureWarning } from '../broker/config/quorum-exposure.ts'
 import { DEMO_PREFIX, namesOf } from '../cli/demo/shop.ts'
 import { BOOTSTRAP_DEFAULT } from '../cli/profile.ts'
 import { defaultPortOf, type ServiceName } from '../cli/services/services.ts'
-import { shellCommand } from '../runtime/node/invocation.ts'
+import { shellCommand } from '../runtime/node/process/invocation.ts'
 
 /** Starts a line that the supervisor of `--nodes` repeats. */
 export const WARNING_PREFIX = 'WARNING: '

@@ -6,8 +6,8 @@
  */
 import type { HostSiblings } from '../broker/config/broker-config.ts'
 import { formatAddress } from '../broker/config/endpoints.ts'
-import type { HostLayout } from '../broker/config/host-layout.ts'
-import type { HostBroker, HostPlan } from '../broker/config/host-plan.ts'
+import type { HostLayout } from '../broker/config/hosts/host-layout.ts'
+import type { HostBroker, HostPlan } from '../broker/config/hosts/host-plan.ts'
 import type { BrokerRemoval } from '../cli/cluster/broker-removal.ts'
 import { backoffMs } from '../common/backoff.ts'
 import { messageOf } from '../common/errors.ts'

@@ -3,10 +3,10 @@
  *
  * If a node fails to start, all are stopped. If a node exits later, the others keep running, so that users can try a failover.
  */
-import { type LocalNode, planLocalCluster } from '../broker/config/local-cluster-plan.ts'
+import { type LocalNode, planLocalCluster } from '../broker/config/hosts/local-cluster-plan.ts'
 import type { StartOptions } from '../cli/start.ts'
-import { readHostFile, realHostPath } from '../runtime/node/host-files.ts'
-import { shellCommand } from '../runtime/node/invocation.ts'
+import { readHostFile, realHostPath } from '../runtime/node/files/host-files.ts'
+import { shellCommand } from '../runtime/node/process/invocation.ts'
 import type { Processes, StartedProcess } from '../runtime/processes.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { clusterGreeting, connectable, WARNING_PREFIX } from './greeting.ts'

@@ -5,7 +5,7 @@
  */
 import { DEMO_READY } from '../cli/demo/demo.ts'
 import type { ServiceName } from '../cli/services/services.ts'
-import { shellCommand } from '../runtime/node/invocation.ts'
+import { shellCommand } from '../runtime/node/process/invocation.ts'
 import type { Processes, StartedProcess } from '../runtime/processes.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import { DEMO_SERVICES, servicesGreeting } from './greeting.ts'

@@ -1,9 +1,9 @@
 /** Connects the `sluice mirror` commands to the mirror. */
 
 import type { MirrorHost, MirrorOptions } from '../cli/mirror/mirror.ts'
-import { createNodeClock } from '../runtime/node/clock.ts'
+import { createNodeClock } from '../runtime/node/timers/clock.ts'
+import { repeat } from '../runtime/scheduling/waiting.ts'
 import type { Terminal } from '../runtime/terminal.ts'
-import { repeat } from '../runtime/waiting.ts'
 import { nodeServiceWorld } from '../services/common/world.ts'
 import { keepRecordsYoung } from '../services/connect/heap.ts'
 import { startMirror } from '../services/connect/mirror/mirror.ts'

@@ -1,5 +1,5 @@
 /** The defaults of a service that runs beside others, under `sluice start --with` or in the Compose file of a secure cluster. */
-import { isContainerImage } from '../broker/config/container-defaults.ts'
+import { isContainerImage } from '../broker/config/sources/container-defaults.ts'
 import { defaultPortOf, type ServiceName, type ServiceOptions } from '../cli/services/services.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 import type { KafkaConnection } from '../services/common/service.ts'

@@ -5,10 +5,11 @@
  * reset them. An accepted connection therefore counts only if it delivers data or stays open for a while.
  * Otherwise the probe retries.
  */
+
+import { systemErrorCode } from '../common/system-error.ts'
 import type { Clock } from './clock.ts'
 import { limits } from './limits.ts'
 import type { Connection, Network } from './network.ts'
-import { systemErrorCode } from './system-error.ts'
 
 /**
  * `refused`: the host is up and the process is gone. `unreachable`: a timeout or another error, which proves

@@ -5,8 +5,8 @@
  * order. After each event the queue runs promise callbacks and then end-of-turn callbacks, as Node.js does.
  */
 import type { Timer } from '../runtime/clock.ts'
+import { TimerHeap } from '../runtime/scheduling/timer-heap.ts'
 import type { SeededRandom } from '../runtime/seeded-random.ts'
-import { TimerHeap } from '../runtime/timer-heap.ts'
 
 /** Schedules the events of one node incarnation. */
 export interface Events {

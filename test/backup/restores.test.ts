@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { handlers as brokerHandlers } from '../../src/broker/handlers/index.ts'
-import { clusterHealth } from '../../src/client/admin/health.ts'
+import { clusterHealth } from '../../src/client/admin/cluster/health.ts'
 import { topicByName } from '../../src/coordination/metadata/image/image.ts'
 import { DATA } from '../../src/simulation/simulated-node.ts'
 import { json, keysIn, RESTORE, send, startShop, successorOf, valuesOf, warningsOf } from './support/shop.ts'

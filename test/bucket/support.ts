@@ -1,6 +1,6 @@
 /** What the tests of the bucket do to a simulated cluster and its objects. */
 import { expect } from 'vitest'
-import { recover } from '../../src/broker/node/recover.ts'
+import { recover } from '../../src/broker/node/offline/recover.ts'
 import { DATA } from '../../src/simulation/simulated-node.ts'
 import { createArchive, RECORD_BYTES, range } from '../tiering/support/archive.ts'
 

@@ -1,9 +1,9 @@
 /** `sluice cluster health` in a simulated cluster. */
 import { expect, it } from 'vitest'
-import { quorumOf } from '../../src/client/admin/cluster.ts'
+import { quorumOf } from '../../src/client/admin/cluster/cluster.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { openSimulation } from '../../src/embedded/virtual/open-simulation.ts'
-import { hostTurn } from '../../src/runtime/node/host-turn.ts'
+import { hostTurn } from '../../src/runtime/node/timers/host-turn.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 
 async function healthOf(world, flags = '') {

@@ -1,6 +1,6 @@
 /** `sluice node drain` with a dead or unknown broker, and after an interruption. */
 import { expect, it } from 'vitest'
-import { awaitDrained } from '../../src/client/admin/node-changes.ts'
+import { awaitDrained } from '../../src/client/admin/cluster/node-changes.ts'
 import { describePartitions } from '../../src/client/admin/topics.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { sluiceIn, streamOf } from './simulated-terminal.ts'

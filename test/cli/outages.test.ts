@@ -1,6 +1,6 @@
 /** What the commands say when brokers are cordoned or down, or the quorum is lost. */
 import { expect, it } from 'vitest'
-import { cordon } from '../../src/client/admin/node-changes.ts'
+import { cordon } from '../../src/client/admin/cluster/node-changes.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { sluiceIn, streamOf } from './simulated-terminal.ts'
 

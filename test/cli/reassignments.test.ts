@@ -1,6 +1,6 @@
 /** `sluice partition reassign --throttle` keeps the throttle exactly as long as a reassignment runs. */
 import { expect, it } from 'vitest'
-import { listReassignments } from '../../src/client/admin/cluster.ts'
+import { listReassignments } from '../../src/client/admin/cluster/cluster.ts'
 import { type SimulatedCluster, startSimulation } from '../../src/embedded/start-simulation.ts'
 import { createTopic, deleteTopic, readConfigs } from '../client/admin-calls.ts'
 import { sluiceIn } from './simulated-terminal.ts'

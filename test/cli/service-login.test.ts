@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { runProgram } from '../../src/cli/program.ts'
 import { hasValueSubject } from '../../src/cli/schema/subject-probe.ts'
-import { createNodeClock } from '../../src/runtime/node/clock.ts'
+import { createNodeClock } from '../../src/runtime/node/timers/clock.ts'
 import { capturingTerminal, streamOf } from './simulated-terminal.ts'
 
 const LOGIN = `security.protocol=SASL_PLAINTEXT

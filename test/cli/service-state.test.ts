@@ -1,7 +1,7 @@
 /** The CLI hides the services' topics and groups from people, and asks before it deletes them. */
 import { expect, it } from 'vitest'
+import { serviceOfGroup, serviceOfTopic } from '../../src/admin-tools/service-state.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
-import { serviceOfGroup, serviceOfTopic } from '../../src/formats/service-state.ts'
 import { sluiceIn } from './simulated-terminal.ts'
 
 const TOPICS = ['_schemas', '_sluice-sql-default_--commands', 'connect-configs', 'orders']

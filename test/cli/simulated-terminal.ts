@@ -3,8 +3,8 @@
 import { runProgram } from '../../src/cli/program.ts'
 import type { SimulatedCluster } from '../../src/embedded/start-simulation.ts'
 import type { Clock } from '../../src/runtime/clock.ts'
-import { quote, shellCommand } from '../../src/runtime/node/invocation.ts'
-import { nodePrivateFiles } from '../../src/runtime/node/private-files.ts'
+import { nodePrivateFiles } from '../../src/runtime/node/files/private-files.ts'
+import { quote, shellCommand } from '../../src/runtime/node/process/invocation.ts'
 import type { Terminal } from '../../src/runtime/terminal.ts'
 
 export interface CommandResult {

@@ -1,8 +1,8 @@
 /** Admin calls from a client whose cached leader or coordinator has died. */
 
 import { expect, it } from 'vitest'
-import { alterGroupOffsets } from '../../src/client/admin/group-offsets.ts'
-import { describeGroup } from '../../src/client/admin/groups.ts'
+import { alterGroupOffsets } from '../../src/client/admin/groups/group-offsets.ts'
+import { describeGroup } from '../../src/client/admin/groups/groups.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { deleteGroup, deleteRecordsBefore } from './admin-calls.ts'
 

@@ -1,10 +1,11 @@
 /** Admin calls on one item, for setting up tests. They do not wait for the metadata to show the change. */
-import { createBindings } from '../../src/client/admin/acls.ts'
+
 import { ONCE } from '../../src/client/admin/batch.ts'
-import { alterReassignments } from '../../src/client/admin/cluster.ts'
+import { alterReassignments } from '../../src/client/admin/cluster/cluster.ts'
 import { describeConfigs } from '../../src/client/admin/configs.ts'
-import { deleteGroups } from '../../src/client/admin/groups.ts'
+import { deleteGroups } from '../../src/client/admin/groups/groups.ts'
 import { deleteRecords } from '../../src/client/admin/offsets.ts'
+import { createBindings } from '../../src/client/admin/security/acls.ts'
 import { createPartitions, createTopics, deleteTopics } from '../../src/client/admin/topics.ts'
 
 export async function createTopic(cluster, topic, validateOnly = false) {

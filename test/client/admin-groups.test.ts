@@ -1,8 +1,8 @@
 /** Group administration under network faults. */
 
 import { expect, it } from 'vitest'
-import { alterGroupOffsets } from '../../src/client/admin/group-offsets.ts'
-import { hostTurn } from '../../src/runtime/node/host-turn.ts'
+import { alterGroupOffsets } from '../../src/client/admin/groups/group-offsets.ts'
+import { hostTurn } from '../../src/runtime/node/timers/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
 import { createTopic, deleteGroup } from './admin-calls.ts'
 

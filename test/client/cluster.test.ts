@@ -1,7 +1,7 @@
 /** A client with stale cached metadata. */
 import { expect, it } from 'vitest'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
-import { hostTurn } from '../../src/runtime/node/host-turn.ts'
+import { hostTurn } from '../../src/runtime/node/timers/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
 import { addPartitions } from './admin-calls.ts'
 

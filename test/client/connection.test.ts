@@ -7,8 +7,8 @@ import { apiVersions } from '../../src/protocol/messages/api-versions.ts'
 import { fetch } from '../../src/protocol/messages/fetch.ts'
 import type { Clock } from '../../src/runtime/clock.ts'
 import type { Connection, Network, Receiver } from '../../src/runtime/network.ts'
-import { createNodeClock } from '../../src/runtime/node/clock.ts'
-import { hostTurn } from '../../src/runtime/node/host-turn.ts'
+import { createNodeClock } from '../../src/runtime/node/timers/clock.ts'
+import { hostTurn } from '../../src/runtime/node/timers/host-turn.ts'
 import { SeededRandom } from '../../src/runtime/seeded-random.ts'
 
 const VERSION = 11

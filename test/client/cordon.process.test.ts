@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { cordon } from '../../src/client/admin/node-changes.ts'
+import { cordon } from '../../src/client/admin/cluster/node-changes.ts'
 import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
 import { connectTo } from '../faults/support/test-client.ts'
 

@@ -1,10 +1,10 @@
 /** A deposed leader would keep serving a consumer as a follower, from its own stale log. */
 import { expect, it } from 'vitest'
-import { requestElections } from '../../src/client/admin/cluster.ts'
+import { requestElections } from '../../src/client/admin/cluster/cluster.ts'
 import { describePartitions } from '../../src/client/admin/topics.ts'
 import { Consumer } from '../../src/client/consumer/consumer.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
-import { hostTurn } from '../../src/runtime/node/host-turn.ts'
+import { hostTurn } from '../../src/runtime/node/timers/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
 import { createTopic, reassign } from './admin-calls.ts'
 

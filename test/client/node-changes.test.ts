@@ -1,7 +1,7 @@
 /** Planning a drain while reassignments are in progress. */
 import { expect, test } from 'vitest'
-import { listReassignments } from '../../src/client/admin/cluster.ts'
-import { drainPlan } from '../../src/client/admin/node-changes.ts'
+import { listReassignments } from '../../src/client/admin/cluster/cluster.ts'
+import { drainPlan } from '../../src/client/admin/cluster/node-changes.ts'
 import { describePartitions } from '../../src/client/admin/topics.ts'
 import { startSimulation } from '../../src/embedded/start-simulation.ts'
 import { createTopic, reassign } from './admin-calls.ts'

@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { describePartitions } from '../../src/client/admin/topics.ts'
 import { LATEST, lookUpOffset } from '../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
-import { hostTurn } from '../../src/runtime/node/host-turn.ts'
+import { hostTurn } from '../../src/runtime/node/timers/host-turn.ts'
 import { Simulation } from '../../src/simulation/simulation.ts'
 import { addPartitions, createTopic, reassign } from './admin-calls.ts'
 

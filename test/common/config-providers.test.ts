@@ -4,9 +4,9 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
-import { resolvePlaceholders } from '../../src/broker/config/config-providers.ts'
-import { isPlaceholder } from '../../src/common/config-providers.ts'
-import { readHostFile, realHostPath } from '../../src/runtime/node/host-files.ts'
+import { resolvePlaceholders } from '../../src/broker/config/sources/config-providers.ts'
+import { isPlaceholder } from '../../src/common/config/config-providers.ts'
+import { readHostFile, realHostPath } from '../../src/runtime/node/files/host-files.ts'
 import { ServiceConfig } from '../../src/services/common/config.ts'
 import { ConfigProviders } from '../../src/services/connect/config/providers.ts'
 

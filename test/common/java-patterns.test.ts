@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs'
 import { gunzipSync } from 'node:zlib'
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { JavaRegex } from '../../src/common/regex/java-regex.ts'
+import { JavaRegex } from '../../src/services/common/java/regex/java-regex.ts'
 import { printCases, RECORDED, regexCases, resultOf } from './pattern-cases.ts'
 
 const recorded = gunzipSync(readFileSync(RECORDED))

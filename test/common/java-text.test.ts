@@ -1,10 +1,14 @@
 /** Replays what Java 17 and Joda-Time printed and parsed. `record-java-text.ts` has the cases. */
 import { readFileSync } from 'node:fs'
 import { expect, it } from 'vitest'
-import { DATE_TIME_FORMATTER, JODA_TIME, SIMPLE_DATE_FORMAT } from '../../src/common/date-dialects.ts'
-import { DatePattern, datePatternProblem } from '../../src/common/date-pattern.ts'
 import { javaDouble, javaFloat } from '../../src/common/java-number.ts'
-import { TimeError, timeZone, timeZoneProblem } from '../../src/common/time-zone.ts'
+import {
+  DATE_TIME_FORMATTER,
+  JODA_TIME,
+  SIMPLE_DATE_FORMAT,
+} from '../../src/services/common/java/date-dialects.ts'
+import { DatePattern, datePatternProblem } from '../../src/services/common/java/date-pattern.ts'
+import { TimeError, timeZone, timeZoneProblem } from '../../src/services/common/java/time-zone.ts'
 
 const DIALECTS = {
   DateTimeFormatter: DATE_TIME_FORMATTER,

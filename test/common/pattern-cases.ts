@@ -1,9 +1,9 @@
 /** Generates regular expressions and time patterns with their inputs, and runs them as `PatternOracle.java` does. */
 import fc from 'fast-check'
-import { DATE_TIME_FORMATTER } from '../../src/common/date-dialects.ts'
-import { DatePattern } from '../../src/common/date-pattern.ts'
-import { JavaRegex, RegexError } from '../../src/common/regex/java-regex.ts'
-import { TimeError, timeZone } from '../../src/common/time-zone.ts'
+import { DATE_TIME_FORMATTER } from '../../src/services/common/java/date-dialects.ts'
+import { DatePattern } from '../../src/services/common/java/date-pattern.ts'
+import { JavaRegex, RegexError } from '../../src/services/common/java/regex/java-regex.ts'
+import { TimeError, timeZone } from '../../src/services/common/java/time-zone.ts'
 
 export const RECORDED = new URL('java-patterns.tsv.gz', import.meta.url)
 

@@ -1,6 +1,6 @@
 /** Sizes and durations in configs. */
 import { expect, it } from 'vitest'
-import { resolveUnit, unitProblem } from '../../src/common/units.ts'
+import { resolveUnit, unitProblem } from '../../src/common/config/units.ts'
 
 it.each([
   ['retention.ms', '1w1d', '691200000'],

@@ -6,7 +6,7 @@ import { backoffMs, withJitter } from '../../src/common/backoff.ts'
 import { bestEffort, messageOf, reportedElsewhere, stackOf, toError } from '../../src/common/errors.ts'
 import { closestName, intendedOption, optionChecker, rule } from '../../src/common/options.ts'
 import { closeQuietly, Resources } from '../../src/common/resources.ts'
-import { pause, repeat, timeoutSignal } from '../../src/runtime/waiting.ts'
+import { pause, repeat, timeoutSignal } from '../../src/runtime/scheduling/waiting.ts'
 import { manualClock, watch } from '../support/manual-clock.ts'
 
 it('doubles a back-off up to its maximum, however often it has failed', () => {

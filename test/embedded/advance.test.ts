@@ -1,7 +1,7 @@
 /** Advancing time expires data and sessions, and leaves the cluster healthy. */
 
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { alterGroupOffsets } from '../../src/client/admin/group-offsets.ts'
+import { alterGroupOffsets } from '../../src/client/admin/groups/group-offsets.ts'
 import { describePartitions } from '../../src/client/admin/topics.ts'
 import { committedOffsets } from '../../src/client/group/offsets.ts'
 import { Producer } from '../../src/client/producer/producer.ts'

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, describe, expect, it } from 'vitest'
 import { startCluster } from '../../src/embedded/testing.ts'
-import { hostTurn } from '../../src/runtime/node/host-turn.ts'
+import { hostTurn } from '../../src/runtime/node/timers/host-turn.ts'
 
 /** A temporary directory that no other test file uses. */
 const place = mkdtempSync(join(tmpdir(), 'nothing-left-'))

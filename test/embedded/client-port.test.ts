@@ -1,6 +1,6 @@
 /** A node's client port is chosen among free ports and stays the same across restarts. */
 import { expect, it } from 'vitest'
-import { ClientPort } from '../../src/embedded/client-port.ts'
+import { ClientPort } from '../../src/embedded/real-time/client-port.ts'
 import type { Clock } from '../../src/runtime/clock.ts'
 import type { Connection, Network } from '../../src/runtime/network.ts'
 

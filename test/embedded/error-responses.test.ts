@@ -1,9 +1,9 @@
 /** Every version of every API has an error response, with the code where clients expect it. */
 import { describe, expect, it } from 'vitest'
 import { handlers } from '../../src/broker/handlers/index.ts'
-import { type ApiName, errorResponders } from '../../src/embedded/error-responses.ts'
-import { FaultRules } from '../../src/embedded/fault-rules.ts'
-import { topicLists } from '../../src/embedded/topic-lists.ts'
+import { type ApiName, errorResponders } from '../../src/embedded/faults/error-responses.ts'
+import { FaultRules } from '../../src/embedded/faults/fault-rules.ts'
+import { topicLists } from '../../src/embedded/faults/topic-lists.ts'
 import { compile } from '../../src/protocol/codec/compile.ts'
 import { errorCode } from '../../src/protocol/errors.ts'
 import {

@@ -1,6 +1,6 @@
 /** The disk of an incarnation that has ended. */
 import { expect, it } from 'vitest'
-import { IncarnationDisk } from '../../src/embedded/incarnation-disk.ts'
+import { IncarnationDisk } from '../../src/embedded/real-time/incarnation-disk.ts'
 import { MemoryDisk } from '../../src/runtime/memory/memory-disk.ts'
 
 function world() {

@@ -1,9 +1,9 @@
 /** Sluice's client for an in-process cluster, and a single connection for requests of a specific version. */
 import { Cluster } from '../../src/client/cluster.ts'
 import { BrokerConnection } from '../../src/client/network/connection.ts'
-import { createNodeClock } from '../../src/runtime/node/clock.ts'
-import { nodeNetwork } from '../../src/runtime/node/network.ts'
+import { nodeNetwork } from '../../src/runtime/node/network/network.ts'
 import { nodeRandom } from '../../src/runtime/node/random.ts'
+import { createNodeClock } from '../../src/runtime/node/timers/clock.ts'
 
 export function ownClient(bootstrap: readonly string[], retryMs = 15_000): Cluster {
   const world = { clock: createNodeClock({ keepsAlive: true }), network: nodeNetwork, random: nodeRandom }

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { describePartitions } from '../../src/client/admin/topics.ts'
 import { Producer } from '../../src/client/producer/producer.ts'
 import { startCluster } from '../../src/embedded/testing.ts'
-import { nodeNetwork } from '../../src/runtime/node/network.ts'
+import { nodeNetwork } from '../../src/runtime/node/network/network.ts'
 import { ownClient, until } from './own-client.ts'
 import { readValues, stockClient } from './stock-client.ts'
 

@@ -1,7 +1,7 @@
 /** Upgrades a release of the chart 0.2.0, and tries to rename it. `run` starts this. */
 import assert from 'node:assert/strict'
 import { execSync } from 'node:child_process'
-import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { THIRD_RELEASE } from '../support/releases.ts'
 import { timeStep } from './load.ts'
 import { Release, SMALL } from './release.ts'

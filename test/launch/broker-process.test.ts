@@ -2,7 +2,7 @@ import { PassThrough } from 'node:stream'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { startBrokerProcess } from '../../src/launch/broker-process.ts'
 import { LocalServices } from '../../src/launch/local-services.ts'
-import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import type { Signal, Terminal } from '../../src/runtime/terminal.ts'
 
 async function* nothing(): AsyncGenerator<Buffer> {}

@@ -2,11 +2,11 @@ import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { loadConfig } from '../../src/broker/config/load-config.ts'
-import { withMemoryDefaults } from '../../src/broker/config/memory-defaults.ts'
+import { withMemoryDefaults } from '../../src/broker/config/sources/memory-defaults.ts'
 import { checkMemoryLimit } from '../../src/launch/container-fit.ts'
 import { payloadStreamsMax, UNLIMITED } from '../../src/runtime/limits.ts'
-import { cpuQuota, memoryQuota } from '../../src/runtime/node/cgroup.ts'
-import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
+import { cpuQuota, memoryQuota } from '../../src/runtime/node/process/cgroup.ts'
 
 const MiB = 1024 * 1024
 const limitedTo = (memoryMiB: number) => ({ ...UNLIMITED, memoryBytes: memoryMiB * MiB })
@@ -91,7 +91,7 @@ it('lowers the cache of tiered storage too', () => {
 describe('the heap of a container with 200 MiB', () => {
   function restartedWith(nodeOptions: string): string[] {
     const folder = temporaryDirectory('sluice-heap-')
-    const source = new URL('../../src/runtime/node/cgroup.ts', import.meta.url)
+    const source = new URL('../../src/runtime/node/process/cgroup.ts', import.meta.url)
     writeFileSync(
       `${folder.path}/main.mjs`,
       `import { restartWithHeapFor } from '${source}'

@@ -1,7 +1,7 @@
 /** The ids, ports and directories of `sluice start --brokers`, and the file that stores them. */
 import { expect, it } from 'vitest'
-import { readLayout } from '../../src/broker/config/host-layout.ts'
-import { brokerCountOf, planHost } from '../../src/broker/config/host-plan.ts'
+import { readLayout } from '../../src/broker/config/hosts/host-layout.ts'
+import { brokerCountOf, planHost } from '../../src/broker/config/hosts/host-plan.ts'
 import { loadConfig } from '../../src/broker/config/load-config.ts'
 
 const GiB = 1024 ** 3

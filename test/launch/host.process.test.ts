@@ -3,7 +3,7 @@ import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
-import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { PROGRAM } from '../cluster/support/broker-process.ts'
 import { freePortWith } from '../cluster/support/free-port.ts'
 

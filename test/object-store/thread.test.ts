@@ -6,9 +6,9 @@ import { openBackupStore } from '../../src/broker/backup/restore/open-store.ts'
 import { errorFieldsOf } from '../../src/broker/object-store/thread-store.ts'
 import { withBlame } from '../../src/common/failures.ts'
 import { tierKeys } from '../../src/protocol/stored/tier.ts'
-import { createNodeClock } from '../../src/runtime/node/clock.ts'
 import { nodeObjectStores } from '../../src/runtime/node/objects/stores.ts'
 import { nodeRandom } from '../../src/runtime/node/random.ts'
+import { createNodeClock } from '../../src/runtime/node/timers/clock.ts'
 import { S3Error } from '../../src/runtime/objects/s3-error.ts'
 import {
   checkObject,

@@ -8,7 +8,7 @@
  */
 import { appendFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { overallState } from '../../src/formats/connector-state.ts'
+import { overallState } from '../../src/admin-tools/connector-state.ts'
 import { avroSerializer, RegistryClient } from '../../src/serde/index.ts'
 import { startMirror } from '../../src/services/connect/mirror/mirror.ts'
 import { readMirrorConfig } from '../../src/services/connect/mirror/mirror-config.ts'

@@ -96,7 +96,7 @@ export const bugs = [
   },
   {
     name: 'an intersection of character classes is their union',
-    file: 'src/common/regex/parser.ts',
+    file: 'src/services/common/java/regex/parser.ts',
     from: 'operands.every((has)',
     to: 'operands.some((has)',
     tests: ['test/common/java-patterns.test.ts'],

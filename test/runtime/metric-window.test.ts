@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import { MetricWindow } from '../../src/runtime/metric-window.ts'
+import { MetricWindow } from '../../src/runtime/metrics/metric-window.ts'
 
 describe('MetricWindow', () => {
   it('has no values before the first sample', () => {

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { MetricsRegistry } from '../../src/runtime/metrics.ts'
+import { MetricsRegistry } from '../../src/runtime/metrics/metrics.ts'
 
 test.each([
   ['wait_ms', '250', 200],

@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { TimerHeap } from '../../src/runtime/timer-heap.ts'
+import { TimerHeap } from '../../src/runtime/scheduling/timer-heap.ts'
 
 it('runs due timers by time and then by creation, and skips cancelled ones', () => {
   const step = fc.oneof(

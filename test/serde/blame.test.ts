@@ -1,7 +1,7 @@
 /** Which failures of a serializer are the record's fault. */
 import { expect, it } from 'vitest'
 import { blameOf } from '../../src/common/failures.ts'
-import { createNodeClock } from '../../src/runtime/node/clock.ts'
+import { createNodeClock } from '../../src/runtime/node/timers/clock.ts'
 import { avroSerializer, jsonSchemaSerializer } from '../../src/serde/index.ts'
 import { faultyRegistry, framed, OUTAGE, SETUP_FAULTS } from './faulty-registry.ts'
 import { proto3 } from './support.ts'

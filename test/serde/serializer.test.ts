@@ -16,7 +16,7 @@ import {
 } from 'sluice/serde'
 import { startCluster } from 'sluice/testing'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished } from 'vitest'
-import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { createAuthority, issueCertificate } from '../../src/security/tls/certificates.ts'
 import { startRegistry } from '../../src/services/registry/registry.ts'
 import { serviceContext } from '../services/support.ts'

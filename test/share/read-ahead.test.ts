@@ -4,7 +4,7 @@ import { ReadAheadCache } from '../../src/broker/share/read-ahead.ts'
 import { shareLimits } from '../../src/coordination/share/limits.ts'
 import { Acquisition } from '../../src/coordination/share/partition/acquisition.ts'
 import { SharePartition } from '../../src/coordination/share/partition/share-partition.ts'
-import { borrowedSlice } from '../../src/storage/log/read-outcome.ts'
+import { borrowedSlice } from '../../src/storage/log/read/read-outcome.ts'
 import { batchOf } from '../cluster/support/raw-requests.ts'
 
 const RULES = { deliveryCountLimit: 5, recordLocksMax: 100 }

@@ -2,7 +2,7 @@
 export const corruptionMutations = [
   {
     name: 'corruption: reads check no checksum',
-    file: 'src/storage/log/batch-selection.ts',
+    file: 'src/storage/log/read/batch-selection.ts',
     from: 'checks !== null && !isCrcValid(chunk, at)',
     to: 'false',
     invariant: 'no consumer receives altered bytes',

@@ -1,6 +1,6 @@
 /** Concurrent faults on one disk do not cancel each other, and a dead disk loses its cache. */
 import { expect, it } from 'vitest'
-import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../src/runtime/node/timers/promise-turn.ts'
 import { sizeOf } from '../../src/simulation/cluster-size.ts'
 import { DiskFaults } from '../../src/simulation/nemesis/disk-faults.ts'
 import { FaultAtlas } from '../../src/simulation/nemesis/fault-atlas.ts'

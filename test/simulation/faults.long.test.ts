@@ -1,6 +1,6 @@
 /** Each kind of fault is injected and counted, and violates no invariant. */
 import { expect, it } from 'vitest'
-import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../src/runtime/node/timers/promise-turn.ts'
 import { FAULTS } from '../../src/simulation/nemesis/nemesis.ts'
 import { runSeed } from '../../src/simulation/run.ts'
 

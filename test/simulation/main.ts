@@ -10,7 +10,7 @@
  *   --tiering     with tiered storage and its faults
  */
 import { parseArgs } from 'node:util'
-import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../src/runtime/node/timers/promise-turn.ts'
 import { FAULTS, type FaultKind } from '../../src/simulation/nemesis/nemesis.ts'
 import { type RunReport, runSeed } from '../../src/simulation/run.ts'
 import { plantAll } from './planted.ts'

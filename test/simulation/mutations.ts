@@ -21,13 +21,13 @@ export interface Mutation {
 export const mutations: readonly Mutation[] = [
   {
     name: 'a segment is not synced',
-    file: 'src/storage/log/log-syncer.ts',
+    file: 'src/storage/log/append/log-syncer.ts',
     from: '    segment.log.sync((error) => {',
     to: '    this.#state.environment.clock.endOfTurn(() => { const error: DiskError | null = null as DiskError | null',
   },
   {
     name: "new segments' directory entries are not synced",
-    file: 'src/storage/log/log-syncer.ts',
+    file: 'src/storage/log/append/log-syncer.ts',
     from: '    if (dirEntries) jobs.push(',
     to: '    if (dirEntries && parentDir) jobs.push(',
   },
@@ -309,7 +309,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'a timestamp lookup skips an exact match',
-    file: 'src/storage/log/timestamp-lookup.ts',
+    file: 'src/storage/log/read/timestamp-lookup.ts',
     from: '    record.timestampMs >= timestampMs && record.offset >= logStartOffset\n',
     to: '    record.timestampMs > timestampMs && record.offset >= logStartOffset\n',
   },

@@ -1,6 +1,6 @@
 /** Nodes join, become voters, are drained and removed, and return, without violating an invariant. */
 import { expect, it } from 'vitest'
-import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../src/runtime/node/timers/promise-turn.ts'
 import { runSeed } from '../../src/simulation/run.ts'
 
 const FAULT_PHASE_MS = 6_000

@@ -1,6 +1,6 @@
 /** Clusters of one, two and five nodes keep the invariants under all faults. */
 import { expect, it } from 'vitest'
-import { promiseTurn } from '../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../src/runtime/node/timers/promise-turn.ts'
 import { runSeed } from '../../src/simulation/run.ts'
 
 const SEEDS = 3

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { hostTurn } from '../../src/runtime/node/host-turn.ts'
+import { hostTurn } from '../../src/runtime/node/timers/host-turn.ts'
 import { SeededRandom } from '../../src/runtime/seeded-random.ts'
 import { EventQueue } from '../../src/simulation/event-queue.ts'
 import { VirtualLinks } from '../../src/simulation/virtual-links.ts'

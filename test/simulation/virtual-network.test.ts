@@ -1,6 +1,6 @@
 import { expect, it } from 'vitest'
 import type { Connection, Receiver } from '../../src/runtime/network.ts'
-import { hostTurn } from '../../src/runtime/node/host-turn.ts'
+import { hostTurn } from '../../src/runtime/node/timers/host-turn.ts'
 import { SeededRandom } from '../../src/runtime/seeded-random.ts'
 import { EventQueue, type EventSource } from '../../src/simulation/event-queue.ts'
 import { VirtualLinks } from '../../src/simulation/virtual-links.ts'

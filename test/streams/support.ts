@@ -2,7 +2,7 @@
 import { onTestFinished } from 'vitest'
 import { Client } from '../../src/client/index.ts'
 import { startSimulation } from '../../src/embedded/testing.ts'
-import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { defineTopic, Streams, StreamsBuilder, serializers } from '../../src/streams/index.ts'
 import { MemoryBackend } from '../../src/streams/state/backend.ts'
 

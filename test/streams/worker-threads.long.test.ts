@@ -7,7 +7,7 @@ import { Worker } from 'node:worker_threads'
 import { expect, it, onTestFinished } from 'vitest'
 import { Client } from '../../src/client/index.ts'
 import { startCluster } from '../../src/embedded/testing.ts'
-import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { expectedOf, followOutputs, inputOf, TOPICS } from './faults/workload.ts'
 
 const POLL = { timeout: 40_000 }

@@ -1,6 +1,6 @@
 /** Tiered partitions after the loss of a disk, of the ISR, of the quorum, and of the whole cluster. */
 import { describe, expect, it } from 'vitest'
-import { recover } from '../../src/broker/node/recover.ts'
+import { recover } from '../../src/broker/node/offline/recover.ts'
 import { topicByName } from '../../src/coordination/metadata/image/image.ts'
 import { errorName } from '../../src/protocol/errors.ts'
 import { deleteRecords } from '../../src/protocol/messages/delete-records.ts'

@@ -2,7 +2,7 @@
 import { describe, expect, it } from 'vitest'
 import { decodePage } from '../../src/coordination/usage/page.ts'
 import { costOf, isPriced, parsePriceList } from '../../src/formats/price-list.ts'
-import { pause } from '../../src/runtime/waiting.ts'
+import { pause } from '../../src/runtime/scheduling/waiting.ts'
 import { loadTopics } from '../../src/services/console/monitoring/topics.ts'
 import { startStage } from '../backup/support/stage.ts'
 

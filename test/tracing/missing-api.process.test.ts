@@ -6,7 +6,7 @@ import { promisify } from 'node:util'
 import { build } from 'rolldown'
 import { expect, it, onTestFinished } from 'vitest'
 import { startCluster } from '../../src/embedded/testing.ts'
-import { temporaryDirectory } from '../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 
 const PROGRAM = `
 import { Client } from ${JSON.stringify(join(import.meta.dirname, '../../src/client/index.ts'))}

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { pipeline } from 'node:stream/promises'
 import { promisify } from 'node:util'
-import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { holdMemory } from '../held-memory.ts'
 
 const CHUNK = Buffer.alloc(64 * 1024, 1)

@@ -1,9 +1,10 @@
 /** Producers and consumers that send prebuilt batches and check what comes back. */
+
+import type { CompressionCodec } from '../../../src/protocol/compression/compression.ts'
 import { fetch } from '../../../src/protocol/messages/fetch.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { baseOffset, batchSizeBytes, isCrcValid, recordCount } from '../../../src/protocol/records/batch.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
-import type { CompressionCodec } from '../../../src/protocol/records/compression.ts'
 import { check, decode, frameOf, type Link } from './link.ts'
 import { endOffsets, type Leader, type Topic, withLink } from './topic.ts'
 

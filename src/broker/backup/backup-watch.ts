@@ -5,7 +5,7 @@
  */
 import { backupLeaderOf, backupStateOf } from '../../coordination/backup/backup-state.ts'
 import { backupStopOf, stopProblem } from '../../coordination/backup/backup-status.ts'
-import { updateBackupCommand } from '../controller/object-store-commands.ts'
+import { updateBackupCommand } from '../controller/commands/object-store-commands.ts'
 import type { StoreServices } from '../object-store/services.ts'
 
 type Services = Pick<StoreServices, 'quorum' | 'config' | 'controller' | 'world'>

@@ -14,7 +14,7 @@ import {
   type StepRequest,
   type StepResponse,
 } from '../../protocol/extensions/backup.ts'
-import type { MetricsRegistry } from '../../runtime/metrics.ts'
+import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { BackupStore } from '../../storage/backup/backup-store.ts'
 import type { ObjectFault } from '../../storage/object-store/blocks.ts'
 import { BackupError, failureResponse } from '../object-store/errors.ts'

@@ -7,8 +7,8 @@ import { type BackupState, backupStateOf } from '../../coordination/backup/backu
 import { ownCatalogsOf } from '../../coordination/backup/own-catalogs.ts'
 import { errorCode, errorName } from '../../protocol/errors.ts'
 import type { UpdateBackupRequest } from '../../protocol/extensions/backup.ts'
-import { pause } from '../../runtime/waiting.ts'
-import { updateBackupCommand } from '../controller/object-store-commands.ts'
+import { pause } from '../../runtime/scheduling/waiting.ts'
+import { updateBackupCommand } from '../controller/commands/object-store-commands.ts'
 import { BackupError } from '../object-store/errors.ts'
 import type { StoreServices } from '../object-store/services.ts'
 

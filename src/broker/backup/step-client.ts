@@ -2,7 +2,7 @@
 import { messageOf } from '../../common/errors.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { backupStep, type StepRequest } from '../../protocol/extensions/backup.ts'
-import { repeat } from '../../runtime/waiting.ts'
+import { repeat } from '../../runtime/scheduling/waiting.ts'
 import { BackupError, codeOf } from '../object-store/errors.ts'
 import type { StoreServices } from '../object-store/services.ts'
 import type { BrokerConnection } from '../peers/broker-channel.ts'

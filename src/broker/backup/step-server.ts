@@ -2,7 +2,7 @@
 import { backupStateOf } from '../../coordination/backup/backup-state.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type StepRequest, type StepResponse, stepAction } from '../../protocol/extensions/backup.ts'
-import type { Histogram, MetricsRegistry } from '../../runtime/metrics.ts'
+import type { Histogram, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { BackupStore } from '../../storage/backup/backup-store.ts'
 import { UnreadableObject } from '../../storage/object-store/blocks.ts'
 import { BackupError, retryable } from '../object-store/errors.ts'

@@ -9,7 +9,7 @@ import {
 } from '../../coordination/tiering/tier-state.ts'
 import type { Pack } from '../../protocol/stored/backup.ts'
 import { type RemoteSegment, tierKeys } from '../../protocol/stored/tier.ts'
-import { nextTurn } from '../../runtime/waiting.ts'
+import { nextTurn } from '../../runtime/scheduling/waiting.ts'
 import { backupKeys } from '../../storage/backup/backup-store.ts'
 import { nullIfLost } from '../../storage/object-store/blocks.ts'
 import { fetchSegments, isPlaceholder } from '../../storage/tiering/manifest-rebuild.ts'

@@ -8,7 +8,7 @@
 import { messageOf } from '../../common/errors.ts'
 import { backupLeaderOf } from '../../coordination/backup/backup-state.ts'
 import { bucketEntry, type Verification } from '../../coordination/object-store/bucket-state.ts'
-import { Pacer, pause } from '../../runtime/waiting.ts'
+import { Pacer, pause } from '../../runtime/scheduling/waiting.ts'
 import type { ObjectFault } from '../../storage/object-store/blocks.ts'
 import { publishEntries } from '../object-store/bucket-commits.ts'
 import { isRetryable, isSameProblem, retryable } from '../object-store/errors.ts'

@@ -2,7 +2,7 @@
  * Docker Desktop runs containers in a virtual machine, so clients on the host cannot reach a container's own address.
  * Their connections arrive through a published port, from a gateway address.
  */
-import type { ReadFile } from './config-entry.ts'
+import type { ReadFile } from './sources/config-entry.ts'
 
 /** The default subnet between the host and the virtual machine. */
 const VM_SUBNET = '192.168.65.'

@@ -1,11 +1,11 @@
 /** The listeners that serve clients and other brokers, and the addresses that are advertised for them. */
 import { type SecurityProtocol, usesTls } from '../../security/security-protocol.ts'
 import type { BrokerConfig } from './broker-config.ts'
-import type { Diagnostics } from './config-entry.ts'
 import { configList } from './config-list.ts'
 import { type Endpoint, endpointsOf, isWildcardHost } from './endpoints.ts'
 import type { QuorumConfig } from './quorum-config.ts'
 import type { SecurityProtocols } from './security-protocols.ts'
+import type { Diagnostics } from './sources/config-entry.ts'
 import { tlsSettings } from './tls-settings.ts'
 
 type Statics = ReadonlyMap<string, string>

@@ -1,8 +1,8 @@
 /** Resolves each listener's security protocol. A mistake in the configs never downgrades a listener to PLAINTEXT. */
 import { withoutListenerPrefix } from '../../coordination/configs/definition.ts'
 import { type SecurityProtocol, securityProtocols, usesTls } from '../../security/security-protocol.ts'
-import type { Diagnostics } from './config-entry.ts'
 import { configList } from './config-list.ts'
+import type { Diagnostics } from './sources/config-entry.ts'
 
 const MAP = 'listener.security.protocol.map'
 const TLS_MATERIAL =

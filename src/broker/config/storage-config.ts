@@ -1,11 +1,11 @@
 /** The configs that locate and identify a node's data: `log.dirs`, `metadata.log.dir` and `cluster.id`. */
 import { decodeMetaProperties, type MetaProperties } from '../../storage/directories/meta-properties.ts'
 import type { BrokerConfig } from './broker-config.ts'
-import type { ConfigEntries, ConfigEntry, Diagnostics, ReadFile } from './config-entry.ts'
 import { configList } from './config-list.ts'
 import { cordonProblem } from './cordoned-directories.ts'
-import { CLUSTER_ID_VARIABLES } from './environment.ts'
 import type { QuorumConfig } from './quorum-config.ts'
+import type { ConfigEntries, ConfigEntry, Diagnostics, ReadFile } from './sources/config-entry.ts'
+import { CLUSTER_ID_VARIABLES } from './sources/environment.ts'
 
 export const DEFAULT_LOG_DIRECTORY = './data'
 

@@ -5,7 +5,7 @@
  * Elections are counted as their records are applied, starting when this node has caught up.
  */
 import type { MetadataDelta, PartitionChange } from '../../coordination/metadata/image/delta.ts'
-import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
+import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import type { ClusterCounts, Counts } from './cluster-counts.ts'
 

@@ -21,8 +21,8 @@ import type { Log } from '../../runtime/log.ts'
 import { MetadataUnavailable, NotController } from '../quorum/errors.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 import { type ApiRange, highestCommonVersion } from '../quorum/transport/peer-versions.ts'
-import type { ControllerCommand, ControllerContext } from './command.ts'
-import { type Requester, unwrap, wrap } from './envelope.ts'
+import type { ControllerCommand, ControllerContext } from './commands/command.ts'
+import { type Requester, unwrap, wrap } from './commands/envelope.ts'
 
 /** The API key and version that precede the body. */
 const HEADER_BYTES = 4

@@ -6,7 +6,7 @@
  * it reaches every entry in time.
  */
 import { BATCH_HEADER_BYTES, baseOffset, batchSizeBytes, producerId } from '../../protocol/records/batch.ts'
-import type { AbortedTransaction } from '../../storage/log/read-outcome.ts'
+import type { AbortedTransaction } from '../../storage/log/read/read-outcome.ts'
 
 /** The offset of each producer's first batch. */
 function firstBatchOffsets(buffers: readonly Buffer[]): Map<bigint, number> {

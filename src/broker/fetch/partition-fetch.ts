@@ -14,7 +14,7 @@ import type {
   PendingRead,
   ReadFailure,
   TieredSlice,
-} from '../../storage/log/read-outcome.ts'
+} from '../../storage/log/read/read-outcome.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
 import type { TieredLog } from '../partitions/tiered-log.ts'

@@ -2,7 +2,7 @@
 import type { PartitionImage } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { limits } from '../../runtime/limits.ts'
-import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
+import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import { BrokerChannel, type BrokerConnection, type ChannelServices } from '../peers/broker-channel.ts'
 import {
   authorizesClient,

@@ -11,7 +11,7 @@ import {
 } from '../../coordination/producer-drain.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
-import { pause } from '../../runtime/waiting.ts'
+import { pause } from '../../runtime/scheduling/waiting.ts'
 import type { Listeners } from '../network/listeners.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
 import { DrainPeers } from './drain-peers.ts'

@@ -5,7 +5,7 @@
 
 import { decideAlterConfigs } from '../../coordination/metadata/decide/alter-configs.ts'
 import { alterConfigs } from '../../protocol/messages/alter-configs.ts'
-import { decisionCommand } from '../controller/command.ts'
+import { decisionCommand } from '../controller/commands/command.ts'
 import { configDenialCode, needsEach } from './common/access.ts'
 import { alterConfigsErrorResponse } from './common/alter-configs-error.ts'
 import { type AccessTo, replyAsync, requesterOf, serve } from './common/handler.ts'

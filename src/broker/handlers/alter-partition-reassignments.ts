@@ -4,7 +4,7 @@ import { markReassignments } from '../../coordination/balancer/manual-assignment
 import { decideAlterPartitionReassignments } from '../../coordination/metadata/decide/alter-partition-reassignments.ts'
 import { computedAssignmentTag } from '../../protocol/extensions/index.ts'
 import { alterPartitionReassignments } from '../../protocol/messages/alter-partition-reassignments.ts'
-import { decisionCommand } from '../controller/command.ts'
+import { decisionCommand } from '../controller/commands/command.ts'
 import { needsCluster } from './common/access.ts'
 import { serveByController } from './common/handler.ts'
 

@@ -7,7 +7,7 @@ import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { invalidRequest, type Problem } from '../../coordination/problem.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type BalanceRequest, balance, balanceAction } from '../../protocol/extensions/balance.ts'
-import { COMMAND_TIMEOUT_MS, type ControllerCommand } from '../controller/command.ts'
+import { COMMAND_TIMEOUT_MS, type ControllerCommand } from '../controller/commands/command.ts'
 import { dependsOn, needsNamedRight } from './common/access.ts'
 import { serveByController } from './common/handler.ts'
 

@@ -1,19 +1,19 @@
 /** The commands that the active controller executes for other nodes. Only these can be forwarded. */
 
-import { alterPartitionCommand } from '../controller/alter-partition-command.ts'
+import { reportLoadCommand } from '../controller/broker-side/load-reporter.ts'
+import { alterPartitionCommand } from '../controller/commands/alter-partition-command.ts'
 import {
   allocateProducerIdsCommand,
   assignReplicasToDirsCommand,
   brokerHeartbeatCommand,
   brokerRegistrationCommand,
-} from '../controller/broker-lifecycle-commands.ts'
-import { type ControllerCommand, untyped } from '../controller/command.ts'
-import { reportLoadCommand } from '../controller/load-reporter.ts'
+} from '../controller/commands/broker-lifecycle-commands.ts'
+import { type ControllerCommand, untyped } from '../controller/commands/command.ts'
 import {
   updateBackupCommand,
   updateBucketCommand,
   updateTiersCommand,
-} from '../controller/object-store-commands.ts'
+} from '../controller/commands/object-store-commands.ts'
 import { alterConfigsCommand } from './alter-configs.ts'
 import { alterPartitionReassignmentsCommand } from './alter-partition-reassignments.ts'
 import { balanceCommand } from './balance.ts'

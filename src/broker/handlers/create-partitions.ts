@@ -3,7 +3,7 @@
 import { markAssignedPartitions } from '../../coordination/balancer/manual-assignments.ts'
 import { decideCreatePartitions } from '../../coordination/metadata/decide/create-partitions.ts'
 import { createPartitions } from '../../protocol/messages/create-partitions.ts'
-import { decisionCommand } from '../controller/command.ts'
+import { decisionCommand } from '../controller/commands/command.ts'
 import { needsEachTopic } from './common/access.ts'
 import { serveByController } from './common/handler.ts'
 

@@ -13,8 +13,8 @@ import {
   createTopics,
 } from '../../protocol/messages/create-topics.ts'
 import { randomUuid } from '../../runtime/random.ts'
-import { decisionCommand } from '../controller/command.ts'
-import type { Requester } from '../controller/envelope.ts'
+import { decisionCommand } from '../controller/commands/command.ts'
+import type { Requester } from '../controller/commands/envelope.ts'
 import type { Permissions } from '../security/authorizer.ts'
 import { allOf, filtersResponse, needsEach } from './common/access.ts'
 import { type AccessTo, replyAsync, requesterOf, serve } from './common/handler.ts'

@@ -8,7 +8,7 @@ import { describeHealth } from '../../protocol/extensions/describe-health.ts'
 import type { Input } from '../../protocol/schema/field.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { HealthReport } from '../controller/cluster-health.ts'
-import type { ControllerCommand } from '../controller/command.ts'
+import type { ControllerCommand } from '../controller/commands/command.ts'
 import { needsNamedRight } from './common/access.ts'
 import { continueAfter, serve } from './common/handler.ts'
 

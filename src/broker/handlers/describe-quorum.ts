@@ -11,7 +11,7 @@ import {
 } from '../../protocol/messages/describe-quorum.ts'
 import { METADATA_TOPIC } from '../../storage/directories/directory-inspection.ts'
 import { parseVoters, type VoterEntry } from '../config/quorum-config.ts'
-import { COMMAND_TIMEOUT_MS, type ControllerCommand } from '../controller/command.ts'
+import { COMMAND_TIMEOUT_MS, type ControllerCommand } from '../controller/commands/command.ts'
 import type { QuorumReplica, QuorumStatus } from '../quorum/metadata-quorum.ts'
 import { needsCluster } from './common/access.ts'
 import { serveByController } from './common/handler.ts'

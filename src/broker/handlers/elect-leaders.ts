@@ -5,7 +5,7 @@
 
 import { decideElectLeaders } from '../../coordination/metadata/decide/elect-leaders.ts'
 import { electLeaders } from '../../protocol/messages/elect-leaders.ts'
-import { decisionCommand } from '../controller/command.ts'
+import { decisionCommand } from '../controller/commands/command.ts'
 import { needsCluster } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { serveByController } from './common/handler.ts'

@@ -6,7 +6,7 @@
 import { configResourceType } from '../../coordination/configs/definition.ts'
 import { decideIncrementalAlterConfigs } from '../../coordination/metadata/decide/incremental-alter-configs.ts'
 import { incrementalAlterConfigs } from '../../protocol/messages/incremental-alter-configs.ts'
-import { decisionCommand } from '../controller/command.ts'
+import { decisionCommand } from '../controller/commands/command.ts'
 import { configDenialCode, needsEach } from './common/access.ts'
 import { alterConfigsErrorResponse } from './common/alter-configs-error.ts'
 import { alterLoggers } from './common/broker-logger.ts'

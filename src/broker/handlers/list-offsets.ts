@@ -15,7 +15,7 @@ import {
   type ListOffsetsResponseInput,
   listOffsets,
 } from '../../protocol/messages/list-offsets.ts'
-import type { TimestampedOffset } from '../../storage/log/read-outcome.ts'
+import type { TimestampedOffset } from '../../storage/log/read/read-outcome.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { dependsOn, needsEachTopic, publicAccess } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'

@@ -11,7 +11,11 @@ import { type AddRaftVoterRequest, addRaftVoter } from '../../protocol/messages/
 import { removeRaftVoter } from '../../protocol/messages/remove-raft-voter.ts'
 import { updateRaftVoter } from '../../protocol/messages/update-raft-voter.ts'
 import type { Fields } from '../../protocol/schema/field.ts'
-import { COMMAND_TIMEOUT_MS, type ControllerCommand, type ControllerContext } from '../controller/command.ts'
+import {
+  COMMAND_TIMEOUT_MS,
+  type ControllerCommand,
+  type ControllerContext,
+} from '../controller/commands/command.ts'
 import { VoterChangeRejected } from '../quorum/errors.ts'
 import type { QuorumReplica } from '../quorum/metadata-quorum.ts'
 import { needsCluster } from './common/access.ts'

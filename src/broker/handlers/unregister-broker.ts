@@ -2,7 +2,7 @@
 
 import { decideUnregisterBroker } from '../../coordination/metadata/decide/unregister-broker.ts'
 import { unregisterBroker } from '../../protocol/messages/unregister-broker.ts'
-import { decisionCommand } from '../controller/command.ts'
+import { decisionCommand } from '../controller/commands/command.ts'
 import { needsCluster } from './common/access.ts'
 import { serveByController } from './common/handler.ts'
 

@@ -2,7 +2,7 @@
 
 import { decideUpdateFeatures } from '../../coordination/metadata/decide/update-features.ts'
 import { updateFeatures } from '../../protocol/messages/update-features.ts'
-import { decisionCommand } from '../controller/command.ts'
+import { decisionCommand } from '../controller/commands/command.ts'
 import { needsCluster } from './common/access.ts'
 import { serveByController } from './common/handler.ts'
 

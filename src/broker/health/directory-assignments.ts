@@ -9,7 +9,7 @@ import { storesDirectories } from '../../coordination/metadata/record-versions.t
 import { assignReplicasToDirs } from '../../protocol/messages/assign-replicas-to-dirs.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { LogManager } from '../../storage/directories/log-manager.ts'
-import { assignReplicasToDirsCommand } from '../controller/broker-lifecycle-commands.ts'
+import { assignReplicasToDirsCommand } from '../controller/commands/broker-lifecycle-commands.ts'
 import type { Controller } from '../controller/controller.ts'
 
 interface Assignment {

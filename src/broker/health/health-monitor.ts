@@ -21,7 +21,7 @@ import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { assignReplicasToDirs } from '../../protocol/messages/assign-replicas-to-dirs.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import type { World } from '../../runtime/world.ts'
-import { logFailedDuty } from '../controller/failed-duty.ts'
+import { logFailedDuty } from '../controller/active/failed-duty.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 
 export interface HealthMonitorOptions {

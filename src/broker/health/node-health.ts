@@ -8,7 +8,7 @@ import {
 } from '../../coordination/health/impairments.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
-import type { MetricsRegistry } from '../../runtime/metrics.ts'
+import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { MetadataQuorum } from '../quorum/metadata-quorum.ts'
 import type { DirectoryAssignments } from './directory-assignments.ts'
 import type { SelfCheck } from './self-check.ts'

@@ -1,6 +1,6 @@
 /** The series of this broker's corrupt ranges. */
 import type { Corruption } from '../../common/corruption.ts'
-import type { MetricsRegistry, Scrape } from '../../runtime/metrics.ts'
+import type { MetricsRegistry, Scrape } from '../../runtime/metrics/metrics.ts'
 import { gauge } from './partition-metrics.ts'
 
 const RANGE = gauge('sluice_log_corrupt_range_info', '1 for each corrupt range of a replica on this broker.')

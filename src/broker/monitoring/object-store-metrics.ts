@@ -8,7 +8,7 @@ import { bucketEntry } from '../../coordination/object-store/bucket-state.ts'
 import { damagedTiersProblem } from '../../coordination/object-store/bucket-status.ts'
 import { tierProblemOf } from '../../coordination/tiering/tier-state.ts'
 import type { Clock } from '../../runtime/clock.ts'
-import type { MetricsRegistry } from '../../runtime/metrics.ts'
+import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 
 export function registerObjectStoreMetrics(
   metrics: MetricsRegistry,

@@ -7,7 +7,7 @@
 
 import type { MetadataImage, PartitionImage } from '../../coordination/metadata/image/image.ts'
 import { type Disk, DiskError } from '../../runtime/disk.ts'
-import type { Labels, MetricDefinition, Scrape } from '../../runtime/metrics.ts'
+import type { Labels, MetricDefinition, Scrape } from '../../runtime/metrics/metrics.ts'
 import { formatAddress } from '../config/endpoints.ts'
 import type { Partition } from '../partitions/partition.ts'
 

@@ -3,7 +3,7 @@
  *
  * Raft messages travel one way on streams, so every sent message counts as a request and every received one as a response.
  */
-import type { MetricsRegistry } from '../../runtime/metrics.ts'
+import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { PeerNetwork, PeerReceiver, PeerStream } from '../../runtime/peers.ts'
 
 export function countQuorumTraffic(peers: PeerNetwork, metrics: MetricsRegistry): PeerNetwork {

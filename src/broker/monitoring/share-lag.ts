@@ -5,8 +5,8 @@
  */
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { type ShareStates, UNSET } from '../../coordination/share/coordinator/state.ts'
-import type { Scrape } from '../../runtime/metrics.ts'
-import { runInSlices } from '../../runtime/slices.ts'
+import type { Scrape } from '../../runtime/metrics/metrics.ts'
+import { runInSlices } from '../../runtime/scheduling/slices.ts'
 import { type ByPartition, type LagSources, readEnds, want } from './consumer-lag.ts'
 import { gauge } from './partition-metrics.ts'
 

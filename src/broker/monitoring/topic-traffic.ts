@@ -4,7 +4,7 @@
  * Replication is not counted here. Only topics that exist get a series, so clients cannot add any with made-up names.
  */
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
-import type { Counter, MetricDefinition, MetricsRegistry, Scrape } from '../../runtime/metrics.ts'
+import type { Counter, MetricDefinition, MetricsRegistry, Scrape } from '../../runtime/metrics/metrics.ts'
 
 function counter(name: string, help: string): MetricDefinition {
   return { name: `kafka_server_brokertopicmetrics_${name}_total`, help, type: 'counter' }

@@ -2,10 +2,10 @@
 
 import type { Timer } from '../../runtime/clock.ts'
 import { limits, memoryBudget, UNLIMITED } from '../../runtime/limits.ts'
-import type { MetricsRegistry } from '../../runtime/metrics.ts'
+import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { Connection, Listener } from '../../runtime/network.ts'
 import type { World } from '../../runtime/world.ts'
-import { OversizedBatches } from '../../storage/log/oversized-batches.ts'
+import { OversizedBatches } from '../../storage/log/read/oversized-batches.ts'
 import type { Endpoint } from '../config/endpoints.ts'
 import { Acceptor, type AcceptorLimits, type ListenerSecurity } from './acceptor.ts'
 import { ClientConnection, type ClientIdentity, type ConnectionHost } from './client-connection.ts'

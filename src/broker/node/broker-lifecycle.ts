@@ -27,12 +27,15 @@ import type { World } from '../../runtime/world.ts'
 import { securityProtocols } from '../../security/security-protocol.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
 import { type Endpoint, isWildcardHost } from '../config/endpoints.ts'
-import { brokerHeartbeatCommand, brokerRegistrationCommand } from '../controller/broker-lifecycle-commands.ts'
-import { writeBrokerReport } from '../controller/broker-report-tag.ts'
+import type { ControllerLease } from '../controller/broker-side/controller-lease.ts'
+import { RetryBackoff } from '../controller/broker-side/retry-backoff.ts'
+import {
+  brokerHeartbeatCommand,
+  brokerRegistrationCommand,
+} from '../controller/commands/broker-lifecycle-commands.ts'
+import { writeBrokerReport } from '../controller/commands/broker-report-tag.ts'
+import { writeRelaxedFlush } from '../controller/commands/relaxed-flush-tag.ts'
 import type { Controller } from '../controller/controller.ts'
-import type { ControllerLease } from '../controller/controller-lease.ts'
-import { writeRelaxedFlush } from '../controller/relaxed-flush-tag.ts'
-import { RetryBackoff } from '../controller/retry-backoff.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 
 const REGISTRATION_RETRY_MS = 50

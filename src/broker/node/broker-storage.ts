@@ -26,13 +26,13 @@ import type { Settings } from '../config/settings.ts'
 import type { RejoinRequired } from '../quorum/history-guard.ts'
 import { QUORUM_STATE_FILE } from '../quorum/log/quorum-state-file.ts'
 import type { QuorumStorage } from '../quorum/raft-quorum-options.ts'
+import { PartitionLogStore } from './partition-log-store.ts'
 import {
   checkDirectories,
   isSamePath,
   type StoredNode,
   separateMetadataDirectory,
-} from './directory-check.ts'
-import { PartitionLogStore } from './partition-log-store.ts'
+} from './startup-checks/directory-check.ts'
 
 export interface BrokerStorage {
   readonly clusterId: string

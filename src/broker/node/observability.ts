@@ -4,7 +4,7 @@
  * The port has no authentication, so no response contains a secret. Only the metrics and the restart check name topics
  * or groups, and `observability.names.enable` turns that off.
  */
-import type { MetricsRegistry } from '../../runtime/metrics.ts'
+import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { HttpResponse, Listener } from '../../runtime/network.ts'
 import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'

@@ -9,8 +9,8 @@ import {
 import { conflictText } from '../../coordination/object-store/bucket-status.ts'
 import { errorCode, errorName } from '../../protocol/errors.ts'
 import type { UpdateBucketRequest } from '../../protocol/extensions/bucket.ts'
-import { pause } from '../../runtime/waiting.ts'
-import { updateBucketCommand } from '../controller/object-store-commands.ts'
+import { pause } from '../../runtime/scheduling/waiting.ts'
+import { updateBucketCommand } from '../controller/commands/object-store-commands.ts'
 import { BackupError, retryable } from './errors.ts'
 import type { StoreServices } from './services.ts'
 

@@ -1,8 +1,9 @@
 /** The program of the thread that executes the calls of `thread-store.ts`. */
-import { createNodeClock } from '../../runtime/node/clock.ts'
+
 import { nodeObjectStores } from '../../runtime/node/objects/stores.ts'
 import { serveCalls } from '../../runtime/node/objects/thread.ts'
 import { nodeRandom } from '../../runtime/node/random.ts'
+import { createNodeClock } from '../../runtime/node/timers/clock.ts'
 import { ObjectCipher } from '../../security/object-cipher.ts'
 import { LocalTransfers } from '../../storage/object-store/transfers.ts'
 import {

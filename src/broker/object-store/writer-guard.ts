@@ -19,7 +19,7 @@ import {
 } from '../../coordination/object-store/writer-marks.ts'
 import { tierOwnerOf } from '../../coordination/tiering/tier-state.ts'
 import { randomUuid } from '../../runtime/random.ts'
-import { pause } from '../../runtime/waiting.ts'
+import { pause } from '../../runtime/scheduling/waiting.ts'
 import type { BlockStore } from '../../storage/object-store/blocks.ts'
 import { commitBucket, publishEntries, raiseConflict } from './bucket-commits.ts'
 import { isSameProblem } from './errors.ts'

@@ -1,6 +1,6 @@
 /** The leader-side replication state that all partitions share: throttle, follower contact and byte count. */
 import type { Clock } from '../../runtime/clock.ts'
-import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
+import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import { FollowerContact } from './follower-contact.ts'
 import type { Partition } from './partition.ts'
 import { ReplicationThrottle } from './replication-throttle.ts'

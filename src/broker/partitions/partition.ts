@@ -25,7 +25,11 @@ import {
 } from '../../coordination/replication/partition-leader.ts'
 import type { TierState } from '../../coordination/tiering/tier-state.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import { type AppendOptions, type AppendOutcome, appendFailure } from '../../storage/log/append-outcome.ts'
+import {
+  type AppendOptions,
+  type AppendOutcome,
+  appendFailure,
+} from '../../storage/log/append/append-outcome.ts'
 import type { LogListener } from '../../storage/log/log-listener.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { ControllerRequests } from './controller-requests.ts'

@@ -2,7 +2,7 @@
  * Partition and ISR metrics, under the names of Kafka's ReplicaManager. The gauges scan all partitions on
  * each scrape.
  */
-import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
+import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { Partition } from './partition.ts'
 
 export interface PartitionSource {

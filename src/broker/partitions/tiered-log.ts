@@ -8,15 +8,15 @@ import type { TierState } from '../../coordination/tiering/tier-state.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { lastOffset } from '../../protocol/records/batch.ts'
 import { fillerBatches } from '../../storage/backup/log-filling.ts'
-import { emptySlice, readFailure } from '../../storage/log/log-reader.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
+import { emptySlice, readFailure } from '../../storage/log/read/log-reader.ts'
 import type {
   AbortedTransaction,
   ReadFailure,
   ReadOptions,
   TieredSlice,
   TimestampedOffset,
-} from '../../storage/log/read-outcome.ts'
+} from '../../storage/log/read/read-outcome.ts'
 
 export interface RemoteRecords {
   /** See `TierReader.read`. */

@@ -1,7 +1,7 @@
 /** Appends the control batch that ends a producer's transaction in a partition (KIP-98). */
 import { buildBatch } from '../../protocol/records/builder.ts'
 import { encodeControlRecord } from '../../protocol/records/control.ts'
-import { type AppendOutcome, appendFailure } from '../../storage/log/append-outcome.ts'
+import { type AppendOutcome, appendFailure } from '../../storage/log/append/append-outcome.ts'
 import type { Partition } from './partition.ts'
 
 export interface Marker {

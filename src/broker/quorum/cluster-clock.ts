@@ -20,7 +20,7 @@ import {
   remainingJumpMs,
 } from '../../coordination/clock-agreement.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
-import type { MetricsRegistry } from '../../runtime/metrics.ts'
+import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { World } from '../../runtime/world.ts'
 import type { ClockJumpFile } from '../../storage/directories/clock-jump-file.ts'
 import type { ClockExchange, ClockReading } from './transport/peer-frames.ts'

@@ -11,7 +11,7 @@ import type { RaftEvent } from '../../coordination/raft/event.ts'
 import type { EntrySpan, ReplicaKey } from '../../coordination/raft/message.ts'
 import type { RaftMachine, RaftStatus } from '../../coordination/raft/raft-node.ts'
 import { limits } from '../../runtime/limits.ts'
-import type { LogSlice } from '../../storage/log/read-outcome.ts'
+import type { LogSlice } from '../../storage/log/read/read-outcome.ts'
 import {
   checkedSpans,
   endOffsetOf,

@@ -7,8 +7,8 @@
  */
 import type { RaftRole, RaftStatus } from '../../coordination/raft/raft-machine.ts'
 import type { Clock } from '../../runtime/clock.ts'
-import { MetricWindow } from '../../runtime/metric-window.ts'
-import type { MetricsRegistry } from '../../runtime/metrics.ts'
+import { MetricWindow } from '../../runtime/metrics/metric-window.ts'
+import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { ClusterQuorum, QuorumStatus } from './metadata-quorum.ts'
 
 const RAFT = 'kafka_server_raftmetrics_'

@@ -4,7 +4,7 @@ import { quotaKey } from '../../coordination/quotas/quota-entity.ts'
 import { clientQuota } from '../../coordination/quotas/quota-index.ts'
 import { type Quota, TokenBuckets } from '../../coordination/quotas/token-buckets.ts'
 import type { Clock } from '../../runtime/clock.ts'
-import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
+import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { Settings } from '../config/settings.ts'
 import { burstSeconds, throttledCounter, windowMs } from './quota-settings.ts'
 

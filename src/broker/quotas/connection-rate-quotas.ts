@@ -9,7 +9,7 @@ import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { connectionRates } from '../../coordination/quotas/quota-index.ts'
 import { type Quota, TokenBuckets } from '../../coordination/quotas/token-buckets.ts'
 import type { Clock } from '../../runtime/clock.ts'
-import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
+import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { Settings } from '../config/settings.ts'
 import { burstSeconds, throttledCounter, windowMs } from './quota-settings.ts'
 

@@ -9,7 +9,7 @@ import { quotaKey } from '../../coordination/quotas/quota-entity.ts'
 import { clientQuota } from '../../coordination/quotas/quota-index.ts'
 import { TokenBuckets } from '../../coordination/quotas/token-buckets.ts'
 import type { Clock } from '../../runtime/clock.ts'
-import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
+import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { Settings } from '../config/settings.ts'
 import { throttledCounter, wholeThrottleMs } from './quota-settings.ts'
 

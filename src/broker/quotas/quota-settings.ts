@@ -1,5 +1,5 @@
 /** The window configs and the metric that all quotas share. */
-import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
+import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { Settings } from '../config/settings.ts'
 
 export function windowMs(settings: Pick<Settings, 'number'>): number {

@@ -1,5 +1,5 @@
 /** The dependencies of the replica fetchers. Values that can change at runtime are read on each use. */
-import type { MetricsRegistry } from '../../runtime/metrics.ts'
+import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { World } from '../../runtime/world.ts'
 import type { Settings } from '../config/settings.ts'
 import type { InterBrokerSecurity } from '../security/inter-broker-security.ts'

@@ -18,7 +18,7 @@ import { PartitionFollower } from '../../coordination/replication/partition-foll
 import { errorCode } from '../../protocol/errors.ts'
 import { BATCH_HEADER_BYTES, baseOffset, lastOffsetDelta } from '../../protocol/records/batch.ts'
 import type { World } from '../../runtime/world.ts'
-import { appendFailure, type RecordsMemory } from '../../storage/log/append-outcome.ts'
+import { appendFailure, type RecordsMemory } from '../../storage/log/append/append-outcome.ts'
 import type { LogRestart } from '../fetch/restart-tag.ts'
 import { summarizeLog } from '../partitions/log-summary.ts'
 import type { Partition } from '../partitions/partition.ts'

@@ -1,5 +1,5 @@
 /** Follower-side replication metrics, under the names that Kafka's exporters use. */
-import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
+import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 
 export class ReplicationMetrics {
   readonly bytesIn: Counter

@@ -5,7 +5,7 @@
  * paths cannot afford a promise per request. `Services` is the part of the broker that the code behind a call uses.
  */
 import type { Api, VersionRange } from '../../protocol/schema/message.ts'
-import type { RecordsMemory } from '../../storage/log/append-outcome.ts'
+import type { RecordsMemory } from '../../storage/log/append/append-outcome.ts'
 import type { ClientConnection } from '../network/client-connection.ts'
 
 /** A request in flight. */

@@ -2,7 +2,7 @@
 import { errorName } from '../../protocol/errors.ts'
 import type { Api } from '../../protocol/schema/message.ts'
 import type { Clock } from '../../runtime/clock.ts'
-import type { Counter, Histogram, MetricsRegistry } from '../../runtime/metrics.ts'
+import type { Counter, Histogram, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { SupportedApi } from './call.ts'
 import type { RequestInterceptor } from './interceptor.ts'
 import { errorFinder } from './response-errors.ts'

@@ -4,7 +4,7 @@
  */
 import type { SchemaId, SchemaIds, Scope } from '../../coordination/schemas/schema-ids.ts'
 import type { ScannedRecord } from '../../protocol/records/record-scanner.ts'
-import type { RecordCheck } from '../../storage/log/record-validator.ts'
+import type { RecordCheck } from '../../storage/log/append/record-validator.ts'
 import type { SchemaScopes } from '../config/settings.ts'
 
 /** Confluent's wire format: a magic byte, and then an id or a guid. */

@@ -1,8 +1,8 @@
 /** Validates the records of an append, with the schema check if their topic asks for one. */
 import { errorCode } from '../../protocol/errors.ts'
-import { appendFailure } from '../../storage/log/append-outcome.ts'
-import type { Validation } from '../../storage/log/append-validation.ts'
-import type { RecordCheck } from '../../storage/log/record-validator.ts'
+import { appendFailure } from '../../storage/log/append/append-outcome.ts'
+import type { Validation } from '../../storage/log/append/append-validation.ts'
+import type { RecordCheck } from '../../storage/log/append/record-validator.ts'
 import { type FollowerServices, RegistryFollower } from './registry-follower.ts'
 import { SchemaCheck } from './schema-check.ts'
 

@@ -7,7 +7,7 @@
 import type { Clock } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Log, LogFields } from '../../runtime/log.ts'
-import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
+import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 
 export interface FailedLogin {
   readonly listener: string

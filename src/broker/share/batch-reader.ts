@@ -10,7 +10,7 @@ import type {
   ReadFailure,
   ReadOptions,
   TieredSlice,
-} from '../../storage/log/read-outcome.ts'
+} from '../../storage/log/read/read-outcome.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { TieredLog } from '../partitions/tiered-log.ts'
 import { Chunk, type ChunkBatch, type ReadAheadCache } from './read-ahead.ts'

@@ -6,7 +6,7 @@
 import type { AcquireRequest } from '../../coordination/share/partition/acquisition.ts'
 import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
 import type { Clock } from '../../runtime/clock.ts'
-import type { BatchClaim, OversizedBatches } from '../../storage/log/oversized-batches.ts'
+import type { BatchClaim, OversizedBatches } from '../../storage/log/read/oversized-batches.ts'
 import type { Reservation } from './batch-reader.ts'
 import type { ShareLeader } from './share-leader.ts'
 

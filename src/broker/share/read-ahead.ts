@@ -15,7 +15,7 @@ import {
   recordCount,
 } from '../../protocol/records/batch.ts'
 import type { Clock } from '../../runtime/clock.ts'
-import type { AbortedTransaction, LogSlice } from '../../storage/log/read-outcome.ts'
+import type { AbortedTransaction, LogSlice } from '../../storage/log/read/read-outcome.ts'
 
 export interface ChunkBatch extends OfferedBatch {
   readonly buffer: Buffer

@@ -1,7 +1,7 @@
 /** The counters of the share partitions that this broker leads. */
 import { type Acknowledgement, acknowledgeType } from '../../coordination/share/partition/acknowledgements.ts'
 import { sizeOf } from '../../coordination/share/partition/in-flight-records.ts'
-import type { Counter, Histogram, MetricsRegistry } from '../../runtime/metrics.ts'
+import type { Counter, Histogram, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 
 export class ShareMetrics {
   readonly acquired: Counter

@@ -7,7 +7,7 @@
 import { partitionKey } from '../../common/partition-key.ts'
 import type { SharePartitionId } from '../../coordination/share/coordinator/state.ts'
 import { errorCode } from '../../protocol/errors.ts'
-import type { MetricsRegistry } from '../../runtime/metrics.ts'
+import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { ShareLeader } from './share-leader.ts'
 
 export const INITIAL_EPOCH = 0

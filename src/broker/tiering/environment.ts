@@ -1,6 +1,6 @@
 /** What the parts of a broker's tiered storage share. */
 
-import type { Pacer } from '../../runtime/waiting.ts'
+import type { Pacer } from '../../runtime/scheduling/waiting.ts'
 import type { Semaphore } from '../../storage/semaphore.ts'
 import type { TierReader } from '../../storage/tiering/tier-reader.ts'
 import type { TierStore } from '../../storage/tiering/tier-store.ts'

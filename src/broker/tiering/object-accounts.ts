@@ -7,7 +7,7 @@ import { deletedGenerations, generationName } from '../../coordination/object-st
 import { isExactCover, isPinned, judgeObject } from '../../coordination/tiering/sweep-plan.ts'
 import { type TierState, tierOwnerOf, tierStateOf } from '../../coordination/tiering/tier-state.ts'
 import { parseTierKeys, type RemoteSegment, type TierObject, tierKeys } from '../../protocol/stored/tier.ts'
-import { nextTurn } from '../../runtime/waiting.ts'
+import { nextTurn } from '../../runtime/scheduling/waiting.ts'
 import { nullIfLost } from '../../storage/object-store/blocks.ts'
 import { describeSegment } from '../../storage/tiering/manifest-rebuild.ts'
 import { hasSameBatches } from '../../storage/tiering/segment-comparison.ts'

@@ -2,7 +2,7 @@
 import { reportedElsewhere } from '../../common/errors.ts'
 import { type RemoteSegment, tierKeys } from '../../protocol/stored/tier.ts'
 import { randomUuid } from '../../runtime/random.ts'
-import { nextTurn, pause } from '../../runtime/waiting.ts'
+import { nextTurn, pause } from '../../runtime/scheduling/waiting.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { ObjectDraft } from '../../storage/object-store/object-draft.ts'
 import { SegmentBuilder } from '../../storage/tiering/segment-builder.ts'

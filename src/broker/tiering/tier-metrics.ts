@@ -1,5 +1,5 @@
 /** The broker's totals of tiered storage, under the names of Kafka's `BrokerTopicMetrics`. */
-import type { Counter, MetricsRegistry } from '../../runtime/metrics.ts'
+import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { Partition } from '../partitions/partition.ts'
 
 const PREFIX = 'kafka_server_brokertopicmetrics_remote'

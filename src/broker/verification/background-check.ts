@@ -1,7 +1,7 @@
 /** Starts the background check. The log directories share its rate, but a disk that hangs delays only its own pass. */
 import { stackOf } from '../../common/errors.ts'
-import type { MetricsRegistry } from '../../runtime/metrics.ts'
-import { Pacer } from '../../runtime/waiting.ts'
+import type { MetricsRegistry } from '../../runtime/metrics/metrics.ts'
+import { Pacer } from '../../runtime/scheduling/waiting.ts'
 import type { LogDirectory } from '../../storage/directories/log-directory.ts'
 import type { Settings } from '../config/settings.ts'
 import { DirectoryVerifier, type VerifierEnvironment } from './directory-verifier.ts'

@@ -1,6 +1,6 @@
 /** Checks the segments of one log directory, pass after pass. A log that finds a corrupt range starts the repair itself. */
-import type { Counter } from '../../runtime/metrics.ts'
-import { type Pacer, pause } from '../../runtime/waiting.ts'
+import type { Counter } from '../../runtime/metrics/metrics.ts'
+import { type Pacer, pause } from '../../runtime/scheduling/waiting.ts'
 import type { World } from '../../runtime/world.ts'
 import { METADATA_LOG_NAME } from '../../storage/directories/directory-inspection.ts'
 import type { LogDirectory } from '../../storage/directories/log-directory.ts'

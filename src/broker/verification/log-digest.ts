@@ -14,7 +14,7 @@ import {
 } from '../../protocol/records/batch.ts'
 import { crc32c } from '../../protocol/records/crc32c.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
-import type { ReadFailure, ReadOutcome } from '../../storage/log/read-outcome.ts'
+import type { ReadFailure, ReadOutcome } from '../../storage/log/read/read-outcome.ts'
 import { verificationLimits } from './limits.ts'
 
 /** An odd multiplier, so that a change in any one batch changes the digest. */

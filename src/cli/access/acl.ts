@@ -1,6 +1,7 @@
 /** `sluice acl …`: list, add, remove, check. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { GRANTED_BY_ROLE } from '../../admin-tools/acl-roles.ts'
 import { type Cluster, createBindings, deleteBindings, listAcls, ONCE } from '../../client/internal.ts'
 import {
   type Acl,
@@ -15,7 +16,6 @@ import {
   WILDCARD_PRINCIPAL,
 } from '../../coordination/acls/acl.ts'
 import { type AclFilter, everyAcl, exactFilter, matchesFilter } from '../../coordination/acls/acl-filter.ts'
-import { GRANTED_BY_ROLE } from '../../formats/acl-roles.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'

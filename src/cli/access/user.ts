@@ -9,7 +9,7 @@ import {
   setCredentials,
   type UserCredential,
 } from '../../client/internal.ts'
-import { decodeProperties } from '../../common/properties.ts'
+import { decodeProperties } from '../../common/config/properties.ts'
 import {
   SCRAM_ITERATIONS_MAX,
   SCRAM_ITERATIONS_MIN,

@@ -1,4 +1,6 @@
 /** The `acls` of a cluster file. An entry has the flags of `sluice acl add` as its keys, and may stand for many ACLs. */
+
+import { GRANTED_BY_ROLE } from '../../admin-tools/acl-roles.ts'
 import { type Cluster, createBindings, deleteBindings, listAcls } from '../../client/internal.ts'
 import {
   type Acl,
@@ -15,7 +17,6 @@ import {
 import { everyAcl, exactFilter } from '../../coordination/acls/acl-filter.ts'
 import { aclLimits } from '../../coordination/acls/limits.ts'
 import type { ServedResourceType } from '../../coordination/authorized-operations.ts'
-import { GRANTED_BY_ROLE } from '../../formats/acl-roles.ts'
 import {
   isIpAddress,
   isSupported,

@@ -10,8 +10,8 @@ import {
   parseAllDocuments,
   visit,
 } from 'yaml'
+import { decodeProperties } from '../../common/config/properties.ts'
 import { messageOf } from '../../common/errors.ts'
-import { decodeProperties } from '../../common/properties.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import { blankComments } from '../../serde/schema-text.ts'
 import { readSource } from '../context.ts'

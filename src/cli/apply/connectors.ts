@@ -1,8 +1,9 @@
 /** The `connectors` of a cluster file. The worker resolves their placeholders, so a secret is in neither the file nor the config topic. */
+
+import { ConnectError, connectorPath } from '../../admin-tools/connect-client.ts'
+import { ConnectorSecrets, HIDDEN, scrub } from '../../admin-tools/connector-secrets.ts'
 import type { Cluster } from '../../client/internal.ts'
 import { messageOf } from '../../common/errors.ts'
-import { ConnectError, connectorPath } from '../../formats/connect-client.ts'
-import { ConnectorSecrets, HIDDEN, scrub } from '../../formats/connector-secrets.ts'
 import type { CallConnect } from '../connector/connect-client.ts'
 import { warn } from '../output.ts'
 import { checkNewName, duplicateGuard, type FileValue } from './file-value.ts'

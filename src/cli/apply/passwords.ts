@@ -1,5 +1,5 @@
 /** A cluster file holds no password, only a placeholder of one of Kafka's config providers. */
-import { ConfigProvider, type Placeholder, placeholdersIn } from '../../common/config-providers.ts'
+import { ConfigProvider, type Placeholder, placeholdersIn } from '../../common/config/config-providers.ts'
 import { messageOf } from '../../common/errors.ts'
 import { loadRe2 } from '../../protocol/lazy-modules.ts'
 import { passwordLine } from '../access/user.ts'

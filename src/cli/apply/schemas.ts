@@ -1,6 +1,7 @@
 /** The `schemas` of a cluster file. Versions are only added, and deletions are soft, so the id in a stored record always resolves. */
+
+import { serviceOfTopic } from '../../admin-tools/service-state.ts'
 import { type Cluster, describeTopics } from '../../client/internal.ts'
-import { serviceOfTopic } from '../../formats/service-state.ts'
 import type { RegistryClient } from '../../serde/registry/client.ts'
 import { RegistryError } from '../../serde/registry/errors.ts'
 import type { NewSchema, SubjectVersion } from '../../serde/registry/types.ts'

@@ -1,5 +1,6 @@
 /** The `topics` of a cluster file. It never moves replicas, and leaves internal topics and the services' topics alone. */
 
+import { serviceOfTopic } from '../../admin-tools/service-state.ts'
 import { ClientError, type NewTopic } from '../../client/index.ts'
 import {
   Admin,
@@ -10,8 +11,8 @@ import {
   listReassignments,
   type PlannedReplication,
 } from '../../client/internal.ts'
+import { resolveUnit, unitProblem } from '../../common/config/units.ts'
 import { MIN_ISR_CONFIG } from '../../common/restart-impact.ts'
-import { resolveUnit, unitProblem } from '../../common/units.ts'
 import { type ConfigDefinition, topicDefinitions } from '../../coordination/configs/definition.ts'
 import { canonicalText, parseConfigValue } from '../../coordination/configs/parse-value.ts'
 import {
@@ -19,7 +20,6 @@ import {
   normalizeTopicName,
   topicNameProblem,
 } from '../../coordination/metadata/topic-name.ts'
-import { serviceOfTopic } from '../../formats/service-state.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import { warnOfIneffective, warnOfRestarts } from '../cluster/config-changes.ts'
 import { warn } from '../output.ts'

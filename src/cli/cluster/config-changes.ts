@@ -12,8 +12,8 @@ import {
   type PlannedReplication,
   type ResourceKind,
 } from '../../client/internal.ts'
+import { resolveUnit, unitProblem } from '../../common/config/units.ts'
 import { MIN_ISR_CONFIG } from '../../common/restart-impact.ts'
-import { resolveUnit, unitProblem } from '../../common/units.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import type { ClusterFlags } from '../context.ts'

@@ -1,7 +1,7 @@
 /** The flags that name a Connect worker, and the client for them. */
 
 import type { Command } from 'commander'
-import { ConnectClient, type ConnectError, parseServerUrl } from '../../formats/connect-client.ts'
+import { ConnectClient, type ConnectError, parseServerUrl } from '../../admin-tools/connect-client.ts'
 import type { HttpRequest } from '../../runtime/http-client.ts'
 import type { CliContext } from '../context.ts'
 import type { ConnectionFlags } from '../profile.ts'

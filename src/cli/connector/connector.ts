@@ -1,9 +1,9 @@
 /** `sluice connector`: the commands for Connect's REST API. */
 
 import type { Command } from 'commander'
+import { overallState } from '../../admin-tools/connector-state.ts'
+import { parseProperties } from '../../common/config/properties.ts'
 import { messageOf } from '../../common/errors.ts'
-import { parseProperties } from '../../common/properties.ts'
-import { overallState } from '../../formats/connector-state.ts'
 import type { CliContext } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { collectPair, collectText } from '../grammar/repetition.ts'

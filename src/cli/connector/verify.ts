@@ -1,7 +1,7 @@
 /** `sluice connector verify`: starts a verification in the connector's task, and follows it. */
 
 import { type Command, Option } from 'commander'
-import { connectorPath } from '../../formats/connect-client.ts'
+import { connectorPath } from '../../admin-tools/connect-client.ts'
 import {
   DEFAULT_ROWS_PER_SECOND,
   isActive,
@@ -9,8 +9,8 @@ import {
   summaryOf,
   unrepairedCount,
   type VerificationReport,
-} from '../../formats/connector-verification.ts'
-import { pause } from '../../runtime/waiting.ts'
+} from '../../admin-tools/connector-verification.ts'
+import { pause } from '../../runtime/scheduling/waiting.ts'
 import type { CliContext } from '../context.ts'
 import { outputOption, withConnectionFlags } from '../grammar/flags.ts'
 import { collectText } from '../grammar/repetition.ts'

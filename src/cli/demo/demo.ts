@@ -1,9 +1,9 @@
 /** `sluice demo`: keeps a small shop running on any cluster, and removes it again. */
 
 import { type Command, InvalidArgumentError } from 'commander'
+import { connectorPath } from '../../admin-tools/connect-client.ts'
 import { Client } from '../../client/index.ts'
 import { Cluster } from '../../client/internal.ts'
-import { connectorPath } from '../../formats/connect-client.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { onSupervisorExit } from '../../runtime/processes.ts'
 import { withConnectFlags } from '../connector/connect-client.ts'

@@ -1,6 +1,7 @@
 /** The topics, groups, subject, connector and query of the demo. */
+
+import { connectorPath } from '../../admin-tools/connect-client.ts'
 import type { Admin } from '../../client/index.ts'
-import { connectorPath } from '../../formats/connect-client.ts'
 import type { RegistryClient } from '../../serde/registry/client.ts'
 import type { CallConnect } from '../connector/connect-client.ts'
 import type { Resource } from './manifest.ts'

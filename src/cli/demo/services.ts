@@ -1,7 +1,8 @@
 /** Finds the services that the demo can use. */
+
+import { ConnectClient } from '../../admin-tools/connect-client.ts'
 import type { Client } from '../../client/index.ts'
 import { messageOf } from '../../common/errors.ts'
-import { ConnectClient } from '../../formats/connect-client.ts'
 import type { HttpClient } from '../../runtime/http-client.ts'
 import type { RegistryClient } from '../../serde/registry/client.ts'
 import { type CallConnect, type ConnectFlags, connectOf } from '../connector/connect-client.ts'

@@ -3,7 +3,7 @@ import type { Client, ConsumerRecord, Producer } from '../../client/index.ts'
 import { failedRecord } from '../../client/internal.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Random } from '../../runtime/random.ts'
-import { pause } from '../../runtime/waiting.ts'
+import { pause } from '../../runtime/scheduling/waiting.ts'
 import { writeFrame } from '../../serde/framing.ts'
 import type { ResolvedSchema } from '../../serde/registry/client.ts'
 

@@ -6,7 +6,7 @@ import {
   type Finding,
   Findings,
 } from '../../protocol/extensions/check-node.ts'
-import { withTimeout } from '../../runtime/waiting.ts'
+import { withTimeout } from '../../runtime/scheduling/waiting.ts'
 import { fetchUpgradePlan } from '../cluster/cluster.ts'
 import { describeError } from '../context.ts'
 

@@ -1,6 +1,6 @@
 /** Parses the values of flags and arguments: numbers, durations, sizes and times. */
 import { InvalidArgumentError } from 'commander'
-import { DURATION_HELP, durationMs, SIZE_HELP, sizeBytes } from '../../common/units.ts'
+import { DURATION_HELP, durationMs, SIZE_HELP, sizeBytes } from '../../common/config/units.ts'
 
 export function parseWholeNumber(text: string): number {
   const value = Number(text)

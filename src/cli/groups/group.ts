@@ -1,6 +1,7 @@
 /** `sluice group …`: list, describe, reset, delete, delete-offsets. */
 
 import { type Command, Option } from 'commander'
+import { serviceOfGroup } from '../../admin-tools/service-state.ts'
 import type { GroupMember, StreamsGroupMember, StreamsTask } from '../../client/index.ts'
 import {
   Admin,
@@ -12,7 +13,6 @@ import {
   listAllGroups,
   partitionName,
 } from '../../client/internal.ts'
-import { serviceOfGroup } from '../../formats/service-state.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { collectText } from '../grammar/repetition.ts'

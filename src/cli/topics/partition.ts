@@ -17,8 +17,8 @@ import {
   planMoves,
   requestElections,
 } from '../../client/internal.ts'
+import { decodeProperties } from '../../common/config/properties.ts'
 import { messageOf } from '../../common/errors.ts'
-import { decodeProperties } from '../../common/properties.ts'
 import { errorName } from '../../protocol/errors.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'

@@ -1,6 +1,7 @@
 /** `sluice topic …`: list, create, describe, delete, alter, add-partitions, delete-records. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
+import { serviceOfTopic } from '../../admin-tools/service-state.ts'
 import type { CreatedTopic, PartitionOffset } from '../../client/index.ts'
 import {
   Admin,
@@ -13,7 +14,6 @@ import {
 } from '../../client/internal.ts'
 import { nameMatcher } from '../../common/name-patterns.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
-import { serviceOfTopic } from '../../formats/service-state.ts'
 import { addTopicRestoreCommand } from '../backup/topic-restore.ts'
 import {
   alterConfigs,

@@ -5,8 +5,6 @@ import type { CallOptions } from '../abort.ts'
 import type { Cluster } from '../cluster.ts'
 import { warnOfIgnoredFields } from '../ignored-options.ts'
 import type { PartitionOffset } from '../types.ts'
-import { type Acl, type AclFilter, aclOf, bindingOf, type NewAcl, wireFilterOf } from './acl-names.ts'
-import * as acls from './acls.ts'
 import { GroupAdmin } from './api/group-admin.ts'
 import { AdminRunner, BATCH, CALL, CHANGE, type PartitionSelector } from './api/runner.ts'
 import {
@@ -24,18 +22,27 @@ import {
   wholeNumber,
 } from './arguments.ts'
 import type { BatchOptions, ChangeOptions } from './batch.ts'
-import * as controller from './cluster.ts'
-import * as details from './cluster-details.ts'
+import * as controller from './cluster/cluster.ts'
+import * as details from './cluster/cluster-details.ts'
+import * as features from './cluster/features.ts'
+import * as logDirs from './cluster/log-dirs.ts'
+import * as usage from './cluster/usage.ts'
 import * as configs from './configs.ts'
-import * as features from './features.ts'
-import * as logDirs from './log-dirs.ts'
 import * as offsets from './offsets.ts'
-import * as quotas from './quotas.ts'
-import * as tokens from './tokens.ts'
+import {
+  type Acl,
+  type AclFilter,
+  aclOf,
+  bindingOf,
+  type NewAcl,
+  wireFilterOf,
+} from './security/acl-names.ts'
+import * as acls from './security/acls.ts'
+import * as quotas from './security/quotas.ts'
+import * as tokens from './security/tokens.ts'
+import * as users from './security/users.ts'
 import * as topics from './topics.ts'
 import * as transactions from './transactions.ts'
-import * as usage from './usage.ts'
-import * as users from './users.ts'
 import * as verification from './verification/verify.ts'
 
 export type { PartitionSelector }

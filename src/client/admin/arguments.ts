@@ -2,8 +2,8 @@
 
 import { type OptionRule, rule } from '../../common/options.ts'
 import { checkOptions, invalidOption } from '../options.ts'
-import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from './acl-names.ts'
 import { resourceTypes } from './configs.ts'
+import { OPERATIONS, PATTERN_TYPES, PERMISSIONS, RESOURCE_TYPES } from './security/acl-names.ts'
 
 export type Rules = Readonly<Record<string, OptionRule>>
 

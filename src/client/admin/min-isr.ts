@@ -14,7 +14,7 @@ import { createTopics } from '../../protocol/messages/create-topics.ts'
 import { describeConfigs } from '../../protocol/messages/describe-configs.ts'
 import { ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'
-import { clusterDetails } from './cluster-details.ts'
+import { clusterDetails } from './cluster/cluster-details.ts'
 import { resourceTypes } from './configs.ts'
 import { creationRequest, type NewTopic } from './topics.ts'
 

@@ -2,7 +2,7 @@
 
 import { Readable } from 'node:stream'
 import { rule } from '../../common/options.ts'
-import type { CompressionCodec } from '../../protocol/records/compression.ts'
+import type { CompressionCodec } from '../../protocol/compression/compression.ts'
 import type { Tracer } from '../../runtime/tracing/tracer.ts'
 import { ClientError } from '../client-error.ts'
 import type { Cluster } from '../cluster.ts'

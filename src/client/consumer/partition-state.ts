@@ -3,7 +3,7 @@
  *
  * A partition that is revoked and assigned again gets a new state, so identity proves uninterrupted ownership.
  */
-import type { CompressionCodec } from '../../protocol/records/compression.ts'
+import type { CompressionCodec } from '../../protocol/compression/compression.ts'
 import { partitionName } from '../group/partitions.ts'
 import type { OffsetToCommit, TopicPartition } from '../types.ts'
 import type { ConsumerRecord } from './consumer-record.ts'

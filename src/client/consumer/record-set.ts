@@ -4,6 +4,7 @@
  */
 
 import { messageOf } from '../../common/errors.ts'
+import { type CompressionCodec, codecOfCode } from '../../protocol/compression/compression.ts'
 import {
   BATCH_HEADER_BYTES,
   baseOffset,
@@ -18,7 +19,6 @@ import {
   magicOf,
   producerId,
 } from '../../protocol/records/batch.ts'
-import { type CompressionCodec, codecOfCode } from '../../protocol/records/compression.ts'
 import { controlTypeOf } from '../../protocol/records/control.ts'
 import { batchPayload, readRecordSet } from '../../protocol/records/record-set.ts'
 import { limits } from '../../runtime/limits.ts'

@@ -1,6 +1,6 @@
 /** Takes one record of `client.process` through its handler, and on failure to a retry or dead letter topic. */
 
-import { pause } from '../../runtime/waiting.ts'
+import { pause } from '../../runtime/scheduling/waiting.ts'
 import type { Cluster } from '../cluster.ts'
 import { type ConsumerRecord, DecodeError } from '../consumer/consumer-record.ts'
 import { Producer } from '../producer/producer.ts'

@@ -11,8 +11,8 @@
  *   starts a new epoch (KIP-360). Brokers check epochs per partition, so the other partitions keep theirs.
  */
 
+import type { CompressionCodec } from '../../protocol/compression/compression.ts'
 import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
-import type { CompressionCodec } from '../../protocol/records/compression.ts'
 import type { ClientError, ClientErrorCode } from '../client-error.ts'
 import type { BrokerConnection } from '../network/connection.ts'
 import type { RecordRun } from './atomic-send.ts'

@@ -1,6 +1,7 @@
 /** A batch from its first record until it is acknowledged or has failed. */
+
+import { type CompressionCodec, codeOfCodec, compress } from '../../protocol/compression/compression.ts'
 import { TRANSACTIONAL_BIT } from '../../protocol/records/batch.ts'
-import { type CompressionCodec, codeOfCodec, compress } from '../../protocol/records/compression.ts'
 import type { CodecPool } from '../../runtime/codec-pool.ts'
 import type { ClientError } from '../client-error.ts'
 import type { BatchEncoder, ProducerEpoch } from './batch-encoder.ts'

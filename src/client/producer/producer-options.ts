@@ -1,7 +1,7 @@
 /** The producer's options, with their defaults and validation. */
 
 import { type OptionRules, rule } from '../../common/options.ts'
-import type { CompressionCodec } from '../../protocol/records/compression.ts'
+import type { CompressionCodec } from '../../protocol/compression/compression.ts'
 import { checkOptions, invalidOption } from '../options.ts'
 import type { Partitioner } from './partitioner.ts'
 

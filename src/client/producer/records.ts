@@ -1,7 +1,7 @@
 /** The records that callers send, and their validated and serialized form. */
 
 import { bestEffort, messageOf } from '../../common/errors.ts'
-import type { CompressionCodec } from '../../protocol/records/compression.ts'
+import type { CompressionCodec } from '../../protocol/compression/compression.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Span } from '../../runtime/tracing/tracer.ts'
 import { ClientError } from '../client-error.ts'

@@ -4,7 +4,7 @@
  * Read-only configs cannot change dynamically, per-broker configs cannot be set cluster-wide, and security
  * configs need a listener prefix. Unknown names are accepted, because plugins may read them.
  */
-import { unitProblem } from '../../common/units.ts'
+import { unitProblem } from '../../common/config/units.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { Problem } from '../problem.ts'
 import { brokerDefinition, listenerPrefixable } from './definition.ts'

@@ -1,7 +1,8 @@
 /** Builds record batches of magic 2 with a valid checksum. It does not validate the records. */
+
+import { type CompressionCodec, codeOfCodec, compress } from '../compression/compression.ts'
 import { CONTROL_BIT, TRANSACTIONAL_BIT } from './batch.ts'
 import { assembleBatch, type BatchHeaderInput } from './batch-header.ts'
-import { type CompressionCodec, codeOfCodec, compress } from './compression.ts'
 import { type BatchedRecord, type RecordHeader, recordSizeBytes, writeRecord } from './record.ts'
 
 export interface NewRecord {

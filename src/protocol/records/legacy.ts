@@ -6,9 +6,9 @@
  */
 import { crc32 } from 'node:zlib'
 import { Reader } from '../codec/reader.ts'
+import { codecOfCode, decompress } from '../compression/compression.ts'
 import { WireFault } from '../wire-error.ts'
 import { COMPRESSION_MASK, LOG_APPEND_TIME_BIT } from './batch.ts'
-import { codecOfCode, decompress } from './compression.ts'
 
 /** CRC, magic, attributes, two lengths. */
 const MESSAGE_SIZE_BYTES_MIN = 14

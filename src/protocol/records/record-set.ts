@@ -5,6 +5,7 @@
  * decompression limit applies to each batch separately.
  */
 import { Reader } from '../codec/reader.ts'
+import { codecOfCode, decompress } from '../compression/compression.ts'
 import { protocolLimits } from '../limits.ts'
 import { catchWireFault, type Decoded, WireFault, wireError } from '../wire-error.ts'
 import {
@@ -18,7 +19,6 @@ import {
   magicOf,
 } from './batch.ts'
 import { type BatchHeader, readBatchHeader, sequenceAt } from './batch-header.ts'
-import { codecOfCode, decompress } from './compression.ts'
 import { type LegacyMessage, type LegacyRecord, legacyRecords, readLegacyMessage } from './legacy.ts'
 import { decodeRecords, type RecordHeader } from './record.ts'
 

@@ -6,6 +6,7 @@
  * but the bytes may differ.
  */
 import { bytesFromJson, int64FromJson, type Json, type JsonObject } from '../codec/json.ts'
+import { codecOfCode } from '../compression/compression.ts'
 import {
   COMPRESSION_MASK,
   CONTROL_BIT,
@@ -15,7 +16,6 @@ import {
 } from '../records/batch.ts'
 import { sequenceAt } from '../records/batch-header.ts'
 import { rebuildBatch } from '../records/builder.ts'
-import { codecOfCode } from '../records/compression.ts'
 import type { LegacyRecord } from '../records/legacy.ts'
 import type { BatchedRecord } from '../records/record.ts'
 import type { ReadBatch, ReadRecord, RecordSet } from '../records/record-set.ts'

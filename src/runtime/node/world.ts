@@ -3,17 +3,17 @@
 import type { Log } from '../log.ts'
 import type { PeerNetwork } from '../peers.ts'
 import type { World } from '../world.ts'
-import { containerLimits } from './cgroup.ts'
-import { createNodeClock } from './clock.ts'
 import { nodeCodecPool } from './codec-pool.ts'
-import { descriptorsMax } from './descriptors.ts'
-import { createNodeDisk } from './disk.ts'
+import { createNodeDisk } from './files/disk.ts'
 import { nodeHttpClient } from './http/client.ts'
 import { nodeMetricsExporter } from './metrics/exporter.ts'
-import { nodeNetwork } from './network.ts'
+import { nodeNetwork } from './network/network.ts'
 import { nodeObjectStores } from './objects/stores.ts'
+import { containerLimits } from './process/cgroup.ts'
+import { descriptorsMax } from './process/descriptors.ts'
 import { nodeRandom } from './random.ts'
-import { nodeTls } from './tls.ts'
+import { createNodeClock } from './timers/clock.ts'
+import { nodeTls } from './tls/tls.ts'
 
 /** The caller supplies `peers`, so that a single node never loads gRPC. */
 export function createNodeWorld(log: Log, peers: PeerNetwork): World {

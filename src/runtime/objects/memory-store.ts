@@ -1,8 +1,8 @@
 /** An object store in memory, for the simulator. It can be slow, fail, lose responses, and apply writes after their timeout. */
 import { withBlame } from '../../common/failures.ts'
 import type { Clock } from '../clock.ts'
+import { pause } from '../scheduling/waiting.ts'
 import type { SeededRandom } from '../seeded-random.ts'
-import { pause } from '../waiting.ts'
 import type { ObjectStore } from './object-store.ts'
 import { ARCHIVED_CODE, S3Error } from './s3-error.ts'
 

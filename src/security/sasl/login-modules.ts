@@ -1,6 +1,7 @@
 /** Finds the JAAS login module of a mechanism, in a config or in a file. Errors name the config or the file. */
+
+import { decodeProperties } from '../../common/config/properties.ts'
 import { messageOf } from '../../common/errors.ts'
-import { decodeProperties } from '../../common/properties.ts'
 import { type LoginModule, parseJaasConfig, parseJaasFile } from './jaas.ts'
 import type { SaslMechanism } from './sasl-options.ts'
 

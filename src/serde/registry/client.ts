@@ -1,7 +1,7 @@
 /** A client of Confluent's Schema Registry API. */
 import { rethrowClaimed } from '../../common/failures.ts'
-import { createNodeClock } from '../../runtime/node/clock.ts'
 import { nodeHttpClient } from '../../runtime/node/http/client.ts'
+import { createNodeClock } from '../../runtime/node/timers/clock.ts'
 import { loadParser } from '../formats.ts'
 import type { ParsedSchema, ParseOptions, SchemaType } from '../schema.ts'
 import { AsyncCache } from './async-cache.ts'

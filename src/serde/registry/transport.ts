@@ -3,8 +3,8 @@
 import { type Backoff, backoffMs } from '../../common/backoff.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { HttpClient, HttpRequest } from '../../runtime/http-client.ts'
+import { pause } from '../../runtime/scheduling/waiting.ts'
 import type { TlsClientOptions } from '../../runtime/tls.ts'
-import { pause } from '../../runtime/waiting.ts'
 import { type RegistryAuth, type RegistryClientOptions, tlsOptionsOf } from './client-options.ts'
 import { RegistryError } from './errors.ts'
 

@@ -4,7 +4,7 @@ import { type Client, ClientError } from '../../client/index.ts'
 import { replicationFactorMax } from '../../common/hosts.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Log } from '../../runtime/log.ts'
-import { pause, timeoutSignal } from '../../runtime/waiting.ts'
+import { pause, timeoutSignal } from '../../runtime/scheduling/waiting.ts'
 import type { StateTopic } from './state-replicas.ts'
 
 export interface CompactedTopic extends StateTopic {

@@ -1,10 +1,10 @@
 /** The configs of a service, under the original's names: from properties files, then the environment, then `--set`. */
 
+import { decodeProperties, parseProperties } from '../../common/config/properties.ts'
+import { resolveUnit } from '../../common/config/units.ts'
+import { configNameOf } from '../../common/config/variable-names.ts'
 import { messageOf } from '../../common/errors.ts'
-import { decodeProperties, parseProperties } from '../../common/properties.ts'
-import { resolveUnit } from '../../common/units.ts'
-import { configNameOf } from '../../common/variable-names.ts'
-import { readHostFile } from '../../runtime/node/host-files.ts'
+import { readHostFile } from '../../runtime/node/files/host-files.ts'
 
 export interface ConfigSources {
   readonly files: readonly string[]

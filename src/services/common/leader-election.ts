@@ -18,7 +18,7 @@ import { toError } from '../../common/errors.ts'
 import { closeQuietly } from '../../common/resources.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Log } from '../../runtime/log.ts'
-import { pause } from '../../runtime/waiting.ts'
+import { pause } from '../../runtime/scheduling/waiting.ts'
 
 export interface ElectionOptions {
   readonly groupId: string

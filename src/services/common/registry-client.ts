@@ -1,6 +1,6 @@
 /** Connects a service to a Schema Registry, with the config names of Confluent's serializers. */
 
-import { readHostFile } from '../../runtime/node/host-files.ts'
+import { readHostFile } from '../../runtime/node/files/host-files.ts'
 import { clientTlsOptions } from '../../security/tls/client-options.ts'
 import { RegistryClient } from '../../serde/registry/client.ts'
 import type { ServiceConfig } from './config.ts'

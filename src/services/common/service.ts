@@ -3,7 +3,7 @@
 import type { ClusterOptions } from '../../client/internal.ts'
 import { closeQuietly, Resources } from '../../common/resources.ts'
 import type { Log } from '../../runtime/log.ts'
-import { readHostFile } from '../../runtime/node/host-files.ts'
+import { readHostFile } from '../../runtime/node/files/host-files.ts'
 import { clientSettings } from '../../security/client-properties.ts'
 import type { ServiceConfig } from './config.ts'
 import type { ServiceWorld } from './world.ts'

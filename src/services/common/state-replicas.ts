@@ -11,7 +11,7 @@ import { replicationFactorMax } from '../../common/hosts.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { Log } from '../../runtime/log.ts'
 import { Gauge, type Registry } from '../../runtime/node/metrics/prom-client.ts'
-import { repeat } from '../../runtime/waiting.ts'
+import { repeat } from '../../runtime/scheduling/waiting.ts'
 
 export interface StateTopic {
   readonly name: string

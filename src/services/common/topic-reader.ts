@@ -5,7 +5,7 @@ import { abortable } from '../../client/internal.ts'
 import { backoffMs } from '../../common/backoff.ts'
 import { reportedElsewhere } from '../../common/errors.ts'
 import type { Clock } from '../../runtime/clock.ts'
-import { pause } from '../../runtime/waiting.ts'
+import { pause } from '../../runtime/scheduling/waiting.ts'
 
 type Isolation = 'read_committed' | 'read_uncommitted'
 

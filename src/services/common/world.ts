@@ -6,10 +6,10 @@ import { Cluster, type ClusterOptions, createNodeClientWorld, type Remedies } fr
 import type { Clock } from '../../runtime/clock.ts'
 import type { StreamingHttpClient } from '../../runtime/http-client.ts'
 import type { ContainerLimits } from '../../runtime/limits.ts'
-import { containerLimits } from '../../runtime/node/cgroup.ts'
-import { createNodeClock } from '../../runtime/node/clock.ts'
 import { nodeHttpClient } from '../../runtime/node/http/client.ts'
+import { containerLimits } from '../../runtime/node/process/cgroup.ts'
 import { nodeRandom } from '../../runtime/node/random.ts'
+import { createNodeClock } from '../../runtime/node/timers/clock.ts'
 import type { Random } from '../../runtime/random.ts'
 
 export interface ServiceWorld {

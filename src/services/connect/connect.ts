@@ -2,8 +2,8 @@
 
 import { Client, ClientError } from '../../client/index.ts'
 import { sharedAbortController } from '../../client/internal.ts'
+import { decodeProperties, parseProperties } from '../../common/config/properties.ts'
 import { messageOf } from '../../common/errors.ts'
-import { decodeProperties, parseProperties } from '../../common/properties.ts'
 import { Resources } from '../../common/resources.ts'
 import { readConfigFile } from '../common/config.ts'
 import { TooManyWritesError, WriteError } from '../common/fenced-writer.ts'

@@ -1,7 +1,7 @@
 /** Reads where another service is, and how the console logs in to it. */
 
 import type { ServerAddress } from '../../runtime/http-client.ts'
-import { readHostFile } from '../../runtime/node/host-files.ts'
+import { readHostFile } from '../../runtime/node/files/host-files.ts'
 import { clientTlsOptions } from '../../security/tls/client-options.ts'
 import type { ServiceConfig } from '../common/config.ts'
 import { basicAuthorizationOf } from '../common/http/authentication.ts'

@@ -1,7 +1,7 @@
 /** The errors of statements and of expressions. */
 import type { Blame } from '../../common/failures.ts'
-import { TimeError } from '../../common/time-zone.ts'
 import { SerdeError } from '../../serde/schema.ts'
+import { TimeError } from '../common/java/time-zone.ts'
 
 /** A mistake in a statement. The API responds with status 400. */
 export class SqlError extends Error {

@@ -5,7 +5,7 @@
  * stopped cluster, and has checks of its own.
  */
 
-import { recover } from '../../broker/node/recover.ts'
+import { recover } from '../../broker/node/offline/recover.ts'
 import { METADATA_LOG_NAME } from '../../storage/directories/directory-inspection.ts'
 import { alterationsInPlace } from '../altered-batches.ts'
 import { DATA, type SimulatedNode } from '../simulated-node.ts'

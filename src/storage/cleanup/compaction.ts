@@ -7,8 +7,8 @@
  */
 
 import { BatchField, baseTimestamp, hasDeleteHorizon, maxTimestamp } from '../../protocol/records/batch.ts'
+import type { LogSyncer } from '../log/append/log-syncer.ts'
 import type { LogState } from '../log/log-state.ts'
-import type { LogSyncer } from '../log/log-syncer.ts'
 import { findAbortedTransactions } from '../producers/aborted-transactions.ts'
 import { readTransactionMarker } from '../producers/transaction-marker.ts'
 import type { BatchInfo } from '../segment/batch-info.ts'

@@ -1,8 +1,8 @@
 /** Executes the retention plan of one log. */
 
+import type { LogSyncer } from '../log/append/log-syncer.ts'
 import type { LogState } from '../log/log-state.ts'
 import { advanceLogStart } from '../log/log-state.ts'
-import type { LogSyncer } from '../log/log-syncer.ts'
 import { syncOrDropEpochs } from '../log/metadata-files.ts'
 import { syncLogStartSnapshot } from '../producers/log-start-snapshot.ts'
 import { markFirstSegment, unmarkFirstSegment } from '../segment/first-segment-mark.ts'

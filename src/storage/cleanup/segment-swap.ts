@@ -8,8 +8,8 @@
  * 4. Remove the `.swap` suffix.
  */
 import { toDiskError } from '../disk-errors.ts'
+import type { LogSyncer } from '../log/append/log-syncer.ts'
 import type { LogState } from '../log/log-state.ts'
-import type { LogSyncer } from '../log/log-syncer.ts'
 import type { PooledFile } from '../segment/open-files.ts'
 import type { Segment } from '../segment/segment.ts'
 import { deleteSegmentFiles } from '../segment/segment-deletion.ts'

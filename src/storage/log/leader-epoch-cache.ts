@@ -6,7 +6,7 @@
  * batches (KAFKA-10706).
  */
 import type { EpochStart } from '../checkpoint-format.ts'
-import type { EpochEndOffset } from './read-outcome.ts'
+import type { EpochEndOffset } from './read/read-outcome.ts'
 
 const UNKNOWN: EpochEndOffset = { leaderEpoch: -1, endOffset: -1 }
 

@@ -10,8 +10,8 @@ import type { OpenFiles } from '../segment/open-files.ts'
 import type { PayloadStreams } from '../segment/payload-streams.ts'
 import type { Semaphore } from '../semaphore.ts'
 import type { LogVolume } from '../volumes/log-volume.ts'
-import type { RecentAppends } from './recent-appends.ts'
-import type { WriteLatency } from './write-latency.ts'
+import type { WriteLatency } from './append/write-latency.ts'
+import type { RecentAppends } from './read/recent-appends.ts'
 
 export interface LogEnvironment {
   readonly clock: Clock

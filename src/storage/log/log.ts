@@ -21,17 +21,17 @@ import { RecoveryPointTracker } from '../recovery/recovery-point.ts'
 import { rebuildIndexes } from '../segment/index-repair.ts'
 import type { PayloadStreams } from '../segment/payload-streams.ts'
 import { LogIntegrity } from '../verification/log-integrity.ts'
-import { type AppendOptions, type AppendOutcome, appendFailure } from './append-outcome.ts'
-import { LogAppender } from './log-appender.ts'
+import { type AppendOptions, type AppendOutcome, appendFailure } from './append/append-outcome.ts'
+import { LogAppender } from './append/log-appender.ts'
+import { LogSyncer } from './append/log-syncer.ts'
+import { LogWriter, type QueuedAppend } from './append/log-writer.ts'
 import type { LogConfig } from './log-config.ts'
 import { type LogListener, noopListener } from './log-listener.ts'
-import { LogReader } from './log-reader.ts'
 import { advanceLogStart, type LogState, onDirRenamed, type PurgeMark } from './log-state.ts'
-import { LogSyncer } from './log-syncer.ts'
 import { LogTruncator } from './log-truncation.ts'
-import { LogWriter, type QueuedAppend } from './log-writer.ts'
 import { writeTopicId } from './metadata-files.ts'
 import type { LogCorruption, PartitionLog, ProducerDescription } from './partition-log.ts'
+import { LogReader } from './read/log-reader.ts'
 import type {
   AbortedRange,
   AbortedTransaction,
@@ -39,8 +39,8 @@ import type {
   ReadOptions,
   ReadOutcome,
   TimestampedOffset,
-} from './read-outcome.ts'
-import { findMaxTimestamp, findTimestamp } from './timestamp-lookup.ts'
+} from './read/read-outcome.ts'
+import { findMaxTimestamp, findTimestamp } from './read/timestamp-lookup.ts'
 
 export interface OpenedState {
   readonly state: LogState

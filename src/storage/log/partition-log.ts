@@ -11,7 +11,7 @@ import type { ProducerEntry } from '../producers/producer-entry.ts'
 import type { VerificationGuard } from '../producers/transaction-verification.ts'
 import type { PayloadStreams } from '../segment/payload-streams.ts'
 import type { LogIntegrity } from '../verification/log-integrity.ts'
-import type { AppendOptions, AppendOutcome } from './append-outcome.ts'
+import type { AppendOptions, AppendOutcome } from './append/append-outcome.ts'
 import type { LogConfig } from './log-config.ts'
 import type { LogListener } from './log-listener.ts'
 import type { PurgeMark } from './log-state.ts'
@@ -22,7 +22,7 @@ import type {
   ReadOptions,
   ReadOutcome,
   TimestampedOffset,
-} from './read-outcome.ts'
+} from './read/read-outcome.ts'
 
 /** Corruption that makes the log unusable, because its end, its epochs or its producers are not known without those batches. */
 export interface LogCorruption {

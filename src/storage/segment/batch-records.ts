@@ -1,4 +1,15 @@
 /** Synchronous access to the records of a small batch. `PayloadStreams` handles batches of any size. */
+
+import type { CompressionFailure } from '../../protocol/compression/codec-failure.ts'
+import {
+  type CompressionCodec,
+  codecOfCode,
+  codeOfCodec,
+  type Decompressed,
+  decompress,
+  decompressInto,
+} from '../../protocol/compression/compression.ts'
+import { splitZstdFrames } from '../../protocol/compression/zstd-frames.ts'
 import {
   attributes,
   BATCH_HEADER_BYTES,
@@ -9,17 +20,7 @@ import {
   compressionCode,
   refreshCrc,
 } from '../../protocol/records/batch.ts'
-import type { CompressionFailure } from '../../protocol/records/codec-failure.ts'
-import {
-  type CompressionCodec,
-  codecOfCode,
-  codeOfCodec,
-  type Decompressed,
-  decompress,
-  decompressInto,
-} from '../../protocol/records/compression.ts'
 import { RecordScanner, type RecordVisitor } from '../../protocol/records/record-scanner.ts'
-import { splitZstdFrames } from '../../protocol/records/zstd-frames.ts'
 import { limits } from '../../runtime/limits.ts'
 
 /** An attempt that exceeds its limit is wasted, so it is made only if this ratio would fit. */

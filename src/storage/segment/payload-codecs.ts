@@ -4,16 +4,16 @@
  * gzip, zstd and large snappy blocks go to the codec pool. LZ4 and framed snappy consist of small, cheap blocks, which
  * are processed on the calling thread. Without a pool everything is, and gzip and zstd payloads are buffered whole.
  */
-import { CodecError } from '../../protocol/records/codec-failure.ts'
-import { type CompressionCodec, compress, decompress } from '../../protocol/records/compression.ts'
-import { decodeLz4Blocks, encodeLz4Blocks, LZ4_END_MARK, LZ4_HEADER } from '../../protocol/records/lz4.ts'
+import { CodecError } from '../../protocol/compression/codec-failure.ts'
+import { type CompressionCodec, compress, decompress } from '../../protocol/compression/compression.ts'
+import { decodeLz4Blocks, encodeLz4Blocks, LZ4_END_MARK, LZ4_HEADER } from '../../protocol/compression/lz4.ts'
 import {
   decodeSnappyBlock,
   encodeSnappyBlocks,
   SNAPPY_HEADER,
   splitSnappyBlocks,
-} from '../../protocol/records/snappy.ts'
-import { splitZstdFrames } from '../../protocol/records/zstd-frames.ts'
+} from '../../protocol/compression/snappy.ts'
+import { splitZstdFrames } from '../../protocol/compression/zstd-frames.ts'
 import type { CodecPool, EncodeOptions } from '../../runtime/codec-pool.ts'
 import { limits } from '../../runtime/limits.ts'
 

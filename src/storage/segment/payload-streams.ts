@@ -4,9 +4,9 @@
  * One instance serves all logs of a broker, and limits how many streams run at once and how much memory their decoders hold.
  */
 
+import { CodecError, type CompressionFailure } from '../../protocol/compression/codec-failure.ts'
+import { type CompressionCodec, compress } from '../../protocol/compression/compression.ts'
 import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
-import { CodecError, type CompressionFailure } from '../../protocol/records/codec-failure.ts'
-import { type CompressionCodec, compress } from '../../protocol/records/compression.ts'
 import { RecordScanner, type RecordVisitor } from '../../protocol/records/record-scanner.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import type { CodecPool, EncodeOptions } from '../../runtime/codec-pool.ts'

@@ -5,8 +5,8 @@
  * values and none would progress. When only such values are left, a load is refused, and the caller tries again.
  */
 import type { Clock } from '../../runtime/clock.ts'
-import { pause } from '../../runtime/waiting.ts'
-import type { PendingRead } from '../log/read-outcome.ts'
+import { pause } from '../../runtime/scheduling/waiting.ts'
+import type { PendingRead } from '../log/read/read-outcome.ts'
 
 const PROTECTED_MS = 5_000
 /** A failed load is not repeated sooner. */

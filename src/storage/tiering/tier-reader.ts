@@ -8,15 +8,15 @@
 import { binarySearch } from '../../common/binary-search.ts'
 import type { IndexedBlock, RemoteSegment, SegmentIndex } from '../../protocol/stored/tier.ts'
 import type { Clock } from '../../runtime/clock.ts'
-import { selectBatches } from '../log/batch-selection.ts'
-import { emptySlice } from '../log/log-reader.ts'
+import { selectBatches } from '../log/read/batch-selection.ts'
+import { emptySlice } from '../log/read/log-reader.ts'
 import {
   borrowedSlice,
   type ReadOptions,
   type TieredSlice,
   type TimestampedOffset,
-} from '../log/read-outcome.ts'
-import { findTimestampIn } from '../log/timestamp-lookup.ts'
+} from '../log/read/read-outcome.ts'
+import { findTimestampIn } from '../log/read/timestamp-lookup.ts'
 import type { PooledBuffer } from '../object-store/block-pool.ts'
 import { UnreadableObject } from '../object-store/blocks.ts'
 import type { PayloadStreams } from '../segment/payload-streams.ts'

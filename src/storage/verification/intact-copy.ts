@@ -2,7 +2,7 @@
 
 import type { OffsetRange } from '../../common/corruption.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
-import type { ReadOutcome } from '../log/read-outcome.ts'
+import type { ReadOutcome } from '../log/read/read-outcome.ts'
 
 /** All batches that a replica has at these offsets, just verified. Compaction may have removed others. */
 export interface IntactCopy extends OffsetRange {

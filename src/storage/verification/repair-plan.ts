@@ -22,8 +22,8 @@ import {
   recordCount,
   storedCrc,
 } from '../../protocol/records/batch.ts'
-import { isBatchAt } from '../log/batch-selection.ts'
 import type { EpochLookup } from '../log/leader-epoch-cache.ts'
+import { isBatchAt } from '../log/read/batch-selection.ts'
 import { restoreHeader } from './changed-byte.ts'
 import type { IntactCopy } from './intact-copy.ts'
 

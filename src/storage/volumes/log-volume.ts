@@ -1,6 +1,6 @@
 /** What a log needs to know about the disk that holds it. */
 import type { Clock } from '../../runtime/clock.ts'
-import type { AppendOrigin } from '../log/append-outcome.ts'
+import type { AppendOrigin } from '../log/append/append-outcome.ts'
 
 export interface LogVolume {
   /** Producers are refused for lack of space. */

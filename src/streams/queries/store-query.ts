@@ -3,7 +3,7 @@
 import { partitionOfKey } from '../../client/internal.ts'
 import { backoffMs } from '../../common/backoff.ts'
 import type { Clock } from '../../runtime/clock.ts'
-import { pause } from '../../runtime/waiting.ts'
+import { pause } from '../../runtime/scheduling/waiting.ts'
 import { checkedInteger, StoreUnavailableError, TopologyError } from '../errors.ts'
 import type { Timestamped, Windowed } from '../record.ts'
 import { RETRY_BACKOFF } from '../runtime/options.ts'

@@ -2,7 +2,7 @@
 import type { PositionReset } from '../../client/index.ts'
 import { type ClientWorld, describeReset, partitionName } from '../../client/internal.ts'
 import type { Timer } from '../../runtime/clock.ts'
-import { repeat } from '../../runtime/waiting.ts'
+import { repeat } from '../../runtime/scheduling/waiting.ts'
 import type { Problem, StreamsEvent, Warning, WarningKind } from './events.ts'
 import type { StreamsConfig } from './options.ts'
 

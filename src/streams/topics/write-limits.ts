@@ -5,8 +5,8 @@
  * inputs. So the topics' configs are checked here. A refusal that they did not predict is remembered, and the work is repeated.
  */
 import type { ClientError, ProducerRecord } from '../../client/index.ts'
+import { compress } from '../../protocol/compression/compression.ts'
 import { BATCH_HEADER_BYTES } from '../../protocol/records/batch.ts'
-import { compress } from '../../protocol/records/compression.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { type Bytes, toBuffer } from '../encoding/bytes.ts'
 import { RefusedWriteError } from '../errors.ts'

@@ -2,7 +2,7 @@ import { describe, expect, it } from 'vitest'
 import {
   alterShareGroupOffsets,
   listShareGroupOffsets,
-} from '../../../src/client/admin/group-types/share-groups.ts'
+} from '../../../src/client/admin/groups/share-groups.ts'
 import { backupRoles } from '../../../src/coordination/backup/backup-roles.ts'
 import { failure, report } from '../support/damage.ts'
 import { json, RESTORE, send, startShop, successorOf, valuesOf } from '../support/shop.ts'

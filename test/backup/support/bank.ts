@@ -7,7 +7,7 @@
  */
 import assert from 'node:assert/strict'
 import { Client } from '../../../src/client/client.ts'
-import { pause } from '../../../src/runtime/waiting.ts'
+import { pause } from '../../../src/runtime/scheduling/waiting.ts'
 
 const TELLERS = ['a', 'b']
 const COMPACTED = {

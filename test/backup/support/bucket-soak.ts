@@ -7,9 +7,9 @@
  * - **Progress:** deleted data leaves the bucket, and health warns of conflicts and losses, and of nothing else.
  */
 import assert from 'node:assert/strict'
-import { recover } from '../../../src/broker/node/recover.ts'
-import { createRestorePoint, listRestorePoints } from '../../../src/client/admin/backups.ts'
-import { clusterHealth } from '../../../src/client/admin/health.ts'
+import { recover } from '../../../src/broker/node/offline/recover.ts'
+import { createRestorePoint, listRestorePoints } from '../../../src/client/admin/cluster/backups.ts'
+import { clusterHealth } from '../../../src/client/admin/cluster/health.ts'
 import { lookUpOffset } from '../../../src/client/internal.ts'
 import { DATA } from '../../../src/simulation/simulated-node.ts'
 import { backupKeys } from '../../../src/storage/backup/backup-store.ts'

@@ -1,6 +1,6 @@
 /** A cluster with a few records and a restore point, and what its tests share. */
 import { expect } from 'vitest'
-import { clusterHealth } from '../../../src/client/admin/health.ts'
+import { clusterHealth } from '../../../src/client/admin/cluster/health.ts'
 import { DATA } from '../../../src/simulation/simulated-node.ts'
 import { createStage, startStage, URL } from './stage.ts'
 

@@ -2,8 +2,8 @@
 
 import assert from 'node:assert/strict'
 import { handlers } from '../../../src/broker/handlers/index.ts'
-import { createRestorePoint } from '../../../src/client/admin/backups.ts'
-import { pause } from '../../../src/runtime/waiting.ts'
+import { createRestorePoint } from '../../../src/client/admin/cluster/backups.ts'
+import { pause } from '../../../src/runtime/scheduling/waiting.ts'
 import { ObjectCipher } from '../../../src/security/object-cipher.ts'
 import { DATA } from '../../../src/simulation/simulated-node.ts'
 import { BackupStore, backupKeys } from '../../../src/storage/backup/backup-store.ts'

@@ -1,13 +1,13 @@
 /** A simulated cluster with a simulated object store, and the CLI beside it. */
-import { openBucket } from '../../../src/broker/node/bucket.ts'
+import { openBucket } from '../../../src/broker/node/offline/bucket.ts'
 import { runProgram } from '../../../src/cli/program.ts'
 import { Client } from '../../../src/client/client.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { emptyImage } from '../../../src/coordination/metadata/image/image.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
-import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
 import { MemoryStore } from '../../../src/runtime/objects/memory-store.ts'
-import { pause } from '../../../src/runtime/waiting.ts'
+import { pause } from '../../../src/runtime/scheduling/waiting.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { capturingTerminal, streamOf } from '../../cli/simulated-terminal.ts'
 

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { loadConfig } from '../../../src/broker/config/load-config.ts'
 import { Settings } from '../../../src/broker/config/settings.ts'
-import { parseProperties } from '../../../src/common/properties.ts'
+import { parseProperties } from '../../../src/common/config/properties.ts'
 import { accepted, sourcesOf } from './support.ts'
 
 /** Kafka's sample config for KRaft mode. */

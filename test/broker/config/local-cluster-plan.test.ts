@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { planLocalCluster } from '../../../src/broker/config/local-cluster-plan.ts'
+import { planLocalCluster } from '../../../src/broker/config/hosts/local-cluster-plan.ts'
 import { accepted, formatted, type Setup, sourcesOf } from './support.ts'
 
 const plan = (count: number, setup: Setup) => planLocalCluster(count, sourcesOf(setup))

@@ -1,7 +1,7 @@
 /** Runs the config loader over files in memory. */
 
-import type { ConfigSources } from '../../../src/broker/config/config-sources.ts'
 import { loadConfig } from '../../../src/broker/config/load-config.ts'
+import type { ConfigSources } from '../../../src/broker/config/sources/config-sources.ts'
 import { normalizePath } from '../../../src/common/paths.ts'
 import { encodeMetaProperties } from '../../../src/storage/directories/meta-properties.ts'
 

@@ -1,7 +1,7 @@
 /** Batching and retrying of AlterPartition requests. */
 import { describe, expect, it } from 'vitest'
-import type { alterPartitionCommand } from '../../../src/broker/controller/alter-partition-command.ts'
-import { AlterPartitionManager } from '../../../src/broker/controller/alter-partition-manager.ts'
+import { AlterPartitionManager } from '../../../src/broker/controller/broker-side/alter-partition-manager.ts'
+import type { alterPartitionCommand } from '../../../src/broker/controller/commands/alter-partition-command.ts'
 import type { Controller } from '../../../src/broker/controller/controller.ts'
 import type { IsrProposal } from '../../../src/broker/partitions/partition-controller.ts'
 import type { MetadataImage } from '../../../src/coordination/metadata/image/image.ts'

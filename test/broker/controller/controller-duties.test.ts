@@ -1,7 +1,7 @@
 /** Broker sessions and fencing on the active controller. */
 import { setImmediate } from 'node:timers/promises'
 import { describe, expect, it } from 'vitest'
-import { ControllerDuties } from '../../../src/broker/controller/controller-duties.ts'
+import { ControllerDuties } from '../../../src/broker/controller/active/controller-duties.ts'
 import type {
   ClusterQuorum,
   LeadershipListener,

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { ControllerLease } from '../../../src/broker/controller/controller-lease.ts'
+import { ControllerLease } from '../../../src/broker/controller/broker-side/controller-lease.ts'
 
 const SESSION_MS = 1_000
 

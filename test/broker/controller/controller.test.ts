@@ -1,9 +1,9 @@
 /** Routing of a command to the active controller. */
 import { describe, expect, it } from 'vitest'
-import { brokerHeartbeatCommand } from '../../../src/broker/controller/broker-lifecycle-commands.ts'
-import { untyped } from '../../../src/broker/controller/command.ts'
+import { RetryBackoff } from '../../../src/broker/controller/broker-side/retry-backoff.ts'
+import { brokerHeartbeatCommand } from '../../../src/broker/controller/commands/broker-lifecycle-commands.ts'
+import { untyped } from '../../../src/broker/controller/commands/command.ts'
 import { Controller } from '../../../src/broker/controller/controller.ts'
-import { RetryBackoff } from '../../../src/broker/controller/retry-backoff.ts'
 import { NotController } from '../../../src/broker/quorum/errors.ts'
 import type { ClusterQuorum, CommandPayload } from '../../../src/broker/quorum/metadata-quorum.ts'
 import { FIRST_RELEASE_VERSIONS } from '../../../src/broker/quorum/transport/peer-versions.ts'

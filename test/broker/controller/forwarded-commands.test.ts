@@ -1,14 +1,14 @@
 /** Commands that a follower forwards to the active controller. */
 import { describe, expect, it } from 'vitest'
 import { Settings } from '../../../src/broker/config/settings.ts'
-import { untyped } from '../../../src/broker/controller/command.ts'
+import { untyped } from '../../../src/broker/controller/commands/command.ts'
 import { Controller } from '../../../src/broker/controller/controller.ts'
 import { createTopicsCommand } from '../../../src/broker/handlers/create-topics.ts'
 import { MutationQuotas } from '../../../src/broker/quotas/mutation-quotas.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
-import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
+import { MetricsRegistry } from '../../../src/runtime/metrics/metrics.ts'
 import { registration, requestedTopic } from '../../coordination/metadata/support.ts'
 import { QuorumCluster, type QuorumNode } from '../quorum/support/quorum-cluster.ts'
 

@@ -1,7 +1,13 @@
 /** Sluice's tagged fields in controller requests survive encoding, and are absent from Kafka's requests. */
 import { describe, expect, it } from 'vitest'
-import { readLostReplicas, writeLostReplicas } from '../../../src/broker/controller/lost-replicas-tag.ts'
-import { readRelaxedFlush, writeRelaxedFlush } from '../../../src/broker/controller/relaxed-flush-tag.ts'
+import {
+  readLostReplicas,
+  writeLostReplicas,
+} from '../../../src/broker/controller/commands/lost-replicas-tag.ts'
+import {
+  readRelaxedFlush,
+  writeRelaxedFlush,
+} from '../../../src/broker/controller/commands/relaxed-flush-tag.ts'
 import { compile, encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
 import { alterPartition } from '../../../src/protocol/messages/alter-partition.ts'
 import { brokerRegistration } from '../../../src/protocol/messages/broker-registration.ts'

@@ -1,6 +1,6 @@
 /** Config changes that one broker receives and a controller on another node decides. */
 import { describe, expect, it } from 'vitest'
-import type { ControllerContext } from '../../../src/broker/controller/command.ts'
+import type { ControllerContext } from '../../../src/broker/controller/commands/command.ts'
 import { alterConfigsCommand } from '../../../src/broker/handlers/alter-configs.ts'
 import { incrementalAlterConfigsCommand } from '../../../src/broker/handlers/incremental-alter-configs.ts'
 import type { MetadataCommand } from '../../../src/broker/quorum/metadata-quorum.ts'

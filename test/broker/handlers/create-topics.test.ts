@@ -1,7 +1,7 @@
 /** CreateTopics for a topic that may already exist. */
 import { expect, it } from 'vitest'
 import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
-import { hostTurn } from '../../../src/runtime/node/host-turn.ts'
+import { hostTurn } from '../../../src/runtime/node/timers/host-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 
 const TOPIC_ALREADY_EXISTS = 36

@@ -1,7 +1,7 @@
 /** Automatic topic creation by concurrent clients. */
 import { expect, it } from 'vitest'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
-import { hostTurn } from '../../../src/runtime/node/host-turn.ts'
+import { hostTurn } from '../../../src/runtime/node/timers/host-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 
 it('returns the leader to every client that requests a new topic through a different broker', async () => {

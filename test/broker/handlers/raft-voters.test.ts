@@ -1,6 +1,6 @@
 /** A lagging node has until the request's timeout to catch up and become a voter. */
 import { describe, expect, it } from 'vitest'
-import type { ControllerContext } from '../../../src/broker/controller/command.ts'
+import type { ControllerContext } from '../../../src/broker/controller/commands/command.ts'
 import { addRaftVoterCommand, removeRaftVoterCommand } from '../../../src/broker/handlers/raft-voters.ts'
 import { VoterChangeRejected } from '../../../src/broker/quorum/errors.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'

@@ -6,7 +6,7 @@ import { ConnectionRateQuotas } from '../../../src/broker/quotas/connection-rate
 import { emptyImage } from '../../../src/coordination/metadata/image/image.ts'
 import { limits } from '../../../src/runtime/limits.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
-import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
+import { MetricsRegistry } from '../../../src/runtime/metrics/metrics.ts'
 import { TestClock } from '../../storage/support/world.ts'
 import { FakeSocket } from './support/fake-socket.ts'
 

@@ -6,7 +6,7 @@ import { MemoryBudget } from '../../../src/broker/network/memory-budget.ts'
 import { SlabPool } from '../../../src/broker/network/slab-pool.ts'
 import { limits } from '../../../src/runtime/limits.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
-import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
+import { MetricsRegistry } from '../../../src/runtime/metrics/metrics.ts'
 import { FakeSocket } from './support/fake-socket.ts'
 
 const PRODUCE = 0

@@ -2,7 +2,7 @@ import { expect, it, onTestFinished } from 'vitest'
 import { loadConfig } from '../../../src/broker/config/load-config.ts'
 import { createBroker } from '../../../src/broker/node/broker.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
-import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { createNodeWorld } from '../../../src/runtime/node/world.ts'
 import { noPeers } from '../../../src/runtime/peers.ts'
 

@@ -1,7 +1,7 @@
 import { expect, it } from 'vitest'
 import { loadConfig } from '../../../src/broker/config/load-config.ts'
+import { ControllerLease } from '../../../src/broker/controller/broker-side/controller-lease.ts'
 import type { Controller } from '../../../src/broker/controller/controller.ts'
-import { ControllerLease } from '../../../src/broker/controller/controller-lease.ts'
 import { BrokerLifecycle } from '../../../src/broker/node/broker-lifecycle.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { brokerRegistration } from '../../../src/protocol/messages/broker-registration.ts'

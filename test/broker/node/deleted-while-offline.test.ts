@@ -1,6 +1,6 @@
 /** Cleanup of partitions that were deleted or reassigned while the broker was down. */
 import { expect, it } from 'vitest'
-import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
 import type { SimulatedNode } from '../../../src/simulation/simulated-node.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { createTopic, deleteTopic, reassign } from '../../client/admin-calls.ts'

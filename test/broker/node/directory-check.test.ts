@@ -1,7 +1,7 @@
 /** What a node makes of its directories before it locks or writes anything. */
 import { expect, it } from 'vitest'
 import { loadConfig } from '../../../src/broker/config/load-config.ts'
-import { checkDirectories } from '../../../src/broker/node/directory-check.ts'
+import { checkDirectories } from '../../../src/broker/node/startup-checks/directory-check.ts'
 import { MemoryDisk } from '../../../src/runtime/memory/memory-disk.ts'
 import { replaceFileSync } from '../../../src/storage/atomic-file.ts'
 

@@ -6,7 +6,7 @@ import { loadConfig } from '../../../src/broker/config/load-config.ts'
 import { type Broker, type BrokerOptions, createBroker } from '../../../src/broker/node/broker.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import type { Network } from '../../../src/runtime/network.ts'
-import { nodeNetwork } from '../../../src/runtime/node/network.ts'
+import { nodeNetwork } from '../../../src/runtime/node/network/network.ts'
 import { createNodeWorld } from '../../../src/runtime/node/world.ts'
 import { noPeers } from '../../../src/runtime/peers.ts'
 

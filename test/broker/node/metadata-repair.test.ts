@@ -1,8 +1,8 @@
 /** Nodes with a corrupt metadata log or snapshot, in the simulator. */
 import { expect, it } from 'vitest'
-import { recover } from '../../../src/broker/node/recover.ts'
+import { recover } from '../../../src/broker/node/offline/recover.ts'
 import { correctFlippedBits } from '../../../src/broker/quorum/log/flipped-bits.ts'
-import { quorumDetails } from '../../../src/client/admin/cluster-details.ts'
+import { quorumDetails } from '../../../src/client/admin/cluster/cluster-details.ts'
 import { LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import type { SimulatedNode } from '../../../src/simulation/simulated-node.ts'

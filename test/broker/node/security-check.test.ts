@@ -3,11 +3,14 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { beforeEach, expect, it } from 'vitest'
 import { createBroker } from '../../../src/broker/node/broker.ts'
-import { checkStoredSecurity, unenforcedSecurityWarnings } from '../../../src/broker/node/security-check.ts'
+import {
+  checkStoredSecurity,
+  unenforcedSecurityWarnings,
+} from '../../../src/broker/node/startup-checks/security-check.ts'
 import { emptyImage } from '../../../src/coordination/metadata/image/image.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
-import { nodeNetwork } from '../../../src/runtime/node/network.ts'
-import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
+import { nodeNetwork } from '../../../src/runtime/node/network/network.ts'
 import { createNodeWorld } from '../../../src/runtime/node/world.ts'
 import { noPeers } from '../../../src/runtime/peers.ts'
 import { createAuthority, issueCertificate } from '../../../src/security/tls/certificates.ts'

@@ -1,7 +1,7 @@
 /** The files of a small stopped cluster, from which a test starts many clusters with one flipped bit each. */
 
 import { expect } from 'vitest'
-import { requestElections } from '../../../src/client/admin/cluster.ts'
+import { requestElections } from '../../../src/client/admin/cluster/cluster.ts'
 import { deleteRecords } from '../../../src/client/admin/offsets.ts'
 import { describePartitions } from '../../../src/client/admin/topics.ts'
 import { EARLIEST, LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
@@ -12,7 +12,7 @@ import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { offsetForLeaderEpoch } from '../../../src/protocol/messages/offset-for-leader-epoch.ts'
 import { batchSizeBytes, lastOffset, leaderEpoch } from '../../../src/protocol/records/batch.ts'
 import type { Disk } from '../../../src/runtime/disk.ts'
-import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { parentOf, readSmallFile, replaceFileSync } from '../../../src/storage/atomic-file.ts'
 import { createTopic } from '../../client/admin-calls.ts'

@@ -1,7 +1,7 @@
 /** A log that cannot be opened at startup is not treated as a stray. */
 import { expect, it } from 'vitest'
 import { Producer } from '../../../src/client/producer/producer.ts'
-import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { createTopic } from '../../client/admin-calls.ts'
 

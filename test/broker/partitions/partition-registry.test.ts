@@ -6,7 +6,7 @@ import { emptyImage, topicByName } from '../../../src/coordination/metadata/imag
 import { deltaBetween } from '../../../src/coordination/metadata/image/image-delta.ts'
 import { unchangedPartition } from '../../../src/coordination/metadata/partitions/unchanged-partition.ts'
 import type { MetadataRecord } from '../../../src/coordination/metadata/record.ts'
-import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
+import { MetricsRegistry } from '../../../src/runtime/metrics/metrics.ts'
 import { defaultLogConfig } from '../../../src/storage/log/log-config.ts'
 import { applyOrThrow, cluster as clusterOf, withTopic } from '../../coordination/metadata/support.ts'
 import { TestClock } from '../../storage/support/world.ts'

@@ -3,7 +3,7 @@
  * file descriptor exhaustion, and the loss of one disk at a time.
  */
 import { expect } from 'vitest'
-import { VoterRepairer } from '../../../src/broker/controller/voter-repairer.ts'
+import { VoterRepairer } from '../../../src/broker/controller/active/voter-repairer.ts'
 import { UNKNOWN_DIRECTORY } from '../../../src/coordination/raft/message.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
 import {

@@ -1,7 +1,7 @@
 import { describe, expect, it } from 'vitest'
 import { ClusterClock } from '../../../src/broker/quorum/cluster-clock.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
-import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
+import { MetricsRegistry } from '../../../src/runtime/metrics/metrics.ts'
 import { TestClock } from '../../storage/support/world.ts'
 import { valuesBySeries } from '../support/metric-values.ts'
 

@@ -1,6 +1,6 @@
 /** A quorum whose nodes support different protocol versions and feature levels. */
 import { describe, expect, it } from 'vitest'
-import { finalizeFeatures } from '../../../src/broker/controller/finalize-features.ts'
+import { finalizeFeatures } from '../../../src/broker/controller/active/finalize-features.ts'
 import { UnsupportedFeatureLevel } from '../../../src/broker/quorum/errors.ts'
 import { metadataLogChunks } from '../../../src/broker/quorum/log/metadata-log-reader.ts'
 import { ownVersions } from '../../../src/broker/quorum/transport/peer-versions.ts'

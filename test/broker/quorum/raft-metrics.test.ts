@@ -1,6 +1,6 @@
 import { describe, expect, it } from 'vitest'
 import { RaftMetrics, stateName } from '../../../src/broker/quorum/raft-metrics.ts'
-import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
+import { MetricsRegistry } from '../../../src/runtime/metrics/metrics.ts'
 import { metricLines } from '../support/metric-values.ts'
 import { QuorumCluster, type QuorumNode, setConfig } from './support/quorum-cluster.ts'
 

@@ -36,7 +36,7 @@ import { snapshotRecords } from '../../../src/coordination/metadata/image/snapsh
 import { unchangedPartition } from '../../../src/coordination/metadata/partitions/unchanged-partition.ts'
 import type { MetadataRecord } from '../../../src/coordination/metadata/record.ts'
 import { silentLog } from '../../../src/runtime/log.ts'
-import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
+import { MetricsRegistry } from '../../../src/runtime/metrics/metrics.ts'
 import type { World } from '../../../src/runtime/world.ts'
 import { applied, cluster, withTopic } from '../../coordination/metadata/support.ts'
 import { ManagedWorld } from '../../storage/support/managed-world.ts'

@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { describePartitions } from '../../../src/client/admin/topics.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
-import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { createTopic } from '../../client/admin-calls.ts'
 

@@ -5,7 +5,7 @@ import { changeAudit } from '../../../src/broker/requests/change-audit.ts'
 import { AuditLog } from '../../../src/broker/security/audit-log.ts'
 import { incrementalAlterConfigs } from '../../../src/protocol/messages/incremental-alter-configs.ts'
 import { limits } from '../../../src/runtime/limits.ts'
-import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
+import { MetricsRegistry } from '../../../src/runtime/metrics/metrics.ts'
 import { TestClock } from '../../storage/support/world.ts'
 import { metricLines } from '../support/metric-values.ts'
 

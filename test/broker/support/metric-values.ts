@@ -1,5 +1,5 @@
 /** Reads a registry without the Prometheus client. */
-import type { MetricFamily, MetricsRegistry } from '../../../src/runtime/metrics.ts'
+import type { MetricFamily, MetricsRegistry } from '../../../src/runtime/metrics/metrics.ts'
 
 /** The values by series, such as `requests_total{request="Fetch"}`. */
 export function valuesBySeries(families: readonly MetricFamily[]): Map<string, number> {

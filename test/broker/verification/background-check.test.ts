@@ -3,7 +3,7 @@ import { expect, it } from 'vitest'
 import { startBackgroundCheck } from '../../../src/broker/verification/background-check.ts'
 import { PROGRESS_FILE, readProgress, writeProgress } from '../../../src/broker/verification/progress-file.ts'
 import { DiskError } from '../../../src/runtime/disk.ts'
-import { MetricsRegistry } from '../../../src/runtime/metrics.ts'
+import { MetricsRegistry } from '../../../src/runtime/metrics/metrics.ts'
 import { manualClock } from '../../support/manual-clock.ts'
 
 const MiB = 1024 * 1024

@@ -5,7 +5,7 @@ import { compareClocks } from '../../../src/cli/doctor/cluster-check.ts'
 import { updateFeatures } from '../../../src/client/internal.ts'
 import { openSimulation } from '../../../src/embedded/virtual/open-simulation.ts'
 import { Findings } from '../../../src/protocol/extensions/check-node.ts'
-import { hostTurn } from '../../../src/runtime/node/host-turn.ts'
+import { hostTurn } from '../../../src/runtime/node/timers/host-turn.ts'
 import { sluiceIn } from '../simulated-terminal.ts'
 
 /** A simulation has no TLS, key file or HTTP. */

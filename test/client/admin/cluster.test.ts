@@ -1,14 +1,14 @@
 /** The admin's methods for brokers, the quorum, features, replicas, quotas and usage. */
 import { expect, it } from 'vitest'
-import { unfinished } from '../../../src/client/admin/cluster.ts'
-import { clusterHealth, healthProblems } from '../../../src/client/admin/health.ts'
+import { unfinished } from '../../../src/client/admin/cluster/cluster.ts'
+import { clusterHealth, healthProblems } from '../../../src/client/admin/cluster/health.ts'
 import {
   addNode,
   cordon,
   drainPlan,
   removeNode,
   replicationFactorPlan,
-} from '../../../src/client/admin/node-changes.ts'
+} from '../../../src/client/admin/cluster/node-changes.ts'
 import { callBalancer } from '../../../src/client/admin/reassignment/balancer.ts'
 import { at, startAdmin } from './support.ts'
 

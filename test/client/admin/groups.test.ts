@@ -1,7 +1,7 @@
 /** The admin's methods for groups of each type, and for transactions. */
 import { describe, expect, it } from 'vitest'
-import { alterPositions, lagOf, listPositions } from '../../../src/client/admin/group-types/positions.ts'
-import { describeGroup, fetchGroupType } from '../../../src/client/admin/groups.ts'
+import { describeGroup, fetchGroupType } from '../../../src/client/admin/groups/groups.ts'
+import { alterPositions, lagOf, listPositions } from '../../../src/client/admin/groups/positions.ts'
 import { TransactionRequests } from '../../../src/client/producer/transaction-requests.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { streamsGroupHeartbeat } from '../../../src/protocol/messages/streams-group-heartbeat.ts'

@@ -1,9 +1,9 @@
 /** The admin's methods for ACLs, users and tokens. Password hashes need real time, so the cluster has sockets. */
 
 import { afterAll, beforeAll, expect, it, onTestFinished } from 'vitest'
-import { aclOf } from '../../../src/client/admin/acl-names.ts'
-import { readAuthorizerConfigs } from '../../../src/client/admin/acls.ts'
-import { createToken } from '../../../src/client/admin/tokens.ts'
+import { aclOf } from '../../../src/client/admin/security/acl-names.ts'
+import { readAuthorizerConfigs } from '../../../src/client/admin/security/acls.ts'
+import { createToken } from '../../../src/client/admin/security/tokens.ts'
 import { clusterOptionsOf } from '../../../src/client/client-options.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { Client } from '../../../src/client/index.ts'

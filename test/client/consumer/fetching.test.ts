@@ -1,7 +1,7 @@
 /** Fetch loops, sessions, prefetch limits, resets and metadata changes. */
 
 import { expect, it } from 'vitest'
-import { requestElections } from '../../../src/client/admin/cluster.ts'
+import { requestElections } from '../../../src/client/admin/cluster/cluster.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { headerText } from '../../../src/client/index.ts'

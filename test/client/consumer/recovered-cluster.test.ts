@@ -1,9 +1,9 @@
 /** After `sluice recover`, new records reuse the offsets of those that the survivor missed. */
 import { expect, it } from 'vitest'
-import { recover } from '../../../src/broker/node/recover.ts'
+import { recover } from '../../../src/broker/node/offline/recover.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
-import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { createTopic } from '../admin-calls.ts'
 

@@ -1,11 +1,11 @@
 /** The producer against simulated brokers with injected faults. */
 import { expect, it } from 'vitest'
-import { listReassignments } from '../../../src/client/admin/cluster.ts'
+import { listReassignments } from '../../../src/client/admin/cluster/cluster.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { startSimulation } from '../../../src/embedded/start-simulation.ts'
-import { hostTurn } from '../../../src/runtime/node/host-turn.ts'
+import { hostTurn } from '../../../src/runtime/node/timers/host-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { createTopic, reassign } from '../admin-calls.ts'
 

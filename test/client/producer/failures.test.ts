@@ -1,6 +1,6 @@
 /** What the producer guarantees and reports when requests fail. */
 import { expect, it } from 'vitest'
-import { listReassignments } from '../../../src/client/admin/cluster.ts'
+import { listReassignments } from '../../../src/client/admin/cluster/cluster.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { type SimulatedCluster, startSimulation } from '../../../src/embedded/start-simulation.ts'
 import { createTopic, deleteTopic, reassign } from '../admin-calls.ts'

@@ -1,10 +1,10 @@
 /** Round-trips kafkajs messages through a broker process, with every codec, message shape and acks level. */
 import kafkajs, { type Admin, type Kafka, type Producer } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { codecOfCode } from '../../../src/protocol/compression/compression.ts'
 import { describeConfigs } from '../../../src/protocol/messages/describe-configs.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
-import { codecOfCode } from '../../../src/protocol/records/compression.ts'
 import { type BrokerProcess, startBroker } from '../support/broker-process.ts'
 import { kafkaOf, readTopic, unique } from '../support/kafkajs-client.ts'
 import { RawConnection } from '../support/raw-connection.ts'

@@ -1,13 +1,17 @@
 /** A broker process validates the records of every batch, whatever its codec and decompressed size. */
 import { compressSync } from 'snappy'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import {
+  type CompressionCodec,
+  codeOfCodec,
+  compress,
+} from '../../../src/protocol/compression/compression.ts'
+import { xxhash32 } from '../../../src/protocol/compression/xxhash32.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { produce } from '../../../src/protocol/messages/produce.ts'
 import { BATCH_HEADER_BYTES, maxTimestamp, recordCount } from '../../../src/protocol/records/batch.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
-import { type CompressionCodec, codeOfCodec, compress } from '../../../src/protocol/records/compression.ts'
-import { xxhash32 } from '../../../src/protocol/records/xxhash32.ts'
 import { testBatch, wrapBatch } from '../../storage/support/batches.ts'
 import { type BrokerProcess, startBroker } from '../support/broker-process.ts'
 import { kafkaOf, unique } from '../support/kafkajs-client.ts'

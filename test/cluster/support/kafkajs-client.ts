@@ -8,7 +8,7 @@ import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import kafkajs, { type Consumer, type ConsumerConfig, type Kafka, type KafkaMessage } from 'kafkajs'
 import { compressFrameSync, decompressFrameSync } from 'lz4-napi'
 import { compressSync, uncompressSync } from 'snappy'
-import { decompressSnappy } from '../../../src/protocol/records/snappy.ts'
+import { decompressSnappy } from '../../../src/protocol/compression/snappy.ts'
 import type { BrokerProcess } from './broker-process.ts'
 
 process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1'

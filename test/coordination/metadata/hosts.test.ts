@@ -1,6 +1,6 @@
 /** The host as a hard constraint: placement, manual assignments, defaults, min ISR, the balancer and the client's plans. */
 import { describe, expect, it } from 'vitest'
-import { healthProblems } from '../../../src/client/admin/health.ts'
+import { healthProblems } from '../../../src/client/admin/cluster/health.ts'
 import { planMoves, planReplicationFactor } from '../../../src/client/admin/reassignment/plan.ts'
 import { countHosts } from '../../../src/common/hosts.ts'
 import { decideBalancerStep } from '../../../src/coordination/balancer/step.ts'

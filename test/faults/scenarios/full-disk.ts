@@ -11,7 +11,7 @@
 import { spawnSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { alterGroupOffsets } from '../../../src/client/admin/group-offsets.ts'
+import { alterGroupOffsets } from '../../../src/client/admin/groups/group-offsets.ts'
 import { describeTopics } from '../../../src/client/admin/topics.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { committedOffsets } from '../../../src/client/group/offsets.ts'

@@ -10,7 +10,7 @@
 import { execFile } from 'node:child_process'
 import { resolve } from 'node:path'
 import { promisify } from 'node:util'
-import { describeBrokers, quorumOf, unfinished } from '../../../src/client/admin/cluster.ts'
+import { describeBrokers, quorumOf, unfinished } from '../../../src/client/admin/cluster/cluster.ts'
 import type { PartitionMove } from '../../../src/client/admin/reassignment/plan.ts'
 import { describeTopics } from '../../../src/client/admin/topics.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'

@@ -4,7 +4,7 @@
  * Its loops produce records, create and delete topics, and commit offsets. `compare` pauses them, reads the
  * cluster's state and reports each violation.
  */
-import { alterGroupOffsets } from '../../../src/client/admin/group-offsets.ts'
+import { alterGroupOffsets } from '../../../src/client/admin/groups/group-offsets.ts'
 import { describeTopics } from '../../../src/client/admin/topics.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { committedOffsets } from '../../../src/client/group/offsets.ts'

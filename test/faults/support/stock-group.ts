@@ -17,7 +17,7 @@
  *    fetch from that broker then times out, even after a consumer restart.
  */
 import type { Consumer, Kafka } from 'kafkajs'
-import { describeGroup } from '../../../src/client/admin/groups.ts'
+import { describeGroup } from '../../../src/client/admin/groups/groups.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { committedOffsets } from '../../../src/client/group/offsets.ts'
 import { labelOf } from './numbered-writer.ts'

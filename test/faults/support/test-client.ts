@@ -1,9 +1,9 @@
 /** Helpers for using Sluice's own client against real brokers. */
 import { ClientError } from '../../../src/client/client-error.ts'
 import { Cluster } from '../../../src/client/cluster.ts'
-import { createNodeClock } from '../../../src/runtime/node/clock.ts'
-import { nodeNetwork } from '../../../src/runtime/node/network.ts'
+import { nodeNetwork } from '../../../src/runtime/node/network/network.ts'
 import { nodeRandom } from '../../../src/runtime/node/random.ts'
+import { createNodeClock } from '../../../src/runtime/node/timers/clock.ts'
 
 /** `retryMs` is how long retriable errors are retried. With 0 the caller sees them all. */
 export function connectTo(bootstrap: string, retryMs: number, requestTimeoutMs = 60_000): Cluster {

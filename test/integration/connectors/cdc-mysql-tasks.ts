@@ -1,6 +1,6 @@
 /** Runs and validates a capture of MySQL or MariaDB without a worker. */
 import { expect } from 'vitest'
-import { createNodeClock } from '../../../src/runtime/node/clock.ts'
+import { createNodeClock } from '../../../src/runtime/node/timers/clock.ts'
 import { parseConfig } from '../../../src/services/connect/api/index.ts'
 import { CONNECTORS, startTask } from '../../interop/support/cdc-mysql/comparison.ts'
 import { binlogConfig } from './cdc-mysql-support.ts'

@@ -1,6 +1,6 @@
 /** After `sluice start --demo`, every page under Cluster and Data has live content. */
 import { expect, it, onTestFinished } from 'vitest'
-import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { freePortWith } from '../../cluster/support/free-port.ts'
 import { spawnSluice } from '../../services/support.ts'
 import { launchBrowser, Visit } from './browser.ts'

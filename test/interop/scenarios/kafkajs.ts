@@ -7,7 +7,7 @@ import { execFile } from 'node:child_process'
 import { cpSync, readFileSync } from 'node:fs'
 import { delimiter, join, resolve } from 'node:path'
 import { parseArgs, promisify } from 'node:util'
-import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { OLDEST_NODE, OLDEST_NODE_PACKAGE, Shell } from '../../support/shell.ts'
 import { PROJECTS } from '../support/kafkajs/projects.ts'
 

@@ -6,7 +6,7 @@
 import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { Decimal, schemas, Timestamp, testSink } from '../../../src/services/connect/api/index.ts'
 import { s3Sink } from '../../../src/services/connect/connectors/s3/connector.ts'
 import { startS3 } from '../../integration/connectors/servers.ts'

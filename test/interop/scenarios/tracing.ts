@@ -10,7 +10,7 @@ import { connect, createServer } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout } from 'node:timers/promises'
 import { startCluster } from '../../../src/embedded/testing.ts'
-import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 
 const COLLECTOR = 'rotel==0.0.1a15'
 const PACKAGES = {

@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { Admin, Producer } from '../../../src/client/internal.ts'
-import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import type { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { kafkaOf } from '../../cluster/support/kafkajs-client.ts'
 import { CommittedReader } from '../../faults/support/committed-reader.ts'

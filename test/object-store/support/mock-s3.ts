@@ -1,8 +1,8 @@
 /** An S3 server on the loopback interface, whose responses a test can replace. It checks no signature. */
 import { createServer } from 'node:http'
 import { buffer } from 'node:stream/consumers'
-import { createNodeClock } from '../../../src/runtime/node/clock.ts'
 import { nodeObjectStores } from '../../../src/runtime/node/objects/stores.ts'
+import { createNodeClock } from '../../../src/runtime/node/timers/clock.ts'
 import { freePort } from '../../cluster/support/free-port.ts'
 
 export const KEYS = { accessKeyId: 'first', secretAccessKey: 'hunter2' }

@@ -1,6 +1,6 @@
 /** Prints whether WebAssembly is in use, and what the codecs make of valid, truncated and oversized input. */
-import { decodeBlockInWasm } from '../../../src/protocol/records/block-decoders.ts'
-import { compress, decompress, decompressInto } from '../../../src/protocol/records/compression.ts'
+import { decodeBlockInWasm } from '../../../src/protocol/compression/block-decoders.ts'
+import { compress, decompress, decompressInto } from '../../../src/protocol/compression/compression.ts'
 
 const plain = Buffer.from(Array.from({ length: 20_000 }, (_, index) => `record ${index % 777}`).join())
 const outcomes = (['lz4', 'snappy'] as const).flatMap((codec) => {

@@ -4,7 +4,7 @@ import { join, resolve } from 'node:path'
 import { build } from 'rolldown'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import configs from '../../../rolldown.config.js'
-import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 
 const OUTCOMES = [true, true, 'corrupt', 'too-large']
 const directory = temporaryDirectory('sluice-wasm-')

@@ -3,7 +3,7 @@
  * in a separate process to isolate that measurement.
  */
 
-import { decompress } from '../../../src/protocol/records/compression.ts'
+import { decompress } from '../../../src/protocol/compression/compression.ts'
 import { threadCpuMs } from '../../support/cpu-time.ts'
 import { bombs } from './bombs.ts'
 

@@ -1,7 +1,7 @@
 /** Decompression bombs for each codec, built without materializing their content. */
 import { crc32, deflateRawSync, gzipSync } from 'node:zlib'
-import type { CompressionCodec } from '../../../src/protocol/records/compression.ts'
-import { xxhash32 } from '../../../src/protocol/records/xxhash32.ts'
+import type { CompressionCodec } from '../../../src/protocol/compression/compression.ts'
+import { xxhash32 } from '../../../src/protocol/compression/xxhash32.ts'
 
 const MiB = 2 ** 20
 

@@ -10,7 +10,7 @@ import {
   codeOfCodec,
   compress,
   decompress,
-} from '../../../src/protocol/records/compression.ts'
+} from '../../../src/protocol/compression/compression.ts'
 
 const MiB = 2 ** 20
 const codecs: readonly CompressionCodec[] = ['none', 'gzip', 'snappy', 'lz4', 'zstd']

@@ -1,8 +1,8 @@
 /** Checks CRC-32C against known values, and the native implementation against the JavaScript one. */
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
+import { xxhash32 } from '../../../src/protocol/compression/xxhash32.ts'
 import { crc32c, plainCrc32c } from '../../../src/protocol/records/crc32c.ts'
-import { xxhash32 } from '../../../src/protocol/records/xxhash32.ts'
 
 test('known values of RFC 3720', () => {
   const known: readonly (readonly [Buffer, number])[] = [

@@ -1,7 +1,7 @@
 import zlib from 'node:zlib'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { compress, decompress, decompressInto } from '../../../src/protocol/records/compression.ts'
+import { compress, decompress, decompressInto } from '../../../src/protocol/compression/compression.ts'
 
 const target = Buffer.alloc(4_096)
 const text = (seed, length) => Buffer.from(`record ${seed} `.repeat(length)).subarray(0, length)

@@ -2,7 +2,7 @@
 import fc from 'fast-check'
 import { compressFrameSync } from 'lz4-napi'
 import { expect, test } from 'vitest'
-import { compressLz4, decompressLz4, decompressLz4Into } from '../../../src/protocol/records/lz4.ts'
+import { compressLz4, decompressLz4, decompressLz4Into } from '../../../src/protocol/compression/lz4.ts'
 
 /** Runs with short periods give overlapping matches, and long ones give several blocks. */
 const run = fc

@@ -1,7 +1,7 @@
 /** zstd gives the same results with `node:zlib` and with the fallback for Node.js 20. */
 import zlib from 'node:zlib'
 import { beforeAll, describe, expect, test } from 'vitest'
-import { compressZstd, decompressZstd } from '../../../src/protocol/records/zstd.ts'
+import { compressZstd, decompressZstd } from '../../../src/protocol/compression/zstd.ts'
 import { bombs } from './bombs.ts'
 import { hideBuiltInZstd } from './hide-zstd.ts'
 

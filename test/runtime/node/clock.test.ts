@@ -1,7 +1,7 @@
 /** Real timers never fire early or after cancellation. */
 import { spawnSync } from 'node:child_process'
 import { expect, test } from 'vitest'
-import { createNodeClock } from '../../../src/runtime/node/clock.ts'
+import { createNodeClock } from '../../../src/runtime/node/timers/clock.ts'
 
 test('never fires early, although Node.js timers may', async () => {
   const clock = createNodeClock({ keepsAlive: true })
@@ -46,7 +46,7 @@ test('fires an earlier timer before a later one that was scheduled first', async
 })
 
 test('keeps the process alive only while a timer is pending', () => {
-  const url = new URL('../../../src/runtime/node/clock.ts', import.meta.url).href
+  const url = new URL('../../../src/runtime/node/timers/clock.ts', import.meta.url).href
   const run = (code: string): { status: number | null; stdout: string } =>
     spawnSync(
       process.execPath,

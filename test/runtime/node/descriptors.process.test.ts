@@ -1,7 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { expect, it } from 'vitest'
 
-const SOURCE = new URL('../../../src/runtime/node/descriptors.ts', import.meta.url).href
+const SOURCE = new URL('../../../src/runtime/node/process/descriptors.ts', import.meta.url).href
 
 it.each([
   ['with /proc', ''],

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { type Disk, DiskError } from '../../../src/runtime/disk.ts'
-import { createNodeDisk } from '../../../src/runtime/node/disk.ts'
+import { createNodeDisk } from '../../../src/runtime/node/files/disk.ts'
 
 describe('the Node.js disk', () => {
   let folder: string
@@ -94,7 +94,7 @@ describe('the Node.js disk', () => {
   })
 
   it('respects a holder in another container, whatever its pid means here', async () => {
-    const source = new URL('../../../src/runtime/node/directory-lock.ts', import.meta.url).href
+    const source = new URL('../../../src/runtime/node/files/directory-lock.ts', import.meta.url).href
     const program = `const { lockDirectory } = await import('${source}')
       console.log(lockDirectory(process.argv[1]) !== null)
       // A claim lasts until release or death, also when nobody refers to it any more.

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
-import { createNodeDisk } from '../../../src/runtime/node/disk.ts'
+import { createNodeDisk } from '../../../src/runtime/node/files/disk.ts'
 
 let folder: string
 beforeEach(() => {

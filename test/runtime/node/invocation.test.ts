@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { shellCommand } from '../../../src/runtime/node/invocation.ts'
+import { shellCommand } from '../../../src/runtime/node/process/invocation.ts'
 
 it.each([
   ['npm start in a checkout', '/app/bin/sluice.js', 'start', 'node bin/sluice.js'],

@@ -3,14 +3,14 @@ import { createRequire } from 'node:module'
 import { DatabaseSync } from 'node:sqlite'
 import { afterEach, beforeEach, expect, it, vi } from 'vitest'
 import { silentLog } from '../../../src/runtime/log.ts'
-import { lockDirectory } from '../../../src/runtime/node/directory-lock.ts'
+import { lockDirectory } from '../../../src/runtime/node/files/directory-lock.ts'
 import {
   lockByKernel,
   lockDatabase,
   lockFile,
   releaseKernelLock,
-} from '../../../src/runtime/node/kernel-lock.ts'
-import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+} from '../../../src/runtime/node/files/kernel-lock.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 
 const addon: { tryLock(): boolean } = createRequire(import.meta.url)('fs-native-extensions')
 const methods = { 'add-on': lockFile, SQLite: lockDatabase }

@@ -1,7 +1,7 @@
 import { type ListenOptions, Server } from 'node:net'
 import { afterEach, expect, it, vi } from 'vitest'
 import type { Connection } from '../../../src/runtime/network.ts'
-import { nodeNetwork } from '../../../src/runtime/node/network.ts'
+import { nodeNetwork } from '../../../src/runtime/node/network/network.ts'
 
 afterEach(() => vi.restoreAllMocks())
 

@@ -6,10 +6,10 @@ import { connect } from 'node:net'
 import { afterAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { DiskError, type DiskFile, type FileRegion } from '../../../src/runtime/disk.ts'
 import type { Connection } from '../../../src/runtime/network.ts'
-import { createNodeDisk } from '../../../src/runtime/node/disk.ts'
-import { nodeNetwork } from '../../../src/runtime/node/network.ts'
+import { createNodeDisk } from '../../../src/runtime/node/files/disk.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
+import { nodeNetwork } from '../../../src/runtime/node/network/network.ts'
 import { bindByKoffi, loadSystemCalls, systemCalls } from '../../../src/runtime/node/sendfile/system-calls.ts'
-import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
 import { hasPrerequisite } from '../../support/prerequisites.ts'
 
 const MiB = 1024 ** 2

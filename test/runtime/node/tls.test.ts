@@ -3,8 +3,8 @@ import { once } from 'node:events'
 import { connect as connectTls } from 'node:tls'
 import { afterEach, describe, expect, it, vi } from 'vitest'
 import type { Connection } from '../../../src/runtime/network.ts'
-import { nodeNetwork } from '../../../src/runtime/node/network.ts'
-import { nodeTls } from '../../../src/runtime/node/tls.ts'
+import { nodeNetwork } from '../../../src/runtime/node/network/network.ts'
+import { nodeTls } from '../../../src/runtime/node/tls/tls.ts'
 import type { TlsClientOptions, TlsServerOptions } from '../../../src/runtime/tls.ts'
 import {
   type CertificateOptions,

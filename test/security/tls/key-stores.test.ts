@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { describe, expect, it } from 'vitest'
-import { nodeTls } from '../../../src/runtime/node/tls.ts'
+import { nodeTls } from '../../../src/runtime/node/tls/tls.ts'
 import { createAuthority, issueCertificate } from '../../../src/security/tls/certificates.ts'
 import { clientTlsOptions } from '../../../src/security/tls/client-options.ts'
 import { describeCertificate } from '../../../src/security/tls/key-stores.ts'

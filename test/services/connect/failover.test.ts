@@ -1,6 +1,6 @@
 /** Workers that join, leave, die and lose their connections, against a cluster with faults. */
 import { describe, expect, it } from 'vitest'
-import { pause } from '../../../src/runtime/waiting.ts'
+import { pause } from '../../../src/runtime/scheduling/waiting.ts'
 import { startVirtual } from '../virtual.ts'
 import { idle, readMetric, readRecords, SINK, SOURCE, scripts, startWorker } from './virtual.ts'
 

@@ -1,7 +1,7 @@
 /** One table or partition fails alone, and the status, the log and the metrics say so. */
 import { describe, expect, it } from 'vitest'
-import { overallState } from '../../../src/formats/connector-state.ts'
-import { pause } from '../../../src/runtime/waiting.ts'
+import { overallState } from '../../../src/admin-tools/connector-state.ts'
+import { pause } from '../../../src/runtime/scheduling/waiting.ts'
 import { DataError, RetriableError } from '../../../src/services/connect/api/index.ts'
 import { startVirtual } from '../virtual.ts'
 import { readMetric, readRecords, SINK, SOURCE, scripts, startWorker } from './virtual.ts'

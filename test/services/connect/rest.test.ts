@@ -1,6 +1,6 @@
 /** The REST API, through a worker that is not the leader. Every response is checked against the OpenAPI document. */
 import { afterAll, describe, expect, it } from 'vitest'
-import { pause } from '../../../src/runtime/waiting.ts'
+import { pause } from '../../../src/runtime/scheduling/waiting.ts'
 import { ConfigError } from '../../../src/services/connect/api/index.ts'
 import { startVirtual } from '../virtual.ts'
 import { idle, readMetric, readRecords, SINK, SOURCE, scripts, startWorker } from './virtual.ts'

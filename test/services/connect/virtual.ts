@@ -2,7 +2,7 @@
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { expect } from 'vitest'
-import { pause } from '../../../src/runtime/waiting.ts'
+import { pause } from '../../../src/runtime/scheduling/waiting.ts'
 import { startConnect } from '../../../src/services/connect/connect.ts'
 import { conforming } from '../openapi.ts'
 

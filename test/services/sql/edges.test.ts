@@ -3,7 +3,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { RowBudget } from '../../../src/services/sql/expressions/budget.ts'
 import { compile } from '../../../src/services/sql/expressions/compiler.ts'
 import { FunctionLibrary } from '../../../src/services/sql/functions/library.ts'

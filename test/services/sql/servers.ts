@@ -1,6 +1,6 @@
 /** SQL servers in virtual time. */
 import { join } from 'node:path'
-import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { sqlService } from '../../../src/services/sql/sql.ts'
 import { conforming } from '../openapi.ts'
 import { startVirtual } from '../virtual.ts'

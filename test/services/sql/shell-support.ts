@@ -1,6 +1,6 @@
 /** Runs `sluice sql` in the test's process, against a server of its own. */
 import { runProgram } from '../../../src/cli/program.ts'
-import { readHostFile } from '../../../src/runtime/node/host-files.ts'
+import { readHostFile } from '../../../src/runtime/node/files/host-files.ts'
 import { runShell } from '../../../src/services/sql/shell/shell.ts'
 import { sqlService } from '../../../src/services/sql/sql.ts'
 import { runTests } from '../../../src/services/sql/testing/run-tests.ts'

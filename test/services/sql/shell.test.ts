@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { afterAll, describe, expect, it } from 'vitest'
-import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { startSqlCluster, stream } from './servers.ts'
 import { sluiceSql } from './shell-support.ts'
 

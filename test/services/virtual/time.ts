@@ -1,5 +1,5 @@
 /** Drives one or more simulations from a single loop, so that a test may await several things at once. */
-import { hostTurn } from '../../../src/runtime/node/host-turn.ts'
+import { hostTurn } from '../../../src/runtime/node/timers/host-turn.ts'
 import type { Simulation } from '../../../src/simulation/simulation.ts'
 
 const LIMIT_MS = 300_000

@@ -3,7 +3,7 @@
 import { describe, expect, it } from 'vitest'
 import { changeConfigs } from '../../../src/client/admin/configs.ts'
 import { explainTopic } from '../../../src/client/admin/explain/partitions.ts'
-import { alterGroupOffsets } from '../../../src/client/admin/group-offsets.ts'
+import { alterGroupOffsets } from '../../../src/client/admin/groups/group-offsets.ts'
 import { committedOffsets } from '../../../src/client/group/offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { deleteRecordsBefore, deleteTopic } from '../../client/admin-calls.ts'

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest'
 import { atMostVersion } from '../../../src/broker/peers/broker-channel.ts'
-import { alterGroupOffsets, listGroupOffsets } from '../../../src/client/admin/group-offsets.ts'
+import { alterGroupOffsets, listGroupOffsets } from '../../../src/client/admin/groups/group-offsets.ts'
 import { discardCorruptRecords } from '../../../src/client/admin/verification/discard.ts'
 import { ClientError } from '../../../src/client/client-error.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'

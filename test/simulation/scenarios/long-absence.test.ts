@@ -1,9 +1,9 @@
 /** A replica misses tombstones or transaction markers, which the other replicas purge before it returns. */
 import { expect, it } from 'vitest'
-import { requestElections } from '../../../src/client/admin/cluster.ts'
+import { requestElections } from '../../../src/client/admin/cluster/cluster.ts'
 import { changeConfigs } from '../../../src/client/admin/configs.ts'
-import { alterGroupOffsets, listGroupOffsets } from '../../../src/client/admin/group-offsets.ts'
-import { deleteGroups } from '../../../src/client/admin/groups.ts'
+import { alterGroupOffsets, listGroupOffsets } from '../../../src/client/admin/groups/group-offsets.ts'
+import { deleteGroups } from '../../../src/client/admin/groups/groups.ts'
 import { describePartitions } from '../../../src/client/admin/topics.ts'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { LATEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'

@@ -1,7 +1,7 @@
 /** A node never applies a corrupt metadata log. It corrects a flipped bit, and starts. */
 import { expect, it } from 'vitest'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
-import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
 import { SeededRandom } from '../../../src/runtime/seeded-random.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { createTopic } from '../../client/admin-calls.ts'

@@ -1,7 +1,7 @@
 /** Process pauses below the configured timeouts must not shrink an ISR, move a leader or start an election. */
 import { expect, it } from 'vitest'
 import { Producer } from '../../../src/client/producer/producer.ts'
-import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { createTopic } from '../../client/admin-calls.ts'
 

@@ -1,8 +1,8 @@
 /** A quorum that started with one voter and was expanded. */
 import { expect, it } from 'vitest'
-import { quorumOf } from '../../../src/client/admin/cluster.ts'
-import { addNode, removeNode } from '../../../src/client/admin/node-changes.ts'
-import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
+import { quorumOf } from '../../../src/client/admin/cluster/cluster.ts'
+import { addNode, removeNode } from '../../../src/client/admin/cluster/node-changes.ts'
+import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
 import { CONTROLLER_PORT } from '../../../src/simulation/simulated-node.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 

@@ -1,9 +1,9 @@
 /** A simulated cluster with one partition `t-0`, for scripted histories of its replicas. */
 import { expect } from 'vitest'
-import { requestElections } from '../../../src/client/admin/cluster.ts'
+import { requestElections } from '../../../src/client/admin/cluster/cluster.ts'
 import { describePartitions } from '../../../src/client/admin/topics.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
-import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { createTopic, reassign } from '../../client/admin-calls.ts'
 

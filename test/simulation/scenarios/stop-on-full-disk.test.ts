@@ -1,6 +1,6 @@
 /** A start that is waiting for disk space can be cancelled. */
 import { expect, it } from 'vitest'
-import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
 import { Simulation } from '../../../src/simulation/simulation.ts'
 import { createTopic } from '../../client/admin-calls.ts'
 

@@ -1,7 +1,7 @@
 /** One node's clock is a month off. Nothing expires because of it, and data still expires when it is really old. */
 import { describe, expect, it } from 'vitest'
 import { alterConfigs } from '../../../src/client/admin/configs.ts'
-import { alterGroupOffsets, listGroupOffsets } from '../../../src/client/admin/group-offsets.ts'
+import { alterGroupOffsets, listGroupOffsets } from '../../../src/client/admin/groups/group-offsets.ts'
 import { EARLIEST, lookUpOffset } from '../../../src/client/consumer/list-offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { describeProducers } from '../../../src/protocol/messages/describe-producers.ts'

@@ -1,6 +1,6 @@
 /** Checks over a range of seeds, shared by the quick samples and the long runs. */
 import { expect } from 'vitest'
-import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
 import { runSeed } from '../../../src/simulation/run.ts'
 
 const SWEEP_FAULT_PHASE_MS = 2_000

@@ -1,6 +1,6 @@
 /** Every bit of the small files. */
 import { expect, it } from 'vitest'
-import { readLayout, writeLayout } from '../../../src/broker/config/host-layout.ts'
+import { readLayout, writeLayout } from '../../../src/broker/config/hosts/host-layout.ts'
 import { decodeQuorumState, encodeQuorumState } from '../../../src/broker/quorum/log/quorum-state-file.ts'
 import { readSmallFile, replaceFileSync } from '../../../src/storage/atomic-file.ts'
 import {

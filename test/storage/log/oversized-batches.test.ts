@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { OversizedBatches } from '../../../src/storage/log/oversized-batches.ts'
+import { OversizedBatches } from '../../../src/storage/log/read/oversized-batches.ts'
 
 function hold(batches: OversizedBatches, sizeBytes: number, connection = {}) {
   const claim = batches.claim(connection)

@@ -1,7 +1,7 @@
 /** Reads from the cache of recent appends, and the release of its memory. */
 import { expect, it } from 'vitest'
 import { limits } from '../../../src/runtime/limits.ts'
-import type { RecordsMemory } from '../../../src/storage/log/append-outcome.ts'
+import type { RecordsMemory } from '../../../src/storage/log/append/append-outcome.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { testBatch } from '../support/batches.ts'
 import { dice } from '../support/managed-world.ts'

@@ -2,7 +2,7 @@
 
 import { expect, it } from 'vitest'
 import type { Log } from '../../../src/storage/log/log.ts'
-import type { LogSlice, ReadOptions } from '../../../src/storage/log/read-outcome.ts'
+import type { LogSlice, ReadOptions } from '../../../src/storage/log/read/read-outcome.ts'
 import { sizedBatch, type TestBatch } from '../support/batches.ts'
 import { corruptOffsets, DIRECTORY, TestWorld } from '../support/world.ts'
 

@@ -1,5 +1,5 @@
 import { describe, expect, it } from 'vitest'
-import type { AppendOptions, AppendOutcome } from '../../../src/storage/log/append-outcome.ts'
+import type { AppendOptions, AppendOutcome } from '../../../src/storage/log/append/append-outcome.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { sequenceAfter, sequenceBefore } from '../../../src/storage/producers/producer-entry.ts'
 import {

@@ -3,7 +3,7 @@ import { describe, expect, it } from 'vitest'
 import { firstSteps, type Survival } from '../../../src/runtime/memory/crash-survival.ts'
 import { ReplicaMove } from '../../../src/storage/directories/replica-move.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
-import type { TimestampedOffset } from '../../../src/storage/log/read-outcome.ts'
+import type { TimestampedOffset } from '../../../src/storage/log/read/read-outcome.ts'
 import { markerBatch, sizedBatch, testBatch } from '../support/batches.ts'
 import { ManagedWorld } from '../support/managed-world.ts'
 

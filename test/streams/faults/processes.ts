@@ -15,7 +15,7 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual, parseArgs } from 'node:util'
 import { Client } from '../../../src/client/index.ts'
-import { temporaryDirectory } from '../../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { startBroker } from '../../cluster/support/broker-process.ts'
 import { expectedOf, followOutputs, inputOf, TOPICS, USER_COUNT } from './workload.ts'
 

@@ -5,7 +5,7 @@
  */
 import { isDeepStrictEqual } from 'node:util'
 import { Client } from '../../../src/client/index.ts'
-import { promiseTurn } from '../../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../../src/runtime/node/timers/promise-turn.ts'
 import { sizeOf } from '../../../src/simulation/cluster-size.ts'
 import { FaultAtlas } from '../../../src/simulation/nemesis/fault-atlas.ts'
 import { MACHINE_FAULTS } from '../../../src/simulation/nemesis/machine-faults.ts'

@@ -1,6 +1,6 @@
 /** A simulated cluster with the tiered topic `t`, whose segments hold ten records each. */
 import { expect } from 'vitest'
-import { clusterHealth } from '../../../src/client/admin/health.ts'
+import { clusterHealth } from '../../../src/client/admin/cluster/health.ts'
 import { lookUpOffset } from '../../../src/client/internal.ts'
 import { tierStateOf } from '../../../src/coordination/tiering/tier-state.ts'
 import { errorName } from '../../../src/protocol/errors.ts'

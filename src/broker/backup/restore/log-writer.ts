@@ -10,7 +10,7 @@ import type { OpenTransaction } from '../../../protocol/extensions/backup.ts'
 import { baseOffset } from '../../../protocol/records/batch.ts'
 import type { Extent, Manifest, PartitionCopy } from '../../../protocol/stored/backup.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import { repeat } from '../../../runtime/waiting.ts'
+import { repeat } from '../../../runtime/scheduling/waiting.ts'
 import { ExtentReader } from '../../../storage/backup/extent-reader.ts'
 import type { Piece } from '../../../storage/backup/extent-salvage.ts'
 import {

@@ -3,7 +3,7 @@ import { backoffMs } from '../../../common/backoff.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { blameOf } from '../../../common/failures.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import { pause, repeat } from '../../../runtime/waiting.ts'
+import { pause, repeat } from '../../../runtime/scheduling/waiting.ts'
 
 const BACKOFF = { initialMs: 250, maxMs: 5_000 }
 const NOTICE_INTERVAL_MS = 15_000

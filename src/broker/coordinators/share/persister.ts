@@ -17,7 +17,7 @@ import { SHARE_STATE_TOPIC, sharePartitionKey } from '../../../coordination/shar
 import { shareLimits } from '../../../coordination/share/limits.ts'
 import { toOffset } from '../../../coordination/share/state-batches.ts'
 import { errorCode } from '../../../protocol/errors.ts'
-import { pause } from '../../../runtime/waiting.ts'
+import { pause } from '../../../runtime/scheduling/waiting.ts'
 import { BrokerChannel, type ChannelServices } from '../../peers/broker-channel.ts'
 import { sendStateCommands } from './state-requests.ts'
 

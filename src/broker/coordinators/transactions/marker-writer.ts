@@ -9,7 +9,7 @@ import type {
   WriteTxnMarkersRequest,
   WriteTxnMarkersResponse,
 } from '../../../protocol/messages/write-txn-markers.ts'
-import { runInSlices } from '../../../runtime/slices.ts'
+import { runInSlices } from '../../../runtime/scheduling/slices.ts'
 import type { World } from '../../../runtime/world.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
 import { appendMarker, type Marker } from '../../partitions/transaction-markers.ts'

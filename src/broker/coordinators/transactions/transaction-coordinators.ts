@@ -24,8 +24,8 @@ import {
 } from '../../../coordination/transactions/state.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { limits } from '../../../runtime/limits.ts'
-import type { MetricsRegistry } from '../../../runtime/metrics.ts'
-import type { ProducerIdManager } from '../../controller/producer-id-manager.ts'
+import type { MetricsRegistry } from '../../../runtime/metrics/metrics.ts'
+import type { ProducerIdManager } from '../../controller/broker-side/producer-id-manager.ts'
 import { CoordinatorRegistry, type CoordinatorServices } from '../runtime/coordinator-registry.ts'
 import {
   type AddPartitionsEntry,

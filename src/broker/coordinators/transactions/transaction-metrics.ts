@@ -1,5 +1,5 @@
 /** The gauges of the transaction coordinator, under the names of Kafka's JMX exporter. */
-import type { MetricsRegistry } from '../../../runtime/metrics.ts'
+import type { MetricsRegistry } from '../../../runtime/metrics/metrics.ts'
 import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
 import type { CoordinatorRegistry, CoordinatorServices } from '../runtime/coordinator-registry.ts'
 import type { MarkerSender } from './marker-sender.ts'

@@ -13,7 +13,7 @@ import { SHARE_STATE_TOPIC } from '../../../coordination/share/coordinator/state
 import { DEAD_LETTER_OPT_IN } from '../../../coordination/share/partition/dead-letter.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { type CreateTopicsRequest, createTopics } from '../../../protocol/messages/create-topics.ts'
-import type { Requester } from '../../controller/envelope.ts'
+import type { Requester } from '../../controller/commands/envelope.ts'
 import { OFFSETS_TOPIC } from '../../coordinators/groups/group-coordinators.ts'
 import { TRANSACTIONS_TOPIC } from '../../coordinators/transactions/add-partitions.ts'
 import { forwardCreateTopics } from '../create-topics.ts'

@@ -11,16 +11,20 @@ import { errorCode, errorName } from '../../../protocol/errors.ts'
 import type { AppendPosition } from '../../../protocol/extensions/forwarding-tags.ts'
 import type { ProduceRequest } from '../../../protocol/messages/produce.ts'
 import { withoutLeaderFields } from '../../../protocol/records/batch.ts'
-import type { AppendFailure, InspectedBatches, RecordError } from '../../../storage/log/append-outcome.ts'
-import { appendFailure } from '../../../storage/log/append-outcome.ts'
+import type {
+  AppendFailure,
+  InspectedBatches,
+  RecordError,
+} from '../../../storage/log/append/append-outcome.ts'
+import { appendFailure } from '../../../storage/log/append/append-outcome.ts'
 import {
   type InlineBudget,
   type Validation,
   validateInline,
   validateStreaming,
-} from '../../../storage/log/append-validation.ts'
-import { validateHeaders } from '../../../storage/log/header-validation.ts'
-import type { RecordCheck } from '../../../storage/log/record-validator.ts'
+} from '../../../storage/log/append/append-validation.ts'
+import { validateHeaders } from '../../../storage/log/append/header-validation.ts'
+import type { RecordCheck } from '../../../storage/log/append/record-validator.ts'
 import type { ProducerEntry } from '../../../storage/producers/producer-entry.ts'
 import {
   judgeSequence,

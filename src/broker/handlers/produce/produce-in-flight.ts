@@ -8,8 +8,8 @@ import {
 import type { ProduceRequest, ProduceResponseInput } from '../../../protocol/messages/produce.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
-import type { RecordError } from '../../../storage/log/append-outcome.ts'
-import type { InlineBudget } from '../../../storage/log/append-validation.ts'
+import type { RecordError } from '../../../storage/log/append/append-outcome.ts'
+import type { InlineBudget } from '../../../storage/log/append/append-validation.ts'
 import type { BatchInfo } from '../../../storage/segment/batch-info.ts'
 import type {
   PendingVerification,

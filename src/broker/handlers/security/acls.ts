@@ -11,7 +11,7 @@ import { deleteAcls } from '../../../protocol/messages/delete-acls.ts'
 import { describeAcls } from '../../../protocol/messages/describe-acls.ts'
 import type { Fields } from '../../../protocol/schema/field.ts'
 import { randomUuid } from '../../../runtime/random.ts'
-import { type ControllerCommand, decisionCommand, untyped } from '../../controller/command.ts'
+import { type ControllerCommand, decisionCommand, untyped } from '../../controller/commands/command.ts'
 import { needsCluster } from '../common/access.ts'
 import { type Handler, replyAsync, requesterOf, serve } from '../common/handler.ts'
 

@@ -3,7 +3,7 @@ import { decideAlterClientQuotas } from '../../../coordination/quotas/alter-clie
 import { describeQuotas } from '../../../coordination/quotas/describe-client-quotas.ts'
 import { alterClientQuotas } from '../../../protocol/messages/alter-client-quotas.ts'
 import { describeClientQuotas } from '../../../protocol/messages/describe-client-quotas.ts'
-import { type ControllerCommand, decisionCommand, untyped } from '../../controller/command.ts'
+import { type ControllerCommand, decisionCommand, untyped } from '../../controller/commands/command.ts'
 import { needsCluster } from '../common/access.ts'
 import { type Handler, serve, serveByController } from '../common/handler.ts'
 

@@ -25,7 +25,7 @@ import {
   type ControllerContext,
   decisionCommand,
   untyped,
-} from '../../controller/command.ts'
+} from '../../controller/commands/command.ts'
 import type { Permissions } from '../../security/authorizer.ts'
 import { TokenSigner } from '../../security/token-signer.ts'
 import { checkedByHandler } from '../common/access.ts'

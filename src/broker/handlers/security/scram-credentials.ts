@@ -10,7 +10,7 @@ import {
 import { alterUserScramCredentials } from '../../../protocol/messages/alter-user-scram-credentials.ts'
 import { describeUserScramCredentials } from '../../../protocol/messages/describe-user-scram-credentials.ts'
 import { deriveKeys } from '../../../security/sasl/scram-keys.ts'
-import { type ControllerCommand, decisionCommand, untyped } from '../../controller/command.ts'
+import { type ControllerCommand, decisionCommand, untyped } from '../../controller/commands/command.ts'
 import { needsCluster } from '../common/access.ts'
 import { type Handler, serve, serveByController } from '../common/handler.ts'
 

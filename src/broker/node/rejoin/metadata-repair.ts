@@ -30,7 +30,7 @@ import {
   hasConfiguredPeers,
   type StoredNode,
   separateMetadataDirectory,
-} from '../directory-check.ts'
+} from '../startup-checks/directory-check.ts'
 
 type RepairWorld = Pick<World, 'disk' | 'random' | 'log'>
 

@@ -3,7 +3,7 @@ import { type ClusterHistory, keepsRecords, LEGACY_HISTORY } from '../../../coor
 import { type Disk, joinPath } from '../../../runtime/disk.ts'
 import { hasRecords } from '../../../storage/directories/directory-inspection.ts'
 import type { RejoinRequired } from '../../quorum/history-guard.ts'
-import type { StoredNode } from '../directory-check.ts'
+import type { StoredNode } from '../startup-checks/directory-check.ts'
 
 const LISTED_PARTITIONS_MAX = 5
 

@@ -1,7 +1,7 @@
 /** Scans the local metadata log at startup, in chunks of whole batches. */
 import { limits } from '../../../runtime/limits.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
-import type { LogSlice } from '../../../storage/log/read-outcome.ts'
+import type { LogSlice } from '../../../storage/log/read/read-outcome.ts'
 
 export interface MetadataLogChunk {
   readonly batches: Buffer

@@ -11,7 +11,7 @@ import { baseOffset, batchSizeBytes } from '../../../protocol/records/batch.ts'
 import { limits } from '../../../runtime/limits.ts'
 import type { LogListener } from '../../../storage/log/log-listener.ts'
 import type { PartitionLog } from '../../../storage/log/partition-log.ts'
-import type { LogSlice } from '../../../storage/log/read-outcome.ts'
+import type { LogSlice } from '../../../storage/log/read/read-outcome.ts'
 import type { QuorumWorld } from '../raft-quorum-options.ts'
 
 export interface RaftLogListener {

@@ -6,7 +6,7 @@ import { parseAuthorizerConfig } from '../../../coordination/configs/security/au
 import { isReconfigurableTlsConfig } from '../../../coordination/configs/security/tls-configs.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
-import type { MetricsRegistry } from '../../../runtime/metrics.ts'
+import type { MetricsRegistry } from '../../../runtime/metrics/metrics.ts'
 import type { Connection } from '../../../runtime/network.ts'
 import type { PeerTls } from '../../../runtime/peers.ts'
 import type { Tls } from '../../../runtime/tls.ts'

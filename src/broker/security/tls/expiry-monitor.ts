@@ -1,6 +1,6 @@
 /** Reports when a listener's certificates expire: as a metric, and as a daily warning towards the end. */
 import type { Log } from '../../../runtime/log.ts'
-import type { MetricsRegistry } from '../../../runtime/metrics.ts'
+import type { MetricsRegistry } from '../../../runtime/metrics/metrics.ts'
 import type { CertificateFacts } from '../../../security/tls/key-stores.ts'
 import type { TlsMaterial } from './tls-material.ts'
 

@@ -2,7 +2,7 @@
 import { durationText } from '../../../protocol/durations.ts'
 import { partitionName } from '../../group/partitions.ts'
 import type { TopicPartition } from '../../types.ts'
-import type { GroupDetails, GroupMember } from '../groups.ts'
+import type { GroupDetails, GroupMember } from '../groups/groups.ts'
 import type { BrokerFacts, LeaderFacts } from './broker-facts.ts'
 import { type Finding, findingOf } from './explanation.ts'
 import { corruptionFinding, corruptionsOf, offlineFindings, transactionFindings } from './partitions.ts'

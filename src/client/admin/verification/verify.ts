@@ -9,7 +9,7 @@ import {
   verifyReplica,
 } from '../../../protocol/extensions/verification.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import { pause } from '../../../runtime/waiting.ts'
+import { pause } from '../../../runtime/scheduling/waiting.ts'
 import type { CallOptions } from '../../abort.ts'
 import type { Cluster } from '../../cluster.ts'
 import type { TopicPartition } from '../../types.ts'

@@ -28,8 +28,8 @@ import type {
   PeerTls,
 } from '../../peers.ts'
 import { type ProbeResult, probeAddress } from '../../probe.ts'
-import { createNodeClock } from '../clock.ts'
-import { nodeNetwork } from '../network.ts'
+import { nodeNetwork } from '../network/network.ts'
+import { createNodeClock } from '../timers/clock.ts'
 import { COMMAND, identity, PeerCalls, serveCalls } from './grpc-calls.ts'
 import { clientCredentials } from './grpc-credentials.ts'
 import { explainPeerError } from './grpc-errors.ts'

@@ -9,8 +9,8 @@ import { type AddressInfo, createServer, type Server, type Socket } from 'node:n
 import { messageOf } from '../../../common/errors.ts'
 import { limits } from '../../limits.ts'
 import type { PeerServer, PeerTls } from '../../peers.ts'
-import { listeningInterface } from '../listening-interface.ts'
-import { plainAddress } from '../network.ts'
+import { listeningInterface } from '../network/listening-interface.ts'
+import { plainAddress } from '../network/network.ts'
 import { acceptHandshake } from '../tls/handshake.ts'
 
 /** The first byte of a TLS connection. HTTP/2 in plaintext starts with "PRI". */

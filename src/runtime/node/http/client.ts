@@ -1,7 +1,7 @@
 /** `StreamingHttpClient` on `node:http`. That is loaded on first use, because most processes never need it. */
 import type { Clock } from '../../clock.ts'
 import type { StreamingHttpClient } from '../../http-client.ts'
-import { createNodeClock } from '../clock.ts'
+import { createNodeClock } from '../timers/clock.ts'
 
 type Open = StreamingHttpClient['open']
 

@@ -2,7 +2,7 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { HttpHandler, Listener } from '../../network.ts'
-import { listeningInterface } from '../listening-interface.ts'
+import { listeningInterface } from '../network/listening-interface.ts'
 
 export async function serveHttp(host: string, port: number, handle: HttpHandler): Promise<Listener> {
   const server = createServer(

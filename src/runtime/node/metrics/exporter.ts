@@ -1,5 +1,5 @@
 /** The `MetricsExporter` of real processes. It loads the Prometheus client only for a node that serves metrics. */
-import type { MetricsExporter } from '../../metrics.ts'
+import type { MetricsExporter } from '../../metrics/metrics.ts'
 
 export const nodeMetricsExporter: MetricsExporter = {
   async start() {

@@ -1,7 +1,7 @@
 /** Measurements of the process that Kafka's dashboards expect under Kafka's names. */
 import { readFileSync } from 'node:fs'
 import { performance } from 'node:perf_hooks'
-import type { MetricFamily } from '../../metrics.ts'
+import type { MetricFamily } from '../../metrics/metrics.ts'
 
 /** A scrape that follows another more closely extends its period, so that the share is not that of the scrape itself. */
 const IDLE_PERIOD_MS_MIN = 5_000

@@ -1,6 +1,6 @@
 /** Formats metrics in Prometheus's text format with `prom-client`, which also measures the process. */
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import type { MetricFamily } from '../../metrics.ts'
+import type { MetricFamily } from '../../metrics/metrics.ts'
 import { kafkaProcessMetrics } from './kafka-process-metrics.ts'
 import { collectDefaultMetrics, type Metric, Registry } from './prom-client.ts'
 

@@ -10,7 +10,7 @@ import type { Clock } from '../../clock.ts'
 import type { HttpRequest, HttpResponse, StreamingHttpClient } from '../../http-client.ts'
 import type { ByteRange, Checksum, Credentials } from '../../objects/object-store.ts'
 import { S3Error } from '../../objects/s3-error.ts'
-import { pause } from '../../waiting.ts'
+import { pause } from '../../scheduling/waiting.ts'
 import type { CredentialSource } from './credentials.ts'
 
 const RETRIES_MAX = 4

@@ -2,11 +2,11 @@
 
 import { statSync } from 'node:fs'
 import { join } from 'node:path'
+import { decodeProperties } from '../../../common/config/properties.ts'
 import { messageOf } from '../../../common/errors.ts'
-import { decodeProperties } from '../../../common/properties.ts'
 import type { Credentials } from '../../objects/object-store.ts'
 import { S3Error } from '../../objects/s3-error.ts'
-import { readHostFile } from '../host-files.ts'
+import { readHostFile } from '../files/host-files.ts'
 
 /** Call it for each request, because keys expire and are rotated. With `wereRefused`, it uses no cache. */
 export type CredentialSource = (wereRefused?: boolean) => Promise<Credentials>

@@ -7,7 +7,7 @@
 import type { TLSSocket } from 'node:tls'
 import { limits } from '../../limits.ts'
 import type { Connection, Receiver } from '../../network.ts'
-import { kernelProgressOf } from '../network.ts'
+import { kernelProgressOf } from '../network/network.ts'
 import { realNextTick } from '../timers/real-timers.ts'
 import { explained } from './handshake.ts'
 import { TlsReader } from './tls-reader.ts'

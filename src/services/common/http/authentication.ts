@@ -1,7 +1,7 @@
 /** Basic, bearer and Kafka authentication, as `authentication.method` selects them. */
 
 import { messageOf } from '../../../common/errors.ts'
-import { readHostFile } from '../../../runtime/node/host-files.ts'
+import { readHostFile } from '../../../runtime/node/files/host-files.ts'
 import { OAuthEndpoint } from '../../../security/sasl/oauth-endpoint.ts'
 import { signedTokenValidator, type TokenValidator } from '../../../security/sasl/token-validator.ts'
 import { readConfigFile, type ServiceConfig } from '../config.ts'

@@ -2,7 +2,7 @@
 import type { FastifyRequest } from 'fastify'
 import { messageOf } from '../../../common/errors.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import { pause, timeoutSignal } from '../../../runtime/waiting.ts'
+import { pause, timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { Verbatim } from './api/routes.ts'
 import type { HttpError } from './errors.ts'
 import { FORWARDED_HEADER, type Forwarder } from './forward.ts'

@@ -1,6 +1,6 @@
 /** Where a service listens, from `listeners` and the `ssl.*` configs. */
 import { isIP } from 'node:net'
-import { readHostFile } from '../../../runtime/node/host-files.ts'
+import { readHostFile } from '../../../runtime/node/files/host-files.ts'
 import type { TlsClientOptions, TlsServerOptions } from '../../../runtime/tls.ts'
 import { clientOptionsOf } from '../../../security/tls/client-options.ts'
 import { loadIdentity, loadTrust } from '../../../security/tls/key-stores.ts'

@@ -1,8 +1,8 @@
 /** Jetty's password file, which Confluent's services use: `name: password[,role…]`, where the password may be `MD5:hex`. */
 
 import { createHash, timingSafeEqual } from 'node:crypto'
+import { decodeProperties, parseProperties } from '../../../common/config/properties.ts'
 import { messageOf } from '../../../common/errors.ts'
-import { decodeProperties, parseProperties } from '../../../common/properties.ts'
 
 interface Account {
   /** The MD5 of the password, or its SHA-256 if the file has it in plain text. */

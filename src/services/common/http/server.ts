@@ -7,7 +7,7 @@ import { toError } from '../../../common/errors.ts'
 import type { Log } from '../../../runtime/log.ts'
 import type { Registry } from '../../../runtime/node/metrics/prom-client.ts'
 import { contextOptionsOf } from '../../../runtime/node/tls/secure-context.ts'
-import { repeat } from '../../../runtime/waiting.ts'
+import { repeat } from '../../../runtime/scheduling/waiting.ts'
 import { hasCredentials, type KafkaConnection, type ServiceContext } from '../service.ts'
 import {
   type Authenticator,

@@ -1,7 +1,7 @@
 /** Declares a plugin's configs, and parses and validates their values. */
 
+import { resolveUnit } from '../../../common/config/units.ts'
 import { messageOf } from '../../../common/errors.ts'
-import { resolveUnit } from '../../../common/units.ts'
 import { ConfigError } from './errors.ts'
 
 export type Properties = Readonly<Record<string, string>>

@@ -5,9 +5,9 @@ import type { Client, PartitionOffset, TopicPartition } from '../../../client/in
 import { partitionName } from '../../../client/internal.ts'
 import { blameOf } from '../../../common/failures.ts'
 import { type Log, silentLog } from '../../../runtime/log.ts'
-import { createNodeClock } from '../../../runtime/node/clock.ts'
 import { nodeHttpClient } from '../../../runtime/node/http/client.ts'
 import { nodeRandom } from '../../../runtime/node/random.ts'
+import { createNodeClock } from '../../../runtime/node/timers/clock.ts'
 import type { Random } from '../../../runtime/random.ts'
 import { type Properties, parseConfig } from './config.ts'
 import type {

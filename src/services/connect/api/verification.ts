@@ -1,7 +1,7 @@
 /** Between the worker and a built-in source that can compare its tables with its topics. It is not part of `sluice/connect`. */
 
+import type { VerificationRequest, VerificationResult } from '../../../admin-tools/connector-verification.ts'
 import type { ProducerRecord } from '../../../client/index.ts'
-import type { VerificationRequest, VerificationResult } from '../../../formats/connector-verification.ts'
 import type { Awaitable, SourceConnector, SourceTask, SourceTaskContext } from './connector.ts'
 import type { ConnectRecord, SourceRecord } from './records.ts'
 import type { Data, Schema } from './schema.ts'

@@ -9,7 +9,7 @@ import {
   sharedAbortController,
 } from '../../../client/internal.ts'
 import { reportedElsewhere } from '../../../common/errors.ts'
-import { timeoutSignal } from '../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { NO_ASSIGNMENT, type Worker } from '../runtime/worker.ts'
 import type { WorkerContext } from '../runtime/worker-context.ts'
 import { assignTasks } from './assignor.ts'

@@ -2,7 +2,7 @@
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
 import { confinePath } from '../../../common/paths.ts'
-import { realHostPath } from '../../../runtime/node/host-files.ts'
+import { realHostPath } from '../../../runtime/node/files/host-files.ts'
 
 export interface FileRules {
   readonly directories: readonly string[]

@@ -1,7 +1,7 @@
 /** Regular expressions from configs, in Java's syntax. */
 
 import { messageOf } from '../../../common/errors.ts'
-import { JavaRegex } from '../../../common/regex/java-regex.ts'
+import { JavaRegex } from '../../common/java/regex/java-regex.ts'
 
 export function compilePattern(pattern: string): JavaRegex {
   return new JavaRegex(pattern, { toleratesRe2: true })

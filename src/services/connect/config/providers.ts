@@ -8,9 +8,9 @@ import {
   type ProviderHost,
   placeholdersIn,
   replacePlaceholders,
-} from '../../../common/config-providers.ts'
+} from '../../../common/config/config-providers.ts'
 import { messageOf } from '../../../common/errors.ts'
-import { realHostPath } from '../../../runtime/node/host-files.ts'
+import { realHostPath } from '../../../runtime/node/files/host-files.ts'
 import type { ServiceConfig } from '../../common/config.ts'
 import type { Properties } from '../api/config.ts'
 import { ConfigError } from '../api/errors.ts'

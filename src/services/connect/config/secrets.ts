@@ -1,10 +1,10 @@
 /** Finds a connector's secrets in the definitions of its plugins. */
 
-import { ConnectorSecrets } from '../../../formats/connector-secrets.ts'
+import { ConnectorSecrets } from '../../../admin-tools/connector-secrets.ts'
 import { keysOf } from '../api/config.ts'
 import type { ConfigDefinition } from '../api/index.ts'
 
-export { HIDDEN, type RestoreScope, scrub } from '../../../formats/connector-secrets.ts'
+export { HIDDEN, type RestoreScope, scrub } from '../../../admin-tools/connector-secrets.ts'
 
 export class Secrets extends ConnectorSecrets {
   /** `definitions` has the prefix of each plugin's keys. */

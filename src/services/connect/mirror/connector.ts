@@ -7,7 +7,7 @@
 import { abortable } from '../../../client/internal.ts'
 import { replicationFactorMax } from '../../../common/hosts.ts'
 import { Resources } from '../../../common/resources.ts'
-import { pause } from '../../../runtime/waiting.ts'
+import { pause } from '../../../runtime/scheduling/waiting.ts'
 import { ensureCompactedTopic } from '../../common/compacted-topic.ts'
 import type { ServiceWorld } from '../../common/world.ts'
 import {

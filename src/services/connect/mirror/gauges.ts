@@ -3,7 +3,7 @@
 import type { Client, TopicPartition } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { blameOf } from '../../../common/failures.ts'
-import { pause } from '../../../runtime/waiting.ts'
+import { pause } from '../../../runtime/scheduling/waiting.ts'
 import type { SourceTaskContext } from '../api/index.ts'
 
 export interface Gauged {

@@ -2,7 +2,7 @@
 
 import { partitionName } from '../../../client/internal.ts'
 import { Resources } from '../../../common/resources.ts'
-import { pause } from '../../../runtime/waiting.ts'
+import { pause } from '../../../runtime/scheduling/waiting.ts'
 import type { ServiceWorld } from '../../common/world.ts'
 import { describeFields } from '../api/records.ts'
 import { OffsetState as StoredOffsets } from '../storage/offset-state.ts'

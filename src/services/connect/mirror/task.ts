@@ -7,7 +7,7 @@
 import { ClientError, type Consumer, PartitionError } from '../../../client/index.ts'
 import { type Position, partitionName } from '../../../client/internal.ts'
 import { backoffMs } from '../../../common/backoff.ts'
-import { pause } from '../../../runtime/waiting.ts'
+import { pause } from '../../../runtime/scheduling/waiting.ts'
 import {
   parseConfig,
   type RecordMetadata,

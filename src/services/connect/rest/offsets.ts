@@ -2,7 +2,7 @@
 
 import { ClientError } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
-import { pause, timeoutSignal } from '../../../runtime/waiting.ts'
+import { pause, timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { SourceConnector } from '../api/index.ts'
 import { type ConnectorConfig, inspectConnector, requireValid } from '../config/connector-config.ts'

@@ -2,7 +2,7 @@
 import type { ConsumerRecord } from '../../../client/index.ts'
 import { abortable } from '../../../client/internal.ts'
 import { messageOf } from '../../../common/errors.ts'
-import { timeoutSignal } from '../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { Properties } from '../api/index.ts'

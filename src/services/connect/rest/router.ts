@@ -1,7 +1,7 @@
 /** Lets any worker take any request: reads wait for the config topic, and writes go to the leader. */
 import type { FastifyInstance } from 'fastify'
 import { reportedElsewhere } from '../../../common/errors.ts'
-import { timeoutSignal } from '../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { Routes } from '../../common/http/api/routes.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { Forwarder } from '../../common/http/forward.ts'

@@ -2,7 +2,7 @@
 
 import { abortable } from '../../../client/internal.ts'
 import { messageOf } from '../../../common/errors.ts'
-import { timeoutSignal } from '../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { keysOf } from '../api/config.ts'
 import { ConfigError, type ConfigKey, type Properties } from '../api/index.ts'

@@ -5,9 +5,9 @@ import {
   isActive,
   topicsIn,
   type VerificationReport,
-} from '../../../formats/connector-verification.ts'
+} from '../../../admin-tools/connector-verification.ts'
 import { randomUuid } from '../../../runtime/random.ts'
-import { timeoutSignal } from '../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { verificationOptions, verificationReport } from '../../common/http/api/verification.ts'
 import { callerOf } from '../../common/http/caller.ts'
 import { HttpError } from '../../common/http/errors.ts'

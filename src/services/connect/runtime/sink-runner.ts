@@ -9,7 +9,7 @@ import {
   sharedAbortController,
 } from '../../../client/internal.ts'
 import { messageOf, reportedElsewhere } from '../../../common/errors.ts'
-import { nextTurn } from '../../../runtime/waiting.ts'
+import { nextTurn } from '../../../runtime/scheduling/waiting.ts'
 import {
   type Awaitable,
   isRetriable,

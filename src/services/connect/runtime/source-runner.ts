@@ -8,7 +8,7 @@
 import { ClientError, type Producer, type Transaction } from '../../../client/index.ts'
 import { abortable } from '../../../client/internal.ts'
 import { reportedElsewhere } from '../../../common/errors.ts'
-import { nextTurn, pause } from '../../../runtime/waiting.ts'
+import { nextTurn, pause } from '../../../runtime/scheduling/waiting.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'
 import {
   type Awaitable,

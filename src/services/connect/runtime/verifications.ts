@@ -1,12 +1,12 @@
 /** Runs the verifications that the config topic requests of a task, and writes their reports to the status topic. */
 
-import { messageOf, reportedElsewhere } from '../../../common/errors.ts'
 import {
   emptyResult,
   type VerificationReport,
   type VerificationRequest,
-} from '../../../formats/connector-verification.ts'
-import { repeat } from '../../../runtime/waiting.ts'
+} from '../../../admin-tools/connector-verification.ts'
+import { messageOf, reportedElsewhere } from '../../../common/errors.ts'
+import { repeat } from '../../../runtime/scheduling/waiting.ts'
 import type { VerifiableTask } from '../api/verification.ts'
 import { statusKeys } from '../storage/status-state.ts'
 import { publicTrace } from './run-health.ts'

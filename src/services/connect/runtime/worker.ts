@@ -9,7 +9,7 @@ import { abortable } from '../../../client/internal.ts'
 import { reportedElsewhere } from '../../../common/errors.ts'
 import { SOFTWARE_VERSION } from '../../../protocol/software-version.ts'
 import type { Timer } from '../../../runtime/clock.ts'
-import { repeat, timeoutSignal } from '../../../runtime/waiting.ts'
+import { repeat, timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import type { Properties } from '../api/index.ts'
 import {
   type RestartRequest,

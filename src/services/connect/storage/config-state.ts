@@ -1,5 +1,5 @@
 /** The connectors and their tasks, as the records of Kafka Connect's config topic describe them. */
-import type { VerificationRequest } from '../../../formats/connector-verification.ts'
+import type { VerificationRequest } from '../../../admin-tools/connector-verification.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'
 import type { Properties } from '../api/index.ts'
 

@@ -1,5 +1,5 @@
 /** The states of connectors and tasks and the topics they use, in the records of Kafka Connect's status topic. */
-import type { VerificationReport } from '../../../formats/connector-verification.ts'
+import type { VerificationReport } from '../../../admin-tools/connector-verification.ts'
 import type { StateRecord } from '../../common/fenced-writer.ts'
 import { taskKey } from './config-state.ts'
 

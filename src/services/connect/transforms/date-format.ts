@@ -1,8 +1,8 @@
 /** SimpleDateFormat in UTC, with the errors of a transform. */
 
-import { SIMPLE_DATE_FORMAT } from '../../../common/date-dialects.ts'
-import { DatePattern, datePatternProblem as problemIn } from '../../../common/date-pattern.ts'
-import { UTC } from '../../../common/time-zone.ts'
+import { SIMPLE_DATE_FORMAT } from '../../common/java/date-dialects.ts'
+import { DatePattern, datePatternProblem as problemIn } from '../../common/java/date-pattern.ts'
+import { UTC } from '../../common/java/time-zone.ts'
 import { DataError } from '../api/index.ts'
 
 export function datePatternProblem(text: string): string | undefined {

@@ -1,7 +1,7 @@
 /** The part of Jayway's JsonPath that configs use: paths of names and indices, and one filter of the root. */
 
 import { excerpt } from '../../../common/errors.ts'
-import { JavaRegex } from '../../../common/regex/java-regex.ts'
+import { JavaRegex } from '../../common/java/regex/java-regex.ts'
 import {
   type Data,
   Decimal,

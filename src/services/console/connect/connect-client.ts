@@ -1,6 +1,6 @@
 /** Calls Connect, and turns its failures into the console's responses. */
 
-import { ConnectClient, type ConnectError } from '../../../formats/connect-client.ts'
+import { ConnectClient, type ConnectError } from '../../../admin-tools/connect-client.ts'
 import type { HttpClient, HttpRequest } from '../../../runtime/http-client.ts'
 import type { ServiceConfig } from '../../common/config.ts'
 import { HttpError } from '../../common/http/errors.ts'

@@ -1,8 +1,8 @@
 /** Reads and writes connectors. Kafka's worker returns passwords, so they are hidden here, and put back when a config returns. */
 
+import { connectorPath } from '../../../admin-tools/connect-client.ts'
+import { overallState, type UnitStatus } from '../../../admin-tools/connector-state.ts'
 import type { ConsumerRecord } from '../../../client/index.ts'
-import { connectorPath } from '../../../formats/connect-client.ts'
-import { overallState, type UnitStatus } from '../../../formats/connector-state.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { defineConfig, HIDDEN, key, type RestoreScope, Secrets, scrub } from '../../connect/console-entry.ts'
 import type {

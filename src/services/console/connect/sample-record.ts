@@ -1,6 +1,6 @@
 /** Reads a record on which to try a sink's config. It uses the user's login, and returns no record that a mask covers. */
 import type { ConsumerRecord } from '../../../client/index.ts'
-import { timeoutSignal } from '../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { mapConsoleError } from '../errors.ts'
 import { sourceTopicOf } from '../records/dead-letters.ts'
 import { Mask, type MaskRule } from '../records/masks.ts'

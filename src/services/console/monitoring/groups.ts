@@ -1,5 +1,6 @@
 /** Reads the groups that a user may describe, with their committed offsets and lag. */
 
+import { serviceOfGroup } from '../../../admin-tools/service-state.ts'
 import { ClientError, type GroupListing } from '../../../client/index.ts'
 import {
   Admin,
@@ -10,7 +11,6 @@ import {
   ONCE,
   partitionName,
 } from '../../../client/internal.ts'
-import { serviceOfGroup } from '../../../formats/service-state.ts'
 import type { GroupSummary } from '../api/views.ts'
 import { orNull } from '../errors.ts'
 import { consoleLimits } from '../limits.ts'

@@ -1,5 +1,6 @@
 /** Reads the brokers and the topics that a user may describe, with their offsets and sizes. */
 
+import { serviceOfTopic } from '../../../admin-tools/service-state.ts'
 import type { LogDir } from '../../../client/index.ts'
 import {
   Admin,
@@ -9,7 +10,6 @@ import {
   partitionName,
   type TopicMetadata,
 } from '../../../client/internal.ts'
-import { serviceOfTopic } from '../../../formats/service-state.ts'
 import type { BrokerView, PartitionView, TopicView } from '../api/views.ts'
 import { availableOffsets, succeeded, sum, sumOrNull } from './partial.ts'
 import { fetchNotWritableCounts } from './writability.ts'

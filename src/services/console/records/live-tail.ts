@@ -2,7 +2,7 @@
 
 import type { Consumer } from '../../../client/index.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import { pause } from '../../../runtime/waiting.ts'
+import { pause } from '../../../runtime/scheduling/waiting.ts'
 import type { RecordPreview } from '../api/records.ts'
 import type { Payloads } from './payloads.ts'
 import type { Selection } from './selection.ts'

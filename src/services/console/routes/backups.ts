@@ -6,7 +6,7 @@ import {
   fetchBackupStatus,
   listRestorePoints,
 } from '../../../client/internal.ts'
-import { timeoutSignal } from '../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { BackupView } from '../api/views.ts'
 import type { AddEndpoint, Call } from './router.ts'

@@ -13,7 +13,7 @@ import { type BalanceResponse, balance } from '../../../protocol/extensions/bala
 import { describeHealth } from '../../../protocol/extensions/describe-health.ts'
 import { explain } from '../../../protocol/extensions/explain.ts'
 import { usage } from '../../../protocol/extensions/usage.ts'
-import { timeoutSignal } from '../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import type { InputOf } from '../api/endpoints.ts'
 import type {
   BalancerView,

@@ -1,7 +1,7 @@
 /** Connectors and plugins. Connect sees only the console, so the rights that it asks of its callers are checked here. */
 
-import { connectorPath } from '../../../formats/connect-client.ts'
-import { topicsIn, type VerificationReport } from '../../../formats/connector-verification.ts'
+import { connectorPath } from '../../../admin-tools/connect-client.ts'
+import { topicsIn, type VerificationReport } from '../../../admin-tools/connector-verification.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { printExactJson } from '../../connect/console-entry.ts'
 import { firstTopicOf } from '../api/constants.ts'

@@ -1,5 +1,6 @@
 /** Groups and their offsets. */
 
+import { serviceOfGroup } from '../../../admin-tools/service-state.ts'
 import type { GroupDetails } from '../../../client/index.ts'
 import {
   alterPositions,
@@ -11,7 +12,6 @@ import {
   listPositions,
   partitionName,
 } from '../../../client/internal.ts'
-import { serviceOfGroup } from '../../../formats/service-state.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { ResetInput } from '../api/endpoints.ts'

@@ -4,7 +4,7 @@ import type { ConsumerRecord, ProducerRecord, RecordMetadata } from '../../../cl
 import { messageOf } from '../../../common/errors.ts'
 import { closeQuietly } from '../../../common/resources.ts'
 import { parseRecord } from '../../../formats/record-json.ts'
-import { timeoutSignal } from '../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { checkNesting } from '../../common/http/json-body.ts'

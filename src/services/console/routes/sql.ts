@@ -7,7 +7,7 @@
 
 import { messageOf } from '../../../common/errors.ts'
 import type { Log } from '../../../runtime/log.ts'
-import { timeoutSignal } from '../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { RESPONDED } from '../../common/http/api/routes.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { QueryDescription } from '../../sql/console-entry.ts'

@@ -1,9 +1,9 @@
 /** Usage and its cost. */
 
+import { serviceOfTopic } from '../../../admin-tools/service-state.ts'
 import type { UsageRow } from '../../../client/index.ts'
 import { csv } from '../../../formats/csv.ts'
 import { costOf, isPriced, type PriceList } from '../../../formats/price-list.ts'
-import { serviceOfTopic } from '../../../formats/service-state.ts'
 import { Verbatim } from '../../common/http/api/routes.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { UsageInput } from '../api/endpoints.ts'

@@ -1,5 +1,5 @@
 /** How the console reaches Kafka, and whether its visitors log in. */
-import { readHostFile } from '../../../runtime/node/host-files.ts'
+import { readHostFile } from '../../../runtime/node/files/host-files.ts'
 import { clientSettings } from '../../../security/client-properties.ts'
 import { securityProtocols, usesSasl, usesTls } from '../../../security/security-protocol.ts'
 import type { KafkaConnection, ServiceContext } from '../../common/service.ts'

@@ -1,6 +1,6 @@
 /** Chooses the login with which the console calls the SQL server for a user. */
 import type { ServerAddress } from '../../../runtime/http-client.ts'
-import { timeoutSignal } from '../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import { isLoopback } from '../../common/http/listener.ts'
 import type { ServiceWorld } from '../../common/world.ts'

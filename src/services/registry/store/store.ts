@@ -1,7 +1,7 @@
 /** Gives routes a current state to read, and takes their writes to the leader. */
 import type { FastifyRequest } from 'fastify'
 import type { Clock } from '../../../runtime/clock.ts'
-import { timeoutSignal } from '../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import type { Decision, FencedWriter } from '../../common/fenced-writer.ts'
 import { Verbatim } from '../../common/http/api/routes.ts'
 import type { Forwarder } from '../../common/http/forward.ts'

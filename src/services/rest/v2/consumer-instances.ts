@@ -2,7 +2,7 @@
 
 import type { Timer } from '../../../runtime/clock.ts'
 import { randomUuid } from '../../../runtime/random.ts'
-import { repeat } from '../../../runtime/waiting.ts'
+import { repeat } from '../../../runtime/scheduling/waiting.ts'
 import { Shares } from '../../common/security/shares.ts'
 import type { ServiceWorld } from '../../common/world.ts'
 import type { Caller } from '../callers.ts'

@@ -1,11 +1,11 @@
 /** v2: the routes of consumer instances. */
 
 import { messageOf } from '../../../common/errors.ts'
-import { JavaRegex } from '../../../common/regex/java-regex.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import { type Routes, Verbatim } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { parseJsonBody } from '../../common/http/json-body.ts'
+import { JavaRegex } from '../../common/java/regex/java-regex.ts'
 import { restError } from '../errors.ts'
 import { restLimits } from '../limits.ts'
 import {

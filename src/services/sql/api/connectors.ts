@@ -5,9 +5,9 @@ import {
   type ConnectError,
   connectorPath,
   parseServerUrl,
-} from '../../../formats/connect-client.ts'
+} from '../../../admin-tools/connect-client.ts'
 import type { HttpRequest } from '../../../runtime/http-client.ts'
-import { readHostFile } from '../../../runtime/node/host-files.ts'
+import { readHostFile } from '../../../runtime/node/files/host-files.ts'
 import { clientTlsOptions } from '../../../security/tls/client-options.ts'
 import { basicAuthorizationOf } from '../../common/http/authentication.ts'
 import { HttpError } from '../../common/http/errors.ts'

@@ -1,6 +1,6 @@
 /** Streams, tables and queries in the JSON of ksqlDB's API. */
 
-import { timeoutSignal } from '../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { type Catalog, type PersistentQuery, queriesReading, queriesWriting } from '../catalog/catalog.ts'
 import type { Source, SourceColumn } from '../catalog/source.ts'
 import { inputsOf, type Step } from '../planner/plan.ts'

@@ -1,6 +1,6 @@
 /** The routes that describe the server. */
 
-import { timeoutSignal } from '../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { RESPONDED, type Routes } from '../../common/http/api/routes.ts'
 import * as s from '../../common/http/api/schema.ts'
 import { callerOf } from '../../common/http/caller.ts'

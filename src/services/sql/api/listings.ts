@@ -1,7 +1,7 @@
 /** SHOW, DESCRIBE and EXPLAIN. */
 
+import { serviceOfTopic } from '../../../admin-tools/service-state.ts'
 import { existingOnly } from '../../../client/internal.ts'
-import { serviceOfTopic } from '../../../formats/service-state.ts'
 import { type PersistentQuery, requireSource } from '../catalog/catalog.ts'
 import { SqlError } from '../errors.ts'
 import { buildTopology } from '../execution/topology.ts'

@@ -1,6 +1,6 @@
 /** Executes the statements of `POST /ksql`. */
 
-import { pause } from '../../../runtime/waiting.ts'
+import { pause } from '../../../runtime/scheduling/waiting.ts'
 import { HttpError } from '../../common/http/errors.ts'
 import type { Rights } from '../../common/security/rights.ts'
 import { requireSource } from '../catalog/catalog.ts'

@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import type { FastifyReply } from 'fastify'
 import { reportedElsewhere } from '../../../common/errors.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import { repeat } from '../../../runtime/waiting.ts'
+import { repeat } from '../../../runtime/scheduling/waiting.ts'
 
 /** Keeps proxies from closing a quiet push query, and finds a client that has gone. */
 const KEEP_ALIVE_MS = 20_000

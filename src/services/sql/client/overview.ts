@@ -1,5 +1,5 @@
 /** Reads what a server has: its streams and tables with their columns, its queries and its functions. */
-import { timeoutSignal } from '../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import type { Overview, RunningQuery, SourceDescription } from './responses.ts'
 import { typeText } from './sections.ts'
 import { ServerError, type SqlClient } from './sql-client.ts'

@@ -2,7 +2,7 @@
 
 import type { RecordHeaders } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
-import { UTC } from '../../../common/time-zone.ts'
+import { UTC } from '../../common/java/time-zone.ts'
 import type { Config } from '../catalog/declared-source.ts'
 import { columnsOf, type Source } from '../catalog/source.ts'
 import { EvaluationError } from '../errors.ts'

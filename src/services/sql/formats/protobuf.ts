@@ -1,11 +1,11 @@
 /** Maps between Protobuf and SQL as Kafka Connect's converter does, which ksqlDB uses. */
 import { type DescField, type DescMessage, ScalarType } from '@bufbuild/protobuf'
-import { DAY_MS, epochDayOf } from '../../../common/time-zone.ts'
 import type { ProtobufCodec } from '../../../serde/protobuf/codec.ts'
 import { parametersOf } from '../../../serde/protobuf/confluent-options.ts'
 import { is64Bit } from '../../../serde/protobuf/from-message.ts'
 import type { Codec } from '../../../serde/schema.ts'
 import type { Timestamp } from '../../../serde/values.ts'
+import { DAY_MS, epochDayOf } from '../../common/java/time-zone.ts'
 import { SqlError } from '../errors.ts'
 import {
   BIGINT,

@@ -1,7 +1,7 @@
 /** The functions that a server knows. */
 
-import { createNodeClock } from '../../../runtime/node/clock.ts'
 import { nodeRandom } from '../../../runtime/node/random.ts'
+import { createNodeClock } from '../../../runtime/node/timers/clock.ts'
 import { SqlError } from '../errors.ts'
 import { NUMERIC_AGGREGATES } from './aggregates.ts'
 import { COLLECTION_FUNCTIONS } from './collections.ts'

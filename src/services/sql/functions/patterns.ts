@@ -1,7 +1,7 @@
 /** Regular expressions and LIKE. They take time linear in the text, and spend the row's budget. */
 import { RE2JS } from 're2js'
 import { excerpt, messageOf } from '../../../common/errors.ts'
-import { type Bounds, groupOf, JavaRegex, type Meter } from '../../../common/regex/java-regex.ts'
+import { type Bounds, groupOf, JavaRegex, type Meter } from '../../common/java/regex/java-regex.ts'
 import { EvaluationError } from '../errors.ts'
 import type { RowBudget } from '../expressions/budget.ts'
 import { type Implementation, type ScalarFunction, scalar } from './definition.ts'

@@ -1,7 +1,7 @@
 /** The time patterns of statements. */
-import { DATE_TIME_FORMATTER, SIMPLE_DATE_FORMAT } from '../../../common/date-dialects.ts'
-import { strictLocalMs } from '../../../common/date-fields.ts'
-import { DatePattern, type Dialect, datePatternProblem } from '../../../common/date-pattern.ts'
+import { DATE_TIME_FORMATTER, SIMPLE_DATE_FORMAT } from '../../common/java/date-dialects.ts'
+import { strictLocalMs } from '../../common/java/date-fields.ts'
+import { DatePattern, type Dialect, datePatternProblem } from '../../common/java/date-pattern.ts'
 import { EvaluationError } from '../errors.ts'
 
 const PATTERN_LENGTH_MAX = 200

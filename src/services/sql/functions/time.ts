@@ -1,7 +1,7 @@
 /** Functions on dates and times. Without a zone they use UTC, so that all servers agree. */
-import type { DatePattern } from '../../../common/date-pattern.ts'
-import { DAY_MS, floorModulo, instantOf, timeZone, UTC } from '../../../common/time-zone.ts'
-import { javaZone } from '../../../common/zone-names.ts'
+import type { DatePattern } from '../../common/java/date-pattern.ts'
+import { DAY_MS, floorModulo, instantOf, timeZone, UTC } from '../../common/java/time-zone.ts'
+import { javaZone } from '../../common/java/zone-names.ts'
 import { EvaluationError } from '../errors.ts'
 import type { SqlValue } from '../types/sql-types.ts'
 import { type ScalarFunction, scalar, simple } from './definition.ts'

@@ -1,6 +1,6 @@
 /** Plans the steps that replace calls in SELECT by columns: aggregates, and table functions. */
 
-import { DAY_MS } from '../../../common/time-zone.ts'
+import { DAY_MS } from '../../common/java/time-zone.ts'
 import { WINDOW_COLUMNS } from '../catalog/source.ts'
 import { SqlError } from '../errors.ts'
 import { compileAggregate, compileCall } from '../expressions/calls.ts'

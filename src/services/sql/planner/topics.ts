@@ -1,6 +1,6 @@
 /** Decides whether the topic of a new stream or table must be created, and how. */
 
-import { DAY_MS } from '../../../common/time-zone.ts'
+import { DAY_MS } from '../../common/java/time-zone.ts'
 import type { Source } from '../catalog/source.ts'
 import type { WithClause } from '../catalog/with-clause.ts'
 import { SqlError } from '../errors.ts'

@@ -3,7 +3,7 @@
 import type { Client, PartitionOffset } from '../../../client/index.ts'
 import { type Backoff, backoffMs } from '../../../common/backoff.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import { pause } from '../../../runtime/waiting.ts'
+import { pause } from '../../../runtime/scheduling/waiting.ts'
 import { manifestTopicOf } from '../../../streams/topics/manifest.ts'
 
 /** Counted from the first pull query, so that a long backlog delays only the first few. */

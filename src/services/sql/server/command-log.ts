@@ -8,7 +8,7 @@
 import type { Client, ConsumerRecord, Producer } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { randomUuid } from '../../../runtime/random.ts'
-import { timeoutSignal } from '../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../runtime/scheduling/waiting.ts'
 import { TopicReader } from '../../common/topic-reader.ts'
 import type { ServiceWorld } from '../../common/world.ts'
 import { applyCommand, type Catalog, type Command, EMPTY_CATALOG } from '../catalog/catalog.ts'

@@ -2,7 +2,7 @@
 import type { Client } from '../../../client/index.ts'
 import { bestEffort } from '../../../common/errors.ts'
 import type { Clock, Timer } from '../../../runtime/clock.ts'
-import { repeat } from '../../../runtime/waiting.ts'
+import { repeat } from '../../../runtime/scheduling/waiting.ts'
 import { printTimestamp } from '../types/text.ts'
 
 const CHECK_INTERVAL_MS = 2_000

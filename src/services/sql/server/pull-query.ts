@@ -2,7 +2,7 @@
 
 import type { Client } from '../../../client/index.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import { pause } from '../../../runtime/waiting.ts'
+import { pause } from '../../../runtime/scheduling/waiting.ts'
 import { StoreUnavailableError } from '../../../streams/errors.ts'
 import { QUERY_ROWS_MAX } from '../../../streams/queries/raw-query.ts'
 import type { StoreQuery } from '../../../streams/queries/store-query.ts'

@@ -1,6 +1,6 @@
 /** The rows of a push or pull query, as the API sends them. */
 import type { Clock } from '../../../runtime/clock.ts'
-import { nextTurn } from '../../../runtime/waiting.ts'
+import { nextTurn } from '../../../runtime/scheduling/waiting.ts'
 import type { Field, Row } from '../types/sql-types.ts'
 import type { ResultWarnings } from './result-warnings.ts'
 

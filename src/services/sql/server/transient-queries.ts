@@ -3,7 +3,7 @@
 import { reportedElsewhere } from '../../../common/errors.ts'
 import { blameOf } from '../../../common/failures.ts'
 import type { Log } from '../../../runtime/log.ts'
-import { repeat } from '../../../runtime/waiting.ts'
+import { repeat } from '../../../runtime/scheduling/waiting.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import { StoreUnavailableError } from '../../../streams/errors.ts'
 import type { HttpCaller } from '../../common/http/caller.ts'

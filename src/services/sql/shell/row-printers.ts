@@ -2,7 +2,7 @@
 
 import { escapeControls } from '../../../formats/escape-controls.ts'
 import type { Clock } from '../../../runtime/clock.ts'
-import { repeat } from '../../../runtime/waiting.ts'
+import { repeat } from '../../../runtime/scheduling/waiting.ts'
 import { printJson } from '../../../serde/json.ts'
 import { textRow } from '../client/client-session.ts'
 import { cellText, LiveRows } from '../client/live-rows.ts'

@@ -1,7 +1,7 @@
 /** CAST. */
 
-import { DAY_MS, floorModulo } from '../../../common/time-zone.ts'
 import { Decimal } from '../../../serde/values.ts'
+import { DAY_MS, floorModulo } from '../../common/java/time-zone.ts'
 import { exactDecimal, fitDecimal, rescale } from './decimals.ts'
 import {
   type DecimalType,

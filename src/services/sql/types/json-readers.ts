@@ -1,10 +1,10 @@
 /** Reads JSON as the values of columns, without rounding. */
 
 import { excerpt } from '../../../common/errors.ts'
-import { DAY_MS } from '../../../common/time-zone.ts'
 import { isJsonObject, type Json, JsonNumber, parseJson, printJson } from '../../../serde/json.ts'
 import { VALUE_DEPTH_MAX } from '../../../serde/limits.ts'
 import { Decimal } from '../../../serde/values.ts'
+import { DAY_MS } from '../../common/java/time-zone.ts'
 import { EvaluationError } from '../errors.ts'
 import { assignmentOf } from './casts.ts'
 import { exactDecimal } from './decimals.ts'

@@ -2,7 +2,7 @@
 
 import { excerpt } from '../../../common/errors.ts'
 import { javaDouble } from '../../../common/java-number.ts'
-import { DAY_MS, epochDayOf, instantOf, timeZone } from '../../../common/time-zone.ts'
+import { DAY_MS, epochDayOf, instantOf, timeZone } from '../../common/java/time-zone.ts'
 import { EvaluationError } from '../errors.ts'
 import type { SqlMap, SqlType, SqlValue, Struct, TypeOf } from './sql-types.ts'
 

@@ -1,7 +1,7 @@
 /** An application that sends numbered records through a `KafkajsProducer`, and records the results. */
 import type { Clock } from '../../../runtime/clock.ts'
+import { pause } from '../../../runtime/scheduling/waiting.ts'
 import type { SeededRandom } from '../../../runtime/seeded-random.ts'
-import { pause } from '../../../runtime/waiting.ts'
 import type { KafkajsHistory, KafkajsSend } from '../../kafkajs-history.ts'
 import { CLIENT_PORT } from '../../simulated-node.ts'
 import type { Simulation } from '../../simulation.ts'

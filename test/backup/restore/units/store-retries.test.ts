@@ -2,7 +2,7 @@
 import { expect, it } from 'vitest'
 import { withRetries } from '../../../../src/broker/backup/restore/store-retries.ts'
 import { withBlame } from '../../../../src/common/failures.ts'
-import { pause } from '../../../../src/runtime/waiting.ts'
+import { pause } from '../../../../src/runtime/scheduling/waiting.ts'
 import { manualClock, watch } from '../../../support/manual-clock.ts'
 
 async function runForAMinute(work) {

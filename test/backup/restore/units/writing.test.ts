@@ -5,7 +5,7 @@ import { LogWriter } from '../../../../src/broker/backup/restore/log-writer.ts'
 import { NO_PROGRESS } from '../../../../src/broker/backup/restore/progress.ts'
 import { emptyImage } from '../../../../src/coordination/metadata/image/image.ts'
 import { baseOffset, lastOffset } from '../../../../src/protocol/records/batch.ts'
-import { pause } from '../../../../src/runtime/waiting.ts'
+import { pause } from '../../../../src/runtime/scheduling/waiting.ts'
 import {
   abortBatches,
   appendBlocks,

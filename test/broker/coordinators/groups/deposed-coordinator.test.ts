@@ -1,9 +1,9 @@
 /** An isolated coordinator does not know that it was replaced, or what its successor has committed. */
 
 import { expect, it } from 'vitest'
-import { alterGroupOffsets } from '../../../../src/client/admin/group-offsets.ts'
+import { alterGroupOffsets } from '../../../../src/client/admin/groups/group-offsets.ts'
 import { committedOffsets } from '../../../../src/client/group/offsets.ts'
-import { hostTurn } from '../../../../src/runtime/node/host-turn.ts'
+import { hostTurn } from '../../../../src/runtime/node/timers/host-turn.ts'
 import { Simulation } from '../../../../src/simulation/simulation.ts'
 import { createTopic } from '../../../client/admin-calls.ts'
 

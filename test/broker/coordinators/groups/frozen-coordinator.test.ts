@@ -5,7 +5,7 @@ import type { Cluster } from '../../../../src/client/cluster.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'
 import { offsetCommit } from '../../../../src/protocol/messages/offset-commit.ts'
 import { offsetFetch } from '../../../../src/protocol/messages/offset-fetch.ts'
-import { promiseTurn } from '../../../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../../../src/runtime/node/timers/promise-turn.ts'
 import { Simulation } from '../../../../src/simulation/simulation.ts'
 import { createTopic } from '../../../client/admin-calls.ts'
 

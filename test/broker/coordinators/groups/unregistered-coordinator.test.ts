@@ -3,7 +3,7 @@
  */
 import { expect, it } from 'vitest'
 import { Consumer } from '../../../../src/client/consumer/consumer.ts'
-import { promiseTurn } from '../../../../src/runtime/node/promise-turn.ts'
+import { promiseTurn } from '../../../../src/runtime/node/timers/promise-turn.ts'
 import { Simulation } from '../../../../src/simulation/simulation.ts'
 import { createTopic } from '../../../client/admin-calls.ts'
 

@@ -7,11 +7,11 @@ import { openBrokerTls } from '../../../../src/broker/security/tls/broker-tls.ts
 import { emptyLayers } from '../../../../src/coordination/configs/resolve.ts'
 import type { Clock } from '../../../../src/runtime/clock.ts'
 import { type LogFields, silentLog } from '../../../../src/runtime/log.ts'
-import { MetricsRegistry } from '../../../../src/runtime/metrics.ts'
+import { MetricsRegistry } from '../../../../src/runtime/metrics/metrics.ts'
 import type { Connection } from '../../../../src/runtime/network.ts'
-import { createNodeDisk } from '../../../../src/runtime/node/disk.ts'
-import { nodeNetwork } from '../../../../src/runtime/node/network.ts'
-import { nodeTls } from '../../../../src/runtime/node/tls.ts'
+import { createNodeDisk } from '../../../../src/runtime/node/files/disk.ts'
+import { nodeNetwork } from '../../../../src/runtime/node/network/network.ts'
+import { nodeTls } from '../../../../src/runtime/node/tls/tls.ts'
 import type { TlsClientOptions } from '../../../../src/runtime/tls.ts'
 import {
   type CertificateOptions,

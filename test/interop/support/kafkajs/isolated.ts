@@ -10,7 +10,7 @@ import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { startCluster } from '../../../../src/embedded/testing.ts'
-import { temporaryDirectory } from '../../../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../../../src/runtime/node/files/temporary-directory.ts'
 import { startCollector } from './collector.ts'
 
 const TOPICS = ['orders', 'invoices', 'failures', 'sum', 'sum.reply', 'each', 'each.reply']

@@ -14,7 +14,7 @@ import {
   registrySerializer,
 } from 'sluice/serde'
 import { startCluster } from 'sluice/testing'
-import { temporaryDirectory } from '../../../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../../../src/runtime/node/files/temporary-directory.ts'
 import { ORDER, orderOptions, SHOP } from '../../../serde/shop-schemas.ts'
 import { buf, pythonPath, requirePeer } from './peers.ts'
 

@@ -1,6 +1,6 @@
 /** What the connectors decide without a server. `test/integration/connectors` has the rest. */
 import { describe, expect, it } from 'vitest'
-import { instantOf, timeZone } from '../../../../src/common/time-zone.ts'
+import { instantOf, timeZone } from '../../../../src/services/common/java/time-zone.ts'
 import { validateConfig } from '../../../../src/services/connect/api/index.ts'
 import { elasticsearchConfig } from '../../../../src/services/connect/connectors/elasticsearch/config.ts'
 import { parseJdbcUrl } from '../../../../src/services/connect/connectors/jdbc/database/url.ts'

@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
-import { temporaryDirectory } from '../../../../src/runtime/node/temporary-directory.ts'
+import { temporaryDirectory } from '../../../../src/runtime/node/files/temporary-directory.ts'
 import { SeededRandom } from '../../../../src/runtime/seeded-random.ts'
 import { parseConfig } from '../../../../src/services/connect/api/config.ts'
 import { testSource } from '../../../../src/services/connect/api/harness.ts'

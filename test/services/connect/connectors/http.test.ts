@@ -2,7 +2,7 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { describe, expect, it, onTestFinished } from 'vitest'
-import { createNodeClock } from '../../../../src/runtime/node/clock.ts'
+import { createNodeClock } from '../../../../src/runtime/node/timers/clock.ts'
 import { parseConfig, testSink } from '../../../../src/services/connect/api/index.ts'
 import { checkAllowedHost } from '../../../../src/services/connect/config/allowed-hosts.ts'
 import { httpSink } from '../../../../src/services/connect/connectors/http/connector.ts'

@@ -1,7 +1,7 @@
 /** How the JDBC sink fits values to the columns that a table has, and which keys it gives topics. */
 import { describe, expect, it } from 'vitest'
 import { blameOf } from '../../../../src/common/failures.ts'
-import { UTC } from '../../../../src/common/time-zone.ts'
+import { UTC } from '../../../../src/services/common/java/time-zone.ts'
 import {
   Decimal,
   parseConfig,

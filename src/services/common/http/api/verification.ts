@@ -3,7 +3,7 @@ import {
   DEFAULT_ROWS_PER_SECOND,
   DIFFERENCE_KINDS,
   VERIFICATION_STATES,
-} from '../../../../formats/connector-verification.ts'
+} from '../../../../admin-tools/connector-verification.ts'
 import * as s from './schema.ts'
 
 const TABLES_MAX = 100

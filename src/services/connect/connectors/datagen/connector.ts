@@ -2,8 +2,8 @@
 import { readFile, stat } from 'node:fs/promises'
 import { messageOf } from '../../../../common/errors.ts'
 import type { Random } from '../../../../runtime/random.ts'
+import { nextTurn, pause } from '../../../../runtime/scheduling/waiting.ts'
 import { SeededRandom } from '../../../../runtime/seeded-random.ts'
-import { nextTurn, pause } from '../../../../runtime/waiting.ts'
 import { avroTypeOf, parseAvroSchema } from '../../../../serde/avro/avro-schema.ts'
 import { fromDatum } from '../../../../serde/avro/from-datum.ts'
 import {

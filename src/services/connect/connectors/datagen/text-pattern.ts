@@ -1,6 +1,7 @@
 /** Generates text that matches a regular expression. */
-import { type Node, Parser } from '../../../../common/regex/parser.ts'
+
 import type { SeededRandom } from '../../../../runtime/seeded-random.ts'
+import { type Node, Parser } from '../../../common/java/regex/parser.ts'
 
 /** How many repetitions `*`, `+` and `{n,}` add to their minimum, at most. */
 const OPEN_REPETITIONS = 8

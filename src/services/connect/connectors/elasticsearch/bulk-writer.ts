@@ -1,6 +1,6 @@
 /** Sends actions in order, and retries those that the server was too busy for. */
 import { backoffMs } from '../../../../common/backoff.ts'
-import { pause } from '../../../../runtime/waiting.ts'
+import { pause } from '../../../../runtime/scheduling/waiting.ts'
 import type { PluginContext } from '../../api/connector.ts'
 import { isRetriable, RetriableError } from '../../api/index.ts'
 import { type Action, documentOf } from './actions.ts'

@@ -2,7 +2,7 @@
 
 import { readdir, stat } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { pause } from '../../../../runtime/waiting.ts'
+import { pause } from '../../../../runtime/scheduling/waiting.ts'
 import {
   type ConfigOf,
   defineConfig,

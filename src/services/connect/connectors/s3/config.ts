@@ -1,8 +1,8 @@
 /** The configs of the S3 sink. */
 
-import { JODA_TIME } from '../../../../common/date-dialects.ts'
-import { datePatternProblem } from '../../../../common/date-pattern.ts'
-import { timeZoneProblem } from '../../../../common/time-zone.ts'
+import { JODA_TIME } from '../../../common/java/date-dialects.ts'
+import { datePatternProblem } from '../../../common/java/date-pattern.ts'
+import { timeZoneProblem } from '../../../common/java/time-zone.ts'
 import { type ConfigOf, defineConfig, key } from '../../api/index.ts'
 
 const MIB = 2 ** 20

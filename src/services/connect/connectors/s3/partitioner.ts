@@ -1,8 +1,8 @@
 /** Chooses the directory and the name of the object that a record goes to. */
 
-import { JODA_TIME } from '../../../../common/date-dialects.ts'
-import { DatePattern } from '../../../../common/date-pattern.ts'
-import { DAY_MS, type TimeZone, timeZone } from '../../../../common/time-zone.ts'
+import { JODA_TIME } from '../../../common/java/date-dialects.ts'
+import { DatePattern } from '../../../common/java/date-pattern.ts'
+import { DAY_MS, type TimeZone, timeZone } from '../../../common/java/time-zone.ts'
 import { type Data, DataError, getField, isStruct, type SinkRecord, Timestamp } from '../../api/index.ts'
 import type { S3Config } from './config.ts'
 

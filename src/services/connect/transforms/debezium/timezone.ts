@@ -8,7 +8,7 @@ import {
   type TimeZone,
   timeZone,
   timeZoneProblem,
-} from '../../../../common/time-zone.ts'
+} from '../../../common/java/time-zone.ts'
 import { connectTypeOf, isEnvelope, ZONED_TIMESTAMP } from '../../api/debezium.ts'
 import {
   type ConnectRecord,

@@ -1,5 +1,5 @@
 /** Encodes binlog events without checksums. Each is its type and its body, until `frame` adds the header. */
-import { compressZstd } from '../../../../../src/protocol/records/zstd.ts'
+import { compressZstd } from '../../../../../src/protocol/compression/zstd.ts'
 
 export const UUID = 'aaaaaaaa-aaaa-aaaa-aaaa-aaaaaaaaaaaa'
 const STRICT_TRANS_TABLES = 1 << 21

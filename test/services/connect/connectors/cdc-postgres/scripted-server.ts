@@ -1,7 +1,7 @@
 /** Stands in for PostgreSQL behind pg's client. A test edits its catalog, and has it send pgoutput messages. */
 import pg from 'pg'
 import { onTestFinished, vi } from 'vitest'
-import { createNodeClock } from '../../../../../src/runtime/node/clock.ts'
+import { createNodeClock } from '../../../../../src/runtime/node/timers/clock.ts'
 import { testSource } from '../../../../../src/services/connect/api/index.ts'
 import { postgresSource } from '../../../../../src/services/connect/connectors/cdc/postgres/connector.ts'
 import { PROPERTIES, publication, scopeOf, table } from './catalog.ts'

@@ -1,6 +1,6 @@
 /** Debezium's types that both databases use. They read the text in which both print values. */
 
-import { DAY_MS, epochDayOf } from '../../../../../common/time-zone.ts'
+import { DAY_MS, epochDayOf } from '../../../../common/java/time-zone.ts'
 import {
   type Data,
   DataError,

@@ -3,7 +3,7 @@
 import type { ConsumerBatch } from '../../../../../client/index.ts'
 import { messageOf } from '../../../../../common/errors.ts'
 import { closeQuietly } from '../../../../../common/resources.ts'
-import { pause } from '../../../../../runtime/waiting.ts'
+import { pause } from '../../../../../runtime/scheduling/waiting.ts'
 import type { TaskContext } from '../../../api/index.ts'
 import type { CommonConfig } from './config.ts'
 import type { LiveStream } from './live-stream.ts'

@@ -6,7 +6,7 @@
 
 import { createHash } from 'node:crypto'
 import { messageOf } from '../../../../../common/errors.ts'
-import { timeoutSignal } from '../../../../../runtime/waiting.ts'
+import { timeoutSignal } from '../../../../../runtime/scheduling/waiting.ts'
 import {
   isRetriable,
   isStruct,

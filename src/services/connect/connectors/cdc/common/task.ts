@@ -3,8 +3,8 @@
 import type {
   VerificationRequest,
   VerificationResult,
-} from '../../../../../formats/connector-verification.ts'
-import { pause } from '../../../../../runtime/waiting.ts'
+} from '../../../../../admin-tools/connector-verification.ts'
+import { pause } from '../../../../../runtime/scheduling/waiting.ts'
 import {
   defineSource,
   type SourceConnector,

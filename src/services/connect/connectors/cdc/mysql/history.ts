@@ -5,7 +5,7 @@
  * start begins a new binlog file, so the restored server lacks the position's file, has less of it, or has another of that name.
  */
 
-import { pause } from '../../../../../runtime/waiting.ts'
+import { pause } from '../../../../../runtime/scheduling/waiting.ts'
 import type { SourceOffset } from '../../../api/index.ts'
 import { fileIdOf } from './binlog/events.ts'
 import type { Capture } from './capture.ts'

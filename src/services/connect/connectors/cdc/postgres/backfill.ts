@@ -1,7 +1,7 @@
 /** Runs incremental snapshots between the stream's transactions: on a signal, and for tables whose rows were never sent. */
 
 import { messageOf } from '../../../../../common/errors.ts'
-import { pause } from '../../../../../runtime/waiting.ts'
+import { pause } from '../../../../../runtime/scheduling/waiting.ts'
 import { isRetriable } from '../../../api/index.ts'
 import { qualifiedName } from '../common/filters.ts'
 import {

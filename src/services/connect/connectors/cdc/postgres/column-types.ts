@@ -1,6 +1,6 @@
 /** Debezium's type for each of PostgreSQL's. Snapshot and stream both deliver text. */
 
-import { floorModulo } from '../../../../../common/time-zone.ts'
+import { floorModulo } from '../../../../common/java/time-zone.ts'
 import { nameUuid } from '../../../api/debezium.ts'
 import { type Data, DataError, Decimal, type Schema, schemas, toPrimitive } from '../../../api/index.ts'
 import {

@@ -1,6 +1,6 @@
 /** Reports to the server how far the connector has come. The slot advances only to an offset that was read back from Kafka. */
 
-import { pause, repeat } from '../../../../../runtime/waiting.ts'
+import { pause, repeat } from '../../../../../runtime/scheduling/waiting.ts'
 import { partitionOf } from '../common/task.ts'
 import type { Connection } from './connection.ts'
 import { parseOffset } from './offsets.ts'

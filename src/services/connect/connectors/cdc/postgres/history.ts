@@ -1,6 +1,6 @@
 /** Checks that the server's WAL is the one that the stored offset is from. After a failover or a restore, LSNs are used again. */
 
-import { pause } from '../../../../../runtime/waiting.ts'
+import { pause } from '../../../../../runtime/scheduling/waiting.ts'
 import { RetriableError } from '../../../api/index.ts'
 import { type Connection, literal, quote, select } from './connection.ts'
 import type { Commit, Position } from './offsets.ts'

@@ -1,6 +1,6 @@
 /** Creates the replication slot, checks that it still has the changes after an offset, and reports the WAL that it retains. */
 
-import { pause } from '../../../../../runtime/waiting.ts'
+import { pause } from '../../../../../runtime/scheduling/waiting.ts'
 import { RetriableError } from '../../../api/index.ts'
 import type { PostgresConfig } from './config.ts'
 import { type Connection, literal, quote, select } from './connection.ts'

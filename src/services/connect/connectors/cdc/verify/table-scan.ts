@@ -1,7 +1,7 @@
 /** Reads a table through the stream's incremental snapshots, and finds out what the pipeline makes of its events. */
 
 import { abortable } from '../../../../../client/internal.ts'
-import { pause } from '../../../../../runtime/waiting.ts'
+import { pause } from '../../../../../runtime/scheduling/waiting.ts'
 import { type Data, DataError, type SourceRecord } from '../../../api/index.ts'
 import type { TableId } from '../common/filters.ts'
 import type { Chunk } from '../common/incremental-snapshots.ts'

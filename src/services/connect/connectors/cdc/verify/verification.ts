@@ -1,12 +1,12 @@
 /** Verifies a capture topic by topic. A table that cannot be compared is reported, and costs only its own topic. */
 
-import { messageOf } from '../../../../../common/errors.ts'
 import {
   type Counts,
   noCounts,
   type TopicResult,
   unrepairedCount,
-} from '../../../../../formats/connector-verification.ts'
+} from '../../../../../admin-tools/connector-verification.ts'
+import { messageOf } from '../../../../../common/errors.ts'
 import { qualifiedName, type TableId } from '../common/filters.ts'
 import type { ListedTable } from '../common/live-stream.ts'
 import { Comparison, type ComparisonListener, type Finding } from './comparison.ts'

@@ -3,7 +3,7 @@
 import type {
   VerificationRequest,
   VerificationResult,
-} from '../../../../../formats/connector-verification.ts'
+} from '../../../../../admin-tools/connector-verification.ts'
 import type { TaskContext } from '../../../api/index.ts'
 import type { RecordCodec } from '../../../api/verification.ts'
 import type { CommonConfig } from '../common/config.ts'

@@ -1,7 +1,7 @@
 /** The configs that the JDBC source and sink share. */
 
 import { messageOf } from '../../../../../common/errors.ts'
-import { timeZoneProblem } from '../../../../../common/time-zone.ts'
+import { timeZoneProblem } from '../../../../common/java/time-zone.ts'
 import {
   type ConfigOf,
   type ConfigProblems,

@@ -2,7 +2,7 @@
 
 import { readFile } from 'node:fs/promises'
 import { messageOf, toError } from '../../../../../common/errors.ts'
-import { type TimeZone, timeZone } from '../../../../../common/time-zone.ts'
+import { type TimeZone, timeZone } from '../../../../common/java/time-zone.ts'
 import {
   type ConfigProblems,
   DataError,

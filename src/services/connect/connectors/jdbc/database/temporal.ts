@@ -1,6 +1,6 @@
 /** Reads and writes SQL's dates and times as text, without losing fractions of a millisecond. */
 
-import { DAY_MS, epochDayOf, instantOf, type TimeZone } from '../../../../../common/time-zone.ts'
+import { DAY_MS, epochDayOf, instantOf, type TimeZone } from '../../../../common/java/time-zone.ts'
 import { DataError, Timestamp } from '../../../api/index.ts'
 
 /** What MySQL stores for "no date". */

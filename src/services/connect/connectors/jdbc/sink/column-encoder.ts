@@ -1,7 +1,7 @@
 /** Converts the values of a field for the column that the table has, exactly or not at all. */
 
 import { javaFloat } from '../../../../../common/java-number.ts'
-import { type TimeZone, UTC } from '../../../../../common/time-zone.ts'
+import { type TimeZone, UTC } from '../../../../common/java/time-zone.ts'
 import { type Data, DataError, logicalTypeOf, type Schema, schemas, toPrimitive } from '../../../api/index.ts'
 import type { DeclaredType } from '../database/declared-type.ts'
 import type { SqlValue, TableColumn } from '../database/dialect.ts'

@@ -1,6 +1,6 @@
 /** Turns Connect's values into the parameters of a statement. */
 
-import { type TimeZone, UTC } from '../../../../../common/time-zone.ts'
+import { type TimeZone, UTC } from '../../../../common/java/time-zone.ts'
 import { type Data, DataError, Decimal, logicalTypeOf, type Schema, Timestamp } from '../../../api/index.ts'
 import type { SqlValue } from '../database/dialect.ts'
 import { formatDatetime, formatTime } from '../database/temporal.ts'

@@ -1,5 +1,5 @@
 /** The JDBC source: copies tables or a query from MySQL or PostgreSQL. */
-import { pause } from '../../../../../runtime/waiting.ts'
+import { pause } from '../../../../../runtime/scheduling/waiting.ts'
 import {
   type ConnectorContext,
   type ConnectorInstance,

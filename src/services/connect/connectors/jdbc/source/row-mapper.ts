@@ -1,6 +1,6 @@
 /** Turns the rows of a result into structs. */
 
-import { UTC } from '../../../../../common/time-zone.ts'
+import { UTC } from '../../../../common/java/time-zone.ts'
 import {
   type Data,
   DataError,

@@ -1,6 +1,6 @@
 /** Reads a task's tables in turn on one connection. A table that fails stops alone. */
 import { toError } from '../../../../../common/errors.ts'
-import { pause } from '../../../../../runtime/waiting.ts'
+import { pause } from '../../../../../runtime/scheduling/waiting.ts'
 import {
   isRetriable,
   type SourcePartition,

@@ -3,7 +3,7 @@
  * without a suitable index once each, and could not split the rows of one timestamp.
  */
 
-import { type TimeZone, UTC } from '../../../../../common/time-zone.ts'
+import { type TimeZone, UTC } from '../../../../common/java/time-zone.ts'
 import { type SourceOffset, Timestamp } from '../../../api/index.ts'
 import type { ResultColumn, Session, SqlValue } from '../database/dialect.ts'
 import { DatetimeParser, firstDayAfter, formatDatetime, ZERO_DATE } from '../database/temporal.ts'

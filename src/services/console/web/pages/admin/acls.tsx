@@ -2,7 +2,7 @@
 
 import { Plus, Trash } from 'lucide-react'
 import { useState } from 'react'
-import { GRANTED_BY_ROLE } from '../../../../../formats/acl-roles.ts'
+import { GRANTED_BY_ROLE } from '../../../../../admin-tools/acl-roles.ts'
 import type { Acl } from '../../../api/views.ts'
 import { command, useApi } from '../../lib/api.ts'
 import { countOf, visible } from '../../lib/format.ts'

@@ -1,6 +1,6 @@
 /** The comparison of a connector's tables with its topics. */
 import { ListChecks, Square } from 'lucide-react'
-import { isActive, isProven, summaryOf } from '../../../../../formats/connector-verification.ts'
+import { isActive, isProven, summaryOf } from '../../../../../admin-tools/connector-verification.ts'
 import type { Infer } from '../../../../common/http/api/schema.ts'
 import type { verificationReport } from '../../../../common/http/api/verification.ts'
 import type { ConnectorView } from '../../../api/connect.ts'

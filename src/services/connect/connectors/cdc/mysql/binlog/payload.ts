@@ -1,7 +1,7 @@
 /** Unpacks a transaction that MySQL has compressed into one event (`binlog_transaction_compression`). */
 
 import zlib from 'node:zlib'
-import { decompressZstd } from '../../../../../../protocol/records/zstd.ts'
+import { decompressZstd } from '../../../../../../protocol/compression/zstd.ts'
 import { ByteReader } from './bytes.ts'
 import { type BinlogEvent, EventParser, HEADER_BYTES } from './events.ts'
 

@@ -1,0 +1,90 @@
+/** Keeps the passwords of connectors out of responses, traces and logs. */
+
+import { isPlaceholder } from '../common/config/config-providers.ts'
+
+type Properties = Readonly<Record<string, string>>
+
+export const HIDDEN = '[hidden]'
+
+/** For the keys that no definition declares, such as those of clients and converters. */
+const SECRET_NAME =
+  /(password|passphrase|secret|secret\.(access\.)?key|token|jaas\.config|user\.info|keystore\.key|api\.key)$/i
+/** In a query, only `&` ends a value. */
+const IN_URL =
+  /(?<=:\/\/[^/:@\s]{0,256}:)[^/\s]{1,1024}(?=@)|(?<=[?&][a-z]{0,40}password=)[^&]+|(?<=;[a-z]{0,40}password=)[^&;\s]+/gi
+/** Replacing a shorter text would garble messages, and reveal it by where it is missing. */
+const SCRUBBED_LENGTH_MIN = 4
+
+const ADDRESS_NAME = /url|uri|host|port|endpoint|server|region|class$/i
+
+export type RestoreScope = 'any-address' | 'same-address'
+
+export class ConnectorSecrets {
+  readonly #declared: ReadonlySet<string>
+
+  /** `declared` has the keys that the plugins declare as passwords. */
+  constructor(declared: Iterable<string>) {
+    this.#declared = new Set(declared)
+  }
+
+  hide(name: string, text: string): string {
+    if (text === '' || isPlaceholder(text)) return text
+    return this.#isSecret(name)
+      ? HIDDEN
+      : text.replace(IN_URL, (secret) => (isPlaceholder(secret) ? secret : HIDDEN))
+  }
+
+  hideAll(properties: Properties): Properties {
+    return Object.fromEntries(Object.entries(properties).map(([name, text]) => [name, this.hide(name, text)]))
+  }
+
+  /**
+   * A client that reads a config, edits it and writes it back keeps the passwords that it could not see. A validation leaves no trace, so it
+   * gets them only for the `same-address`. Otherwise it would send them to any host.
+   */
+  restore(submitted: Properties, stored: Properties, scope: RestoreScope = 'any-address'): Properties {
+    if (scope === 'same-address' && this.changesAddress(submitted, stored)) return submitted
+    const hidden = this.hideAll(stored)
+    return Object.fromEntries(
+      Object.entries(submitted).map(([name, text]) => [
+        name,
+        hidden[name] === text ? (stored[name] ?? text) : text,
+      ]),
+    )
+  }
+
+  changesAddress(submitted: Properties, stored: Properties): boolean {
+    const hidden = this.hideAll(stored)
+    return Object.keys({ ...stored, ...submitted }).some(
+      (name) => ADDRESS_NAME.test(name) && submitted[name] !== hidden[name],
+    )
+  }
+
+  valuesIn(properties: Properties): string[] {
+    return Object.entries(properties).flatMap(([name, text]) =>
+      this.#isSecret(name) ? text : (text.match(IN_URL) ?? []),
+    )
+  }
+
+  #isSecret(name: string): boolean {
+    return this.#declared.has(name) || SECRET_NAME.test(name)
+  }
+}
+
+/** Everyone knows these names, so hiding a part of one would reveal the secret. */
+const CLASS_NAME = /\b((?:io\.debezium|io\.confluent|org\.apache\.kafka)(?:\.\w+)+)/
+
+function hide(text: string, secret: string): string {
+  if (!/^\w+$/.test(secret)) return text.replaceAll(secret, HIDDEN)
+  return text
+    .split(CLASS_NAME)
+    .map((part, index) => (index % 2 === 1 ? part : part.replaceAll(secret, HIDDEN)))
+    .join('')
+}
+
+export function scrub(text: string, secrets: readonly string[]): string {
+  return secrets
+    .map((secret) => secret.trim())
+    .filter((secret) => secret.length >= SCRUBBED_LENGTH_MIN)
+    .reduce(hide, text)
+}

@@ -1,0 +1,307 @@
+/** Constructs a node's services and wires them together. */
+
+import { limits } from '../../../runtime/limits.ts'
+import { RateLimitedWarning } from '../../../runtime/rate-limited-warning.ts'
+import { Semaphore } from '../../../storage/semaphore.ts'
+import { AbsentBrokers } from '../../controller/active/absent-brokers.ts'
+import { Balancer } from '../../controller/active/balancer.ts'
+import { ControllerDuties } from '../../controller/active/controller-duties.ts'
+import { DelegationTokenManager } from '../../controller/active/delegation-token-manager.ts'
+import { VoterRepairer } from '../../controller/active/voter-repairer.ts'
+import { AlterPartitionManager } from '../../controller/broker-side/alter-partition-manager.ts'
+import { ControllerLease, ownControllerLeaseMs } from '../../controller/broker-side/controller-lease.ts'
+import { IsrChangeLog } from '../../controller/broker-side/isr-change-log.ts'
+import { LoadReporter } from '../../controller/broker-side/load-reporter.ts'
+import { ProducerIdManager } from '../../controller/broker-side/producer-id-manager.ts'
+import { Controller } from '../../controller/controller.ts'
+import { GroupCoordinators } from '../../coordinators/groups/group-coordinators.ts'
+import { ShareCoordinators } from '../../coordinators/share/share-coordinators.ts'
+import { TransactionCoordinators } from '../../coordinators/transactions/transaction-coordinators.ts'
+import { FetchSessions } from '../../fetch/fetch-sessions.ts'
+import { LegacyProducers } from '../../forwarding/legacy-producers.ts'
+import { createDeadLetterTopic, ensureShareStateTopic } from '../../handlers/common/auto-topic-creation.ts'
+import type { BrokerServices } from '../../handlers/common/services.ts'
+import { controllerCommands } from '../../handlers/controller-commands.ts'
+import { handlers } from '../../handlers/index.ts'
+import type { NodeHealth } from '../../health/node-health.ts'
+import { burstLimitedLog } from '../../monitoring/burst-limited-log.ts'
+import { TopicTraffic } from '../../monitoring/topic-traffic.ts'
+import { SlabPool } from '../../network/slab-pool.ts'
+import { LogDirectoryMoves } from '../../partitions/log-directory-moves.ts'
+import { PartitionRegistry, type PartitionReplication } from '../../partitions/partition-registry.ts'
+import { PeerConnection } from '../../peers/peer-connection.ts'
+import type { ClusterQuorum } from '../../quorum/metadata-quorum.ts'
+import { MajorityContact } from '../../quorum/voters/majority-contact.ts'
+import { MutationQuotas } from '../../quotas/mutation-quotas.ts'
+import { LogRepairs } from '../../repair/log-repairs.ts'
+import { ReplicaFetchers } from '../../replication/replica-fetchers.ts'
+import { SuspectedLeaders } from '../../replication/suspected-leaders.ts'
+import { SchemaValidation } from '../../schemas/schema-validation.ts'
+import { ShareLeaders } from '../../share/share-leaders.ts'
+import { ShareSessions } from '../../share/share-sessions.ts'
+import { verificationLimits } from '../../verification/limits.ts'
+import { logConfigWarnings } from '../config-warning-log.ts'
+import { assembleHealth, type HealthParts } from './health-assembly.ts'
+import { createMetering } from './metering.ts'
+import { startMonitoring } from './monitoring.ts'
+import type { NodeContext } from './node-context.ts'
+
+/** The connect timeout for the check that a new voter is reachable. */
+const VOTER_PROBE_TIMEOUT_MS = 3_000
+
+export interface BrokerParts {
+  readonly services: BrokerServices
+  readonly health: NodeHealth
+  /** Stops the replica fetchers, the partition ticks and the AlterPartition requests. */
+  close(): void
+}
+
+/** `brokerEpoch` returns -1 until the broker is registered. */
+export function assembleParts(context: NodeContext, brokerEpoch: () => bigint): BrokerParts {
+  const { config, world, metrics, settings, storage, quorum } = context
+  const controller = createController(context, () => health)
+  // The broker's registration is a change too, so the ACLs are indexed before the first client is admitted.
+  quorum.listen(async () => context.authorizer.refresh())
+  logConfigWarnings(quorum, config, brokerEpoch, world.log)
+
+  const isrChanges = createIsrChangeLog(context)
+  const proposals = createAlterPartitionManager(context, controller, isrChanges, brokerEpoch)
+  const suspectedLeaders = new SuspectedLeaders(world.clock)
+  quorum.onPeerLost((nodeId) => suspectedLeaders.suspectBriefly(nodeId))
+  const fetchers = createFetchers(context, suspectedLeaders, brokerEpoch)
+  const partitions = createPartitions(context, { controller: proposals, following: fetchers })
+
+  const reporter = reportLoad(context, controller, partitions, brokerEpoch)
+  const majority = new MajorityContact(config.nodeId, quorum, world.clock)
+  const lease = createControllerLease(quorum, majority)
+  const legacyProducers = new LegacyProducers(() => services, world, metrics)
+  const watched = { controller, lease, majority, partitions, fetchers, legacyProducers }
+  const health: HealthParts = assembleHealth(context, watched, () => services.repairs.corruptions)
+
+  const services: BrokerServices = {
+    world,
+    config,
+    metrics,
+    audit: context.audit,
+    tls: context.security.tls,
+    authorizer: context.authorizer,
+    settings,
+    handlers,
+    quorum,
+    controller,
+    controllerLease: lease,
+    health: health.cluster,
+    clusterClock: context.clusterClock,
+    isrChanges,
+    partitions,
+    logs: storage.manager,
+    logDirectoryMoves: new LogDirectoryMoves(storage.manager, partitions, world),
+    producerIds: new ProducerIdManager(config.nodeId, controller, quorum),
+    connectToBroker: peerConnector(context),
+    legacyProducers,
+    repairs: new LogRepairs(() => services, metrics),
+    groups: new GroupCoordinators(() => services),
+    transactions: new TransactionCoordinators(() => services, metrics),
+    ...createShareServices(context, () => services),
+    schemas: new SchemaValidation(() => services),
+    suspectedLeaders,
+    fetchSessions: createFetchSessions(context),
+    usage: createMetering(context, partitions, () => services),
+    backups: null,
+    bucketAdmin: null,
+    verificationSlots: new Semaphore(verificationLimits.requestsAtOnce),
+    traffic: new TopicTraffic(metrics, () => quorum.image),
+    rejectedBatches: new RateLimitedWarning(world.clock, world.log, 'Rejected a record batch'),
+  }
+
+  services.repairs.start()
+  startMonitoring(services, quorum)
+  return {
+    services,
+    health: health.node,
+    close() {
+      closeServices(services)
+      for (const part of [services.repairs, reporter, proposals]) part.close()
+      health.node.stop()
+      fetchers.stop()
+      partitions.stop()
+    },
+  }
+}
+
+function createPartitions(
+  { config, storage, settings, world, metrics }: NodeContext,
+  replication: PartitionReplication,
+): PartitionRegistry {
+  return new PartitionRegistry(
+    config.nodeId,
+    storage.logs,
+    settings,
+    world.clock,
+    metrics,
+    replication,
+    world.log,
+  )
+}
+
+function closeServices({
+  legacyProducers,
+  shareLeaders,
+  shares,
+  transactions,
+  groups,
+  health,
+}: BrokerServices): void {
+  for (const part of [legacyProducers, shareLeaders, shares, transactions, groups, health]) part.close()
+}
+
+/** Connects to other brokers. The connections share their receive buffers. */
+function peerConnector({ world, security }: NodeContext): BrokerServices['connectToBroker'] {
+  const slabs = new SlabPool()
+  return (host, port, options) => PeerConnection.open(world, slabs, host, port, options, security.interBroker)
+}
+
+function createShareServices(
+  { metrics, settings }: NodeContext,
+  services: () => BrokerServices,
+): Pick<BrokerServices, 'shares' | 'shareLeaders' | 'shareSessions'> {
+  return {
+    shares: new ShareCoordinators(services, () => ensureShareStateTopic(services())),
+    shareLeaders: new ShareLeaders(services, metrics, (name) => createDeadLetterTopic(services(), name)),
+    shareSessions: new ShareSessions(metrics, () => settings.number('group.share.max.share.sessions')),
+  }
+}
+
+function createIsrChangeLog({ config, world }: NodeContext): IsrChangeLog {
+  return new IsrChangeLog(config.nodeId, {
+    ...world,
+    log: burstLimitedLog(world.clock, world.log, 'ISR changes'),
+  })
+}
+
+function createFetchers(
+  { config, world, settings, metrics, security }: NodeContext,
+  suspectedLeaders: SuspectedLeaders,
+  brokerEpoch: () => bigint,
+): ReplicaFetchers {
+  return new ReplicaFetchers({
+    nodeId: config.nodeId,
+    world,
+    settings,
+    metrics,
+    brokerEpoch,
+    interBrokerListener: () => config.interBrokerListener,
+    security: security.interBroker,
+    suspectedLeaders,
+  })
+}
+
+function createControllerLease(quorum: ClusterQuorum, majority: MajorityContact): ControllerLease {
+  return new ControllerLease(
+    () => quorum.appliedOffset,
+    (nowMs, sessionMs) => majority.hasRecentMajority(nowMs, ownControllerLeaseMs(sessionMs)),
+  )
+}
+
+function createFetchSessions({ world, settings }: NodeContext): FetchSessions {
+  return new FetchSessions(world.random, () =>
+    Math.min(limits.fetchSessionsMax, settings.number('max.incremental.fetch.session.cache.slots')),
+  )
+}
+
+/** A controller needs a report from each broker when either of them is new. */
+function reportLoad(
+  { config, world, settings, storage, quorum }: NodeContext,
+  controller: Controller,
+  partitions: PartitionRegistry,
+  brokerEpoch: () => bigint,
+): LoadReporter {
+  const { nodeId } = config
+  const reporter = new LoadReporter({
+    nodeId,
+    clock: world.clock,
+    settings,
+    controller,
+    partitions,
+    logs: storage.manager,
+  })
+  const reportIfRegistered = (): void => {
+    if (brokerEpoch() >= 0n) reporter.reportSoon()
+  }
+  quorum.onLeaderKnown((leaderId) => {
+    if (leaderId >= 0) reportIfRegistered()
+  })
+  quorum.listen(async (_image, { brokersChanged }) => {
+    if (brokersChanged.some(({ id, after }) => id === nodeId && after?.fenced === false)) reportIfRegistered()
+  })
+  return reporter
+}
+
+function createAlterPartitionManager(
+  { config, world, quorum }: NodeContext,
+  controller: Controller,
+  isrChanges: IsrChangeLog,
+  brokerEpoch: () => bigint,
+): AlterPartitionManager {
+  quorum.listen(async (image, delta) => {
+    // Until the broker is registered it replays old changes.
+    if (brokerEpoch() >= 0n) isrChanges.onCommitted(image, delta)
+  })
+  const manager = new AlterPartitionManager({
+    onProposed: (proposal) => isrChanges.onProposed(proposal),
+    controller,
+    image: () => quorum.image,
+    brokerId: config.nodeId,
+    brokerEpoch,
+    clock: world.clock,
+    log: world.log,
+  })
+  quorum.onLeaderKnown((leaderId) => {
+    if (leaderId >= 0) manager.onControllerChanged()
+  })
+  return manager
+}
+
+function createController(
+  { security, config, world, metrics, settings, quorum }: NodeContext,
+  health: () => HealthParts,
+): Controller {
+  const node = { nodeId: config.nodeId, statics: config.statics }
+  const duties = new ControllerDuties(quorum, node, world, {
+    sessionTimeoutMs: () => settings.number('broker.session.timeout.ms'),
+    heartbeatIntervalMs: () => settings.number('broker.heartbeat.interval.ms'),
+    rebalances: () => settings.boolean('auto.leader.rebalance.enable'),
+    rebalanceIntervalMs: () => settings.number('leader.imbalance.check.interval.seconds') * 1_000,
+    interBrokerListener: config.interBrokerListener,
+    initialUsers: security.initialUsers,
+  })
+  const { voters, listener, listenerName } = config.quorum
+  // A quorum that started with one voter may have grown since.
+  if (listener !== null) {
+    const configured = voters.map(({ id, host, port }) => [id, [{ name: listenerName, host, port }]] as const)
+    new VoterRepairer(quorum, world, new Map(configured)).start()
+  }
+  quorum.onPeerLost((nodeId) => duties.onDisconnected(nodeId))
+  return new Controller(
+    {
+      quorum,
+      node,
+      random: world.random,
+      balancer: new Balancer(quorum, node, world, settings),
+      tokens: new DelegationTokenManager(quorum, node, world),
+      mutationQuotas: new MutationQuotas(world.clock, metrics, settings),
+      absentBrokers: config.quorum.roles.includes('broker')
+        ? new AbsentBrokers(quorum, world.clock)
+        : undefined,
+      canReach: async (host, port) =>
+        (await world.peers.probe({ host, port }, VOTER_PROBE_TIMEOUT_MS)) === 'listening',
+      hasLiveSession: (brokerId) => duties.hasLiveSession(brokerId),
+      renewSession: (brokerId, brokerEpoch) => duties.renewSession({ brokerId, brokerEpoch }),
+      onBrokerReport: (brokerId, brokerEpoch, report) =>
+        health().monitor.onReport(brokerId, brokerEpoch, report),
+      describeHealth: () => health().cluster.report(),
+    },
+    controllerCommands,
+    world.log,
+  )
+}

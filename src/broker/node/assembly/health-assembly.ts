@@ -1,0 +1,75 @@
+/** Constructs the parts that watch the health of this node and of the cluster. */
+
+import type { Corruption } from '../../../common/corruption.ts'
+import type { ControllerLease } from '../../controller/broker-side/controller-lease.ts'
+import { ClusterHealth } from '../../controller/cluster-health.ts'
+import type { Controller } from '../../controller/controller.ts'
+import type { LegacyProducers } from '../../forwarding/legacy-producers.ts'
+import { anyErrorResponse } from '../../handlers/any-error-response.ts'
+import { DirectoryAssignments } from '../../health/directory-assignments.ts'
+import { FencedProducers } from '../../health/fenced-producers.ts'
+import { HealthMonitor } from '../../health/health-monitor.ts'
+import { NodeHealth } from '../../health/node-health.ts'
+import { SelfCheck } from '../../health/self-check.ts'
+import { StaleMetadataGuard } from '../../health/stale-metadata-guard.ts'
+import type { PartitionRegistry } from '../../partitions/partition-registry.ts'
+import type { MajorityContact } from '../../quorum/voters/majority-contact.ts'
+import type { ReplicaFetchers } from '../../replication/replica-fetchers.ts'
+import type { NodeContext } from './node-context.ts'
+
+export interface HealthParts {
+  readonly node: NodeHealth
+  readonly cluster: ClusterHealth
+  readonly monitor: HealthMonitor
+}
+
+export interface WatchedParts {
+  readonly controller: Controller
+  readonly lease: ControllerLease
+  readonly majority: MajorityContact
+  readonly partitions: PartitionRegistry
+  readonly fetchers: ReplicaFetchers
+  readonly legacyProducers: LegacyProducers
+}
+
+export function assembleHealth(
+  { config, world, metrics, settings, storage, volumes, quorum, clusterClock }: NodeContext,
+  { controller, lease, majority, partitions, fetchers, legacyProducers }: WatchedParts,
+  corruptions: () => readonly Corruption[],
+): HealthParts {
+  const { nodeId } = config
+  const selfCheck = new SelfCheck({
+    logs: storage.manager,
+    volumes,
+    failingLeaders: (forMs) => fetchers.failingLeaders(forMs),
+    clockProblem: () => clusterClock.problem,
+    corruptions,
+    log: world.log,
+  })
+  const producers = new FencedProducers(legacyProducers, anyErrorResponse)
+  const node = new NodeHealth({
+    nodeId,
+    clock: world.clock,
+    metrics,
+    quorum,
+    selfCheck,
+    hurryRetention: () => storage.hurryRetention(),
+    guard: new StaleMetadataGuard({ nodeId, world, settings, partitions, lease, majority, producers }),
+    assignments: new DirectoryAssignments(nodeId, storage.manager, controller),
+  })
+  const cluster = new ClusterHealth(quorum, config, world, {
+    impairments: () => node.impairments,
+    leaderRebalancing: () => ({
+      isEnabled: settings.boolean('auto.leader.rebalance.enable'),
+      intervalMs: settings.number('leader.imbalance.check.interval.seconds') * 1_000,
+    }),
+  })
+  const monitor = new HealthMonitor({
+    quorum,
+    node: config,
+    world,
+    stallTimeoutMs: () => settings.number('disk.stall.timeout.ms'),
+    metadataStallMs: () => selfCheck.metadataStallMs,
+  })
+  return { node, cluster, monitor }
+}

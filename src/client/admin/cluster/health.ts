@@ -1,0 +1,81 @@
+/** Asks a Sluice broker for the health of its cluster. */
+
+import { corruptionRemedy, corruptionText } from '../../../common/corruption.ts'
+import { listTopics } from '../../../common/restart-impact.ts'
+import { type DescribeHealthResponse, describeHealth } from '../../../protocol/extensions/describe-health.ts'
+import { withTimeout } from '../../../runtime/scheduling/waiting.ts'
+import { brokerError, ClientError } from '../../client-error.ts'
+import type { Cluster } from '../../cluster.ts'
+
+/** Each broker's impairment has the full count. */
+const CORRUPTIONS_LISTED_MAX = 10
+
+/** Asks the first broker that responds. Rejects if there is no answer within `timeoutMs`. */
+export async function clusterHealth(cluster: Cluster, timeoutMs: number): Promise<DescribeHealthResponse> {
+  const response = await withTimeout(
+    cluster.world.clock,
+    timeoutMs,
+    cluster.request(null, describeHealth, {}),
+    () => new ClientError('REQUEST_TIMED_OUT', `no broker answered within ${timeoutMs} ms`, true),
+  )
+  if (response.errorCode !== 0) throw brokerError(response.errorCode, 'the cluster', response.errorMessage)
+  return response
+}
+
+/** Whether the node is safe to restart, and which writes that would stop. */
+export function restartVerdict(node: DescribeHealthResponse['nodes'][number]): string {
+  const { restartObstacle, interruptedTopics, interruptedTopicCount } = node
+  const verdict = restartObstacle === null ? 'yes' : `no: ${restartObstacle}`
+  if (interruptedTopicCount <= 0) return verdict
+  const writes = `writes to ${listTopics(interruptedTopics ?? [], interruptedTopicCount)}`
+  return restartObstacle === null ? `${verdict}, but ${writes} stop` : `${verdict}; ${writes} would stop`
+}
+
+export interface HealthFacts
+  extends Pick<
+    DescribeHealthResponse,
+    'quorumProblem' | 'offlineCount' | 'underMinIsrCount' | 'underReplicatedCount'
+  > {
+  readonly unwritableCount?: number
+  readonly corruptions?: DescribeHealthResponse['corruptions']
+  readonly nodes: readonly {
+    readonly nodeId: number
+    readonly hostId?: string | null
+    readonly isUp: boolean
+    readonly isRejoining?: boolean
+    readonly impairments?: readonly { readonly message: string }[]
+  }[]
+}
+
+/** The nodes of a host that is down as a whole are one problem. */
+function downProblems(nodes: HealthFacts['nodes']): string[] {
+  return [...Map.groupBy(nodes, ({ nodeId, hostId }) => hostId ?? nodeId)].flatMap(([host, members]) => {
+    const down = members.filter(({ isUp }) => !isUp).map(({ nodeId }) => nodeId)
+    return down.length > 1 && down.length === members.length
+      ? [`Host ${host} is down, with nodes ${down.join(', ')}.`]
+      : down.map((nodeId) => `Node ${nodeId} is down.`)
+  })
+}
+
+/** One sentence per problem. Empty if the cluster is healthy. */
+export function healthProblems(health: HealthFacts): string[] {
+  const partitions = (count: number, text: string): string[] =>
+    count === 0 ? [] : [`${count} ${count === 1 ? 'partition is' : 'partitions are'} ${text}.`]
+  return [
+    ...(health.quorumProblem === null ? [] : [health.quorumProblem]),
+    ...downProblems(health.nodes),
+    ...health.nodes
+      .filter(({ isRejoining }) => isRejoining)
+      .map(({ nodeId }) => `Node ${nodeId} has a new disk, and cannot vote yet.`),
+    ...health.nodes.flatMap(({ nodeId, impairments = [] }) =>
+      impairments.map(({ message }) => `Node ${nodeId} is impaired: ${message}.`),
+    ),
+    ...(health.corruptions ?? [])
+      .slice(0, CORRUPTIONS_LISTED_MAX)
+      .map((one) => `${corruptionText(one.brokerId, one)}. ${corruptionRemedy(one)}`),
+    ...partitions(health.offlineCount, 'offline'),
+    ...partitions(health.underMinIsrCount, 'below min ISR, so writes with acks=all fail'),
+    ...partitions(health.unwritableCount ?? 0, 'unwritable, because too few healthy replicas are in sync'),
+    ...partitions(health.underReplicatedCount, 'under-replicated'),
+  ]
+}

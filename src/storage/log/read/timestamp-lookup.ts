@@ -1,0 +1,168 @@
+/**
+ * Finds offsets by timestamp for ListOffsets (KIP-33, KIP-734).
+ *
+ * The time index gives a starting point, and a scan of the batches gives the exact record. An index entry is
+ * verified against its batch before it is used.
+ */
+import { batchSizeBytes, leaderEpoch, maxTimestamp } from '../../../protocol/records/batch.ts'
+import type { ScannedRecord } from '../../../protocol/records/record-scanner.ts'
+import { DiskError } from '../../../runtime/disk.ts'
+import { limits } from '../../../runtime/limits.ts'
+import { type ScanResult, scanInline, wholeBatch } from '../../segment/batch-records.ts'
+import { matchesBatch, rebuildIndexes, verifiedMaxTimestampMs } from '../../segment/index-repair.ts'
+import type { PayloadStreams } from '../../segment/payload-streams.ts'
+import type { Segment } from '../../segment/segment.ts'
+import type { TimestampOffset } from '../../segment/time-index.ts'
+import type { LogState } from '../log-state.ts'
+import type { PartitionLog } from '../partition-log.ts'
+import type { TimestampedOffset } from './read-outcome.ts'
+
+type SearchedLog = Pick<PartitionLog, 'logStartOffset' | 'payloads' | 'read'> & { readonly state: LogState }
+
+type LookupCallback = (found: TimestampedOffset | null, error: string | null) => void
+
+/** Reads from `fromOffset` until a record satisfies `isWanted`. */
+function search(
+  log: SearchedLog,
+  fromOffset: number,
+  minTimestampMs: number,
+  isWanted: (record: ScannedRecord) => boolean,
+  done: LookupCallback,
+): void {
+  const options = {
+    sizeBytesMax: limits.readChunkBytes,
+    upperBoundOffset: Number.POSITIVE_INFINITY,
+    atLeastOneBatch: true,
+    skipsEmptyBatches: false,
+  }
+  log.read(fromOffset, options, (outcome) => {
+    if (!outcome.ok) {
+      done(null, outcome.message)
+      return
+    }
+    firstIn(log, candidateBatches(outcome.buffers, minTimestampMs), isWanted, (found, error) => {
+      outcome.release()
+      if (found !== null || error !== null || outcome.sizeBytes === 0) done(found, error)
+      else search(log, outcome.nextOffset, minTimestampMs, isWanted, done)
+    })
+  })
+}
+
+function* candidateBatches(buffers: readonly Buffer[], minTimestampMs: number): Generator<Buffer> {
+  for (const buffer of buffers)
+    for (let at = 0; at < buffer.length; at += batchSizeBytes(buffer, at))
+      if (maxTimestamp(buffer, at) >= minTimestampMs) yield wholeBatch(buffer, at)
+}
+
+/** Finds the first wanted record. Calls back synchronously unless a batch has to be streamed. */
+function firstIn(
+  log: Pick<SearchedLog, 'payloads'>,
+  batches: Iterator<Buffer>,
+  isWanted: (record: ScannedRecord) => boolean,
+  done: LookupCallback,
+): void {
+  for (let next = batches.next(); next.done !== true; next = batches.next()) {
+    const batch = next.value
+    let found: TimestampedOffset | null = null
+    const onRecord = (record: ScannedRecord): boolean => {
+      if (!isWanted(record)) return true
+      found = { offset: record.offset, timestampMs: record.timestampMs, leaderEpoch: leaderEpoch(batch, 0) }
+      return false
+    }
+    const onScanned = (scan: ScanResult): void => {
+      if (!scan.ok) done(null, scan.reason)
+      else if (found !== null) done(found, null)
+      else firstIn(log, batches, isWanted, done)
+    }
+    const scan = scanInline(batch, { onRecord }, limits.inlinePayloadBytes)
+    if (scan?.ok === true && found === null) continue
+    if (scan !== null) onScanned(scan)
+    else log.payloads.scan(batch, { onRecord }).then(onScanned, (error: unknown) => done(null, String(error)))
+    return
+  }
+  done(null, null)
+}
+
+/** Like `findTimestamp`, among batches in memory. */
+export function findTimestampIn(
+  payloads: PayloadStreams,
+  batches: Buffer,
+  timestampMs: number,
+  startOffset: number,
+): Promise<TimestampedOffset | null> {
+  const isWanted = (record: ScannedRecord): boolean =>
+    record.timestampMs >= timestampMs && record.offset >= startOffset
+  return new Promise((resolve, reject) =>
+    firstIn({ payloads }, candidateBatches([batches], timestampMs), isWanted, (found, error) =>
+      error === null ? resolve(found) : reject(new Error(error)),
+    ),
+  )
+}
+
+/**
+ * A verified index entry before which all records are older than `timestampMs`. Null means scan the whole
+ * segment.
+ */
+function startEntry(state: LogState, segment: Segment, timestampMs: number): TimestampOffset | null {
+  const entry = segment.timeIndex.lastBefore(timestampMs)
+  if (entry === null) return null
+  if (matchesBatch(state, segment, entry)) {
+    // A corrupt offset may point to a later batch with the same timestamp. The lower of two entries is safe.
+    const previous = segment.timeIndex.lastBefore(entry.timestampMs)
+    return previous === null || previous.offset < entry.offset ? previous : entry
+  }
+  if (segment === state.segments.active) return null
+  rebuildIndexes(state, segment)
+  return segment.timeIndex.lastBefore(timestampMs)
+}
+
+/** Runs an index lookup and turns a disk error into its message. */
+function tryLookup<T>(find: () => T | null): { readonly start: T | null } | { readonly failure: string } {
+  try {
+    return { start: find() }
+  } catch (error) {
+    if (!(error instanceof DiskError)) throw error
+    return { failure: error.message }
+  }
+}
+
+/** Finds the first record, in offset order, with a timestamp at or after `timestampMs`. */
+export function findTimestamp(log: SearchedLog, timestampMs: number, done: LookupCallback): void {
+  const { state, logStartOffset } = log
+  const lookup = tryLookup(() => {
+    const segment = state.segments.all.find(
+      (candidate) =>
+        candidate.writtenBytes > 0 &&
+        (verifiedMaxTimestampMs(state, candidate) >= timestampMs ||
+          candidate.unindexedMaxTimestampMs >= timestampMs),
+    )
+    if (segment === undefined) return null
+    const entry = startEntry(state, segment, timestampMs)
+    return Math.max(logStartOffset, entry?.offset ?? segment.baseOffset)
+  })
+  const isWanted = (record: ScannedRecord): boolean =>
+    record.timestampMs >= timestampMs && record.offset >= logStartOffset
+  if ('failure' in lookup) done(null, lookup.failure)
+  else if (lookup.start === null) done(null, null)
+  else search(log, lookup.start, timestampMs, isWanted, done)
+}
+
+/** Finds the first record with the log's max timestamp. */
+export function findMaxTimestamp(log: SearchedLog, done: LookupCallback): void {
+  const lookup = tryLookup(() => {
+    let largest: TimestampOffset | null = null
+    for (const segment of log.state.segments.all) {
+      if (segment.writtenBytes === 0) continue
+      const timestampMs = verifiedMaxTimestampMs(log.state, segment)
+      if (timestampMs > (largest?.timestampMs ?? -1))
+        largest = { timestampMs, offset: segment.offsetOfMaxTimestamp }
+    }
+    return largest
+  })
+  if ('failure' in lookup) done(null, lookup.failure)
+  else if (lookup.start === null || lookup.start.offset < log.logStartOffset) done(null, null)
+  else {
+    // The indexed offset is not verified to be the first with this timestamp.
+    findTimestamp(log, lookup.start.timestampMs, done)
+  }
+}
