@@ -292,3 +292,15 @@ describe('connectors', () => {
     expect(await fetchOffsets()).toHaveLength(1)
   })
 })
+
+it('warns that an export lacks the metadata of a subject', async () => {
+  await registry.register('owned', { schema: '"int"', metadata: { properties: { owner: 'billing' } } })
+  expect((await sluice('export schemas')).errors).toContain('the metadata and the rules of subject owned')
+})
+
+it("reports the registry's refusal of a schema at its line", async () => {
+  const schemas = [
+    { subject: 'dangling', type: 'avro', schema: '"Gone"', references: [{ name: 'Gone', subject: 'gone' }] },
+  ]
+  expect(await apply({ schemas })).toMatchObject(refusal('team/c.yaml:2: '))
+})

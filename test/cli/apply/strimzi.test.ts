@@ -111,6 +111,7 @@ it('says that it keeps the other users', async () => {
 it.each([
   ['2: kind must be KafkaTopic or KafkaUser', resource('Secret')('password: hunter2')],
   ['1: apiVersion must be', topic('').replace('strimzi', 'other')],
+  ['2: "topics" is not a key', 'kind: List\ntopics: []'],
   ['2: the list has no items', 'kind: List\nitems: []'],
   ['3: metadata needs the key name', topic('', '')],
   ['3: "partitions" is not a key of metadata', topic('', 'name: a, partitions: 1')],
