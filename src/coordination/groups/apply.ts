@@ -75,7 +75,10 @@ function withShutdownRequest(
   }
 }
 
-/** Joins two decisions. `next` sees the state after `first`, which must not write offsets. If it refuses, both are void. */
+/**
+ * Combines two decisions into one. `next` receives the state after `first`. If `next` returns a problem, `first` is
+ * discarded too. `first` must not commit offsets, because the log offsets of its records are not known yet.
+ */
 export function andThen<Outcome extends GroupsDecision | Problem>(
   state: GroupsState,
   first: GroupsDecision,
@@ -248,7 +251,10 @@ function withStreamsRecord(state: GroupsState, record: StreamsGroupRecord): Grou
   return { ...state, streamsGroups, groups: state.groups.without(groupId) }
 }
 
-/** A deleted group that still has offsets is making way for a classic one, which has no record before its first rebalance. */
+/**
+ * Keeps the offsets of a deleted consumer or streams group in a simple group. Offsets remain when a classic group
+ * replaces the deleted one, and a classic group writes no record until its first rebalance completes.
+ */
 function keepingOffsets(state: GroupsState, groupId: string): GroupsState {
   return state.offsets.has(groupId) ? withSimpleGroup(state, groupId) : state
 }

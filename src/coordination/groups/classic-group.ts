@@ -9,7 +9,7 @@ import { coordinationLimits } from '../limits.ts'
 import { OrderedMap } from '../ordered-map.ts'
 import type { GroupMetadataValue } from './record.ts'
 
-/** A request that awaits its response. The host assigns the token. */
+/** A request that awaits its response. The coordinator runtime assigns the token. */
 export interface ParkedRequest {
   readonly token: number
   readonly apiVersion: number
@@ -174,6 +174,7 @@ export function selectProtocol(group: ClassicGroup): string {
     })
     if (vote !== undefined) votes.set(vote.name, (votes.get(vote.name) ?? 0) + 1)
   }
+
   const most = Math.max(...votes.values())
   const leader = group.leaderId === null ? undefined : group.members.get(group.leaderId)
   const chosen =
@@ -201,7 +202,10 @@ export function hasSameProtocols(
 
 const CONSUMER = 'consumer'
 
-/** The coordinator can parse subscriptions only in consumer groups. */
+/**
+ * Whether this classic group has the protocol type `consumer`. The coordinator can parse the subscriptions of no other
+ * type.
+ */
 export function isConsumerGroup(group: ClassicGroup): boolean {
   return group.protocolType === CONSUMER
 }

@@ -1,9 +1,9 @@
 /**
  * The commands of the group coordinator and the decisions that they produce.
  *
- * The host appends `records`, applies the records and then `changes`, and updates the timers. It sends
- * `replies` once everything appended so far has committed. A reply may complete any parked request. An
- * expired timer comes back as its command.
+ * The host is the coordinator runtime, in `broker/coordinators/runtime`. It appends `records`, applies the records and
+ * then `changes`, and updates the timers. It sends `replies` once everything appended so far has committed. A reply may
+ * complete any parked request. When a timer expires, the host passes the timer's command to `decide`.
  */
 
 import type {
@@ -74,7 +74,7 @@ export interface ConsumerGroupHeartbeatCommand extends ClientRequest {
   readonly clientHost: string
   /** For a member of version 0 that joins without an id. */
   readonly newMemberId: string
-  /** Whether the client may know a topic that its regex matches. */
+  /** Whether the client is authorized to describe a topic that its regex matches. */
   readonly mayDescribe: (topic: string) => boolean
 }
 
@@ -111,7 +111,7 @@ export interface ResetShareStateCommand {
   readonly type: 'reset-share-state'
   readonly token: number
   readonly groupId: string
-  /** The partitions exist. */
+  /** The caller has checked that these partitions exist. */
   readonly offsets: readonly StartOffset[]
 }
 
@@ -150,7 +150,10 @@ export type GroupEvent =
       readonly type: 'session-expired'
       readonly groupId: string
       readonly memberId: string
-      /** A member of a consumer or streams group is removed in the same way when it misses a step of a rebalance. */
+      /**
+       * Set if the rebalance timeout of a consumer or streams group's member expired, not its session. Both remove the
+       * member.
+       */
       readonly isRebalanceTimeout?: true
     }
   /** No client joined with an assigned member id. */
@@ -276,7 +279,10 @@ export interface GroupsConfig {
   readonly offsetsRetentionMs: number
 }
 
-/** The `group.TYPE.*` configs of every type with server-side assignment. A group's own configs override the two times. */
+/**
+ * The `group.TYPE.*` configs of every type with server-side assignment. A group's own configs override the session
+ * timeout and the heartbeat interval.
+ */
 export interface MembershipConfig {
   sessionTimeoutMs(groupId: string): number
   heartbeatIntervalMs(groupId: string): number
@@ -307,7 +313,7 @@ export interface TopicLookup {
 export interface PatternLookup {
   /** Null if the regex is valid. */
   problemOf(regex: string): string | null
-  /** The names of the topics that match as a whole. */
+  /** The topics whose entire name matches the regex. */
   matching(regex: string): readonly string[]
 }
 

@@ -31,7 +31,6 @@ export function replyOnly(...replies: GroupReply[]): GroupsDecision {
   return { records: [], changes: [], replies, timers: [] }
 }
 
-/** The decision for a stale timer. */
 export const noChange: GroupsDecision = { records: [], changes: [], replies: [], timers: [] }
 
 export function setTimer(draft: GroupDraft, key: string, delayMs: number, command: GroupEvent): void {

@@ -1,4 +1,7 @@
-/** Tells the four types of groups apart. They share one namespace. */
+/**
+ * Looks up a group's type, and builds the errors that the types have in common. All four types share one namespace of
+ * group ids.
+ */
 import { errorCode } from '../../protocol/errors.ts'
 import { boundedMessage, type Problem } from '../problem.ts'
 import type { GroupsState } from './state.ts'
@@ -12,7 +15,10 @@ export function groupTypeOf(state: GroupsState, groupId: string): GroupType | un
   return state.streamsGroups.has(groupId) ? 'streams' : undefined
 }
 
-/** The error for a request that needs a group of `type`, if there is none. `noun` is what Kafka calls an absent group. */
+/**
+ * The error for a group that does not exist or is not of `type`. `noun` starts the "not found" message, which Kafka
+ * words differently for each request.
+ */
 export function groupNotFound(state: GroupsState, groupId: string, type: GroupType, noun = 'Group'): Problem {
   const errorMessage =
     groupTypeOf(state, groupId) === undefined

@@ -1,4 +1,4 @@
-/** Derives timers and parked requests from the state, for when a coordinator loads or unloads. */
+/** Derives from the state the timers to set after a load, and the parked requests. */
 
 import { sessionTimer } from './consumer/draft.ts'
 import { type GroupsContext, type TimerChange, timerKey } from './decision.ts'
@@ -40,7 +40,10 @@ export function timersAfterLoad(state: GroupsState, context: GroupsContext): Tim
   return timers
 }
 
-/** The requests that the host must fail when it discards this state. */
+/**
+ * The tokens of all parked JoinGroup and SyncGroup requests. Only tests use this: the runtime tracks its pending
+ * requests itself.
+ */
 export function parkedTokens(state: GroupsState): number[] {
   const tokens: number[] = []
   for (const group of state.groups.values()) {

@@ -1,7 +1,10 @@
 /** The hash by which a group notices that its topics have changed. */
 import { crc32c } from '../../protocol/records/crc32c.ts'
 
-/** Does not depend on the order. It differs from Kafka's hash, which costs a migrated group one epoch. */
+/**
+ * The hash does not depend on the order of `texts`. It differs from Kafka's, so a group migrated from Kafka bumps its
+ * epoch once.
+ */
 export function hashOf(texts: Iterable<string>): bigint {
   let sum = 0
   let count = 0

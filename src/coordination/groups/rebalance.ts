@@ -38,6 +38,7 @@ export function prepareRebalance(draft: GroupDraft): void {
       if (member.assignment.length > 0)
         draft.group = withMember(draft.group, { ...member, assignment: noBytes })
   }
+
   cancelTimer(draft, timerKey.sync(draft.group.id))
   const isInitialRebalance = draft.group.phase === 'Empty'
   draft.group = { ...draft.group, phase: 'PreparingRebalance', isInitialRebalance, newMemberAdded: false }
@@ -101,6 +102,7 @@ export function completeJoin(draft: GroupDraft): void {
     suspendSession(draft, member.id)
     draft.group = withoutMember(draft.group, member)
   }
+
   if (draft.group.members.size === 0) {
     becomeEmpty(draft)
     return
@@ -144,6 +146,7 @@ function beginGeneration(draft: GroupDraft, leaderId: string): void {
     generation: led.generation + 1,
     protocolName: selectProtocol(led),
   }
+
   for (const member of draft.group.members.values()) {
     const { joining } = member
     if (joining !== null) {
@@ -155,6 +158,7 @@ function beginGeneration(draft: GroupDraft, leaderId: string): void {
     draft.group = withMember(draft.group, settled)
     renewSession(draft, settled)
   }
+
   const { id: groupId, generation } = draft.group
   const command = { type: 'sync-phase-ended', groupId, generation } as const
   setTimer(draft, timerKey.sync(groupId), rebalanceTimeoutMs(draft.group), command)

@@ -73,8 +73,9 @@ export function cancelTimers(draft: TimerDraft, memberId: string): void {
 }
 
 /**
- * Each step of a rebalance waits for a heartbeat, and changes come in bursts. So members heartbeat faster until they
- * have reconciled, and for one normal interval after the latest assignment. A large group speeds up less.
+ * Shortens a member's heartbeat interval until it has reconciled, because each step of a rebalance waits for a
+ * heartbeat. The interval also stays short for `configuredMs` after the latest assignment, because changes come in
+ * bursts. A large group gets a longer interval, which bounds its heartbeat rate.
  */
 export function heartbeatIntervalMs(
   {

@@ -55,7 +55,7 @@ function decideEvent(draft: TransactionDraft, type: Exclude<TransactionEvent['ty
     case 'markers-written':
       if (!isPrepared(transaction)) return
       complete(draft, transaction)
-      // The next transaction's first record shares the batch, and thus the sync, of the complete record.
+      // A parked request's record goes into the same batch as the complete record, so one sync covers both.
       for (const request of unpark(draft)) decideRequest(draft, request)
       return
     case 'parked-requests-expired':

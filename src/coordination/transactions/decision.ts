@@ -1,8 +1,9 @@
 /**
  * The commands of the transaction coordinator and the decisions that they produce.
  *
- * The host appends `records`, applies `changes` and updates the timers. Once everything appended so far has committed,
- * it sends `replies` and writes the markers in `effects`.
+ * The host is the coordinator runtime, in `broker/coordinators/runtime`. It appends `records`, applies `changes` and
+ * updates the timers. Once everything appended so far has committed, it sends `replies` and starts to write the markers
+ * in `effects`.
  */
 import type { TransactionRecord } from '../../protocol/stored/transaction-log.ts'
 import { noPartitions, type PartitionSet } from './partition-set.ts'

@@ -55,7 +55,10 @@ export function fromValue(value: TransactionLogValue): TransactionMetadata | nul
   }
 }
 
-/** The record has no field for the last epoch, but a transaction that ended with an epoch bump implies it. */
+/**
+ * The record has no field for `lastProducerEpoch`. If the transaction ended with an epoch bump, use the epoch before
+ * the bump.
+ */
 function lastEpochOf(value: TransactionLogValue, status: TransactionStatus): number {
   const hasEnded = status !== 'Empty' && status !== 'Ongoing'
   if (!hasEnded || value.clientTransactionVersion < EPOCH_BUMP_VERSION) return NO_PRODUCER_EPOCH

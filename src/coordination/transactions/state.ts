@@ -1,7 +1,8 @@
 /**
  * The immutable state of a transaction coordinator: the transactional ids of one `__transaction_state` partition.
  *
- * Parked requests and `lastProducerEpoch` exist only in memory. Everything else is rebuilt from the log.
+ * Parked requests exist only in memory. `lastProducerEpoch` is not stored either, but a load infers it where it can
+ * (`record.ts`). Everything else is rebuilt from the log.
  */
 import { OrderedMap } from '../ordered-map.ts'
 import type { PartitionSet } from './partition-set.ts'
@@ -19,7 +20,7 @@ export const transactionStatuses = [
   'PrepareEpochFence',
 ] as const
 
-/** Kafka keeps the other two states in memory only, during a transition. */
+/** Kafka never writes Dead or PrepareEpochFence to the log. It uses them only in memory, during a transition. */
 export type TransactionStatus = Exclude<(typeof transactionStatuses)[number], 'Dead' | 'PrepareEpochFence'>
 
 export const NO_PRODUCER_ID = -1n
@@ -36,7 +37,10 @@ export interface TransactionMetadata {
   readonly producerEpoch: number
   /** The producer id before the latest transition. It differs from `producerId` only right after a rotation. */
   readonly previousProducerId: bigint
-  /** Replaces `producerId` when the prepared transaction completes, because its epochs are exhausted. */
+  /**
+   * -1 unless the epochs of `producerId` are exhausted. This id then replaces it when the prepared transaction
+   * completes (a rotation).
+   */
   readonly nextProducerId: bigint
   /** The epoch that the current producer may still hold if it missed a bump, or -1 (KIP-360). */
   readonly lastProducerEpoch: number

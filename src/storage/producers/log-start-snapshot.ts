@@ -87,8 +87,9 @@ function deriveEntriesAt(state: LogState, offset: number, later: readonly number
 function entryBefore(entry: ProducerEntry, offset: number): ProducerEntry[] {
   const batches = entry.batches.filter(({ lastOffset }) => lastOffset < offset)
   const isOpen = entry.transactionStartOffset >= 0 && entry.transactionStartOffset < offset
-  // A producer without batches is known only from a marker, which may precede `offset`. If it does not and is
-  // truncated, its epoch is still valid, because the coordinator commits an epoch before it writes markers.
+  // Keep a producer without batches. The log knows it only from a marker, which may precede `offset`. Even if the
+  // marker comes later and is truncated, the producer's epoch stays valid, because the coordinator commits an epoch
+  // before it writes markers.
   if (entry.batches.length > 0 && batches.length === 0 && !isOpen) return []
   return [{ ...entry, batches, transactionStartOffset: isOpen ? entry.transactionStartOffset : -1 }]
 }

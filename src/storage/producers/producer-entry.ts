@@ -21,7 +21,7 @@ export interface RecentBatch {
 export interface ProducerEntry {
   readonly producerId: bigint
   readonly producerEpoch: number
-  /** The epoch of the last marker, or -1. */
+  /** The coordinator epoch in the producer's last marker, or -1. */
   readonly coordinatorEpoch: number
   /** When the producer last wrote, by the broker's clock. Record timestamps may be arbitrarily old. */
   readonly lastTimestampMs: number
@@ -103,9 +103,9 @@ export function withBatch(
 }
 
 /**
- * The entry after the producer's first batch was rolled back, which still expects sequence 0. Without it, a
- * later batch in flight would be accepted as the first, and the retry of the real first batch would stay out
- * of order. Returns null if the producer did not start at 0.
+ * The entry to keep when the producer's first batch is rolled back. It expects sequence 0. With no entry, the log would
+ * accept a later batch in flight as the first, and then reject every retry of the real first batch as out of order.
+ * Returns null if the producer did not start at sequence 0.
  */
 export function entryBeforeFirstBatch(entry: ProducerEntry): ProducerEntry | null {
   const [first] = entry.batches

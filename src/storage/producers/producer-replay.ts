@@ -118,7 +118,8 @@ function applyBatch(
 ): CompletedTransaction | null {
   if (!info.hasProducer) return null
   if (!info.isControl) {
-    // At startup no peer has confirmed the clock yet. If it is behind, it must not make the producer look idle.
+    // At startup no peer has confirmed this broker's clock yet. Use the batch's timestamp if it is later, so that a
+    // slow clock does not make the producer expire early.
     producers.applyBatch(info, info.baseOffset, Math.max(nowMs, info.maxTimestampMs))
     return null
   }
@@ -146,6 +147,7 @@ export function replayProducers(
     const isLost = transactionIndex.entries.isMissing && Number.isFinite(syncedOffset)
     const abortsFrom = isLost ? fromOffset : Math.max(fromOffset, syncedOffset)
     if (Number.isFinite(syncedOffset)) transactionIndex.recoverTo(abortsFrom)
+
     if (segment.writtenBytes === 0) continue
     const startPosition =
       fromOffset > segment.baseOffset ? verifiedFloor(state, segment, fromOffset).position : 0
@@ -159,6 +161,7 @@ export function replayProducers(
     const range = segment.findings.ranges.find((one) => one.mayHaveProducers && one.toOffset > fromOffset)
     if (range !== undefined) skipped ??= corruptionIn(range, segment)
   }
+
   state.producers.onHighWatermark(state.highWatermark)
   return skipped
 }

@@ -31,6 +31,7 @@ export function encodeProducerSnapshot(
     if (entry.batches.length === 0) rows.push([entry, NO_BATCH])
     for (const batch of entry.batches.slice(-batchesMax)) rows.push([entry, batch])
   }
+
   const bytes = Buffer.alloc(HEADER_BYTES + rows.length * ENTRY_BYTES)
   bytes.writeInt16BE(VERSION, 0)
   bytes.writeInt32BE(rows.length, COUNT_START)
@@ -86,6 +87,7 @@ export function decodeProducerSnapshot(bytes: Buffer): ProducerEntry[] | null {
   const count = bytes.readInt32BE(COUNT_START)
   if (count < 0 || bytes.length !== HEADER_BYTES + count * ENTRY_BYTES) return null
   if (bytes.readUInt32BE(CRC_START) !== crc32c(bytes, COUNT_START, bytes.length)) return null
+
   const byProducer = new Map<bigint, ProducerEntry>()
   for (let index = 0; index < count; index++) {
     const entry = readEntry(bytes, HEADER_BYTES + index * ENTRY_BYTES)

@@ -102,6 +102,7 @@ export class ProducerState {
       return this.#checkTransaction(batch, entry)
     const original = duplicateOf(entry, batch)
     if (original !== null) return { kind: 'duplicate', original }
+
     if (batch.producerEpoch < entry.producerEpoch) {
       return reject(
         errorCode.INVALID_PRODUCER_EPOCH,
@@ -116,6 +117,7 @@ export class ProducerState {
             `Invalid sequence number for new epoch of producer ${batch.producerId}: ${batch.producerEpoch} (request epoch), ${batch.baseSequence} (seq. number), ${entry.producerEpoch} (current producer epoch)`,
           )
     }
+
     const lastSequence = lastSequenceOf(entry)
     const expected = lastSequence === 0x7fffffff ? 0 : lastSequence + 1
     if (batch.baseSequence === expected) return this.#checkTransaction(batch, entry)
@@ -137,7 +139,8 @@ export class ProducerState {
   checkMarker(marker: TransactionMarker, transactionVersion: number): ProducerCheck {
     const entry = this.#entries.get(marker.producerId)
     if (entry === undefined) return APPEND
-    // With the epoch bump, a marker at the current epoch is a retry. It must not end the next transaction.
+    // From transaction version 2, a marker has a higher epoch than the transaction that it ends. A marker at the open
+    // transaction's epoch is thus a retry for the previous transaction, and must not end this one.
     const fenced =
       transactionVersion >= 2 && entry.transactionStartOffset >= 0
         ? marker.producerEpoch <= entry.producerEpoch
@@ -148,6 +151,7 @@ export class ProducerState {
         `Epoch of producer ${marker.producerId} in the marker is ${marker.producerEpoch}, the last seen epoch ${entry.producerEpoch}`,
       )
     }
+
     if (marker.coordinatorEpoch < entry.coordinatorEpoch) {
       return reject(
         errorCode.TRANSACTION_COORDINATOR_FENCED,
@@ -170,6 +174,7 @@ export class ProducerState {
   applyMarker(marker: TransactionMarker, offset: number): ProducerChange {
     const before = this.#entries.get(marker.producerId)
     this.#entries.set(marker.producerId, withMarker(before, marker))
+
     const firstOffset = before?.transactionStartOffset ?? -1
     let completed: CompletedTransaction | null = null
     if (firstOffset >= 0) {
@@ -211,6 +216,7 @@ export class ProducerState {
     const before = change.before ?? (after === undefined ? null : entryBeforeFirstBatch(after))
     if (before === null) this.#entries.delete(change.producerId)
     else this.#entries.set(change.producerId, before)
+
     if (change.completed === null) return
     this.#unreplicated.delete(change.completed)
     this.#open.set(change.completed.firstOffset, change.producerId)

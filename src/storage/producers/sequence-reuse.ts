@@ -1,9 +1,9 @@
 /**
- * Tells a retry from a batch that only reuses its sequence numbers.
+ * Distinguishes a retry from a new batch that reuses the same sequence numbers.
  *
- * kafkajs takes its sequence numbers back after any error, even if the batch was stored, and may then leave the retry out.
- * Its next batch has the same first sequence and other records. A true retry has new timestamps, so only a comparison of
- * keys, values and headers tells the two apart.
+ * kafkajs rolls its sequence numbers back after any error, even if the broker stored the batch. If it then skips the
+ * retry, its next batch has the same base sequence but different records. A real retry has new timestamps, so the
+ * broker must compare keys, values and headers.
  */
 import { baseOffset, baseTimestamp, recordCount } from '../../protocol/records/batch.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
@@ -22,7 +22,10 @@ import {
 
 export type SequenceVerdict =
   | { readonly kind: 'new' }
-  /** Unless `isIdentical`, the application may instead have sent the same records twice. */
+  /**
+   * `isIdentical` means that the timestamps match too. If they differ, the application may have sent the same records
+   * twice on purpose.
+   */
   | { readonly kind: 'retry'; readonly original: RecentBatch; readonly isIdentical: boolean }
   /** A delayed request, which may belong to an earlier transaction than the open one. */
   | { readonly kind: 'delayed' }
@@ -30,8 +33,8 @@ export type SequenceVerdict =
 type Log = Pick<PartitionLog, 'read' | 'payloads' | 'abortedRanges'>
 
 /**
- * The newest recent batch in which `batch` starts, or which it follows. It may follow an older batch if a delayed request
- * has set the last sequence back.
+ * The newest recent batch that contains the base sequence of `batch`, or that ends right before it. This need not be
+ * the producer's last batch, because a delayed request may have set the last sequence back.
  */
 function predecessor({ batches }: ProducerEntry, batch: ProducerBatch): RecentBatch | undefined {
   return batches.findLast(({ lastSequence, offsetDelta }) => {
@@ -47,7 +50,10 @@ export function reusesSequence(entry: ProducerEntry, batch: ProducerBatch): bool
   return isNext ? duplicateOf(entry, batch) !== null : predecessor(entry, batch) !== undefined
 }
 
-/** For a valid batch that `reusesSequence`. The entry's batches must have been written. */
+/**
+ * Classifies a valid batch for which `reusesSequence` is true. The caller must wait until the log has written the
+ * entry's batches.
+ */
 export async function judgeSequence(
   log: Log,
   entry: ProducerEntry,
@@ -59,7 +65,8 @@ export async function judgeSequence(
   for (const original of entry.batches.toReversed()) {
     if (!hasSameSequences(original, batch)) continue
     const stored = await readBatch(log, original)
-    // Without the stored records, a repeated record is the lesser harm.
+    // If the stored batch cannot be read, only an equal timestamp counts as a retry. A duplicate does less harm than a
+    // lost record.
     const ageMs =
       stored === null ? batch.maxTimestampMs - original.timestampMs : timestampMs - baseTimestamp(stored, 0)
     const isSame = stored === null ? ageMs === 0 : await haveSameRecords(log, stored, bytes)

@@ -85,7 +85,7 @@ export class TransactionVerifications {
     if (!isNext) this.end(producerId)
   }
 
-  /** Call on followers too, because a write may wait for their election. */
+  /** Followers must call this too, because a write may be waiting for this replica to become the leader. */
   onAbort(producerId: bigint, monotonicMs: number): void {
     this.#abortedMs ??= new Map()
     this.#abortedMs.delete(producerId)
@@ -96,7 +96,10 @@ export class TransactionVerifications {
     this.#abortedMs.set(producerId, monotonicMs)
   }
 
-  /** Without the epoch bump, the coordinator would confirm a write that has waited since then as a part of the next transaction. */
+  /**
+   * Whether the producer aborted a transaction after `monotonicMs`. The log rejects a write that has been waiting since
+   * before the abort. Without the epoch bump, the coordinator would verify that write as part of the next transaction.
+   */
   hasAbortedSince(producerId: bigint, monotonicMs: number): boolean {
     return (this.#abortedMs?.get(producerId) ?? Number.NEGATIVE_INFINITY) > monotonicMs
   }

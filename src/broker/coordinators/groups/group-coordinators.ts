@@ -81,7 +81,7 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
     let reason: string
     if (!quorum.image.features.has(FEATURES[type]))
       reason = `${FEATURES[type]} is 0. Once all nodes run this version, enable it with \`sluice cluster upgrade\``
-    // As in Kafka, only their feature controls share groups.
+    // As in Kafka, share groups depend only on their feature level, not on this config.
     else if (type !== 'share' && !settings.list(PROTOCOLS).includes(type))
       reason = `${PROTOCOLS} does not list it`
     else return null
@@ -111,6 +111,7 @@ export class GroupCoordinators extends CoordinatorRegistry<GroupTypes> {
     )
     const change = replyBody(reply, 'share-state')
     if (isProblem(change)) return change
+
     const { results, event } = await sendShareStateChange(this.#services().shares.persister, change)
     const isRecorded = coordinator.unavailableCode === 0 && coordinator.execute(event)
     const isCommitted =

@@ -1,4 +1,7 @@
-/** Creates the internal topics of streams groups in the background, once for all members that report them missing. */
+/**
+ * Creates the internal topics of streams groups in the background. Members that report the same missing topic share one
+ * attempt.
+ */
 import type { InternalTopic } from '../../../coordination/groups/streams/streams-group.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import { limits } from '../../../runtime/limits.ts'
@@ -8,7 +11,7 @@ export type CreateTopics = (topics: readonly InternalTopic[]) => Promise<Readonl
 
 export class InternalTopicCreations {
   readonly #clock: () => Pick<Clock, 'schedule'>
-  /** The topics that are not requested again for now, with the reason of their latest failure. */
+  /** The latest attempt to create each topic. The topic is not requested again until `isRetryDue`. */
   readonly #recent = new Map<string, { isRetryDue: boolean; failure: string | null }>()
 
   constructor(clock: () => Pick<Clock, 'schedule'>) {
@@ -31,10 +34,12 @@ export class InternalTopicCreations {
       this.#recent.set(name, attempt)
       return { name, attempt }
     })
+
     const failures = await create(topics).catch(
       (error: unknown) => new Map(topics.map(({ name }) => [name, String(error)])),
     )
     for (const { name, attempt } of attempts) attempt.failure = failures.get(name) ?? null
+
     this.#clock().schedule(limits.internalTopicRetryMs, () => {
       for (const { attempt } of attempts) attempt.isRetryDue = true
     })

@@ -22,7 +22,10 @@ export class TopicPatterns {
     return typeof pattern === 'string' ? pattern : null
   }
 
-  /** A regex that Kafka stored but that exceeds our limit matches nothing. */
+  /**
+   * Returns the matching topic names. A regex that exceeds Sluice's limit matches nothing, even if Kafka once accepted
+   * and stored it.
+   */
   matching(regex: string, { topicIds: names }: MetadataImage): readonly string[] {
     const pattern = this.#compile(regex)
     if (typeof pattern === 'string') return []

@@ -39,11 +39,13 @@ export class BatchReplay<State> {
     if (!payload.ok) return payload.error.message
     const records = decodeRecords(payload.value, recordCount(batches, position))
     if (!records.ok) return records.error.message
+
     if (isControl(batches, position)) {
       const committed = records.value[0]?.key?.readInt16BE(2) === COMMIT_MARKER
       this.state = this.#replayer.replayTransactionEnd(this.state, producerId(batches, position), committed)
       return null
     }
+
     const writer = isTransactional(batches, position) ? producerId(batches, position) : NO_PRODUCER_ID
     const base = baseOffset(batches, position)
     for (const { key, value, offsetDelta } of records.value) {

@@ -58,7 +58,7 @@ export class CoordinatorRegistry<T extends CoordinatorTypes> {
   }
 
   *all(): Generator<Coordinator<T>> {
-    // A partition may have become leader since the last metadata update; see `of`.
+    // This broker may have become a partition's leader since the last metadata update; see `at`.
     this.follow(this.#services().quorum.image)
     for (const { coordinator } of this.#entries.values()) yield coordinator
   }
@@ -74,7 +74,8 @@ export class CoordinatorRegistry<T extends CoordinatorTypes> {
   at(index: number): Coordinator<T> | number {
     const entry = this.#entries.get(index)
     if (entry !== undefined) return entry.coordinator
-    // A partition can become leader after the metadata update, if it had to wait for a truncation or for disk space.
+    // This broker can become the leader after the metadata update, if it had to wait for a truncation or for disk
+    // space.
     const partition = this.#leaderPartition(index)
     return partition === null ? errorCode.NOT_COORDINATOR : this.#start(index, partition)
   }
@@ -94,12 +95,14 @@ export class CoordinatorRegistry<T extends CoordinatorTypes> {
       if (partition !== null) led.set(index, partition)
       else if (leader === this.#services().config.nodeId) this.#followAgainSoon()
     }
+
     for (const [index, { partition, leaderEpoch, coordinator }] of this.#entries) {
       // A new leader epoch requires a reload, because another leader may have written in between.
       if (led.get(index) === partition && partition.leaderEpoch === leaderEpoch) continue
       coordinator.resign()
       this.#entries.delete(index)
     }
+
     for (const [index, partition] of led) if (!this.#entries.has(index)) this.#start(index, partition)
   }
 
@@ -127,7 +130,10 @@ export class CoordinatorRegistry<T extends CoordinatorTypes> {
     this.#entries.clear()
   }
 
-  /** An elected partition may begin to lead later. Its timers must run even if no request starts its coordinator. */
+  /**
+   * The metadata names this broker as a partition's leader, but the replica does not lead yet. Check again later,
+   * because the coordinator's timers must run even if no request starts it.
+   */
   #followAgainSoon(): void {
     if (this.#isClosed) return
     const { world, quorum } = this.#services()
@@ -146,7 +152,8 @@ export class CoordinatorRegistry<T extends CoordinatorTypes> {
   #start(index: number, partition: Partition): Coordinator<T> {
     const { partitions, world, settings, quorum, controllerLease } = this.#services()
     const { machine, commitTimeoutMs } = this.#definition
-    // Contact with either the followers or the controller would reveal a new leader. Without both, one may exist.
+    // Either the followers or the controller would reveal a new leader. If this broker has lost contact with both, a
+    // new leader may exist.
     const mayBeDeposed = (): boolean => {
       if (partitions.isConfirmedLeader(partition)) return false
       const sessionMs = settings.number('broker.session.timeout.ms')

@@ -1,10 +1,14 @@
 /**
  * Hosts a state machine on one partition of an internal topic: decides, appends, applies, and replies after the commit.
  *
- * The in-memory state runs ahead of the high watermark. After a failed append or a loss of leadership it may contain
- * changes that the log does not, so the coordinator discards it, fails pending requests with NOT_COORDINATOR, and
- * serves nothing until it has reloaded the log. A write that is in the log but lacks replicas is different: its
- * requests fail with COORDINATOR_NOT_AVAILABLE within the commit timeout, and the state is kept.
+ * The in-memory state runs ahead of the high watermark. A write can fail in three ways:
+ *
+ * 1. The partition rejects the append. The coordinator discards that decision and keeps its state.
+ * 2. The write fails after the append, or the broker loses leadership. The state may now contain changes that the log
+ *    does not. The coordinator discards the state, fails pending requests with NOT_COORDINATOR, and serves nothing
+ *    until it has reloaded the log.
+ * 3. The write is in the log but lacks replicas. Its requests fail with COORDINATOR_NOT_AVAILABLE within the commit
+ *    timeout, and the coordinator keeps its state.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Timer } from '../../../runtime/clock.ts'
@@ -55,7 +59,7 @@ export class Coordinator<T extends CoordinatorTypes> {
   #nextToken = 1
   /** Incremented by every load and unload, so that callbacks from before it are ignored. */
   #loadId = 0
-  /** End offset of the latest append. Every reply waits until the high watermark reaches it. */
+  /** End offset of the latest append. A reply waits until the high watermark reaches it, unless `repliesImmediately`. */
   #lastEndOffset = 0
   #loadTimeMs: number | null = null
   #retryingEventCount = 0
@@ -83,7 +87,7 @@ export class Coordinator<T extends CoordinatorTypes> {
     return this.#loadTimeMs
   }
 
-  /** Results of effects whose records could not be appended yet. */
+  /** The number of events from effects that wait for a retry, because their records could not be appended. */
   get retryingEventCount(): number {
     return this.#retryingEventCount
   }
@@ -148,6 +152,7 @@ export class Coordinator<T extends CoordinatorTypes> {
       done(errorCode.NOT_LEADER_OR_FOLLOWER)
       return
     }
+
     const outcome = appendMarker(this.#partition, marker, this.#options.world.clock.wallMs())
     if (!outcome.ok) {
       done(outcome.errorCode)
@@ -157,6 +162,7 @@ export class Coordinator<T extends CoordinatorTypes> {
     this.#advance(
       this.#machine.replayTransactionEnd(this.#state, marker.producerId, marker.transactionResult),
     )
+
     const loadId = this.#loadId
     const settle = (code: number): void => {
       const isLost = code !== 0 && code !== errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
@@ -199,9 +205,10 @@ export class Coordinator<T extends CoordinatorTypes> {
     const before = this.#state
     const decision = this.#machine.decide(before, command)
     const { records, replies } = decision
+
     let baseOffset = this.#lastEndOffset
     if (records.length > 0) {
-      // An event has no client to refuse, and would be retried forever.
+      // Only requests have a size limit. An event has no client to return an error to, and would be retried forever.
       const sizeBytesMax = token === null ? Number.POSITIVE_INFINITY : limits.coordinatorRequestBytesMax
       const appended = this.#append(records, sizeBytesMax, transaction)
       if ('errorCode' in appended) {
@@ -211,10 +218,12 @@ export class Coordinator<T extends CoordinatorTypes> {
       }
       baseOffset = appended.baseOffset
     }
+
     this.#advance(this.#machine.apply(this.#state, decision, BigInt(baseOffset)))
     this.#machine.observe?.(before, this.#state, command)
     this.#updateTimers(decision.timers)
-    // A reply can start the next request, which changes these fields.
+
+    // Read these fields before replying. A reply can synchronously start the next request, which changes them.
     const loadId = this.#loadId
     const endOffset = this.#lastEndOffset
     if (records.length === 0 && this.#machine.repliesImmediately?.(decision)) {
@@ -384,6 +393,7 @@ export class Coordinator<T extends CoordinatorTypes> {
         else this.#phase = 'resigned'
         return
       }
+
       for (const record of loaded.skippedTypes)
         world.log.warn(`Skipped ${name} coordinator records of an unsupported type`, { partition, record })
       this.#state = loaded.state

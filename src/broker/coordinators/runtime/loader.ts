@@ -42,6 +42,7 @@ class Loader<State> {
       this.#done({ ok: false, reason, isRetriable: !isOffline })
       return
     }
+
     if (this.#offset >= this.#log.writtenOffset) {
       // Records that this broker appended as a follower may not be written yet. The callback also runs if the log is
       // closed, so continue on a later turn: by then the partition knows whether another log has replaced this one.
@@ -50,6 +51,7 @@ class Loader<State> {
       else this.#done({ ok: true, state: this.#replay.state, skippedTypes: this.#replay.skippedTypes })
       return
     }
+
     const options = {
       sizeBytesMax: limits.readChunkBytes,
       upperBoundOffset: this.#log.writtenOffset,

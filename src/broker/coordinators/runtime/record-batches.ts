@@ -9,7 +9,7 @@ import { BATCH_HEADER_BYTES } from '../../../protocol/records/batch.ts'
 import { type BatchOptions, buildBatch, type NewRecord } from '../../../protocol/records/builder.ts'
 import type { EncodedRecord } from './state-machine.ts'
 
-/** The largest overhead of a record: six varints, an attribute byte and a timestamp delta of zero. */
+/** An upper bound on a record's overhead: five varints, an attribute byte and a timestamp delta of zero. */
 const RECORD_OVERHEAD_BYTES_MAX = 28
 
 /**

@@ -66,7 +66,10 @@ export interface EffectHost<Event> {
   readonly coordinatorEpoch: number
   /** False once the coordinator has resigned or reloaded. The effect should then stop. */
   isActive(): boolean
-  /** Reports the effect's result. The event is retried until its records are appended, and dropped if not active. */
+  /**
+   * Reports the effect's result. The coordinator retries the event until its records are appended, and drops it once
+   * `isActive` is false.
+   */
   submit(event: Event): void
 }
 

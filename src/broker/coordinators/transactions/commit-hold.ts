@@ -1,10 +1,16 @@
-/** Briefly keeps this broker's coordinators from committing transactions, so that a backup can cut all logs between commits. */
+/**
+ * Briefly delays transaction commits on this broker's coordinators, so that a backup can choose end offsets that split
+ * no commit.
+ */
 import type { PartitionSet } from '../../../coordination/transactions/partition-set.ts'
 import type { Coordinator } from '../runtime/coordinator.ts'
 import type { TransactionTypes } from './transaction-state-machine.ts'
 
 export class CommitHold {
-  /** How often markers of a commit were sent. A hold is broken if this changes after the broker was quiet. */
+  /**
+   * Counts the deliveries of commit markers that have started. If it changes after `isQuiet` returned true, a commit
+   * got past the hold.
+   */
   commitCount = 0
   readonly #coordinators: () => Iterable<Coordinator<TransactionTypes>>
   readonly #unmarked: (transactionalId: string) => PartitionSet | null
@@ -18,12 +24,15 @@ export class CommitHold {
     this.#unmarked = unmarked
   }
 
-  /** Null unless commits are held. */
+  /** Resolves when the hold ends. Null unless commits are held. */
   get released(): Promise<void> | null {
     return this.#held?.promise ?? null
   }
 
-  /** Whether every decided commit has all its markers, other than those of offline partitions. */
+  /**
+   * Whether every coordinator is serving, and every prepared commit has its marker in all partitions that are not
+   * offline.
+   */
   isQuiet(isOffline: (topic: string, partition: number) => boolean): boolean {
     for (const { phase, state } of this.#coordinators()) {
       if (phase !== 'serving') return false

@@ -25,7 +25,10 @@ export type MarkerSenderServices = ChannelServices & MarkerWriterServices
 interface Delivery {
   readonly markers: WriteMarkers
   readonly host: EffectHost<TransactionEvent>
-  /** The partitions of each request and back-off in progress. */
+  /**
+   * One entry for each step: a request in flight, or a retry in its back-off. The delivery is complete when none is
+   * left.
+   */
   readonly pending: Set<PartitionSet>
   hasWarned: boolean
 }
@@ -139,6 +142,7 @@ export class MarkerSender {
     const isLocal = leader === services.config.nodeId
     const result = await (isLocal ? writeMarkers(services, entry) : this.channel.send(leader, entry))
     if (result === null) return partitions
+
     const failed = result.topics.map(({ name: topic, partitions: results }) => ({
       topic,
       partitionIds: results
@@ -150,8 +154,8 @@ export class MarkerSender {
 
   #mustRetry({ transactionalId }: WriteMarkers, topic: string, partition: number, code: number): boolean {
     if (code !== errorCode.INVALID_PRODUCER_EPOCH) return code !== 0
-    // The partition has moved on to a later epoch, for example through a manual abort. No retry can succeed, and the id
-    // would stay blocked forever.
+    // The partition already has a later producer epoch, for example after a manual abort. No retry can succeed, and
+    // retrying would block the transactional id forever.
     this.#services().world.log.warn(
       'Skipped a transaction marker: the partition has a later producer epoch',
       {

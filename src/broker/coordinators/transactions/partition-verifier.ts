@@ -1,6 +1,6 @@
 /**
- * Asks the transaction coordinator whether a transaction includes a partition, before the partition's first write in it
- * (KIP-890). For a producer that bumps its epoch per transaction, the same request adds the partition.
+ * Verifies with the transaction coordinator that a transaction includes a partition, before the transaction's first
+ * write to it (KIP-890). For a producer that bumps its epoch per transaction, the same request adds the partition.
  *
  * Without this check, a delayed write could arrive after the marker and open a transaction that nothing ever ends.
  */
@@ -25,7 +25,6 @@ export interface TransactionalWrite {
   readonly baseSequence: number
 }
 
-/** The verification of one partition. */
 export interface PendingVerification {
   /** Pass it to the append. */
   readonly guard: VerificationGuard
@@ -96,6 +95,7 @@ export class PartitionVerifier {
       results = await this.#request(entry)
     }
     this.#timeMs.observe(clock.monotonicMs() - startMs)
+
     const codes = new Map<string, number>()
     for (const { name, resultsByPartition } of results ?? [])
       for (const result of resultsByPartition)
@@ -103,7 +103,7 @@ export class PartitionVerifier {
     return (topic, partition) => {
       const code = codes.get(`${topic}-${partition}`) ?? errorCode.COORDINATOR_NOT_AVAILABLE
       if (code !== 0) this.#failures.add()
-      // Producers expect this code from a write.
+      // In the response to a write, producers expect INVALID_PRODUCER_EPOCH instead of PRODUCER_FENCED.
       return code === errorCode.PRODUCER_FENCED ? errorCode.INVALID_PRODUCER_EPOCH : code
     }
   }
@@ -123,7 +123,10 @@ export class PartitionVerifier {
   }
 }
 
-/** Verifies the partitions that one request adds in the same turn with a single request to the coordinator. */
+/**
+ * Verifies the partitions of one client request with a single AddPartitionsToTxn. That is sent in a microtask after the
+ * first `add`, so the caller must add all partitions synchronously.
+ */
 export class RequestVerification {
   readonly #transactionalId: string
   readonly #addsPartitions: boolean
@@ -148,6 +151,7 @@ export class RequestVerification {
     if (!this.#addsPartitions && !log.config.verifiesTransactions) return null
     const guard = log.beginVerification(producerId, producerEpoch, baseSequence, this.#addsPartitions)
     if (guard === null) return null
+
     this.#started ??= { write, codes: Promise.resolve().then(() => this.#send(write)) }
     const first = this.#started.write
     if (first.producerId !== producerId || first.producerEpoch !== producerEpoch)
@@ -155,11 +159,13 @@ export class RequestVerification {
     const indexes = this.#topics.get(topic) ?? []
     indexes.push(index)
     this.#topics.set(topic, indexes)
+
     let code: number = errorCode.COORDINATOR_NOT_AVAILABLE
     const done = this.#started.codes.then((codeOf) => {
       code = codeOf(topic, index)
     })
-    // The guard misses a marker that another leader appended, and it is unknown to a log that has moved.
+    // The guard is valid only for this leader epoch and this log. A marker that another leader appended does not
+    // invalidate the guard, and a log that has moved to another directory does not know it.
     const isStale = (): boolean => partition.leaderEpoch !== leaderEpoch || partition.log !== log
     return { guard, done, errorCode: () => (isStale() ? errorCode.NOT_LEADER_OR_FOLLOWER : code) }
   }

@@ -110,6 +110,7 @@ export class TransactionCoordinators extends CoordinatorRegistry<TransactionType
       const outcome = await this.#services().producerIds.next()
       if ('producerId' in outcome) newProducerId = outcome.producerId
     }
+
     const isCommit = command.type === 'end-transaction' && command.committed
     while (isCommit && this.commitHold.released !== null) await this.commitHold.released
     return new Promise((resolve) =>

@@ -1,5 +1,5 @@
 /**
- * Applies a record to a consumer group, and keeps the group's indexes.
+ * Applies a record to a consumer group, and updates the group's indexes.
  *
  * Compaction keeps only the last record of each key, so records may arrive in any order. While a log is replayed, two
  * members may therefore seem to own one partition or instance id. The later record wins.
@@ -26,7 +26,7 @@ export function applyToGroup(group: ConsumerGroup, record: ConsumerGroupRecord):
         ? group
         : { ...group, epoch: record.value.epoch, metadataHash: record.value.metadataHash }
     case 'ConsumerGroupPartitionMetadata':
-      // Kafka 4.0 wrote it. The metadata hash has replaced it.
+      // Kafka 4.0 wrote this record type. The metadata hash has replaced it.
       return group
     case 'ConsumerGroupTargetAssignmentMetadata': {
       const { assignmentEpoch = -1, assignmentTimestamp = 0n } = record.value ?? {}

@@ -1,8 +1,8 @@
 /**
  * JoinGroup, SyncGroup, Heartbeat and LeaveGroup for the classic members of a consumer group.
  *
- * The coordinator plays the group's leader. A member's generation is its member epoch, each JoinGroup reconciles it by
- * one step, and a Heartbeat tells it to rejoin whenever another step is possible.
+ * The coordinator acts as the group's leader, and a member's generation is its member epoch. Each JoinGroup reconciles
+ * the member by one step. Heartbeat returns REBALANCE_IN_PROGRESS whenever another step is possible.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import { protocolLimits } from '../../../protocol/limits.ts'
@@ -29,7 +29,7 @@ const CONSUMER = 'consumer'
 /** First version in which a dynamic member needs an id to join. */
 const FIRST_VERSION_REQUIRING_MEMBER_ID = 4
 
-/** After a downgrade, the classic members need a protocol in common. */
+/** The joining member must share a protocol with all classic members, because a downgrade has to select one. */
 export function acceptsProtocols(
   group: ConsumerGroup,
   { protocolType, protocols }: JoinGroupCommand['request'],
@@ -88,10 +88,11 @@ export function classicJoin(
       serverAssignor: null,
       classic: { sessionTimeoutMs, protocols },
     },
-    // An eager member reports none, because it revokes all its partitions before it joins.
+    // An eager member reports no owned partitions, because it revokes them all before it joins.
     owned: byTopicId(subscription.ownedPartitions, context.topics),
     mayDescribe: () => false,
   })
+
   renewSession(draft, member)
   draft.timers.push(rebalanceTimer(group.id, member))
   const joined = { generationId: member.epoch, protocolType: CONSUMER, protocolName: protocol.name }
@@ -103,9 +104,9 @@ export function classicJoin(
 }
 
 /**
- * A consumer group does not remember the ids that it hands out, so an unknown id belongs to a new member or to a removed
- * one. Only a removed member still claims partitions. If it were admitted, it would revoke them in order, and commit
- * its old positions over those of their new owners.
+ * A consumer group does not store the ids that it returns with MEMBER_ID_REQUIRED. An unknown id therefore belongs to a
+ * new member or to a removed one, and only a removed member still reports owned partitions. If the coordinator admitted
+ * that member, it would revoke them gracefully and commit its old offsets over those of the new owners.
  */
 function admissionCode(
   group: ConsumerGroup,
@@ -114,7 +115,8 @@ function admissionCode(
 ): number {
   if (groupInstanceId !== null || group.members.has(memberId)) return errorCode.NONE
   if (memberId !== '') return claimsPartitions ? errorCode.UNKNOWN_MEMBER_ID : errorCode.NONE
-  // A client that drops its id but keeps its claims joins at once, because every id would be refused as above.
+  // A client that resets its member id but still reports owned partitions skips MEMBER_ID_REQUIRED. The check above
+  // would reject every id that it received.
   const needsId = apiVersion >= FIRST_VERSION_REQUIRING_MEMBER_ID && !claimsPartitions
   return needsId ? errorCode.MEMBER_ID_REQUIRED : errorCode.NONE
 }
@@ -167,6 +169,7 @@ export function classicSync(
   // A member that must revoke partitions learns which ones from this response.
   if (member.epoch < group.assignmentEpoch && member.state !== 'unrevoked')
     return reject(errorCode.REBALANCE_IN_PROGRESS)
+
   const draft = consumerDraft(group, context)
   renewSession(draft, member)
   cancelRebalanceTimer(draft, member.id)
@@ -191,8 +194,9 @@ export function classicHeartbeat(
     return replyOnly({ token, api: 'heartbeat', body: heartbeatResponse(member) })
   const draft = consumerDraft(group, context)
   renewSession(draft, member)
-  // No leader watches the topics, and the group may have no other kind of member.
+  // Detect topic changes here. The group has no leader that watches the topics, and all of its members may be classic.
   updateGroupEpoch(draft, false)
+
   const mustRejoin =
     member.epoch < draft.group.epoch ||
     member.state === 'unrevoked' ||

@@ -42,7 +42,7 @@ export interface CurrentAssignment {
   readonly state: (typeof memberStates)[number]
   readonly assigned: PartitionSet
   readonly revoking: PartitionSet
-  /** The member epoch at which each of those partitions was assigned, by `partitionKey` (KIP-1251). */
+  /** The member epoch at which each partition of `assigned` and `revoking` was assigned, by `partitionKey` (KIP-1251). */
   readonly assignmentEpochs: ReadonlyMap<string, number>
 }
 

@@ -117,8 +117,8 @@ function heartbeat(group: ConsumerGroup, command: Command, context: GroupsContex
 }
 
 /**
- * A fenced member rejoins under its old id, and has given up its partitions by then. If the group was downgraded
- * and reloaded meanwhile, that id belongs to a classic member.
+ * A fenced member rejoins under its old id, and has given up its partitions by then. If the group was downgraded and
+ * the coordinator reloaded meanwhile, the group lists that id as a classic member.
  */
 function joiningMember(draft: ConsumerDraft, { request, newMemberId }: Command): ConsumerMember | Problem {
   const { group, context } = draft
@@ -149,7 +149,8 @@ function knownMember(group: ConsumerGroup, request: ConsumerGroupHeartbeatReques
   const { memberEpoch, topicPartitions } = request
   const member = findMember(group, request.memberId, request.instanceId)
   if (isProblem(member) || memberEpoch === member.epoch) return member
-  // The response with the new epoch was lost. That is harmless if the member has nothing that it should have revoked.
+  // The member may have missed the response with its new epoch. Accept the previous epoch if the member owns only
+  // partitions that are still assigned to it.
   const missedResponse =
     memberEpoch === member.previousEpoch &&
     member.epoch !== STATIC_LEAVE_EPOCH &&
@@ -163,7 +164,7 @@ function reportedMetadata(
   { request, clientId, clientHost }: Command,
 ): MemberMetadata {
   const { subscribedTopicNames: names, rebalanceTimeoutMs } = request
-  // A new incarnation must not inherit the part of a subscription that it leaves out.
+  // In a join, a null subscription field means "none". A new incarnation must not inherit the old topic names or regex.
   const kept = request.memberEpoch === JOIN_EPOCH ? { topicNames: [], regex: '' } : before
   return {
     instanceId: request.instanceId ?? before.instanceId,
@@ -201,6 +202,7 @@ function leave(group: ConsumerGroup, command: Command, context: GroupsContext): 
     const removal = removeMembers(group, new Set([member.id]), context)
     return { ...removal, replies: [...removal.replies, left] }
   }
+
   const draft = consumerDraft(group, context)
   const absent = {
     ...member,

@@ -49,7 +49,8 @@ export function replaceStaticMember(
   memberId: string,
 ): ConsumerMember {
   const { id: groupId, targets } = draft.group
-  // Epoch 0 lets the successor commit for these partitions at any of its epochs.
+  // The empty `assignmentEpochs` are stored as 0, so the new incarnation can commit offsets for these partitions at any
+  // of its member epochs.
   const member = {
     ...former,
     id: memberId,
@@ -84,6 +85,7 @@ export function updateMember(
   const member = { ...before, ...metadata }
   const isChanged = !draft.group.members.has(member.id) || !hasSameSubscription(before, member)
   if (isChanged || !hasSameDetails(before, member)) write(draft, memberMetadataRecord(groupId, member))
+
   const hasOtherTopics = member.regex !== '' && resolveRegex(draft, member.regex, mayDescribe)
   updateGroupEpoch(draft, isChanged || hasOtherTopics)
   updateTargetAssignment(draft)

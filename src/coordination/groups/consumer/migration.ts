@@ -1,7 +1,9 @@
 /**
- * Converts a live group between the two types, so that an application changes its protocol by a rolling restart.
+ * Converts a live group between classic and consumer, so that an application can change its protocol by a rolling
+ * restart.
  *
- * The first member with the new protocol upgrades a classic group. When the last one has gone, it is downgraded.
+ * The coordinator upgrades a classic group when the first member joins with the consumer protocol (KIP-848). It
+ * downgrades the group when the last such member leaves.
  */
 
 import { partitionKey } from '../../../common/partition-key.ts'
@@ -113,7 +115,8 @@ function upgradedMember(
   const subscription = protocol === undefined ? null : decodeSubscription(protocol.metadata)
   const assignment = decodeAssignment(member.assignment, topics)
   if (subscription === null || assignment === null) return null
-  // During a rebalance the assignment may be cleared, while a cooperative member keeps what it reported.
+  // A rebalance may have cleared the member's assignment, but a cooperative member still owns the partitions that it
+  // reported in JoinGroup.
   const assigned: PartitionSet =
     group.phase === 'Stable' ? assignment : union(assignment, byTopicId(subscription.ownedPartitions, topics))
   return {
@@ -131,7 +134,7 @@ function upgradedMember(
   }
 }
 
-/** Whether only classic members, and at least one, remain without `leaving`. */
+/** A downgrade requires that at least one member remains without `leaving`, and that all remaining members are classic. */
 export function mayDowngrade(
   group: ConsumerGroup,
   leaving: ReadonlySet<string>,
@@ -145,9 +148,9 @@ export function mayDowngrade(
 /**
  * Replaces a consumer group with a classic group, which rebalances without `leaving`.
  *
- * The stored group still includes the leaving members, as after any departure from a classic group. If the coordinator
- * reloads before the rebalance ends, their sessions expire and start it again. Otherwise the group would look stable,
- * and their partitions would have no owner.
+ * The group's record still includes the leaving members, as after any departure from a classic group. If the
+ * coordinator reloads before the rebalance ends, their sessions expire and trigger a new rebalance. Without them, the
+ * reloaded group would stay Stable, and their partitions would have no owner.
  */
 export function downgrade(
   group: ConsumerGroup,
@@ -156,6 +159,7 @@ export function downgrade(
 ): GroupsDecision {
   const timers = consumerDraft(group, context)
   for (const memberId of group.members.keys()) cancelTimers(timers, memberId)
+
   const members = [...group.members.values()]
   const join = (classic: ClassicGroup, member: ConsumerMember): ClassicGroup =>
     withMember(classic, downgradedMember(group, member, classic.protocolName, context))
@@ -168,10 +172,12 @@ export function downgrade(
       protocolType: 'consumer',
     })
   const selected = { ...staying, protocolName: selectProtocol(staying) }
+
   const draft = draftOf(members.filter(({ id }) => leaving.has(id)).reduce(join, selected), context)
   draft.timers.push(...timers.timers)
   draft.records.push(...consumerGroupTombstones(group))
   persistGroup(draft)
+
   for (const member of draft.group.members.values()) {
     if (leaving.has(member.id)) draft.group = withoutMember(draft.group, member)
     else renewSession(draft, member)
@@ -204,7 +210,7 @@ function downgradedMember(
   }
 }
 
-/** An empty consumer group makes way for a classic one. Its offsets stay. */
+/** Deletes an empty consumer group, so that a classic group can take its id. The committed offsets stay. */
 export function dissolve(group: ConsumerGroup): GroupsDecision {
   return { ...noChange, records: consumerGroupTombstones(group) }
 }

@@ -26,8 +26,8 @@ function staleCode(member: Member): number {
 }
 
 /**
- * Returns 0 if the client may commit. For a streams group, `partitions` are the tasks that read them. `apiVersion` is
- * null for a transactional commit.
+ * Returns 0 if the client may commit. For a streams group, `partitions` holds tasks, with the subtopology id as
+ * `topicId`. `apiVersion` is null for a transactional commit.
  */
 export function consumerCommitCode(
   group: Group,
@@ -42,14 +42,18 @@ export function consumerCommitCode(
   if (!member.classic && apiVersion !== null && apiVersion < FIRST_VERSION_WITH_MEMBER_EPOCH)
     return errorCode.UNSUPPORTED_VERSION
   if (epoch === member.epoch) return 0
-  // A commit may cross a heartbeat that raises the epoch. It is safe if the member has owned the partitions since (KIP-1251).
+  // A heartbeat may raise the member epoch while a commit is in flight. The commit is still safe if the member has
+  // owned all of its partitions since the commit's epoch (KIP-1251).
   const hasOwnedSince = (partition: TopicIdPartition): boolean =>
     (member.assignmentEpochs.get(partitionKey(partition)) ?? Number.POSITIVE_INFINITY) <= epoch
   if (epoch < member.epoch && partitions.every(hasOwnedSince)) return 0
   return apiVersion === null ? errorCode.ILLEGAL_GENERATION : staleCode(member)
 }
 
-/** A client that names no epoch may always fetch. The classic members of @platformatic/kafka send an id without one. */
+/**
+ * A client that sends no member epoch may always fetch offsets. The classic members of @platformatic/kafka send a
+ * member id without an epoch.
+ */
 export function consumerFetchCode(group: Group, memberId: string | null, memberEpoch: number): number {
   if (memberEpoch < 0) return 0
   const member = group.members.get(memberId ?? '')

@@ -18,7 +18,7 @@ import {
   union,
 } from './partitions.ts'
 
-/** `owned` is what the member reports to have, or null if it did not say. Returns `member` itself if nothing changes. */
+/** `owned` is null if the member did not report its partitions. Returns `member` itself if nothing changes. */
 export function reconcile(
   group: ConsumerGroup,
   member: ConsumerMember,
@@ -27,11 +27,13 @@ export function reconcile(
   const mayOwnAny = (partitions: PartitionSet): boolean =>
     partitions.size > 0 && (owned === null || overlaps(partitions, owned))
   if (isReconciled(group, member) || mayOwnAny(member.revoking)) return member
+
   const target = group.targets.get(member.id) ?? noPartitions
   const kept = filter(member.assigned, (partition) => contains(target, partition))
   const lost = filter(member.assigned, (partition) => !contains(target, partition))
   if (mayOwnAny(lost))
     return { ...member, previousEpoch: member.epoch, state: 'unrevoked', assigned: kept, revoking: lost }
+
   const missing = filter(target, (partition) => !contains(kept, partition))
   const gained = filter(missing, (partition) => isFreeFor(group, member, partition))
   const state = [...eachPartition(missing)].every((partition) => contains(gained, partition))
@@ -39,6 +41,7 @@ export function reconcile(
     : 'unreleased'
   const epoch = group.assignmentEpoch
   if (state === member.state && epoch === member.epoch && gained.size === 0 && lost.size === 0) return member
+
   const assignmentEpochs = new Map(member.assignmentEpochs)
   for (const partition of eachPartition(gained)) assignmentEpochs.set(partitionKey(partition), epoch)
   return {

@@ -26,8 +26,9 @@ function metadataHash(group: ConsumerGroup, topics: TopicLookup): bigint {
 
 /**
  * Stores the topics that match a regex and that the heartbeating member may describe. Returns whether they changed.
- * Members with different rights would keep replacing each other's result, so rights are only checked again when the
- * matching topics change or the refresh interval has passed.
+ *
+ * The coordinator checks authorization again only when the matching topics change or the refresh interval has passed.
+ * Otherwise members with different ACLs would keep replacing each other's result.
  */
 export function resolveRegex(
   draft: ConsumerDraft,
@@ -72,6 +73,7 @@ export function updateTargetAssignment(draft: ConsumerDraft): void {
     topicIds: new Set(topicsOfMember(group, member).flatMap((name) => context.topics.idOf(name) ?? [])),
     previous: group.targets.get(member.id) ?? noPartitions,
   }))
+
   const assign = assignors.get(preferredAssignor(group, context)) ?? assignUniformly
   for (const [memberId, target] of assign(subscribers, partitionCounts(group, context.topics))) {
     const before = group.targets.get(memberId)

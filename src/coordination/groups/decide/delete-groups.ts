@@ -30,7 +30,8 @@ export function decideDeleteGroups(state: GroupsState, command: DeleteGroupsComm
 
 function validateDelete(state: GroupsState, groupId: string): number {
   const shareGroup = state.shareGroups.get(groupId)
-  // The host deletes the group's share state first. If some is left, a member has joined since.
+  // The broker deletes the group's share state before it sends this command. If state remains, a member has joined
+  // since.
   if (shareGroup !== undefined)
     return shareGroup.members.size > 0 || topicIdsWithState(shareGroup).size > 0
       ? errorCode.NON_EMPTY_GROUP

@@ -79,7 +79,10 @@ function classicRetentionStart(group: ClassicGroup): RetentionStart {
   }
 }
 
-/** Kafka counts from the commit even in an empty group, which can expire the offsets of a quiet topic during a restart. */
+/**
+ * In an empty group, retention starts no earlier than when the last member left. Kafka counts from the commit even
+ * then, which can expire the offsets of an idle topic while the consumers restart.
+ */
 function consumerRetentionStart(
   group: ConsumerGroup | StreamsGroup,
   subscribed: ReadonlySet<string>,

@@ -25,6 +25,7 @@ export function decideHeartbeat(
   }
   if (request.generationId !== group.generation) return reject(errorCode.ILLEGAL_GENERATION)
   if (group.phase === 'Empty') return reject(errorCode.UNKNOWN_MEMBER_ID)
+
   const draft = draftOf(group, context)
   // The session is suspended while the member has a parked request.
   if (member.joining === null && member.syncing === null) renewSession(draft, member)

@@ -65,6 +65,7 @@ export function decideJoinGroup(
   ) {
     return reject(command, errorCode.INVALID_SESSION_TIMEOUT)
   }
+
   const consumerGroup = state.consumerGroups.get(request.groupId)
   if (consumerGroup !== undefined) return joinConsumerGroup(state, consumerGroup, command, context)
   const streamsGroup = state.streamsGroups.get(request.groupId)
@@ -74,18 +75,23 @@ export function decideJoinGroup(
   }
   if (streamsGroup?.members.size || state.shareGroups.has(request.groupId))
     return reject(command, errorCode.INCONSISTENT_GROUP_PROTOCOL)
+
   const existing = state.groups.get(request.groupId)
   if (existing === undefined && request.memberId !== '') return reject(command, errorCode.UNKNOWN_MEMBER_ID)
   const group = existing ?? newGroup(request.groupId)
   if (!hasCapacity(group, request.memberId, config.groupSizeMax))
     return tooManyMembers(group, command, context)
+
   const draft = draftOf(group, context)
   const code = request.memberId === '' ? joinNew(draft, command) : joinKnown(draft, command)
   if (code !== 0) return reject(command, code)
   return toDecision(draft, existing)
 }
 
-/** The group becomes classic again unless a member with the new protocol remains. */
+/**
+ * Handles a JoinGroup for a consumer group. The group becomes classic if it is empty. It is also downgraded, if the
+ * migration policy allows, when this request replaces the last member that uses the consumer protocol.
+ */
 function joinConsumerGroup(
   state: GroupsState,
   group: ConsumerGroup,
@@ -152,6 +158,7 @@ function joinNew(draft: GroupDraft, command: JoinGroupCommand): number {
   // The leader's response lists every member id, so one id that cannot be encoded would block the whole
   // group.
   if (Buffer.byteLength(memberId) > protocolLimits.stringSizeBytesMax) return errorCode.INVALID_REQUEST
+
   if (request.groupInstanceId !== null) {
     const formerId = draft.group.instances.get(request.groupInstanceId)
     const former = formerId === undefined ? undefined : draft.group.members.get(formerId)
@@ -174,7 +181,8 @@ function joinNew(draft: GroupDraft, command: JoinGroupCommand): number {
 function addPendingMember(draft: GroupDraft, command: JoinGroupCommand, memberId: string): void {
   const { id: groupId } = draft.group
   const [anyOther] = draft.group.pendingMembers.keys()
-  // Clients join right after they receive an id. With this many pending ids, any of them can be dropped.
+  // At the limit, evict an arbitrary pending id. Clients join right after they receive an id, so most of these are
+  // abandoned.
   if (
     anyOther !== undefined &&
     draft.group.pendingMembers.size >= coordinationLimits.pendingMembersPerGroupMax
@@ -294,6 +302,7 @@ function replaceStaticMember(
   const formerLeaderId = draft.group.leaderId
   suspendSession(draft, former.id)
   failParkedRequests(draft, former, errorCode.FENCED_INSTANCE_ID)
+
   const member: Member = {
     ...former,
     ...memberFromRequest(command),
@@ -304,6 +313,7 @@ function replaceStaticMember(
   const isLeader = formerLeaderId === former.id
   draft.group = withMember(withoutMember(draft.group, former), member)
   if (isLeader) draft.group = { ...draft.group, leaderId: memberId }
+
   if (draft.group.phase === 'Stable' && selectProtocol(draft.group) === draft.group.protocolName) {
     rejoinWithoutRebalance(draft, command, member, formerLeaderId)
     return
@@ -327,6 +337,7 @@ function rejoinWithoutRebalance(
   draft.group = withMember(draft.group, settled)
   renewSession(draft, settled)
   persistGroup(draft)
+
   const response = joinGroupResponse(draft.group, settled)
   const isLeader = draft.group.leaderId === settled.id
   const skips = command.apiVersion >= FIRST_VERSION_WITH_SKIP_ASSIGNMENT

@@ -30,8 +30,9 @@ import { inputTopicsOf } from '../streams/streams-group.ts'
 const FIRST_VERSION_WITH_GROUP_NOT_FOUND = 9
 /** First version that names topics by id. */
 const FIRST_VERSION_WITH_TOPIC_IDS = 10
-/** A longer group id may take at most this many characters in the keys of all its offsets. */
+/** A group id up to this length is exempt from `validateSize`. */
 const ORDINARY_GROUP_ID_CHARACTERS = 512
+/** The most characters that a longer group id may take up in the keys of all its offsets together. */
 const LONG_GROUP_ID_CHARACTERS_MAX = 64 * 1024 * 1024
 
 type RequestedTopic = OffsetCommitRequest['topics'][number]
@@ -49,8 +50,10 @@ export function decideOffsetCommit(
   const groupError =
     (validateConsumerCommit(state, request, command.apiVersion, context) ?? validateCommit(group, command)) ||
     validateSize(state, request)
+
   const records: OffsetRecords = new Map()
   const topics = request.topics.map((topic) => committedTopic(topic, groupError, command, context, records))
+
   const draft = group === undefined || groupError !== 0 ? undefined : draftOf(group, context)
   const member = group?.members.get(request.memberId)
   const isAlive = group?.phase === 'Stable' || group?.phase === 'PreparingRebalance'
@@ -65,7 +68,10 @@ export function decideOffsetCommit(
   }
 }
 
-/** The offsets stay pending until the transaction's marker. The host verifies the producer with its coordinator. */
+/**
+ * The offsets stay pending until the transaction's marker. The broker first verifies the producer with the transaction
+ * coordinator.
+ */
 export function decideTxnOffsetCommit(
   state: GroupsState,
   { request, token, apiVersion }: TxnOffsetCommitCommand,
@@ -91,8 +97,8 @@ function flatten(records: OffsetRecords): GroupRecord[] {
 }
 
 /**
- * Every offset's key repeats the group id, and one decision writes all their tombstones when the group is deleted or
- * expires. So a group with a very long id may not collect offsets without bound.
+ * Limits the number of offsets of a group with a very long id. Every offset's key repeats the group id, and one
+ * decision writes all their tombstones when the group is deleted or expires.
  */
 function validateSize(
   state: GroupsState,

@@ -26,6 +26,7 @@ export function decideOffsetDelete(
   const { groupId } = request
   const isSubscribed = subscriptionOf(state, groupId)
   if (typeof isSubscribed === 'number') return reject(isSubscribed)
+
   // A request may repeat a partition, which needs only one tombstone.
   const tombstones = new Map<string, GroupRecord>()
   const topics = request.topics.map(({ name, partitions }) => ({
@@ -44,6 +45,7 @@ export function decideOffsetDelete(
       return { partitionIndex, errorCode: code }
     }),
   }))
+
   const body = { errorCode: 0, throttleTimeMs: 0, topics }
   const records = [...tombstones.values()]
   return { records, changes: [], timers: [], replies: [{ token, api: 'offset-delete', body }] }

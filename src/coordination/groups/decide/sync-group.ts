@@ -39,6 +39,7 @@ export function decideSyncGroup(
   ) {
     return reject(command, errorCode.INCONSISTENT_GROUP_PROTOCOL)
   }
+
   const consumerGroup = state.consumerGroups.get(request.groupId)
   if (consumerGroup !== undefined) return classicSync(consumerGroup, command, context)
   const group = state.groups.get(request.groupId)
@@ -48,6 +49,7 @@ export function decideSyncGroup(
   }
   const mismatch = mismatchCode(group, command)
   if (mismatch !== 0) return reject(command, mismatch)
+
   switch (group.phase) {
     case 'Empty':
       return reject(command, errorCode.UNKNOWN_MEMBER_ID)
@@ -83,6 +85,7 @@ function syncing(
     const body = syncGroupError(errorCode.REBALANCE_IN_PROGRESS)
     draft.replies.push({ token: member.syncing.token, api: 'sync-group', body })
   }
+
   const { token, apiVersion } = command
   draft.group = withMember(draft.group, { ...member, syncing: { token, apiVersion }, hasSynced: true })
   suspendSession(draft, member.id)

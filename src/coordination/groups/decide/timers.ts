@@ -37,6 +37,7 @@ export function decideSessionExpired(
   const streamsGroup = state.streamsGroups.get(command.groupId)
   if (streamsGroup?.members.has(command.memberId))
     return removeStreamsMember(streamsGroup, command.memberId, context)
+
   const group = state.groups.get(command.groupId)
   const member = group?.members.get(command.memberId)
   if (group === undefined || member === undefined) return noChange
@@ -44,6 +45,7 @@ export function decideSessionExpired(
   // have retried under another id.
   const isParked = member.joining !== null || member.syncing !== null
   if (isParked && !member.isNew) return noChange
+
   const draft = draftOf(group, context)
   removeMember(draft, member, errorCode.UNKNOWN_MEMBER_ID)
   rebalanceAfterRemoval(draft)

@@ -24,11 +24,13 @@ export function decideTopicsDeleted(
       }
     }
   }
+
   for (const pending of state.transactions.values()) {
     for (const { groupId, topic, partition, committed } of pending) {
       const presentId = context.topics.idOf(topic)
       if (!topics.includes(topic) || committed?.topicId === presentId) continue
-      // The tombstone would also delete a commit for the new topic.
+      // Write no tombstone if the group has committed an offset for the new topic, because it would delete that offset
+      // too.
       const isRecommitted =
         presentId !== undefined && committedOffset(state, groupId, topic, partition)?.topicId === presentId
       if (!isRecommitted) records.push(offsetTombstone(groupId, topic, partition))

@@ -79,6 +79,7 @@ export function fetchOffsets(
       ? 0
       : consumerFetchCode(group, requested.memberId ?? null, requested.memberEpoch ?? -1)
   if (code !== 0) return fetchOffsetsError(requested, code, apiVersion)
+
   const byId = apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
   const topics =
     requested.topics === null

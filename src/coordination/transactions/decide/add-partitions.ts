@@ -30,7 +30,8 @@ function producerError(
   { producerId, producerEpoch }: AddPartitionsCommand,
   known: TransactionMetadata,
 ): number {
-  // EndTxn returns a rotated id before the transaction completes.
+  // After an epoch overflow, EndTxn returns the new producer id before the transaction completes. The producer may
+  // already be using that id.
   if (producerId !== NO_PRODUCER_ID && producerId === known.nextProducerId)
     return errorCode.CONCURRENT_TRANSACTIONS
   if (producerId !== known.producerId) return errorCode.INVALID_PRODUCER_ID_MAPPING

@@ -1,8 +1,10 @@
 /**
- * EndTxn: commits or aborts. The reply follows the prepare record, as in Kafka, because the outcome is final from then on.
+ * EndTxn: commits or aborts. As in Kafka, the coordinator replies once the prepare record has committed, because the
+ * outcome is final from then on.
  *
- * In the classic protocol the epoch stays the same, so a request for an ended transaction counts as a retry. With
- * KIP-890 every transaction bumps the epoch: the old epoch marks a retry, and the new one the next transaction.
+ * Before transaction version 2 ("classic" here), the epoch stays the same, so a request for an ended transaction counts
+ * as a retry. From version 2, every transaction bumps the epoch (KIP-890). A request with the old epoch is then a
+ * retry, and a request with the new epoch belongs to the next transaction.
  */
 import { errorCode } from '../../../protocol/errors.ts'
 import { prepare, producerAfterCompletion } from '../completion.ts'
@@ -51,7 +53,8 @@ function endWithEpochBump(
   else if (!isCurrent || request.producerEpoch === PRODUCER_EPOCH_MAX)
     reject(draft, request, errorCode.PRODUCER_FENCED)
   else if (isPrepared(known)) park(draft, request)
-  // A client aborts whenever it cannot know whether one of its writes has begun the transaction.
+  // Only a commit requires an ongoing transaction. A client also aborts when it cannot know whether one of its writes
+  // has begun the transaction.
   else if (known.status !== 'Ongoing' && request.committed)
     reject(draft, request, errorCode.INVALID_TXN_STATE)
   else bumpAndPrepare(draft, request, known)
@@ -61,7 +64,7 @@ function isRetry({ producerId, producerEpoch }: EndTransactionCommand, known: Tr
   // After a classic transaction, the previous epoch belongs to an instance that InitProducerId has fenced.
   if (known.status === 'Ongoing' || known.transactionVersion < EPOCH_BUMP_VERSION) return false
   if (producerId === known.producerId) {
-    // After a timeout at the last epoch, there is no epoch for the producer to continue with.
+    // If a timeout bumped the epoch to `PRODUCER_EPOCH_MAX`, the producer has no epoch to continue with.
     const canContinue = producerAfterCompletion(known).producerEpoch < PRODUCER_EPOCH_MAX
     return producerEpoch + 1 === known.producerEpoch && canContinue
   }
@@ -87,10 +90,11 @@ function bumpAndPrepare(
 ): void {
   const mustRotate = isEpochExhausted(known.producerEpoch)
   if (mustRotate && request.newProducerId === NO_PRODUCER_ID) {
-    // The host had no unused id at hand. It gets one for the client's retry.
+    // The broker supplied no unused producer id. It allocates one when the client retries.
     reject(draft, request, errorCode.COORDINATOR_LOAD_IN_PROGRESS)
     return
   }
+
   const prepared = prepare(draft, {
     ...known,
     status: request.committed ? 'PrepareCommit' : 'PrepareAbort',

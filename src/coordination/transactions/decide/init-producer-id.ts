@@ -19,7 +19,10 @@ import {
 
 type Producer = Pick<TransactionMetadata, 'producerId' | 'producerEpoch' | 'lastProducerEpoch'>
 
-/** `retry` comes from the current instance, which has missed the latest epoch bump. */
+/**
+ * The producer instance that sent the request. `retry` is the current instance after it has missed the latest epoch
+ * bump.
+ */
 type Sender = 'new-instance' | 'current' | 'retry' | 'fenced'
 
 export function decideInitProducerId(draft: TransactionDraft, request: InitProducerIdCommand): void {
@@ -28,7 +31,7 @@ export function decideInitProducerId(draft: TransactionDraft, request: InitProdu
   else if (request.timeoutMs <= 0 || request.timeoutMs > context.timeoutMsMax)
     reject(draft, request, errorCode.INVALID_TRANSACTION_TIMEOUT)
   else if (transaction === undefined) {
-    // The id may have expired, so accept whatever producer id the request has.
+    // The transactional id may have expired, so ignore the request's producer id and assign a new one.
     const producer = { producerId: request.newProducerId, producerEpoch: 0 }
     initialize(draft, request, { ...producer, lastProducerEpoch: NO_PRODUCER_EPOCH })
   } else reinitialize(draft, request, transaction)
@@ -70,13 +73,15 @@ function nextProducer(request: InitProducerIdCommand, known: TransactionMetadata
 
 function initialize(draft: TransactionDraft, request: InitProducerIdCommand, producer: Producer): void {
   if (producer.producerId === NO_PRODUCER_ID) {
-    // The host had no unused id at hand. It gets one for the client's retry.
+    // The broker supplied no unused producer id. It allocates one when the client retries.
     reject(draft, request, errorCode.COORDINATOR_LOAD_IN_PROGRESS)
     return
   }
+
   const known = draft.transaction
   const isRetry = known?.producerId === producer.producerId && known.producerEpoch === producer.producerEpoch
-  // Another record would erase the previous producer id, which further retries after a rotation are matched with.
+  // Write no record for a retry that changes nothing. The record would overwrite `previousProducerId`, which `senderOf`
+  // needs to recognize further retries after a producer id rotation.
   if (!isRetry || known.status !== 'Empty')
     transition(draft, {
       ...producer,

@@ -1,8 +1,9 @@
 /**
  * Balances the number of partitions per member while moving as few as possible.
  *
- * Members keep what they had, and free partitions go to the least loaded subscriber. Then partitions move from the
- * most loaded members until no member has two more than another that could take one of its partitions.
+ * 1. Each member keeps its previous target.
+ * 2. Each unassigned partition goes to the least loaded subscriber of its topic.
+ * 3. The most loaded members give partitions to subscribers that have at least two fewer, until none can.
  */
 import type { Assignor, Subscriber } from './assignor.ts'
 
@@ -28,7 +29,8 @@ export const assignUniformly: Assignor = (subscribers, partitionCounts) => {
       ? []
       : { topicId, partitions, takers: loads.filter((load) => load.subscriber.topicIds.has(topicId)) },
   )
-  // The topics with the fewest subscribers leave the least choice.
+
+  // Assign the topics with the fewest subscribers first, because they leave the least choice.
   for (const { topicId, partitions, takers } of topics.sort((a, b) => a.takers.length - b.takers.length)) {
     if (takers.length === 0) continue
     for (const partition of partitions)
@@ -38,6 +40,7 @@ export const assignUniformly: Assignor = (subscribers, partitionCounts) => {
         partition,
       )
   }
+
   while (balance(loads));
   return new Map(
     loads.map(({ subscriber, partitions }) => [
@@ -64,7 +67,10 @@ function keepPrevious(
   return free
 }
 
-/** Returns whether a partition moved, which may allow a member that was passed over to give one. */
+/**
+ * Returns whether any partition moved. If so, the caller runs another pass, because a skipped donor may now have a
+ * taker.
+ */
 function balance(loads: Load[]): boolean {
   const passedOver = new Set<Load>()
   let hasMoved = false
@@ -77,7 +83,7 @@ function balance(loads: Load[]): boolean {
   }
 }
 
-/** Moves a partition of the topic in which the two differ most, which also spreads each topic. */
+/** Moves one partition, from the topic in which the donor's count exceeds the taker's most. That also spreads each topic. */
 function move(donor: Load, taker: Load): boolean {
   let best: { topicId: string; own: number[]; surplus: number } | null = null
   for (const [topicId, own] of donor.partitions) {
