@@ -41,6 +41,7 @@ function partitionResponse(
     preferredReadReplica: part.preferredReadReplica,
     records: part.records,
   }
+
   if (leaders !== null && LEADER_CHANGED.has(part.errorCode)) {
     const { topic: name, topicId, index } = wanted
     return { ...response, currentLeader: leaders.leaderOf({ name, topicId }, index) }
@@ -50,13 +51,14 @@ function partitionResponse(
   return { ...response, divergingEpoch: { epoch, endOffset: BigInt(endOffset) } }
 }
 
-/** Call after the read, so that the mark covers every gap in the records. */
+/** Call after the read, so that the purge mark covers every gap in the records. */
 function followerResponse(part: FetchedPartition, apiVersion: number): PartitionResponse {
   const response = partitionResponse(part, apiVersion, null)
   const mark = part.partition?.log.purgeMark
   const restart = restartOf(part)
   const isBelowMark = mark !== undefined && part.wanted.fetchOffset < mark.offset
   if (!isBelowMark && restart === null) return response
+
   const fields = [
     ...(isBelowMark ? writePurgeMark(mark) : []),
     ...(restart === null ? [] : [writeRestart(restart)]),
@@ -64,7 +66,11 @@ function followerResponse(part: FetchedPartition, apiVersion: number): Partition
   return { ...response, _unknownTaggedFields: fields }
 }
 
-/** A follower also empties its log by itself if what it shares with the leader ends at the leader's log start offset. */
+/**
+ * The offset and producer state for a follower that may have to empty its log, or null. OFFSET_MOVED_TO_TIERED_STORAGE
+ * is one case. A follower also empties its log without that error, if the prefix that it shares with the leader ends at
+ * the leader's log start offset.
+ */
 function restartOf({
   partition,
   wanted,

@@ -1,9 +1,9 @@
 /**
  * A Sluice-specific tagged field in a follower's Fetch: a sequence number over all fetches of its process.
  *
- * A delayed fetch may arrive after newer ones on another connection, and would set the follower's progress
- * back. A fetch session names a partition only when it changes, so an idle partition would then never return
- * to the ISR. The leader accepts every fetch without the field.
+ * The leader uses it to ignore a delayed fetch that arrives after newer ones on another connection. Such a fetch would
+ * set the follower's progress back. A fetch session lists a partition only when it changes, so the follower of an idle
+ * partition would then never rejoin the ISR. The leader accepts every fetch that lacks the field.
  */
 import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
 import { readTaggedInt64, writeTaggedInt64 } from '../../protocol/tagged-int64.ts'

@@ -229,6 +229,7 @@ export class FetchSessions {
     principal: string,
   ): FetchSession | null {
     if (this.#sessions.size >= this.#sessionsMax() && !this.#evict(nowMs, replicaId)) return null
+
     let id = 0
     while (id === 0 || this.#sessions.has(id)) id = this.#random.below(EPOCH_MAX)
     const session: FetchSession = {
@@ -252,6 +253,7 @@ export class FetchSessions {
       if (oldest === null || session.lastUsedMs < oldest.lastUsedMs) oldest = session
     }
     if (oldest === null) return false
+
     if (replicaId === CONSUMER && nowMs - oldest.lastUsedMs < MIN_EVICTION_MS) return false
     this.end(oldest.id, CONSUMER)
     return true

@@ -80,6 +80,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
     this.#sequence = readFetchSequence(request._unknownTaggedFields)
     this.#minBytes = request.minBytes
     this.#maxBytes = Math.min(Math.max(0, request.maxBytes), limits.fetchResponseBytesMax)
+
     const { replication, image } = call.broker.partitions
     this.#bounds = {
       maxBytes: this.#maxBytes,
@@ -94,6 +95,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
         skipsUploaded: call.broker.settings.boolean('follower.fetch.last.tiered.offset.enable'),
       },
     }
+
     const nowMs = this.#nowMs()
     this.#deadlineMs = nowMs + Math.max(0, request.maxWaitMs)
     if (image?.brokers.has(replica.id) === true) replication.contact.onFetch(replica.id, nowMs)
@@ -186,6 +188,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
         this.#call.connection.onRequestWaiting(respondNow),
       )
     }
+
     this.#respondAt(this.#deadlineMs)
     if (hasChanges) this.wakeSoon()
     if (this.#wokenWhileReading) this.wake()
@@ -201,7 +204,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
     })
   }
 
-  /** Keeps the earliest of the requested times. */
+  /** The fetch has one timer. Replaces it only if `dueMs` is earlier. */
   #schedule(dueMs: number, callback: () => void): void {
     if (dueMs >= this.#timerMs) return
     this.#timer?.cancel()
@@ -226,9 +229,11 @@ export class FollowerFetch implements ParkedFollowerFetch {
       // A follower that must truncate ignores the offsets in this response, so the next one repeats them.
       wanted.mustRespond = part.errorCode !== 0 || part.divergingEpoch !== null
     }
+
     this.#follower.onResponded(outcome)
     const { replication } = this.#call.broker.partitions
     replication.recordSent(this.#replica.id, parts)
+
     this.#call.reply(
       {
         throttleTimeMs: 0,

@@ -1,9 +1,9 @@
 /**
  * Reads the partitions of one fetch in request order until the response is full.
  *
- * Consumers read up to the high watermark, followers up to the log end. The first batch is returned whole
- * even if it exceeds the size limits (KIP-74). The callback runs synchronously if no read had to wait. The
- * result holds pooled buffers until `release`.
+ * Consumers read up to the high watermark or the last stable offset, and followers up to the written offset. The first
+ * batch is returned whole even if it exceeds the size limits (KIP-74). The callback runs synchronously if no read had
+ * to wait. The result holds pooled buffers until `release`.
  */
 
 import { errorCode } from '../../protocol/errors.ts'
@@ -36,9 +36,9 @@ export interface FetchedPartition {
   readonly divergingEpoch: { readonly epoch: number; readonly endOffset: number } | null
   /** A replica closer to the consumer (KIP-392), or -1. */
   readonly preferredReadReplica: number
-  /** The partition has more records than the response could take. */
+  /** The partition has readable records but returns none, for example because of a size limit or a throttle. */
   readonly hasMore: boolean
-  /** Set if the records were to come from tiered storage, or from a repair. */
+  /** `'read'` if the records came from tiered storage. A `PendingRead` while they are being loaded or repaired. */
   readonly remote?: 'read' | PendingRead | undefined
   /** With OFFSET_MOVED_TO_TIERED_STORAGE: where the follower starts its log. */
   readonly restartOffset?: number
@@ -60,7 +60,10 @@ export interface FetchParams {
   readonly reader: FetchReader
   /** The connection can send records from their file. */
   readonly acceptsRegions?: boolean
-  /** Followers have none: there are few of them, and replication must not wait for consumers. */
+  /**
+   * Limits the memory of oversized batches. Followers have no gate: they are few, and replication must not wait for
+   * consumers.
+   */
   readonly gate?: OversizedBatchGate
 }
 
@@ -90,7 +93,10 @@ export type FetchReader =
     }
 
 const NO_PREFERRED_REPLICA = -1
-/** With less than this share of a response free, the first batch that does not fit ends the reading of partitions. */
+/**
+ * Once less than this share of the response is free, a batch that does not fit makes the response full. The remaining
+ * partitions then return no records.
+ */
 const NEARLY_FULL_SHARE = 1 / 16
 
 export function emptyPart(wanted: FetchTarget, code: number): FetchedPartition {
@@ -187,6 +193,7 @@ class FetchRead {
       this.#fail(wanted, topicCode, next)
       return
     }
+
     const found = this.#params.byTopicId
       ? this.#registry.byTopicId(wanted.topicId, wanted.index)
       : this.#registry.byName(wanted.topic, wanted.index)
@@ -195,6 +202,7 @@ class FetchRead {
       this.#fail(wanted, code, next)
       return
     }
+
     const outOfRange = reader.kind === 'replica' ? this.#belowLogStart(found, wanted, reader) : null
     const diverging = divergence(found, wanted)
     if (outOfRange !== null) this.#push(outOfRange)
@@ -221,7 +229,7 @@ class FetchRead {
     return code === 0 && reader.kind === 'replica' ? reader.replicaError(partition, wanted) : code
   }
 
-  /** The response to a follower whose log ends before what it should copy, or null. */
+  /** The response to a follower whose log ends below the first offset that it should replicate, or null. */
   #belowLogStart(
     partition: Partition,
     wanted: FetchTarget,
@@ -245,7 +253,7 @@ class FetchRead {
     return { ...emptyPart(wanted, errorCode.OFFSET_MOVED_TO_TIERED_STORAGE), partition, restartOffset }
   }
 
-  /** Followers copy only the log. */
+  /** Followers replicate only the local log. Consumers also read from tiered storage. */
   #sourceOf(partition: Partition): Pick<TieredLog, 'logStartOffset' | 'read'> {
     return this.#params.reader.kind === 'replica' ? partition.log : partition.records
   }
@@ -261,8 +269,8 @@ class FetchRead {
   }
 
   /**
-   * Followers get -1 until a new leader knows what its predecessors committed. Kafka's followers ignore this
-   * field.
+   * A new leader sends its followers -1 until its high watermark covers what earlier leaders committed. Sluice's
+   * followers derive `knowsCommitted` from that, and Kafka's ignore the field.
    */
   #lastStableOffset({ log, isHighWatermarkBehind }: Partition): number {
     return this.#params.reader.kind === 'replica' && isHighWatermarkBehind ? -1 : log.lastStableOffset
@@ -276,14 +284,16 @@ class FetchRead {
 
     // An offset between the high watermark and the log end is in range, and the fetch waits.
     if (fetchOffset > log.logEndOffset || fetchOffset < source.logStartOffset) {
-      // A follower may not have reached the offset for which the leader redirected the consumer (KIP-392).
-      // A group's offsets are restored before the records.
+      // In two cases the log has yet to reach a valid offset, so the consumer must retry and not reset:
+      // - The leader redirected the consumer to this follower, which lags (KIP-392).
+      // - The topic is being restored, and a group's offsets are restored before the records.
       const isBehind =
         fetchOffset > log.logEndOffset &&
         (!partition.isLeader || (reader.kind === 'consumer' && partition.isRestoring))
       this.#fail(wanted, isBehind ? errorCode.OFFSET_NOT_AVAILABLE : errorCode.OFFSET_OUT_OF_RANGE, next)
       return
     }
+
     // The consumer has read from an epoch that this leader's log never had.
     if (reader.kind === 'consumer' && partition.isLeader && wanted.lastFetchedEpoch > partition.leaderEpoch) {
       this.#fail(wanted, errorCode.OFFSET_OUT_OF_RANGE, next)
@@ -335,7 +345,10 @@ class FetchRead {
     )
   }
 
-  /** A consumer waits for a repair as for tiered records. An error would cost kafkajs the other partitions, and soon its retries. */
+  /**
+   * A consumer's fetch waits for the repair of a corrupt range, as it does for tiered records. On an error, kafkajs
+   * would discard the other partitions of the response and soon exhaust its retries.
+   */
   #failedPart(
     wanted: FetchTarget,
     partition: Partition,

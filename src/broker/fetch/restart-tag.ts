@@ -1,6 +1,8 @@
 /**
- * Where a follower of a tiered partition starts its log again, and the state of the producers there, in a tagged field of a Fetch
- * response's partition. Kafka's followers read that state from the bucket. These get it from the leader, so a replica can be
+ * A tagged field of a Fetch response's partition, for the follower of a tiered partition. It holds the offset at which
+ * the follower restarts its log, and the producer state at that offset.
+ *
+ * Kafka's followers read that state from the bucket. Sluice's followers get it from the leader, so a replica can be
  * replaced while the bucket is down.
  */
 import type { UnknownTaggedField } from '../../protocol/schema/field.ts'

@@ -69,7 +69,7 @@ export class SilenceWatch {
   #check(dueMs: number, isAfterGrace: boolean): void {
     const remainingMs = dueMs + this.#timeoutMs - this.#clock.monotonicMs()
     if (remainingMs > 0) this.#scheduleCheck(remainingMs, false)
-    // After a pause of this process, timers run before the fetch that waits in the socket is read.
+    // After a process pause, timers fire before sockets are read. The fetch may have arrived already.
     else if (!isAfterGrace) this.#scheduleCheck(limits.followerSilenceGraceMs, true)
     else {
       this.#isSilent = true

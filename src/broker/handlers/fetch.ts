@@ -52,19 +52,19 @@ interface WatchedPartition {
   /** The log size up to which bytes have been counted. */
   sizeBytes: number
   /**
-   * The log had bytes above the high watermark. They are not counted, and become readable without the log
-   * growing.
+   * The log had bytes above the high watermark. The fetch has not counted them towards `min_bytes`, and they can become
+   * readable without the log growing.
    */
   readonly hadUnreadable: boolean
   readonly highWatermark: number
   readonly leaderEpoch: number
-  /** The handle for `unwatch`. */
+  /** The handle for `PartitionWatchers.remove`. */
   readonly slot: number
 }
 
 /**
- * Runs at every read, so a revoked permission also ends a session's access and that of a parked fetch. Neighbouring
- * partitions of a topic share one decision, as long as the metadata is the same.
+ * The returned function runs at every read, so revoking a permission also affects open sessions and parked fetches.
+ * Consecutive partitions of a topic share one decision while the metadata image is unchanged.
  */
 function topicAuthorizer(
   { broker: { quorum } }: Call<never>,
@@ -83,7 +83,7 @@ function topicAuthorizer(
 
 /** kafkajs does not advance over empty batches at the end of a log, and would fetch them again at once. */
 function hasOnlyEmptyBatches({ sizeBytes, parts }: FetchOutcome): boolean {
-  // A read skips empty batches if records follow.
+  // Checking the first batch is enough, because a read skips empty batches if records follow.
   return (
     sizeBytes > 0 &&
     parts.every(
@@ -99,8 +99,8 @@ function isLoading({ sizeBytes, parts }: FetchOutcome): boolean {
 }
 
 /**
- * Reports a failure of the object store, or a corrupt range, only if the fetch has no partition that is read from a log. Some clients discard a whole
- * response for one error, and would then not follow those at their tails.
+ * Reports an object store failure or a corrupt range only if every partition of the fetch is waiting for a load or a
+ * repair. Some clients discard a whole response for one error, and would stop consuming the healthy partitions.
  */
 function withRemoteFailures({ parts }: FetchOutcome): readonly FetchedPartition[] {
   if (!parts.every(({ remote }) => typeof remote === 'object')) return parts
@@ -178,7 +178,8 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
         outcome.parts.some(({ remote, sizeBytes }) => remote === 'read' && sizeBytes > 0) ||
         (outcome.sizeBytes >= this.#minBytes && !isLoading(outcome) && !hasOnlyEmptyBatches(outcome)) ||
         (outcome.sizeBytes > 0 && reservedBytes < this.#minBytes)
-      // Only a parked fetch is in the queue for memory. A busy partition must not keep it out.
+      // A fetch that was refused memory for an oversized batch parks even if it has `min_bytes`. Only parked fetches
+      // queue for that memory, so a busy partition would otherwise starve the batch.
       const enough =
         outcome.failed ||
         (hasMinBytes && !this.#claim?.isRefused()) ||
@@ -189,7 +190,10 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
     })
   }
 
-  /** A client that does not wait for new records would take an empty response for the end of the log. */
+  /**
+   * Extends the deadline while records are loading. A consumer with a short `max_wait_ms` would otherwise take the
+   * empty response for the end of the log.
+   */
   #deadlineOf(outcome: FetchOutcome): number {
     if (!isLoading(outcome)) return this.#deadlineMs
     return Math.max(
@@ -208,13 +212,14 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
     if (watched === undefined) return
     const { sizeBytes, hadUnreadable, highWatermark, leaderEpoch } = watched
     const sizeBytesNow = partition.log.sizeBytes
-    // For most clients any batch is enough. The log size can hide a new batch if retention or compaction
-    // removed as many bytes.
+    // With the usual `min_bytes`, any batch is enough, so compare high watermarks. The log size can hide a new batch if
+    // retention or compaction removed as many bytes.
     const isEnough = this.#minBytes <= BATCH_HEADER_BYTES && partition.log.highWatermark > highWatermark
     if (isEnough || sizeBytesNow < sizeBytes || leaderEpoch !== partition.leaderEpoch) {
       this.#wake()
       return
     }
+
     this.#newBytes += sizeBytesNow - sizeBytes
     watched.sizeBytes = sizeBytesNow
     if (this.#newBytes >= this.#minBytes || partition.replicaError(-1) !== 0) this.#wake()
@@ -240,6 +245,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
       this.#timer = null
       this.#wake()
     })
+
     let hasAdvanced = false
     for (const part of outcome.parts) {
       if (part.partition === null) continue
@@ -255,6 +261,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
       // The high watermark may have advanced while another partition was being read from disk.
       hasAdvanced ||= log.highWatermark !== part.highWatermark
     }
+
     // Wake only after the loop: waking removes the watchers, and any added afterwards would leak.
     this.#claim?.waitIfRefused(() => this.#wake())
     if (hasAdvanced) this.#wake()
@@ -286,6 +293,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
     const all = withRemoteFailures(outcome)
     const parts = session === null ? all : this.#partsForSession(session, all)
     this.#count(parts)
+
     const { apiVersion } = this.#call
     const leaders =
       outcome.failed && apiVersion >= FIRST_VERSION_WITH_LEADERS ? new CurrentLeaders(this.#call) : null
@@ -369,6 +377,7 @@ function followerSessionOf(
   const created = new FollowerSession(replica.id, broker)
   if (session === null) return created
   followerSessions.set(session, created)
+
   const unsubscribeClose = connection.onClosed(() => {
     broker.suspectedLeaders.suspectBriefly(replica.id)
     broker.fetchSessions.end(session.id, replica.id)
@@ -392,6 +401,7 @@ function fetchAsReplica(
     replyError(call, errorCode.CLUSTER_AUTHORIZATION_FAILED)
     return
   }
+
   const nowMs = broker.world.clock.monotonicMs()
   const context = broker.fetchSessions.open(
     request,
@@ -405,6 +415,7 @@ function fetchAsReplica(
     return
   }
   broker.partitions.onFollowerFetch(request, replica.id, replica.brokerEpoch)
+
   const follower = followerSessionOf(call, context, replica)
   const byTopicId = call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
   if (context.kind === 'full') follower.update(context.wanted, [], byTopicId)
@@ -412,7 +423,10 @@ function fetchAsReplica(
   new FollowerFetch(call, request, replica, context.session, follower).read()
 }
 
-/** As in Kafka, each partition fails. An incremental request may name none, so its sender must start a new session. */
+/**
+ * As in Kafka, a denied follower gets an error for each partition. An incremental request may list no partition, so it
+ * gets a session error, which makes the follower send a full request.
+ */
 function followerDenial(
   request: FetchRequest,
   _code: number,
@@ -435,6 +449,7 @@ export const fetchHandler = serve(fetch, access, (request, call, permissions) =>
     fetchAsReplica(request, call, replica)
     return
   }
+
   const nowMs = broker.world.clock.monotonicMs()
   const context = broker.fetchSessions.open(
     request,

@@ -63,7 +63,7 @@ function hasTransactionalBatch({ topicData }: ProduceRequest): boolean {
   for (const { partitionData } of topicData) {
     for (const { records } of partitionData) {
       if (records === null) continue
-      // The lengths are not validated yet.
+      // Batch lengths are not validated yet, so each step advances by at least one header.
       for (
         let at = 0;
         at + BATCH_HEADER_BYTES <= records.length;
@@ -81,7 +81,10 @@ function rejectTransaction(request: ProduceRequest, call: Call<ProduceResponseIn
   else failAll(request, call, () => errorCode.TRANSACTIONAL_ID_AUTHORIZATION_FAILED)
 }
 
-/** The handler authorizes WRITE on each topic, because with acks=0 a denial has no response to go into. */
+/**
+ * Authorizes only the transactional id. The handler authorizes WRITE on each topic itself, because an acks=0 request
+ * has no response that could carry the denial.
+ */
 const access: AccessTo<typeof produce> = (request, call, permissions, proceed) => {
   const { transactionalId: id } = request
   const isDenied =

@@ -11,7 +11,6 @@ export class ControllerRequests {
   #pending: IsrProposal | null = null
   #resignedMs = Number.NEGATIVE_INFINITY
 
-  /** Calls `onRejected` when the controller rejects the pending proposal. */
   constructor(controller: PartitionController, id: PartitionId, onRejected: () => void) {
     this.#controller = controller
     this.#id = id

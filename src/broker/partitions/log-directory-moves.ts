@@ -36,12 +36,14 @@ export class LogDirectoryMoves {
     const target = logs.directories.find((directory) => directory.path === path)
     if (target === undefined) return errorCode.LOG_DIR_NOT_FOUND
     if (target.isOffline) return errorCode.KAFKA_STORAGE_ERROR
+
     // A repeated request must not restart the copy.
     if (this.#pending.has(partition) && logs.futureLog(topic, index)?.directoryPath === path) return 0
     // A request for a different directory cancels the pending move.
     this.#pending.get(partition)?.cancel()
     logs.abandonFuture(topic, index)
     if (partition.log.directoryPath === path) return 0
+
     if (!logs.createFuture(topic, index, path).ok) return errorCode.KAFKA_STORAGE_ERROR
     this.#copy(partition)
     return 0

@@ -19,7 +19,8 @@ export function summarizeLog(log: PartitionLog): LogSummary {
     endOffset = Math.max(Math.min(previousEnd, endOffset - 1), log.logStartOffset)
     epochs.unshift({ epoch, startOffset: endOffset })
   }
-  // A log whose records were all deleted still shows how far the partition had come.
+
+  // A log whose records were all deleted reports its latest epoch, so that the leader can still rank it.
   if (log.logEndOffset === log.logStartOffset && log.latestLeaderEpoch >= 0)
     epochs.push({ epoch: log.latestLeaderEpoch, startOffset: log.logEndOffset })
   return {

@@ -234,8 +234,9 @@ export class PartitionRegistry {
     this.#restores = backupStateOf(image).restores
     this.replication.leaderThrottle.applyConfigs(image)
     if (isStart || delta.brokersChanged.length > 0) this.#updateBrokerEpochs(image)
+
     for (const topic of delta.topicsDeleted) this.#deleteTopic(topic.name)
-    // First, because a replica must know what is uploaded before it leads.
+    // Apply tier states before assignments: a replica must know what is uploaded before it becomes leader.
     if (image.configs !== before?.configs) this.#followTiers(before, image)
     for (const change of delta.partitionsChanged) {
       if (change.after === undefined) continue
@@ -243,6 +244,7 @@ export class PartitionRegistry {
       const existed = isStart || change.before?.replicas.includes(this.#nodeId) === true
       this.#applyAssignment(change.topicName, change.topicId, change.partition, change.after, existed)
     }
+
     for (const name of this.#topicsToConfigure(delta)) {
       const hosted = this.#byName.get(name)
       if (hosted === undefined) continue
@@ -253,11 +255,12 @@ export class PartitionRegistry {
         partition.onSettingsChanged(leaderSettings)
       }
     }
+
     this.#cluster.following.onImageApplied(image)
     this.#scheduleTick()
   }
 
-  /** Compares the images, because a delta that is applied in slices names its configs last. */
+  /** Compares the images instead of using the delta. When a delta is applied in slices, its config changes come last. */
   #followTiers(before: MetadataImage | null, image: MetadataImage): void {
     if (before === null || ![before, image].some(({ features }) => features.has(TIERING_FEATURE.name))) return
     for (const { id, partitions } of this.#byId.values()) {
@@ -314,11 +317,13 @@ export class PartitionRegistry {
       const assigned = this.#image.topics.get(topicId)?.partitions.get(index)
       if (assigned !== undefined) this.#applyAssignment(topicName, topicId, index, assigned, true)
       if (!this.#unplaced.delete(key)) continue
-      // The others would fail too. Move this one to the back, so that the next retry starts with another.
+      // The remaining replicas would fail too. Move this replica to the back, so that the next retry starts with
+      // another.
       this.#unplaced.set(key, replica)
       isFull = true
       break
     }
+
     // Leave the rest for the next tick, so that other work can run.
     if (!isFull) this.#placementRetryMs = nowMs + limits.isrTickMs
     // New fetchers need their leaders' endpoints.
@@ -340,14 +345,16 @@ export class PartitionRegistry {
       this.#store.delete(topicName, index)
       return
     }
+
     const partition = known ?? this.#open(topicName, topicId, index, assigned, existed)
     if (partition === null) return
     if (assigned.replicas.length === 1) this.#replicated.delete(partition)
     else if (!this.#replicated.has(partition)) {
       this.#replicated.add(partition)
-      // A partition with one replica receives no broker changes.
+      // The partition received no broker changes while it had a single replica.
       partition.onBrokersChanged(this.#brokerEpochs)
     }
+
     const { following } = this.#cluster
     if (assigned.leader === this.#nodeId) following.unfollow(partition)
     const isrBefore = partition.assigned.isr
@@ -407,7 +414,10 @@ export class PartitionRegistry {
     return partition
   }
 
-  /** Continues with the log that a repair has made usable. A follower starts afresh, without its report of corruption. */
+  /**
+   * Switches to the log that was recovered after a repair. A follower gets a new state machine, so it stops reporting
+   * corruption to the leader.
+   */
   onRecoveredAgain(partition: Partition, log: PartitionLog): void {
     const { following } = this.#cluster
     following.unfollow(partition)

@@ -60,7 +60,10 @@ export class Partition implements LogListener {
   readonly #requests: ControllerRequests
   #leader: PartitionLeader | null = null
   #isTruncating = false
-  /** Verification has found a fuller log, but a pending ISR proposal keeps the leader from resigning. */
+  /**
+   * Log verification does not let this replica lead, for example because a follower has more records. The replica
+   * rejects requests, even while a pending ISR proposal keeps it from stepping down.
+   */
   #isYielding = false
   #unverified: UnverifiedLog | null
   readonly #setAside: PartitionOptions<Partition>['setAside']
@@ -90,6 +93,7 @@ export class Partition implements LogListener {
     this.#hosts = options.hosts
     this.#isRestoring = options.isRestoring
     this.#tier = options.tier
+
     this.records = new TieredLog(this, () => options.tier?.remote() ?? null)
     this.records.follow(options.tier?.state ?? null)
     log.setListener(this)
@@ -159,12 +163,16 @@ export class Partition implements LogListener {
     if (this.#log.isOffline || this.#awaitsRepair()) return errorCode.KAFKA_STORAGE_ERROR
     if (currentLeaderEpoch >= 0 && currentLeaderEpoch < this.leaderEpoch) return errorCode.FENCED_LEADER_EPOCH
     if (currentLeaderEpoch > this.leaderEpoch) return errorCode.UNKNOWN_LEADER_EPOCH
-    // Clients take an elected replica for the leader, and would believe a divergence from its unverified log.
+    // An elected replica serves nothing until it may lead. Clients treat it as the leader, and would trust a diverging
+    // epoch computed from its unverified log.
     const isWaiting = this.#assigned.leader === this.#nodeId && (this.#leader === null || this.#isYielding)
     return isWaiting ? errorCode.NOT_LEADER_OR_FOLLOWER : 0
   }
 
-  /** An unusable log does not begin to lead other replicas: they would truncate to its end, or by its epochs. */
+  /**
+   * A replica with an unusable log must not become the leader of other replicas. They would truncate to its log end
+   * offset or by its leader epochs, and both may be wrong.
+   */
   #awaitsRepair(): boolean {
     return this.#log.corruption !== null && this.#leader === null && this.#assigned.replicas.length > 1
   }
@@ -180,14 +188,16 @@ export class Partition implements LogListener {
   }
 
   #refusalOf(origin: AppendOptions['origin']): string | null {
-    // Any other write would take an offset of the restored records.
+    // An append would take offsets that belong to the records being restored.
     if (this.isRestoring) return 'the topic is being restored from a backup'
     return origin === 'client' ? fullReplicaRefusal(this.#impairments(), this.#assigned) : null
   }
 
   /**
-   * acks=1 succeeds below this offset. A write is enough, unless `flush.messages` demands a sync or the leader is alone
-   * in the ISR. In that case Kafka's clients expect to read their record at once, so the high watermark must cover it.
+   * acks=1 succeeds below this offset. A write is enough, with two exceptions:
+   * - `flush.messages` demands a sync.
+   * - The leader is alone in the ISR. Kafka's clients then expect to read their record at once, so the high watermark
+   *   must cover it.
    */
   get #leaderAckOffset(): number {
     const log = this.#log
@@ -206,7 +216,7 @@ export class Partition implements LogListener {
   whenCommitted(ack: PendingAck): void {
     if (this.#leader === null) ack.settle(errorCode.NOT_LEADER_OR_FOLLOWER)
     else if (this.#log.highWatermark >= ack.endOffset) ack.settle(0)
-    // The ISR may stay too small for days, and the acks that were pending when it shrank have already failed.
+    // Fail at once, like the acks that were pending when the ISR shrank. It may stay too small for days.
     else if (this.acksAllError !== 0) ack.settle(errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND)
     else this.#committedAcks.add(ack)
   }
@@ -222,6 +232,7 @@ export class Partition implements LogListener {
     this.#receive({ type: 'partition-committed', partition: assigned, settings, nowMs })
     this.#followerLogStarts.retainOnly(assigned.replicas)
     if (isNewEpoch) this.#unverified?.onNewEpoch()
+
     if (assigned.leader === this.#nodeId) this.#maybeBecomeLeader(nowMs)
     else if (isNewEpoch) this.#persistAll()
     if (isNewEpoch || assigned.replicas !== before.replicas) this.watchers.notifyChanged()
@@ -264,7 +275,7 @@ export class Partition implements LogListener {
     this.#receive({ type: 'follower-fetched', replica, ...fetch })
   }
 
-  /** Must be called before the fetch that carries the summary is served, which would make the follower truncate. */
+  /** Call before serving the fetch that carries the summary. The response could make the follower truncate. */
   onLogSummary(
     replica: number,
     brokerEpoch: bigint,
@@ -282,7 +293,11 @@ export class Partition implements LogListener {
     this.#unverified = null
   }
 
-  /** As a follower: keeps a log that is corrupt, or has committed records that the leader lacks. False if the topic accepts their loss. */
+  /**
+   * As a follower: keeps the log as a `-stray` directory and starts an empty one. Call for a log that is corrupt, or
+   * has committed records that the leader lacks. Returns false and keeps nothing if the log is valid and the topic
+   * allows unclean elections.
+   */
   setAside(): boolean {
     if (
       (this.#settings.allowsUnclean === true && this.#log.corruption === null) ||
@@ -293,7 +308,10 @@ export class Partition implements LogListener {
     return true
   }
 
-  /** As a follower that must copy the log again: keeps the old one if the leader has the only complete copy. */
+  /**
+   * As a follower that must replicate the log again: keeps the old log as a `-stray` directory if the leader has the
+   * only complete copy. Returns whether it did.
+   */
   setAsideOutdated(): boolean {
     const isPartialCopy = this.#log.logEndOffset < this.#log.purgeMark.offset
     if (this.#assigned.isr.length > 1 || isPartialCopy || this.#setAside === undefined) return false
@@ -358,7 +376,7 @@ export class Partition implements LogListener {
   ): void {
     assert(this.#leader === null, 'a leader never truncates its log')
     this.#isTruncating = true
-    // Other records may take the offsets that an uncommitted DeleteRecords request meant.
+    // Drop an uncommitted DeleteRecords request: after the truncation, its offsets may hold other records.
     this.records.requestedStartOffset = 0
     truncate(this.#log, () => {
       this.#isTruncating = false
@@ -407,7 +425,7 @@ export class Partition implements LogListener {
   onFailed(fromOffset: number, code: number): void {
     this.#assignLeaderEpoch()
     this.#receive({ type: 'rolled-back', endOffset: this.#log.logEndOffset })
-    // Remove all before failing any: an error response lets the client's next request append at the same
+    // Remove all affected acks before failing any. An error response lets the client's next request append at the same
     // offsets.
     const failed = [...this.#writtenAcks.takeFrom(fromOffset), ...this.#committedAcks.takeFrom(fromOffset)]
     for (const ack of failed) ack.settle(code)
@@ -432,6 +450,7 @@ export class Partition implements LogListener {
       return
     }
     if (!this.#verify(nowMs) || this.#leader !== null || !this.#continuesTier()) return
+
     const log = this.#log
     this.#leader = new PartitionLeader({
       nodeId: this.#nodeId,
@@ -445,6 +464,7 @@ export class Partition implements LogListener {
       hosts: this.#hosts,
       isImpaired: (replica) => replicaImpairment(this.#impairments(), this.#assigned, replica) !== undefined,
     })
+
     this.#assignLeaderEpoch()
     this.#requests.onBecameLeader()
     this.#resignIfLogUnusable(nowMs)
@@ -452,7 +472,10 @@ export class Partition implements LogListener {
     this.#persistAll()
   }
 
-  /** Returns whether the log continues what is in tiered storage. If not, it is emptied and starts there. */
+  /**
+   * Returns whether the local log continues the records in tiered storage. A log that ends below them or diverges from
+   * them is emptied, and restarts at their end offset.
+   */
   #continuesTier(): boolean {
     const { corruption, isOffline } = this.#log
     if (this.#tier === undefined || corruption !== null || isOffline) return true
@@ -469,6 +492,7 @@ export class Partition implements LogListener {
         partition,
       },
     )
+
     this.#restartedEpoch = this.leaderEpoch
     this.truncate(
       (log, done) => log.truncateFullyAndStartAt(offset, done),
@@ -542,7 +566,7 @@ export class Partition implements LogListener {
   #onLogAdvanced(): void {
     if (this.#leader !== null) this.#receive({ type: 'persisted', endOffset: this.#log.persistedOffset })
     else this.#follower?.onPersisted()
-    // After the high watermark has moved, because a response lets the client's next request begin.
+    // Complete acks=1 only after the high watermark has moved, because a response lets the client's next request begin.
     this.#writtenAcks.completeUpTo(this.#leaderAckOffset)
   }
 

@@ -1,4 +1,4 @@
-/** Tells log cleanup which logs this broker follows, and how far the followers of the others have come. */
+/** Reports to log cleanup which partitions this broker follows and, where it leads, its followers' progress. */
 import type { Clock } from '../../runtime/clock.ts'
 import type { ReplicaRoles } from '../../storage/cleanup/cleanup-scheduler.ts'
 import type { Partition } from './partition.ts'

@@ -46,7 +46,6 @@ export class ReplicationThrottle {
     this.#clock = clock
   }
 
-  /** Applies the throttle configs of the image. */
   applyConfigs(image: MetadataImage): void {
     if (image.configs === this.#configs) return
     this.#configs = image.configs
@@ -57,6 +56,7 @@ export class ReplicationThrottle {
       configsOf(image, { type: BROKER, name: String(this.#nodeId) }).get(name) ??
       configsOf(image, { type: BROKER, name: '' }).get(name)
     const rate = text === undefined ? Number.POSITIVE_INFINITY : Math.max(1, Number(text))
+
     if (rate === this.#bytesPerSecond) return
     this.#bytesPerSecond = rate
     this.#tokens = rate

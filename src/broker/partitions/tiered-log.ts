@@ -1,7 +1,7 @@
 /**
- * A partition's records as clients see them: those in tiered storage, if it has any, and then those of its log.
+ * A partition's records as clients see them: first those in tiered storage, then those in the local log.
  *
- * Replication knows only the log, whose start offset is the partition's local one.
+ * Replication uses only the local log, whose start offset is Kafka's local log start offset.
  */
 
 import type { TierState } from '../../coordination/tiering/tier-state.ts'
@@ -42,7 +42,7 @@ type LookupCallback = (found: TimestampedOffset | null, error: string | null) =>
 export class TieredLog {
   /** Null unless the partition is tiered. */
   state: TierState | null = null
-  /** DeleteRecords waits until the state starts here. */
+  /** The offset that DeleteRecords requested. The request waits until the committed `state` starts there. */
   requestedStartOffset = 0
   readonly #replica: Replica
   readonly #remote: () => RemoteRecords | null
@@ -56,7 +56,7 @@ export class TieredLog {
     const { state } = this
     const { logStartOffset } = this.#replica.log
     if (state === null) return logStartOffset
-    // The log may have lost records to ordinary retention while its first state was being committed.
+    // Local retention may have deleted records while the controller was committing the first tier state.
     const isEmpty = state.manifestKey === null && this.#replica.isLeader
     return isEmpty ? Math.max(state.startOffset, logStartOffset) : state.startOffset
   }
@@ -66,14 +66,17 @@ export class TieredLog {
     return this.logStartOffset < this.#replica.log.logStartOffset
   }
 
-  /** Applies a committed state. */
+  /** Applies a tier state that the controller has committed. */
   follow(state: TierState | null): void {
     const { log } = this.#replica
     this.state = state
     if (state !== null) log.deleteRecordsBefore(Math.min(state.startOffset, log.highWatermark))
   }
 
-  /** As a follower. Only whole segments of a tiered partition go, so that the log starts where it has a producer snapshot. */
+  /**
+   * As a follower: adopts the leader's log start offset. A tiered partition drops only whole segments, so that its
+   * local log starts at a producer snapshot.
+   */
   followLogStart(offset: number): void {
     const { log } = this.#replica
     const isExact = this.state === null || offset <= this.state.startOffset || offset >= log.logEndOffset
@@ -81,7 +84,10 @@ export class TieredLog {
     log.deleteRecordsBefore(isExact ? offset : Math.max(startOffset, log.segmentAt(offset).baseOffset))
   }
 
-  /** As the leader. It has taken effect when `logStartOffset` says so. Returns false if `offset` is above the high watermark. */
+  /**
+   * As the leader: starts a DeleteRecords, which is complete when `logStartOffset` reaches `offset`. Returns false if
+   * `offset` is above the high watermark.
+   */
   deleteRecordsBefore(offset: number): boolean {
     const { log } = this.#replica
     if (this.state === null) return log.deleteRecordsBefore(offset)
@@ -92,21 +98,22 @@ export class TieredLog {
   }
 
   /**
-   * The offset at which the log must start again before it may lead, or null. After an unclean election it may end below what
-   * was uploaded, or have other records there, and those offsets must not be assigned again.
+   * The offset at which this replica must restart its log before it may lead, or null. After an unclean election, the
+   * log may end below the uploaded records or diverge from them. The leader must not assign their offsets again.
    */
   requiredRestartOffset(isElectedUncleanly: boolean): number | null {
     const { log } = this.#replica
     if (this.state === null) return null
     const { endOffset, leaderEpoch } = this.state
-    // Only an unclean election can bring back committed records that others have replaced.
+    // Only after an unclean election can records below the high watermark differ from the uploaded ones.
     if ((isElectedUncleanly ? log.logStartOffset : log.highWatermark) >= endOffset) return null
+
     const ownEpoch = log.leaderEpochOf(endOffset - 1)
     const hasDiverged = leaderEpoch >= 0 && ownEpoch >= 0 && ownEpoch !== leaderEpoch
     return log.logEndOffset < endOffset || hasDiverged ? endOffset : null
   }
 
-  /** Like `PartitionLog.read`. It does not wait for the object store: such a slice is empty and `pending`. */
+  /** Like `PartitionLog.read`. Instead of waiting for the object store, it returns an empty `pending` slice. */
   read(fromOffset: number, options: ReadOptions, done: (outcome: TieredSlice | ReadFailure) => void): void {
     const { log } = this.#replica
     const isRemote = fromOffset < log.logStartOffset && fromOffset >= this.logStartOffset
@@ -120,7 +127,7 @@ export class TieredLog {
       const wasDropped =
         found < log.logStartOffset && this.hasRemoteRecords && fromOffset >= this.logStartOffset
       if (!wasDropped) return done(outcome)
-      // The segment went during the read, and took its aborted transactions with it.
+      // The segment and its transaction index were deleted during the read. Read again, from tiered storage.
       if (outcome.ok) outcome.release()
       this.read(fromOffset, options, done)
     })
@@ -130,7 +137,7 @@ export class TieredLog {
   #readRemotely(fromOffset: number, options: ReadOptions): TieredSlice | ReadFailure | number {
     const { log, isLeader } = this.#replica
     const remote = this.#remote()
-    // A follower's state may be older than its log start offset, and it would skip the records in between.
+    // A follower's tier state may end below its local log start offset. A read would skip the records in between.
     if (!isLeader || remote === null)
       return readFailure(errorCode.NOT_LEADER_OR_FOLLOWER, 'only the leader reads from tiered storage')
 
@@ -159,7 +166,7 @@ export class TieredLog {
     return { ...emptySlice(fromOffset), buffers: [batch], sizeBytes: batch.length, nextOffset, aborted: [] }
   }
 
-  /** Call in the turn of the read. Null if the index cannot be read. */
+  /** Call in the same event loop turn in which the read completed. Null if the transaction index is unreadable. */
   abortedIn({ aborted, baseOffset, nextOffset }: TieredSlice): readonly AbortedTransaction[] | null {
     return aborted ?? this.#replica.log.abortedTransactions(baseOffset, nextOffset)
   }
@@ -174,7 +181,7 @@ export class TieredLog {
 
     const searchLocally = (): void =>
       log.offsetForTimestamp(timestampMs, (found, error) => {
-        // Records that were uploaded and dropped during the search are in neither half of it.
+        // The search has missed any records that were uploaded and deleted locally while it ran, so repeat it.
         if (log.logStartOffset > state.endOffset && this.state !== state)
           this.offsetForTimestamp(timestampMs, done)
         else done(found, error)
@@ -182,6 +189,7 @@ export class TieredLog {
     // The log may still have records whose object is lost.
     const isLocal = ({ offset }: TimestampedOffset): boolean =>
       state.lostRanges !== undefined && offset >= log.logStartOffset
+
     const remote = this.#remote()
     if (state.maxTimestampMs < timestampMs || (!this.hasRemoteRecords && remote === null)) searchLocally()
     else if (remote === null) done(null, 'tiered storage is not open')

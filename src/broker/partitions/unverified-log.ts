@@ -22,7 +22,7 @@ export class UnverifiedLog {
     this.#events = events
   }
 
-  /** Reports of an earlier leader epoch no longer count. */
+  /** Discards the log summaries that followers sent in an earlier leader epoch. */
   onNewEpoch(): void {
     this.#verification = null
   }
@@ -41,11 +41,13 @@ export class UnverifiedLog {
     )
     // Once this leader has committed records of its own, no other log can replace it.
     if (log.highWatermark > this.#verification.end.endOffset) return { kind: 'lead', isVerified: true }
+
     const verdict = this.#verification.decide(facts)
     assert(
       verdict.kind !== 'transfer' || (verdict.isr.length > 0 && !verdict.isr.includes(this.#nodeId)),
       'an unverified leader transfers to other replicas',
     )
+
     if (verdict.kind !== this.#lastVerdict) this.#report(log, verdict, facts.partition.replicas.length)
     this.#lastVerdict = verdict.kind
     return verdict

@@ -31,7 +31,7 @@ export interface FollowerPosition {
   readonly fetchOffset: number
   readonly lastFetchedEpoch: number
   readonly logStartOffset: number
-  /** At or before `fetchOffset`. The leader counts the replica up to here. */
+  /** At or below `fetchOffset`. The leader counts this offset towards the high watermark. */
   readonly persistedOffset: number
 }
 
@@ -169,9 +169,11 @@ export class FollowedPartition implements FollowerListener {
       purgedOffset: response.purgeMark?.offset ?? 0,
       restart: response.restart,
     }
+
     const nowMs = this.#nowMs()
     const { leaderEpoch, fetchOffset } = sent
     this.#receive({ type: 'fetch-response', leaderEpoch, fetchOffset, response, nowMs })
+
     const isAccepted =
       response.errorCode === 0 &&
       response.divergingEpoch === null &&
@@ -266,7 +268,7 @@ export class FollowedPartition implements FollowerListener {
     }
   }
 
-  /** The leader lacks records that were committed, so this may be their last copy. */
+  /** The leader lacks committed records, so this replica may hold their last copy. */
   #onTruncationBelowHighWatermark(offset: number, highWatermark: number): void {
     if (this.#setCorruptLogAside()) return
     const { topic, index } = this.partition
@@ -328,10 +330,11 @@ export class FollowedPartition implements FollowerListener {
       this.#receive({ type: 'appended' })
       return
     }
+
     const isBatch = bytes.length >= BATCH_HEADER_BYTES
     const firstOffset = isBatch ? baseOffset(bytes, 0) : -1
     const nextOffset = isBatch ? firstOffset + lastOffsetDelta(bytes, 0) + 1 : -1
-    // A storage error is logged once, where it occurs. A full disk would repeat it here for every partition and fetch.
+    // The storage layer logs its own errors. On a full disk, this warning would repeat for every partition and fetch.
     if (
       outcome.errorCode !== errorCode.OFFSET_OUT_OF_RANGE &&
       outcome.errorCode !== errorCode.KAFKA_STORAGE_ERROR
@@ -341,6 +344,7 @@ export class FollowedPartition implements FollowerListener {
         errorCode: outcome.errorCode,
         reason: outcome.message,
       })
+
     const nowMs = this.#nowMs()
     this.#receive({ type: 'append-rejected', errorCode: outcome.errorCode, firstOffset, nextOffset, nowMs })
     if (this.#machine.phase !== 'truncating') this.#releaseRecords()

@@ -54,6 +54,7 @@ export async function fetchLeaderOffsets(
     requestOffsets(connection, replicaId, requested, EARLIEST),
     requestOffsets(connection, replicaId, requested, LATEST),
   ])
+
   for (const { followed, leaderEpoch } of requested) {
     const key = `${followed.partition.topic}\0${followed.partition.index}`
     const start = starts.get(key)

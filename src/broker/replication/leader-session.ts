@@ -81,6 +81,7 @@ export class LeaderSession {
     const isFull = this.#id === NO_SESSION
     assert(isFull === (this.#epoch === FULL_EPOCH), 'only a request without a session has the full epoch')
     if (isFull) this.reset()
+
     const mentioned: FollowedPartition[] = []
     for (const followed of isFull ? fetchable : changed) if (fetchable.has(followed)) mentioned.push(followed)
     const removed: FollowedPartition[] = []
@@ -91,6 +92,7 @@ export class LeaderSession {
     // one.
     const keys = removed.length === 0 ? null : new Set(mentioned.map(keyOf))
     const forgotten = removed.filter((followed) => keys?.has(keyOf(followed)) === false)
+
     let hasUnpersisted = false
     const topics = byTopic(mentioned, (followed) => {
       const { position } = followed

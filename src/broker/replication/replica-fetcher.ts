@@ -70,7 +70,7 @@ export class ReplicaFetcher {
   #generation = 0
   #waitTimer: Timer | null = null
   #failures = 0
-  /** When the first of those failures occurred. */
+  /** When the first of the consecutive `#failures` occurred. */
   #firstFailureMs = 0
   /** Failures since the last timely response. Each doubles the response timeout. */
   #timeoutDoublings = 0
@@ -155,10 +155,11 @@ export class ReplicaFetcher {
       this.#unpersisted.delete(followed)
       return
     }
+
     if (!followed.isPersisted) this.#unpersisted.add(followed)
     this.#cancelBackOff(followed)
     this.#changed.add(followed)
-    // The next request follows this response anyway.
+    // The fetcher sends its next request anyway once it has handled the response.
     if (this.#isHandlingResponse) return
     if (this.#isLongPolling) this.#interruptLongPoll()
     this.#scheduleSend()
@@ -181,7 +182,8 @@ export class ReplicaFetcher {
     if (!this.#partitions.has(keyOf(followed.partition.topicId, followed.partition.index))) return
     this.#changed.add(followed)
     if (followed.isPersisted) this.#unpersisted.delete(followed)
-    // A write alone acknowledges nothing. A sync does, even of a part of the records.
+    // End the wait for a sync only if the persisted offset has moved. A write alone does not move it, but a sync of
+    // some of the records does.
     else if (followed.position.persistedOffset === this.#session.sentPositionOf(followed)?.persistedOffset)
       return
     if (this.#state === 'syncing') this.#scheduleSend()
@@ -223,6 +225,7 @@ export class ReplicaFetcher {
       this.#retryAfter(limits.leaderRetryMsMin)
       return
     }
+
     const connection = this.#connection
     const generation = this.#generation
     const fail = (error: unknown): void => this.#onConnectionError(generation, error)
@@ -251,12 +254,14 @@ export class ReplicaFetcher {
         return responseTimeoutMs()
       },
     }
+
     const { world, security } = this.#environment
     const connection = await PeerConnection.open(world, this.#slabs, host, port, options, security)
     if (generation !== this.#generation) {
       connection.close()
       return
     }
+
     const version = connection.versionOf(fetch)
     if (version === null || version < FIRST_VERSION_WITH_REPLICA_STATE) {
       connection.close()
@@ -342,6 +347,7 @@ export class ReplicaFetcher {
       default:
         throw new Error(`Fetch from broker ${this.leader} failed with error ${response.errorCode}`)
     }
+
     let fetchedBytes = 0
     for (const topic of response.responses)
       for (const part of topic.partitions) {
@@ -374,6 +380,7 @@ export class ReplicaFetcher {
       part.records ?? NO_RECORDS,
       memory,
     )
+
     if (!followed.isPersisted) this.#unpersisted.add(followed)
     if (followed.nextRequest !== 'records') this.onStateChanged(followed)
     else if (
@@ -391,6 +398,7 @@ export class ReplicaFetcher {
       this.#scheduleSend()
       return
     }
+
     this.#state = 'syncing'
     this.#waitTimer = this.#environment.world.clock.schedule(limits.followerHoldMsMax, () =>
       this.#endSyncWait(),
@@ -420,6 +428,7 @@ export class ReplicaFetcher {
     if (this.#connection !== null) this.#environment.suspectedLeaders.suspect(this.leader)
     this.#disconnect()
     this.#metrics.failedRequests.add()
+
     const backoff = { initialMs: limits.leaderRetryMsMin, maxMs: limits.leaderRetryMsMax }
     const waitMs = backoffMs(backoff, this.#failures++)
     this.#timeoutDoublings++

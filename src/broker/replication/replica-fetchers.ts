@@ -60,6 +60,7 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
     if (before !== undefined && before.leader !== leader) this.#detach(followed)
     followed.onLeaderKnown(leader, leaderEpoch)
     if (leader < 0 || this.#fetcherOf.has(followed)) return
+
     const fetcher = this.#getOrCreateFetcher(leader, this.#slotOf(partition))
     this.#fetcherOf.set(followed, fetcher)
     fetcher.add(followed)
@@ -157,7 +158,7 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
     return { host: endpoint.host, port: endpoint.port, brokerEpoch: broker.epoch }
   }
 
-  /** The log does not report corruption that a read finds, so poll for it. */
+  /** `LogListener` has no event for a log that becomes unusable, so the fetchers poll for corruption. */
   #scheduleTick(): void {
     if (this.#tick !== null || this.#stopped || this.#followed.size === 0) return
     const { clock } = this.#environment.world

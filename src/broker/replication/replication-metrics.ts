@@ -4,7 +4,7 @@ import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 export class ReplicationMetrics {
   readonly bytesIn: Counter
   readonly requests: Counter
-  /** Each one dropped committed records. */
+  /** Each of these truncations dropped committed records. */
   readonly truncationsBelowHighWatermark: Counter
   readonly failedRequests: Counter
   readonly recopiedLogs: Counter

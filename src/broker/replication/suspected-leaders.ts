@@ -40,7 +40,7 @@ export class SuspectedLeaders {
     this.#suspectFor(leader, limits.suspectedLeaderBriefMs)
   }
 
-  /** The leader has responded. */
+  /** A fetcher has connected to the leader. */
   clear(leader: number): void {
     if (this.#untilMs.delete(leader)) this.#recheckAll()
   }
@@ -94,6 +94,7 @@ export class SuspectedLeaders {
       for (const cleanup of cleanups) cleanup()
       call.reply(response)
     }
+
     let timer: Timer | null = null
     const recheck = (): void => {
       const now = body()
@@ -103,6 +104,7 @@ export class SuspectedLeaders {
       else timer = this.#clock.schedule(stillMs, recheck)
     }
     timer = this.#clock.schedule(remainingMs, recheck)
+
     const slot = this.#waiting.add({ recheck })
     const { connection } = call
     cleanups.push(

@@ -6,12 +6,18 @@ export interface FollowedLog {
   readonly logEndOffset: number
   readonly highWatermark: number
   readonly latestLeaderEpoch: number
-  /** Set while corruption from `offset` on makes the log unusable. In `replaceableEpoch` the leader has verified its own log. */
+  /**
+   * Set while corruption from `offset` on makes the log unusable. `replaceableEpoch` is the leader epoch in which the
+   * leader has verified its own log, so that the follower may copy it again.
+   */
   readonly corruption: { readonly offset: number; readonly replaceableEpoch?: number } | null
   readonly isCompacted: boolean
   /** Whether the local metadata lists this replica in the ISR or the eligible leader replicas. */
   readonly isElectable: boolean
-  /** The largest epoch at or below `leaderEpoch`, and its end offset. Both are -1 if there is none. */
+  /**
+   * The largest epoch at or below `leaderEpoch`, and its end offset. An epoch below all known epochs ends where the
+   * first one starts. Both fields are -1 if the log has no epochs, or `leaderEpoch` is above them.
+   */
   endOffsetForLeaderEpoch(leaderEpoch: number): { readonly leaderEpoch: number; readonly endOffset: number }
   /** The epoch that wrote `offset`, or -1 if the offset precedes every known epoch. */
   leaderEpochOf(offset: number): number

@@ -22,7 +22,7 @@ export interface ReportedFetch {
   readonly fetchOffset: number
   readonly brokerEpoch: bigint
   readonly nowMs: number
-  /** See `FollowerProgress.order`. */
+  /** See `FollowerProgress.sequence`. */
   readonly sequence?: number
 }
 

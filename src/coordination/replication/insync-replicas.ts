@@ -21,8 +21,9 @@ export function insyncReplicasNeeded(partition: Assignment, insyncReplicasMin: n
 /**
  * By how much `members` exceed the minimum ISR, in brokers or in hosts, whichever is less. Negative if they fall short.
  *
- * The minimum in hosts is capped at the hosts of the assignment. Hosts only make a leader stricter, so the ELR, which counts
- * brokers, stays valid when the controller is older or a broker changes its host.
+ * The minimum in hosts is capped at the number of hosts in the assignment. Counting hosts can only make the leader
+ * stricter. So the ELR, which counts brokers, stays valid when the controller runs an older release or a broker changes
+ * its host.
  */
 export function spareReplicas(
   partition: Assignment,

@@ -54,7 +54,8 @@ export function isFuller(follower: LogSummary, own: LogEnd, isElectable = false)
   // Two logs with a record of the same epoch at the same offset are equal up to that record.
   if (own.endOffset === 0 || epochAtOwnEnd === own.lastEpoch) return true
   if (follower.highWatermark <= own.endOffset) return false
-  // After an unclean election, an old replica has a higher watermark too, but it has older epochs and is not electable.
+  // After an unclean election, a stale replica can have a higher high watermark too. But its epochs are older, and it
+  // is not electable.
   if (follower.epochs.length === 0 && isElectable) return true
   return (follower.epochs.at(-1)?.epoch ?? -1) >= own.lastEpoch
 }
@@ -66,7 +67,7 @@ export class LogVerification {
   readonly #lostRecords: boolean
   readonly #reports = new Map<number, { readonly summary: LogSummary; readonly brokerEpoch: bigint }>()
   #deadlineMs: number
-  /** As of the last decision. */
+  /** The followers that were electable at the last call of `decide`. */
   #electable: readonly number[] = []
 
   /** `lostRecords`: the broker's own files show that the log was longer once. */
@@ -79,7 +80,8 @@ export class LogVerification {
 
   onSummary(replica: number, brokerEpoch: bigint, summary: LogSummary, nowMs: number): void {
     this.#reports.set(replica, { summary, brokerEpoch })
-    // The follower may still be fenced, or syncing its log. It reports again with each retry.
+    // Extend the wait for a follower with a fuller log: it may still be fenced, or syncing. It sends its summary again
+    // with each retry.
     if (isFuller(summary, this.end, this.#electable.includes(replica)))
       this.#deadlineMs = nowMs + replicationLimits.logVerificationMs
   }
@@ -95,7 +97,8 @@ export class LogVerification {
         ([id, { summary }]) => others.includes(id) && isFuller(summary, this.end, electable.includes(id)),
       )
       .sort(([, a], [, b]) => b.summary.endOffset - a.summary.endOffset)
-    // An electable replica has every committed record. Another one only has more than this replica.
+
+    // An electable replica has every committed record. A replica that merely has a fuller log may not.
     const successor = needsElectable
       ? electable.find((id) => brokerEpochs.has(id))
       : fuller.find(
@@ -106,6 +109,7 @@ export class LogVerification {
       const inSync = partition.isr.filter((id) => id !== this.#nodeId && brokerEpochs.has(id))
       return { kind: 'transfer', isr: inSync.length > 0 ? inSync : [successor] }
     }
+
     if (needsElectable) return WAIT
     if (fuller.length === 0 && others.every((id) => this.#reports.has(id)))
       return { kind: 'lead', isVerified: true }

@@ -1,26 +1,27 @@
 /**
  * The follower state machine of one partition: where to fetch, where to truncate, and the high watermark.
  *
- * It reads the log through a view and changes it only through effects. It ignores responses for another epoch
- * or offset.
+ * It reads the log through a view and changes it only through effects. It ignores responses for another epoch or
+ * offset.
  *
- * A diverged log is truncated by leader epoch, in as many rounds as needed (KIP-101, KIP-279, KIP-595). It is
- * never truncated to the high watermark, which lags and would drop committed records. Truncation below the
- * high watermark is always reported.
+ * The follower truncates a diverged log by leader epoch, in as many rounds as needed (KIP-101, KIP-279, KIP-595). It
+ * never truncates to the high watermark, which lags and would drop committed records. It always reports a truncation
+ * below the high watermark.
  *
- * Corruption is repaired elsewhere. If it makes the log unusable meanwhile, the replica must not stay electable. Committed
- * records are given up only after that, or the others could truncate to the shortened log:
+ * `broker/repair` repairs corruption. While corruption makes the log unusable, the replica must not stay electable. The
+ * follower drops committed records only once it is no longer electable. Otherwise it could become leader, and the other
+ * replicas would truncate to its shortened log. The order is:
  *
  * 1. The follower fetches from the end of the valid prefix, or from the divergence point if that is lower.
- * 2. The leader sees the loss and has the controller remove the replica from the ISR and the eligible leader
- *    replicas. It rejects the fetch while it still counts on the replica.
- * 3. The follower sees the change in the metadata. It truncates if the repair has failed and the leader has verified its own log.
+ * 2. The leader sees the loss and has the controller remove the replica from the ISR and the eligible leader replicas.
+ *    It rejects the fetch while it still counts on the replica.
+ * 3. The follower sees the change in the metadata. It truncates if the repair has failed and the leader has verified
+ *    its own log.
  *
- * A compacted log that ends below the leader's purge mark may have missed a tombstone or transaction marker. It is
- * emptied and copied again. The part below the mark must come from one leader, with no purge in between.
+ * A compacted log that ends below the leader's purge mark may have missed a tombstone or transaction marker. The
+ * follower empties it and copies it again. The part below the mark must come from one leader, with no purge in between.
  *
- * An offline log cannot be repaired. The follower reports it as missing for as long as the replica is
- * electable.
+ * An offline log cannot be repaired. The follower reports it as missing for as long as the replica is electable.
  */
 import { assert } from '../../common/assert.ts'
 import { backoffMs } from '../../common/backoff.ts'
@@ -73,7 +74,7 @@ export class PartitionFollower {
    * replica leads.
    */
   #sharesHistory = false
-  /** The current leader's mark when the log was last emptied because of it. */
+  /** The current leader's purge mark for which the follower last emptied its log. */
   #copiedMark: LeaderPurgeMark | null = null
   /** The offsets from the response that is being appended. */
   #leaderHighWatermark = -1
@@ -100,7 +101,7 @@ export class PartitionFollower {
     return this.#phase.name
   }
 
-  /** Whether the next fetch should carry a log summary: the leader has not yet accepted this log, and it is valid. */
+  /** Whether the next fetch carries a log summary. A valid log sends one until the leader has accepted a fetch. */
   get reportsSummary(): boolean {
     return this.#phase.name === 'fetching' && !this.#sharesHistory
   }
@@ -224,14 +225,17 @@ export class PartitionFollower {
       return this.#restartAt(restartOffset, false)
     if (response.errorCode !== 0) return this.#onError(response.errorCode, event.nowMs)
     if (!response.hasRecords || event.fetchOffset !== this.#rejectedOffset) this.#failures = 0
+
     const common =
       response.divergingEpoch === null ? event.fetchOffset : this.#divergencePoint(response.divergingEpoch)
     if (!this.#sharesHistory && this.#log.logStartOffset < common && common <= response.logStartOffset)
       return this.#restartAt(response.logStartOffset, false)
     if (response.divergingEpoch !== null) return this.#truncateDiverged(common, response.logStartOffset)
+
     const { purgeMark = null } = response
     if (purgeMark !== null && !this.#isCopiedUnder(purgeMark))
       return this.#copyAgain(purgeMark, response.logStartOffset, event.nowMs)
+
     this.#sharesHistory = true
     this.#leaderHighWatermark = response.highWatermark
     this.#leaderLogStart = response.logStartOffset
@@ -244,14 +248,20 @@ export class PartitionFollower {
     return offset === this.#copiedMark?.offset && count === this.#copiedMark.count
   }
 
-  /** The log lacks committed records, so the leader removes the replica from the electable ones, if it has not yet. */
+  /**
+   * Empties a log that may have missed a purge. An electable replica backs off instead. Its log lacks committed
+   * records, so the leader will have it removed from the ISR and the eligible leader replicas.
+   */
   #copyAgain(mark: LeaderPurgeMark, leaderLogStart: number, nowMs: number): readonly FollowerEffect[] {
     if (this.#log.isElectable) return this.#backOff(errorCode.INELIGIBLE_REPLICA, nowMs)
     this.#copiedMark = mark
     return [{ type: 'missed-purge', purgedOffset: mark.offset }, ...this.#restartAt(leaderLogStart, false)]
   }
 
-  /** An unclean election drops committed records. Compaction may have removed older values in their favour. */
+  /**
+   * After an unclean election, the truncation may drop committed records. Compaction may already have removed the older
+   * values of their keys. So a replica that is not electable copies a compacted log again in full.
+   */
   #truncateDiverged(offset: number, leaderLogStart: number): readonly FollowerEffect[] {
     const { isCompacted, isElectable, highWatermark } = this.#log
     if (!isCompacted || isElectable || offset >= highWatermark) return this.#truncateTo(offset)
@@ -262,8 +272,8 @@ export class PartitionFollower {
   }
 
   /**
-   * Truncates once the leader knows and the replica is not electable. Otherwise reports again after a
-   * back-off.
+   * Truncates once the leader knows of the corruption, if the corrupt records are uncommitted or the replica may drop
+   * them. Otherwise the follower reports again.
    */
   #onCorruptionReportResponse(
     event: Extract<FollowerEvent, { type: 'fetch-response' }>,
@@ -271,6 +281,7 @@ export class PartitionFollower {
     if (event.fetchOffset !== this.fetchOffset) return NO_EFFECTS
     const { response, nowMs } = event
     if (response.errorCode !== 0) return this.#onError(response.errorCode, nowMs)
+
     // The logs have diverged, so the leader has not accepted the report yet.
     if (response.divergingEpoch !== null) {
       const offset = this.#divergencePoint(response.divergingEpoch)
@@ -278,13 +289,14 @@ export class PartitionFollower {
         ? this.#reportCorruption(offset)
         : this.#backOff(errorCode.KAFKA_STORAGE_ERROR, nowMs)
     }
+
     // No corrupt record is committed, so the leader will not remove this replica from the ISR.
     if (response.knowsCommitted && response.highWatermark <= event.fetchOffset)
       return this.#truncateTo(event.fetchOffset)
     return this.#truncateUnlessElectable(event.fetchOffset, nowMs)
   }
 
-  /** The leader knows of the corruption at `offset`. */
+  /** Call only once the leader knows of the corruption at `offset`. */
   #truncateUnlessElectable(offset: number, nowMs: number): readonly FollowerEffect[] {
     const { isElectable, corruption } = this.#log
     // This log may have the last copy of a batch that is corrupt on the leader.
@@ -341,6 +353,7 @@ export class PartitionFollower {
       isInsideBatch
     )
       return this.#restartAt(event.firstOffset, true)
+
     this.#rejectedOffset = logEndOffset
     // A follower on a full disk frees space only by following the leader's log start offset.
     const followed = event.errorCode === errorCode.KAFKA_STORAGE_ERROR ? this.#followLeaderOffsets() : []
@@ -412,7 +425,7 @@ export class PartitionFollower {
       : [truncation]
   }
 
-  /** The leader has deleted the dropped records too, or never had them, so no loss is reported. */
+  /** Empties the log without reporting a loss. The leader has deleted the dropped records too, or never had them. */
   #restartAt(offset: number, thenAppend: boolean): readonly FollowerEffect[] {
     assert(this.#phase.name !== 'truncating', 'a follower runs one truncation at a time')
     this.#phase = { name: 'truncating', thenAppend }

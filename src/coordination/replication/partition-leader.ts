@@ -78,7 +78,7 @@ export type LeaderEvent =
       readonly type: 'partition-committed'
       readonly partition: LeaderPartition
       /**
-       * The configs from the same image, if they are given. Outdated ones could make the new ISR look large
+       * The configs from the same metadata image. An outdated `min.insync.replicas` could make the new ISR look large
        * enough.
        */
       readonly settings?: LeaderSettings
@@ -89,7 +89,7 @@ export type LeaderEvent =
   /** The epochs of the active brokers. Only these may join the ISR. */
   | { readonly type: 'brokers-changed'; readonly epochs: ReadonlyMap<number, bigint> }
   | { readonly type: 'settings-changed'; readonly settings: LeaderSettings }
-  /** Sent several times per lag time. */
+  /** Sent several times per `replica.lag.time.max.ms`. */
   | { readonly type: 'tick'; readonly nowMs: number }
 
 export interface IsrMember {
@@ -140,7 +140,7 @@ export class PartitionLeader {
     readonly partition: LeaderPartition
     readonly settings: LeaderSettings
     readonly brokerEpochs: ReadonlyMap<number, bigint>
-    /** The persisted offset of the local log. */
+    /** A lower bound of the local log's persisted offset. `persisted` events raise it. */
     readonly endOffset: number
     /**
      * The log end offset, persisted or not, at the start of the epoch. Every record committed earlier lies
@@ -218,9 +218,10 @@ export class PartitionLeader {
   }
 
   /**
-   * A follower whose log ends below this offset has lost records that may be committed. What earlier leaders
-   * committed is unknown until the high watermark reaches the epoch's start, so records from those epochs
-   * that the follower once had count too.
+   * A follower whose log ends below this offset has lost records that may be committed.
+   *
+   * Until the high watermark reaches the epoch's start offset, the leader does not know what earlier leaders committed.
+   * So the follower must also keep every record of earlier epochs that it has reported.
    */
   #requiredEndOffset(replica: number): number {
     const reachedOffset = this.#followers.get(replica)?.reachedOffset ?? 0
@@ -266,8 +267,8 @@ export class PartitionLeader {
   }
 
   /**
-   * The leader never persisted the rolled-back records and no follower can fetch them, so none has to reach
-   * them.
+   * The leader never persisted the rolled-back records. Followers cannot fetch them, so joining the ISR must not
+   * require them.
    */
   #onRolledBack(endOffset: number): void {
     this.#epochStartOffset = Math.min(this.#epochStartOffset, endOffset)
@@ -292,6 +293,7 @@ export class PartitionLeader {
       if (endOffset === null) return this.#maybeRemoveSilent()
       lowest = Math.min(lowest, endOffset)
     }
+
     if (lowest <= this.#highWatermark) return this.#maybeRemoveSilent()
     if (!this.#hasMinIsr()) {
       // Consumers must not see records that the eligible leader replicas may lack (KIP-966). Producers get an
@@ -300,6 +302,7 @@ export class PartitionLeader {
         { type: 'complete-acks', offset: lowest, errorCode: errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND },
       ]
     }
+
     this.#highWatermark = lowest
     return [
       { type: 'advance-high-watermark', offset: lowest },
@@ -333,6 +336,7 @@ export class PartitionLeader {
     if (event.brokerEpoch < before.brokerEpoch || isOutdated(before, event)) return NO_EFFECTS
     this.#followers.set(event.replica, applyFetch(before, event, this.#endOffset))
     this.#silent.delete(event.replica)
+
     const canProgress = event.isLogCorrupt !== true
     const isStalled = canProgress && before.endOffset !== null && event.fetchOffset <= before.endOffset
     const lost = this.#maybeRemoveForLoss(event.replica, event.logEndOffset ?? event.fetchOffset, isStalled)
@@ -378,7 +382,7 @@ export class PartitionLeader {
   #mayJoinIsr(replica: number, { endOffset, brokerEpoch }: FollowerProgress): boolean {
     if (endOffset === null || this.#partition.isr.includes(replica)) return false
     if (endOffset < Math.max(this.#highWatermark, this.#epochStartOffset)) return false
-    // The controller would remove it again, unless the ISR needs it to reach its minimum.
+    // The controller would remove an impaired replica again, unless the ISR needs it to reach its minimum.
     if (this.#hasMinIsr() && this.#isImpaired(replica)) return false
     // The fetch must come from the broker's current incarnation (KIP-903).
     return this.#brokerEpochs.get(replica) === brokerEpoch
@@ -443,6 +447,7 @@ export class PartitionLeader {
       this.#hasEnded = true
       return [{ type: 'fail-acks', errorCode: errorCode.NOT_LEADER_OR_FOLLOWER }]
     }
+
     for (const replica of partition.replicas) {
       if (replica !== this.#nodeId && !this.#followers.has(replica)) {
         this.#followers.set(replica, unknownFollower(nowMs))

@@ -40,7 +40,7 @@ export class LeaderEpochCache {
     return this.#isDirty || this.#begunOffset < endOffset
   }
 
-  /** The checkpoint file may lack an epoch, which then only the batches below `endOffset` record. */
+  /** The checkpoint file may lack an epoch. The batches below `endOffset` are then its only durable record. */
   hasUnsavedEpoch(endOffset: number): boolean {
     return this.#hasUnsavedEpoch || this.#begunOffset < endOffset
   }
@@ -101,7 +101,7 @@ export class LeaderEpochCache {
    * writes no file for an idle partition. A restart may therefore forget the epoch.
    */
   begin(epoch: number, logEndOffset: number): void {
-    // A log that restarted at an offset has no other epoch to rank it above an older copy.
+    // A log that restarted empty above offset 0 does need the checkpoint: only this epoch ranks it above an older copy.
     if (this.#entries.length === 0 && logEndOffset > 0) this.#markAdded()
     const kept = this.#entries.filter((entry) => entry.startOffset < logEndOffset)
     this.#hasUnsavedRemoval ||= kept.length < this.#entries.length
@@ -130,7 +130,7 @@ export class LeaderEpochCache {
 
   /** Like `epochOf` as of now, and fast for a series of nearby offsets. */
   lookup(): EpochLookup {
-    // Entries are added in place, but removed only from a copy.
+    // The array and its length are a stable snapshot: the cache appends in place, but copies to remove entries.
     const entries = this.#entries
     const count = entries.length
     let index = count - 1

@@ -17,9 +17,9 @@ export type CompressionType = 'none' | 'gzip' | 'snappy' | 'lz4' | 'zstd'
 export interface TieringConfig {
   /** False with `remote.log.copy.disable`. */
   readonly copies: boolean
-  /** `local.retention.ms`, or `retention.ms` in its place */
+  /** `local.retention.ms`, which defaults to `retention.ms`. */
   readonly retentionMs: number
-  /** `local.retention.bytes`, or `retention.bytes` in its place */
+  /** `local.retention.bytes`, which defaults to `retention.bytes`. */
   readonly retentionBytes: number
 }
 

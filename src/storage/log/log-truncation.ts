@@ -90,6 +90,7 @@ export class LogTruncator {
       this.#end(() => done(false))
       return
     }
+
     let plan: TruncationPlan | RejectedTruncation
     try {
       plan = planTruncation(state, offset, corruption !== null)
@@ -102,6 +103,7 @@ export class LogTruncator {
       this.#end(() => done(false))
       return
     }
+
     const removesFiles = plan.type === 'shorten' && plan.removesFiles
     const truncate = (): void => this.#updateCorruption(executeTruncation(state, syncer, plan))
     this.#execute({ recoveryPoint: plan.endOffset, removesFiles, truncate }, done)
@@ -218,6 +220,7 @@ function planTruncation(
   const { segments, logStartOffset } = state
   const restart: Restart = { type: 'restart', endOffset: offset }
   if (offset < segments.first.baseOffset) return restart
+
   const last = lastSegmentBelow(state, offset, isCorrupt)
   const { isInsideBatch, endsAtGap, ...retained } = scanRetained(state, last, offset)
   const { nextOffset: endOffset } = retained
@@ -228,7 +231,9 @@ function planTruncation(
   // Only deleted records remain, and they end before `offset`. Keeping them would put the log end below
   // committed offsets, which this replica would assign again as leader.
   if (offset <= logStartOffset && endOffset < offset && !isInsideBatch) return restart
-  // A corrupt base offset looks like a gap, and would cost the batches between it and `offset`.
+
+  // A corrupt base offset looks like a compaction gap, so check the segment. Truncating at a false gap would drop valid
+  // batches below `offset`.
   const ranges = endsAtGap ? findCorruptRanges(state, last) : last.findings.ranges
   const split = ranges.find((range) => range.fromOffset < offset && range.toOffset > endOffset)
   const fault = endOffset < offset ? corruptionFoundBy(retained, last) : null
@@ -283,10 +288,12 @@ function scanRetained(
       largest = { timestampMs: info.maxTimestampMs, offset: lastOffset }
     return true
   }
+
   const retainedRanges = segment.findings.ranges.filter(
     (range) => range.fromOffset < offset && range.toOffset <= offset,
   )
   const scanned = scanBatches(segment, state.environment.buffers, fromPosition, visit, retainedRanges)
+
   // Everything after a corrupt batch is truncated with it. But the index may be at fault instead, and point
   // to no batch or to a removed one, so rescan from the start.
   if (fromPosition !== 0 && (scanned.fault !== null || scanned.endPosition === fromPosition))
@@ -373,13 +380,14 @@ function restartLog(
   const { segments, environment } = state
   unmarkFirstSegment(state)
   removeSnapshots(state, snapshotOffsets(state))
+
   const old = [...segments.all]
   for (const segment of old) syncer.forget(segment)
   const fresh = Segment.fresh(environment.files, state.dir, offset, environment.clock.wallMs())
   deleteSegmentFiles(state, old)
   segments.resetTo(fresh)
   state.snapshotOffset = -1
-  // Before the segment exists, so that no crash leaves a log at this offset without its producers.
+  // Store the producer state before creating the segment, so that no crash leaves the segment without it.
   inheritProducers(state, producers, offset)
   fresh.createFile()
   environment.disk.syncDirectorySync(state.dir)

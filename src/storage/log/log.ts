@@ -238,13 +238,16 @@ export class Log implements PartitionLog {
       this.recoveryTracker.onWritten(append)
       state.writtenOffset = append.endOffset
     }
+
     const last = appends.at(-1)
     if (last !== undefined) this.syncer.onWritten(last.segment)
     this.recoveryTracker.afterWrite()
+
     for (const append of appends) {
       state.environment.recentAppends.add(state, append)
       append.released?.()
     }
+
     this.#listener.onWritten(state.writtenOffset)
     this.syncer.applyFlushPolicy()
     this.syncer.maybeSync()
@@ -270,6 +273,7 @@ export class Log implements PartitionLog {
     this.setHighWatermark(state.highWatermark)
     state.epochs.truncateFromEnd(first.baseOffset)
     this.recoveryTracker.onRolledBack(first.baseOffset)
+
     for (const append of appends) append.released?.()
     const { topic, partition, environment } = state
     const { code } = error
@@ -374,7 +378,8 @@ export class Log implements PartitionLog {
 
   assignLeaderEpoch(leaderEpoch: number): void {
     if (leaderEpoch > this.latestLeaderEpoch) this.state.epochs.begin(leaderEpoch, this.state.logEndOffset)
-    // After an unclean election the mark may lie above the log end, where this leader's own records will be.
+    // Cap the purge mark at the log end offset. After an unclean election it may be higher, and would cover the records
+    // that this leader appends.
     if (this.#corruption === null) this.inheritPurgeMark(0)
   }
 

@@ -105,14 +105,17 @@ export function syncOrDropEpochs(state: LogState): boolean {
 }
 
 /**
- * Topic ids are random, so a stored id that differs from `topicId` in one character is a corrupt copy of it. That makes the
- * metadata the checksum of `partition.metadata`, which has no room for one.
+ * Topic ids are random, so a stored id that differs from `topicId` in one character is a corrupt copy of it.
+ * `partition.metadata` has no field for a checksum, so the id in the cluster metadata serves as one.
  */
 export function matchesTopicId(stored: string | null, topicId: string): boolean {
   return stored !== null && areNearlyEqual(stored, topicId)
 }
 
-/** A file with one corrupt byte still names its topic. Without an id, a later topic of the same name would adopt the log. */
+/**
+ * Recovers the topic id from a file with one corrupt byte. Without an id, a later topic of the same name would adopt
+ * the log.
+ */
 function salvageTopicId(content: Buffer): string | null {
   const text = content.toString('latin1')
   const topicId = text.slice(-TOPIC_ID_LENGTH).replace(/[^\w-]/g, 'A')

@@ -81,11 +81,13 @@ export function* snapshotBatches(
     ...encodeControlRecord(record),
     timestampMs: nowMs,
   })
+
   const header: ControlRecordInput = {
     type: 'snapshotHeader',
     value: { version: 0, lastContainedLogTimestamp: BigInt(lastTimestampMs) },
   }
   yield batch([control(header), ...leading.map(control)], true)
+
   let records: NewRecord[] = []
   let bytes = 0
   for (const value of values) {
@@ -245,6 +247,7 @@ export class MetadataSnapshots {
       this.#disk.remove(tempPath)
       return null
     }
+
     await new Promise<void>((resolve, reject) => {
       const finish = (error: DiskError | null): void => (error === null ? resolve() : reject(error))
       const file = this.#disk.open(tempPath, 'read-write')

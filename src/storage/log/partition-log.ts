@@ -24,14 +24,17 @@ import type {
   TimestampedOffset,
 } from './read/read-outcome.ts'
 
-/** Corruption that makes the log unusable, because its end, its epochs or its producers are not known without those batches. */
+/**
+ * Corruption that makes the log unusable: without the corrupt batches, the log end offset, the leader epochs or the
+ * producer state are unknown.
+ */
 export interface LogCorruption {
   /** Reads below this offset work. Appends fail until the log is recovered again, or truncated to this offset. */
   readonly offset: number
   readonly reason: string
   /** The log may have been longer than its log end offset now shows. */
   readonly isEndUnknown: boolean
-  /** The leader epoch in which the leader has verified its whole log, so that this one may be copied again. */
+  /** The leader epoch in which the leader has verified its whole log. The follower may then copy it again. */
   readonly replaceableEpoch?: number
 }
 
@@ -109,8 +112,9 @@ export interface PartitionLog {
   inheritPurgeMark(sourceOffset: number): boolean
 
   /**
-   * Until the result is called, once, no compaction is planned, and retention runs only on a disk that is running out of space.
-   * A compaction that is planned already stays below the high watermark.
+   * Pauses cleanup until the caller calls the returned function, which it must do exactly once. Meanwhile the cleaner
+   * plans no compaction, and retention runs only if the disk is nearly full. A compaction that is already planned stays
+   * below the high watermark.
    */
   pauseCleanup(): () => void
 
@@ -129,7 +133,10 @@ export interface PartitionLog {
     timestampMs: number,
     done: (found: TimestampedOffset | null, error: string | null) => void,
   ): void
-  /** Finds the record with the largest timestamp (KIP-734), or null in an empty log. */
+  /**
+   * Finds the record with the largest timestamp (KIP-734). Null if the log is empty, or if that record's batch is below
+   * the log start offset.
+   */
   offsetOfMaxTimestamp(done: (found: TimestampedOffset | null, error: string | null) => void): void
   /** The largest epoch at or below `leaderEpoch`, and its end offset (KIP-101, KIP-320). */
   endOffsetForLeaderEpoch(leaderEpoch: number): EpochEndOffset
@@ -138,11 +145,11 @@ export interface PartitionLog {
   /** The aborted transactions that overlap [fromOffset, upperOffset). Null if the index cannot be read. */
   abortedTransactions(fromOffset: number, upperOffset: number): AbortedTransaction[] | null
 
-  /** The same, with the offsets of their markers. */
+  /** Like `abortedTransactions`, with the offset of each abort marker. */
   abortedRanges(fromOffset: number, upperOffset: number): AbortedRange[] | null
   /** The offsets of the segment that holds `offset`, or of the nearest one. */
   segmentAt(offset: number): { readonly baseOffset: number; readonly nextOffset: number }
-  /** Producers will soon be refused unless space is freed, or already are. */
+  /** The disk is so full that the log refuses producers, or soon will. */
   readonly isDiskTight: boolean
   /** The sizes of the closed segments that end above `offset`. */
   closedSegmentSizes(offset: number): number[]
@@ -160,7 +167,7 @@ export interface PartitionLog {
   activeProducers(): ProducerDescription[]
   hasOpenTransaction(producerId: bigint, producerEpoch: number): boolean
 
-  /** What retention would decide on now. `verifies` checks each timestamp against its batch when it is read. */
+  /** The current input for planning retention. With `verifies`, reading a segment's timestamp checks it against its batch. */
   retentionInput(nowMs: number, verifies?: boolean): RetentionInput
   /** How far the log end offset has advanced in about the last minute. */
   recentRecordCount(nowMs: number): number
@@ -173,7 +180,10 @@ export interface PartitionLog {
    * false if the data to retain is corrupt: nothing is removed, and `corruption` is set.
    */
   truncateTo(offset: number, done: (truncated: boolean) => void): void
-  /** Removes everything and continues at `offset`, with the producers that precede it. `done` is as for `truncateTo`. */
+  /**
+   * Removes everything and continues at `offset`. `producers` is the producer state at that offset. `done` is as for
+   * `truncateTo`.
+   */
   truncateFullyAndStartAt(offset: number, done: () => void, producers?: readonly ProducerEntry[]): void
   /** Implements DeleteRecords. Returns false if `offset` is above the high watermark. */
   deleteRecordsBefore(offset: number): boolean

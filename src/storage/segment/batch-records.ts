@@ -23,10 +23,10 @@ import {
 import { RecordScanner, type RecordVisitor } from '../../protocol/records/record-scanner.ts'
 import { limits } from '../../runtime/limits.ts'
 
-/** An attempt that exceeds its limit is wasted, so it is made only if this ratio would fit. */
+/** Decompression that hits its size limit is wasted, so it starts only if the payload would fit at this ratio. */
 const EXPECTED_COMPRESSION_RATIO = 4
 
-/** A buffer per batch would make V8 collect the whole heap every few hundred batches. */
+/** Shared by all inline scans. A buffer per batch would cause a full V8 collection every few hundred batches. */
 let scratch: Buffer | null = null
 
 export type ScanResult =

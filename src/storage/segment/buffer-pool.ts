@@ -26,6 +26,7 @@ export class BufferPool {
       this.#inUseCount++
       return buffer
     }
+
     const fresh = Buffer.allocUnsafeSlow(SIZE_CLASSES[index] ?? sizeBytes)
     this.#isInUse.set(fresh, true)
     this.#inUseCount++

@@ -1,8 +1,9 @@
 /**
  * Records the base offset of a log's first segment, in the name of an empty file.
  *
- * Without it, a first segment that has gone missing would look deleted. The log would start later, and as the leader it would
- * make the other replicas delete those records too. A log without a mark is not checked, so only a removal needs a sync.
+ * Without this mark, a lost first segment would look as if retention had deleted it. The log start offset would rise,
+ * and as the leader this replica would make its followers delete those records too. Recovery does not check a log that
+ * has no mark, so only removing the mark needs a sync.
  */
 import { type Disk, joinPath } from '../../runtime/disk.ts'
 import { replaceFileSync } from '../atomic-file.ts'

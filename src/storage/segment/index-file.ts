@@ -51,7 +51,6 @@ export class IndexFile {
     return this.#isDirty
   }
 
-  /** Call when a sync of the file starts. */
   onSyncStarted(): void {
     this.#isDirty = false
   }

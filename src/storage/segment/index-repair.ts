@@ -89,6 +89,7 @@ export function rebuildIndexes(state: LogState, segment: Segment): boolean {
       segment.indexBatch(info, info.position, state.config.indexIntervalBytes)
       return true
     })
+
     if (scanned.fault !== null || segment.findings.ranges.length > 0)
       segment.unindexedMaxTimestampMs = state.environment.disk.status(segment.log.path)?.modifiedMs ?? -1
     if (isSealed) segment.seal()

@@ -18,8 +18,8 @@ import type { CodecPool, EncodeOptions } from '../../runtime/codec-pool.ts'
 import { limits } from '../../runtime/limits.ts'
 
 /**
- * The memory that `decodeChunks` holds at once, as far as the payload's headers choose it. It is 0 for gzip and LZ4, whose
- * formats bound it, and for what the decoder will reject.
+ * The peak memory of `decodeChunks`, as far as the payload's headers determine it. It is 0 for gzip and LZ4, whose
+ * formats bound the memory. Data that the decoder will reject counts as 0.
  */
 export function decoderBytes(
   codec: CompressionCodec | null,
@@ -38,7 +38,7 @@ export function decoderBytes(
       for (const { contentBytes } of splitSnappyBlocks(payload))
         largestBytes = Math.max(largestBytes, contentBytes)
     } catch (error) {
-      // The decoder reports it, after the blocks that were counted.
+      // The decoder will report this error, but only after it has decoded the blocks counted so far.
       if (!(error instanceof CodecError)) throw error
     }
   return largestBytes

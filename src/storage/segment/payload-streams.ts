@@ -38,7 +38,7 @@ export interface Rewrite extends EncodeOptions {
 }
 
 export class PayloadStreams {
-  /** The most that the decoder of a new batch may need. A stored batch that needs more is decoded alone. */
+  /** The memory limit for decoding a produced batch. A stored batch that needs more is decoded alone. */
   readonly decoderBytesMax: number
   readonly #pool: CodecPool | undefined
   readonly #slots: Semaphore
@@ -83,7 +83,7 @@ export class PayloadStreams {
   async rewrite(batch: Buffer, rewrite: Rewrite): Promise<Buffer | CompressionFailure> {
     const { codec, level, transform = (chunk) => chunk } = rewrite
     const payloadBytesMax = rewrite.batchBytesMax - BATCH_HEADER_BYTES
-    // At a high level, even a small payload takes long to compress.
+    // Compress inline only at the default level. At a high level, even a small payload takes long.
     const small = level === null ? decompressInline(batch, limits.payloadChunkBytes) : null
     const payload = Buffer.isBuffer(small)
       ? compress(codec, transform(small))
@@ -127,7 +127,7 @@ export class PayloadStreams {
   async #withSlot<T>(batch: Buffer, work: () => Promise<T>): Promise<T | CompressionFailure> {
     const neededBytes = this.decoderBytesOf(batch)
     const isLarge = neededBytes > limits.smallDecoderBytesMax
-    // Memory comes first, so that batches that wait for it leave the slots to ordinary ones.
+    // Acquire memory before a slot, so that a batch that waits for memory does not block ordinary batches.
     if (isLarge) await new Promise<void>((resolve) => this.#memory.acquire(resolve, neededBytes))
     await new Promise<void>((resolve) => this.#slots.acquire(resolve))
     try {

@@ -13,8 +13,9 @@ export interface ReadCursor {
   /** The position in `segment` at which to continue reading from `offset`. */
   readonly position: number
   /**
-   * The reads of large batches that ended here and have not continued. Each may continue with an unverified region. A follower
-   * that rejects its region reads the same offset again, and that read is verified.
+   * How many reads may continue from here with a file region, whose checksums are not verified. Each read of large
+   * batches that ends here adds one. So when a follower rejects its region and fetches the same offset again, that read
+   * is verified.
    */
   regionReads: number
 }

@@ -29,6 +29,7 @@ export function deleteSegmentFiles(state: LogState, segments: readonly Segment[]
       if (!file.path.endsWith(DELETED)) renameOrRemove(disk, file)
       paths.push(file.path)
     }
+
     const snapshot = pathIn(state, segmentFileName(segment.baseOffset, 'snapshot'))
     const isNeeded = segment.baseOffset === state.snapshotOffset || segment.baseOffset === replacedOffset
     if (!isNeeded) disk.remove(snapshot)

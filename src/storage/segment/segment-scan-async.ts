@@ -118,6 +118,7 @@ export async function scanSegmentAsync(
       buffers.release(chunk)
       chunk = larger
     }
+
     const isCutShort =
       !segment.isRetired &&
       nextOffset < endOffset &&

@@ -61,7 +61,10 @@ export function corruptionIn({ fromOffset, reason }: CorruptRange, segment: Segm
   return { offset: fromOffset, reason, isEndUnknown: false, segment }
 }
 
-/** Like `scanSegment`, from a position to the end. It passes the `skipped` ranges as if they were batches. */
+/**
+ * Like `scanSegment`, from a position to the segment's end. It steps over the `skipped` ranges, and counts their bytes
+ * and offsets as scanned.
+ */
 export function scanBatches(
   segment: Segment,
   buffers: BufferPool,
@@ -152,6 +155,7 @@ function faultOfPrevious(
     const epoch = leaderEpoch(chunk, at)
     return epoch < previous.epoch ? `leader epoch ${epoch} after ${previous.epoch}` : null
   }
+
   // Zeros left by a power loss are no evidence against the previous batch.
   const isBatch = batchSizeBytes(chunk, at) >= BATCH_HEADER_BYTES && magicOf(chunk, at) === MAGIC
   const isOutOfOrder = base < nextOffset && base >= previous.nextOffset && previous.base > previous.nextOffset

@@ -49,7 +49,7 @@ export class Segment {
   /** Whether the log file exists. False between a roll and the first write. */
   hasLog: boolean
   modifiedMs: number
-  /** The indexes were sealed or got an abort, and must be synced before the recovery point advances. */
+  /** The indexes were sealed or have a new aborted transaction. They must be synced before the recovery point advances. */
   indexesUnsynced = false
   /** Removed from the log by retention, truncation or compaction. */
   isRetired = false
@@ -81,6 +81,7 @@ export class Segment {
       file('txncrc'),
       found.hasTransactionChecksums === true,
     )
+
     this.sizeBytes = found.sizeBytes
     this.writtenBytes = found.sizeBytes
     this.syncedBytes = found.sizeBytes
@@ -166,6 +167,7 @@ export class Segment {
       this.#offsetOfMaxTimestamp = lastOffset
     }
     if (position === 0) this.#firstTimestampMs = batch.maxTimestampMs
+
     if (this.#bytesSinceEntry > indexIntervalBytes) {
       this.offsetIndex.append(lastOffset, position)
       this.#indexMaxTimestamp()

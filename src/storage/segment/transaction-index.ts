@@ -119,7 +119,7 @@ export class TransactionIndex {
   /** The number of entries whose marker lies below `offset`. Meaningless if the search finds the index corrupt. */
   #countBelow(offset: number): number {
     const count = this.entries.findLast((bytes, start) => readOffset(bytes, start + 18) < offset) + 1
-    // A corrupt entry that misleads a binary search ends up next to its result.
+    // Verify the entries on both sides of the result. A corrupt entry that misled the search is one of them.
     if (count > 0) this.#at(count - 1)
     if (count < this.entries.count) this.#at(count)
     return count
@@ -141,6 +141,7 @@ export class TransactionIndex {
       if (entry.firstOffset < upperOffset) found.push(entry)
       if (entry.lastStableOffset >= upperOffset) return 'complete'
     }
+
     if (!this.#isCorrupt) return 'partial'
     found.length = foundBefore
     return 'corrupt'
@@ -189,11 +190,15 @@ export class TransactionIndex {
       if ((markerOffset > before && markerOffset < offset) || this.#hasChecksum(0, CORRUPT_MARK))
         this.markCorrupt()
     }
+
     this.#keep(kept)
     this.verify()
   }
 
-  /** Returns whether all entries match their checksums. Entries from Kafka or an earlier release get theirs now. */
+  /**
+   * Returns whether all entries match their checksums. Adds the missing checksums of entries that Kafka or an earlier
+   * release wrote.
+   */
   verify(): boolean {
     if (this.#isCorrupt) return false
     if (this.entries.isMissing && this.checksums.isMissing) return true

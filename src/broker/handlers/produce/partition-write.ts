@@ -1,9 +1,14 @@
 /**
  * The records of one partition in a Produce request, from their validation to their acknowledgement.
  *
- * They are validated and appended synchronously unless they are expensive to decompress or recompress, have an unknown
- * schema id, reuse a sequence number, or are the first of a transaction in their partition, which its coordinator must
- * confirm. After a retriable failure, the write of a legacy producer enters its connection's forward queue.
+ * The leader validates and appends the records synchronously, unless they:
+ * - are expensive to decompress, or must be recompressed,
+ * - have an unknown schema id,
+ * - reuse a sequence number,
+ * - are a transaction's first in this partition, which the transaction coordinator must verify, or
+ * - follow a pending asynchronous append of the same connection or partition.
+ *
+ * After a retriable failure, the write of a legacy producer enters its connection's forward queue.
  */
 import { assert } from '../../../common/assert.ts'
 import { isInternalTopic } from '../../../coordination/metadata/topic-name.ts'
@@ -54,9 +59,12 @@ export interface WriteRequest extends WriteOrigin {
   readonly budget: InlineBudget
   /** Null unless failed writes are forwarded. */
   readonly producer: LegacyProducer | null
-  /** In a forwarded request, the partitions with a write that its sender will retry. Later ones must not overtake it. */
+  /**
+   * The partitions in which a write has failed with a retriable error. The forwarding broker will retry that write, so
+   * the request's later writes must not overtake it. Null unless the request was forwarded.
+   */
   readonly refused: Set<Partition> | null
-  /** The records come from Produce v7 or below. */
+  /** The client sent the records with Produce v7 or below, to this broker or to the forwarding broker. */
   readonly mayReuseSequences: boolean
   /** Returns null if the batch needs no verification, or an error code if it cannot be verified. */
   verify(partition: Partition, batch: BatchInfo, isRetry: boolean): PendingVerification | number | null
@@ -76,12 +84,18 @@ export class PartitionWrite implements ForwardedWrite {
   readonly topic: TopicData
   readonly index: number
   readonly order: number
-  /** The partition's own string once it is found, which is faster to look up. Until then it may be empty. */
+  /**
+   * Empty at first if the request names the topic by id. `append` replaces it with the `Partition`'s string, which is
+   * faster to look up.
+   */
   topicName: string
-  /** Once it is set, the write goes to no other topic of the same name. */
+  /** Once set, the id keeps a retry from writing to a recreated topic of the same name. */
   topicId = ''
   mayBeKafkajs: boolean
-  /** Infinity for a write that is neither retried nor forwarded. */
+  /**
+   * The monotonic time at which the first broker received the records. Infinity if the broker neither retries nor
+   * forwards this write.
+   */
   arrivedMs: number
   isSettled = false
   errorCode = 0
@@ -95,7 +109,7 @@ export class PartitionWrite implements ForwardedWrite {
   outOfOrderSinceMs: number | null = null
   #records: Buffer
   #isRetry = false
-  /** An append may have written into `#records`. */
+  /** The log may have patched the batch headers in `#records` during an append. */
   #isPatched = false
   /** Set while the records wait for this broker's log or its followers. */
   #ack: PendingAck | null = null
@@ -150,19 +164,19 @@ export class PartitionWrite implements ForwardedWrite {
     }
   }
 
-  /** Fails the wait for this broker's followers, if there is one. */
+  /** Fails the pending ack, if there is one. */
   failAck(code: number): void {
     this.#ack?.settle(code)
   }
 
-  /** Ends the write without an attempt. */
+  /** Fails the write without retrying or forwarding it. */
   refuse(code: number, message: string | null = null): void {
     this.errorCode = code
     this.message = message
     this.#finish()
   }
 
-  /** A write that is waiting out an error reports that one. */
+  /** Times the write out. A write that awaits a retry reports its last error instead of REQUEST_TIMED_OUT. */
   expire(): void {
     this.failAck(errorCode.REQUEST_TIMED_OUT)
     if (this.isSettled) return
@@ -181,6 +195,7 @@ export class PartitionWrite implements ForwardedWrite {
     // A client takes NOT_ENOUGH_REPLICAS for proof that nothing was written.
     if (this.errorCode === errorCode.NOT_ENOUGH_REPLICAS && this.position !== null)
       this.errorCode = errorCode.NOT_ENOUGH_REPLICAS_AFTER_APPEND
+
     const { producer, call } = this.origin
     if (producer !== null && isRetriable(this.errorCode))
       call.broker.legacyProducers.onGivenUp(producer, this)
@@ -194,7 +209,7 @@ export class PartitionWrite implements ForwardedWrite {
     this.origin.onSettled()
   }
 
-  /** Ends this attempt. */
+  /** Fails this attempt. The write enters the forward queue if it may be retried, and is settled otherwise. */
   #fail(partition: Partition | null, code: number, message: string | null = null): void {
     this.errorCode = code
     this.message = message
@@ -217,7 +232,7 @@ export class PartitionWrite implements ForwardedWrite {
       : isRetriable(this.errorCode)
   }
 
-  /** Ends the attempt if it returns false. */
+  /** Fails the attempt if the partition cannot accept the write. Also returns false for a settled write. */
   #isWritable(partition: Partition): boolean {
     if (this.isSettled) return false
     const code = this.#mustYield(partition)
@@ -227,14 +242,20 @@ export class PartitionWrite implements ForwardedWrite {
     return code === 0
   }
 
-  /** Whether the write must not be appended here and now, even if this broker leads. */
+  /**
+   * Whether an earlier write awaits its retry, or this broker's metadata is stale. In both cases even a leader must not
+   * append this write yet.
+   */
   #mustYield(partition: Partition): boolean {
     const { producer, refused, call } = this.origin
     if (producer === null) return refused?.has(partition) === true
     return producer.queue.precedes(this) || call.broker.legacyProducers.router.isMetadataStale
   }
 
-  /** Two logs that have an offset from the same leader epoch have the same record there. */
+  /**
+   * If this log already has the records from an earlier attempt, awaits their ack and returns true. Comparing epochs is
+   * enough: two logs with the same leader epoch at an offset have the same record there.
+   */
   #resumeAtPosition(partition: Partition): boolean {
     const { position } = this
     if (position === null) return false
@@ -306,7 +327,8 @@ export class PartitionWrite implements ForwardedWrite {
   ): Promise<void> {
     let verdict: SequenceVerdict | null = null
     let judged: ProducerEntry | null = null
-    // A marker or a failed write may change the entry during the comparison. Other appends wait for this one.
+    // A transaction marker or a failed write may change the producer's entry during the comparison, which is then
+    // repeated. Other Produce requests cannot change it, because their appends wait for this one.
     while (validated.ok && partition.isLeader) {
       const entry = this.#entryIfReused(partition, validated)
       if (entry === judged) break
@@ -406,11 +428,13 @@ export class PartitionWrite implements ForwardedWrite {
 
   #reject(partition: Partition, failure: AppendFailure): void {
     const { broker, connection } = this.origin.call
-    // This error is fatal to a producer, and a deposed leader may only be missing sequences that the new leader has.
+    // OUT_OF_ORDER_SEQUENCE_NUMBER is fatal to a producer, so only a confirmed leader returns it. A deposed leader may
+    // just lack sequences that the new leader has.
     const isUnsure =
       failure.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER &&
       !broker.partitions.isConfirmedLeader(partition)
     const code = isUnsure ? errorCode.NOT_LEADER_OR_FOLLOWER : failure.errorCode
+
     this.recordErrors = this.origin.limitRecordErrors(failure.recordErrors)
     if (code !== this.errorCode)
       broker.rejectedBatches.warn({
@@ -448,12 +472,14 @@ export class PartitionWrite implements ForwardedWrite {
           this.#finish()
           return
         }
-        // A write that has not reached the file can be rolled back, and other records then take its offsets in this epoch.
+        // Remember the position only if the records have reached the file. Otherwise the log may roll them back, and
+        // assign their offsets to other records in the same leader epoch.
         if (isNew && partition.log.writtenOffset > lastOffset)
           this.position = { leaderEpoch, baseOffset, lastOffset, logAppendTimeMs }
         this.#fail(partition, code)
       },
     }
+
     this.#ack = ack
     if (acks === ACKS_ALL) partition.whenCommitted(ack)
     else partition.whenWritten(ack)

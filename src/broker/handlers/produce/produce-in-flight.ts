@@ -44,14 +44,14 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
   /** The response reports NOT_LEADER_OR_FOLLOWER, even if everything was stored. */
   #isRedirected = false
   #pendingSlot = -1
-  /** Both count the handler too, until it has started all writes. */
+  /** Both counters start at 1. `start` holds that reference until it has started all writes. */
   #unsettled = 1
   #frameReferences = 1
   #deferredAppends = 0
   #wasQueued = false
   #hasCrashed = false
   #timer: Timer | null = null
-  /** A compressed batch of a few bytes can have a thousand rejected records. */
+  /** Bounds the response: a compressed batch of a few bytes can have a thousand rejected records. */
   #recordErrorsLeft: number = limits.recordErrorsPerResponseMax
 
   constructor(call: Call<ProduceResponseInput>, request: ProduceRequest) {
@@ -99,7 +99,7 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
   verify(partition: Partition, batch: BatchInfo, isRetry: boolean): PendingVerification | number | null {
     const { broker, apiVersion } = this.call
     const addsPartitions = apiVersion >= FIRST_VERSION_THAT_ADDS_PARTITIONS
-    // A verification covers the partitions of one turn of the event loop.
+    // A verification covers the partitions added in one turn of the event loop, so a retry needs a new one.
     if (this.#verification === null || isRetry)
       this.#verification = broker.transactions.verifier.begin(this.transactionalId ?? '', addsPartitions)
     return this.#verification.add(partition, batch)
@@ -140,7 +140,8 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
   onSettled(): void {
     if (--this.#unsettled > 0) return
     this.#timer?.cancel()
-    // A response lets the connection's next request start, which could overtake writes that the queue is just retrying.
+    // A response lets the connection's next request start. Defer it to the end of the turn, or that request could
+    // overtake writes that the forward queue is retrying.
     if (this.#wasQueued) this.call.broker.world.clock.endOfTurn(() => this.#complete())
     else this.#complete()
   }
@@ -160,7 +161,7 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
     this.retainFrame()
     const records = this.#request.topicData[0]?.partitionData[0]?.records ?? NO_RECORDS
     this.#pendingSlot = producer.onProduce(this, clientId, records, nowMs)
-    // Kafka ignores the timeout unless acks=all, so such a client may send any.
+    // Kafka ignores the timeout unless acks=all, so other producers may send one too short for forwarding.
     const { timeoutMs } = this.#request
     this.deadlineMs = nowMs + Math.max(timeoutMs, this.acks === ACKS_ALL ? 0 : limits.forwardTimeoutMsMin)
 
@@ -183,11 +184,15 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
       write.arrivedMs = this.call.broker.world.clock.monotonicMs() - (context?.waitedMs ?? 0)
       write.position = readAppendPosition(data)
     }
+
     if (code === 0) write.append()
     else write.refuse(code)
   }
 
-  /** As in Kafka, the timeout covers the wait for replication and not the validation. It covers all of the forwarding. */
+  /**
+   * As in Kafka, the timeout covers the wait for replication but not the validation. If a write has already entered the
+   * forward queue, the timeout counts from the request's arrival.
+   */
   #maybeStartTimer(): void {
     if (this.#timer !== null || this.#unsettled === 0) return
     if (!this.#wasQueued && (this.acks !== ACKS_ALL || this.#deferredAppends > 0)) return
@@ -203,7 +208,7 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
     for (const write of this.#writes) write.expire()
   }
 
-  /** After an internal error, which closes the connection. */
+  /** Settles all writes after an internal error. That error closes the connection, so no response is sent. */
   #abandon(): void {
     this.#hasCrashed = true
     this.refuse(errorCode.UNKNOWN_SERVER_ERROR)
@@ -232,7 +237,8 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
     legacyProducers.onRequestEnded(producer)
 
     if (this.#isRedirected) producer.onRedirected(producer.respondedMs)
-    // kafkajs acts on the first error of a response, so a real one must not be hidden.
+    // Redirect only if every write succeeded. kafkajs acts on the first error of a response, so the redirect would hide
+    // a real error.
     if (this.#isRedirected && this.#writes.every((write) => write.errorCode === 0)) {
       const [first] = this.#writes
       if (this.acks === ACKS_NONE) producer.connection.halfClose()
@@ -248,6 +254,7 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
       call.reply(produceResponse(call, this.#writes, this.#isForwarded))
       return
     }
+
     // With acks=0, closing the connection is the only way to signal an error to the client.
     const failed = this.#writes.find((write) => write.errorCode !== 0)
     if (failed === undefined) call.completeWithoutResponse()

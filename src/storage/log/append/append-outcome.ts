@@ -40,7 +40,10 @@ export interface AppendOptions {
   readonly verificationGuard?: VerificationGuard | null
   /** The caller has found that the batch is new, although it has recent sequence numbers (`sequence-reuse.ts`). */
   readonly reusesSequence?: boolean
-  /** The monotonic time since which a broker has had the records. A transactional batch from before an abort is refused. */
+  /**
+   * The monotonic time at which the first broker received the records. The log rejects a transactional batch if its
+   * producer's transaction has been aborted since.
+   */
   readonly arrivedMs?: number
   /** For a transaction marker. Version 2 requires a producer epoch above the current one (KIP-890). */
   readonly transactionVersion?: number

@@ -62,6 +62,7 @@ export async function validateStreaming(
     const scan = await streams.scan(batch, validator)
     const failure = validator.finish(scan, batch, info)
     if (failure !== null) return failure
+
     const codec = targetCodec(batch, info, config)
     const batchBytesMax = Math.min(config.maxMessageBytes, bytesLeft)
     const options = {
@@ -91,6 +92,7 @@ export function validateBlocking(
   if (inspected === null)
     return appendFailure(errorCode.MESSAGE_TOO_LARGE, 'The decompressed records are too large.')
   if (!inspected.ok || !needsRecompression(inspected, config)) return inspected
+
   const parts: Buffer[] = []
   for (const info of inspected.batches) {
     let batch = wholeBatch(records, info.position)

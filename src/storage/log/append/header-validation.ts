@@ -46,6 +46,7 @@ export function validateHeaders(
 ): InspectedBatches | AppendFailure {
   if (records.length === 0)
     return appendFailure(errorCode.INVALID_RECORD, 'an append needs at least one record batch')
+
   const batches: BatchInfo[] = []
   let recordsBefore = 0
   for (let position = 0; position < records.length; ) {
@@ -57,6 +58,7 @@ export function validateHeaders(
         `record batches of magic ${magicOf(records, position)} are not supported`,
       )
     }
+
     const info = readBatchInfo(records, position)
     const failure =
       validateHeader(records, info, config) ??
@@ -171,6 +173,7 @@ export function validateReplicaBatches(
     if (fault !== null || magicOf(records, position) !== MAGIC || !isCrcValid(records, position)) {
       return appendFailure(errorCode.CORRUPT_MESSAGE, fault ?? 'a fetched record batch is corrupt')
     }
+
     const info = readBatchInfo(records, position)
     if (info.leaderEpoch > leaderEpochMax) break
     if (info.baseOffset < expectedMin || info.lastOffsetDelta < 0) {

@@ -88,6 +88,7 @@ export class LogAppender {
       batch.baseOffset = offset
       offset = nextOffsetOf(batch)
     }
+
     const usesLogAppendTime = this.#state.config.timestampType === 'LogAppendTime'
     for (const batch of inspected.batches) {
       setBaseOffset(records, batch.position, batch.baseOffset)
@@ -184,6 +185,7 @@ export class LogAppender {
         errorCode.INVALID_TXN_STATE,
         'The transaction was aborted while the batch was waiting',
       )
+
     if (!this.#state.config.verifiesTransactions) return null
     if (options.origin === 'coordinator' && options.verificationGuard === undefined) return null
     if (this.#state.producers.hasOpenTransaction(batch.producerId, batch.producerEpoch)) return null
@@ -299,12 +301,14 @@ export class LogAppender {
   ): Segment {
     const { segments, config, logEndOffset, environment } = this.#state
     const { active } = segments
-    // New entries would bury a corrupt last entry of the time index, and with it the max timestamp.
+    // Verify the time index before appending to it. New entries would hide a corrupt last entry, and the segment's max
+    // timestamp would be lost.
     if (!active.isTimeIndexVerified) verifiedMaxTimestampMs(this.#state, active)
     const isFull =
       active.sizeBytes > Math.min(config.segmentBytes, environment.volume.segmentBytesMax) - sizeBytes ||
       active.isIndexFull(config.segmentIndexBytes) ||
       this.#exceedsRollTime(active, first.maxTimestampMs)
+
     // Roll at the log end offset even if compaction on the leader left a gap, because recovery truncates a
     // log at a gap between segments. The exception is a gap too large for the index.
     if (lastOffset - logEndOffset > RELATIVE_OFFSET_MAX) this.roll(first.baseOffset, nowMs, changes)

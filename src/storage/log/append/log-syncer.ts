@@ -140,6 +140,7 @@ export class LogSyncer {
     this.#isDirChanged = false
     this.#isDirNew = false
     this.#isTopicIdUnsynced = false
+
     const jobs = this.#jobs(work)
     const finish = awaitAll(
       jobs.length,

@@ -97,6 +97,7 @@ export class LogWriter {
       bytes += append.bytes.length
       count++
     }
+
     if (count === this.#queue.length) {
       const all = this.#queue
       this.#queue = []
@@ -164,6 +165,7 @@ export class LogWriter {
         cause = toDiskError(truncateError)
       }
     }
+
     this.#rollBackAll(run, cause)
     this.#owner.diskFailed(cause)
   }

@@ -21,14 +21,17 @@ const SCAN_ERROR_CODES = {
   'too-large': errorCode.MESSAGE_TOO_LARGE,
 } as const
 
-/** A further rule for each record, which the log itself does not know. */
+/** An additional rule for each record that the caller supplies, such as schema validation. */
 export interface RecordCheck extends Required<Pick<RecordVisitor, 'onRecordStart' | 'onFieldBytes'>> {
   problemOf(record: Readonly<ScannedRecord>): string | null
 }
 
 /** Inspects one batch, whose base offset is 0. */
 export class RecordValidator implements RecordVisitor {
-  /** Only records that `onRecord` would accept pass. A further check must see every record. */
+  /**
+   * Lets the scanner skip `onRecord` for records that it would accept. Undefined with a `RecordCheck`, which must see
+   * every record.
+   */
   readonly skips: RecordFilter | undefined
   readonly #config: LogConfig
   readonly #earliestMs: number
@@ -91,6 +94,7 @@ export class RecordValidator implements RecordVisitor {
       const code = this.#hasInvalidTimestamp ? errorCode.INVALID_TIMESTAMP : errorCode.INVALID_RECORD
       return appendFailure(code, `One or more records have been rejected. ${first.message}`, this.#errors)
     }
+
     if (info.maxTimestampMs !== this.#maxTimestampMs) {
       writeTimestamp(batch, this.#maxTimestampMs, BatchField.MAX_TIMESTAMP)
       refreshCrc(batch, 0)

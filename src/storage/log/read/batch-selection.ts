@@ -55,7 +55,7 @@ export interface Selection {
   readonly sizeBytes: number
   readonly baseOffset: number
   readonly nextOffset: number
-  /** What the next chunk must hold for the selection to advance, or 0 if unknown. */
+  /** The number of bytes that the next chunk must hold for the selection to advance, or 0 if unknown. */
   readonly neededBytes: number
   readonly skippedEmpty: boolean
   /** Why the chunk is corrupt at `endPosition`, or null. */
@@ -82,7 +82,7 @@ export function selectBatches(chunk: Buffer, length: number, options: SelectionO
     fault = headerFault(chunk, at, next, options)
     if (fault !== null) break
 
-    // Only the next header can show that a gap is a corrupt base offset.
+    // Only the next batch's header can distinguish a compaction gap from a corrupt base offset.
     const isLast = checks?.isLastChunk === true && at + sizeBytes === length
     const checksNext = checks !== null && followsGap && !isLast
     const checkedBytes = sizeBytes + (checksNext ? BATCH_HEADER_BYTES : 0)
@@ -102,6 +102,7 @@ export function selectBatches(chunk: Buffer, length: number, options: SelectionO
       end = 'stop'
       break
     }
+
     if (!isLoaded) {
       neededBytes = checkedBytes
       break
@@ -110,6 +111,7 @@ export function selectBatches(chunk: Buffer, length: number, options: SelectionO
       fault = `checksum mismatch in the record batch at offset ${base}`
       break
     }
+
     if (isSkipped) skippedEmpty ||= last >= options.fromOffset
     else if (start < 0) {
       start = at

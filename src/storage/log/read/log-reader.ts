@@ -1,13 +1,15 @@
 /**
  * Reads whole batches, from the cache of recent appends or from the segment files into pooled buffers.
  *
- * The tail is in the page cache and is read synchronously. Older data is read asynchronously. Leading batches
- * that compaction emptied are skipped if records follow, so a consumer never stalls on them.
+ * The tail is in the page cache and is read synchronously. Older data is read asynchronously. Leading batches that
+ * compaction emptied are skipped if records follow, so a consumer never stalls on them.
  *
- * Every batch from a file is verified. After a fault the segment is checked and the read is repeated, and it fails only if it
- * begins in a corrupt range. If the segment is valid there, the index was wrong.
+ * The reader verifies every batch that it reads from a file. After an invalid batch, it has the segment checked and
+ * repeats the read. The repeated read fails only if it begins in a corrupt range. If the segment is valid there, the
+ * index was wrong, and the reader rebuilds it.
  *
- * A reader that continues through large, committed batches gets a region of the file instead, if it accepts one.
+ * A caller that reads large, committed batches in sequence gets a file region instead of buffers, if it sets
+ * `acceptsRegion`.
  */
 
 import { offsetsText } from '../../../common/corruption.ts'
@@ -46,7 +48,7 @@ type ReadDone = (outcome: ReadOutcome) => void
 /** Extra bytes to read after an index lookup, which lands before the first wanted batch. */
 const SEEK_SLACK_BYTES = 8 * 1024
 const CHUNK_BYTES_MIN = 4 * 1024
-/** Enough for a check, a new index, and checks of the segments that the read enters. */
+/** The retries of one read: enough to check its segment, rebuild the index, and check the segments that follow. */
 const FAULTS_MAX = 4
 
 export function emptySlice(offset: number): LogSlice {
@@ -86,11 +88,13 @@ export class LogReader {
       done(readFailure(errorCode.KAFKA_STORAGE_ERROR, `the log is corrupt from offset ${corruptFrom}`))
       return
     }
+
     const bound = Math.min(options.upperBoundOffset, state.writtenOffset, corruptFrom)
     if (fromOffset >= bound) {
       done(emptySlice(fromOffset))
       return
     }
+
     const recent = state.environment.recentAppends.read(state, fromOffset, bound, options.sizeBytesMax)
     if (recent === null) new ReadJob(this, fromOffset, bound, options, done, faults).run()
     else done(recent)
@@ -186,7 +190,7 @@ class ReadJob {
     return this.#reader.state.environment.disk.regionLimits ?? limits
   }
 
-  /** Returns false if the batches must be read. */
+  /** Completes the read with a file region. Returns false if the batches must be read into buffers instead. */
   #finishWithRegion(): boolean {
     const cursor = this.#cursor
     if (!this.#options.acceptsRegion || !cursor?.regionReads || this.#sizeBytes > 0) return false
@@ -202,7 +206,8 @@ class ReadJob {
       sizeBytesMax: this.#options.sizeBytesMax,
     }
     const selected = selectRegion(segment, bounds, this.#regionLimits)
-    // A socket holds on to the file's pages, and a truncation changes them in place. So they must be committed.
+    // Send only committed batches as a region. The socket keeps references to the file's pages, and a truncation would
+    // change those pages in place.
     if (selected === null || selected.nextOffset > state.highWatermark) return false
 
     const { sizeBytes, nextOffset } = selected
@@ -218,7 +223,10 @@ class ReadJob {
     return true
   }
 
-  /** Starts before the wanted batch, whose base offset only its predecessor can confirm. Returns whether to continue. */
+  /**
+   * Seeks to a position before the wanted batch, because only the preceding batch can confirm its base offset. Returns
+   * whether to continue.
+   */
   #seek(): boolean {
     const { offsetIndex, findings, baseOffset } = this.#segment
     if (this.#nextRange !== undefined && this.#nextRange.fromOffset <= this.#fromOffset)
@@ -311,11 +319,13 @@ class ReadJob {
   #consumeChunk(buffer: Buffer, bytesRead: number): boolean {
     const isLastChunk = this.#position + bytesRead >= this.#endPosition
     const epochOf = this.#segment.findings.contradictsEpochs ? NO_EPOCHS : this.#reader.state.epochs.lookup()
-    // An index entry that points to a later batch would skip records. Kafka's may point to an earlier one.
+    // An index entry that points to a later batch would skip records. An entry that Kafka wrote may point to an earlier
+    // batch, which is harmless.
     const isIndexWrong =
       this.#indexedOffset >= 0 &&
       bytesRead >= BATCH_HEADER_BYTES &&
       lastOffset(buffer, 0) > this.#indexedOffset
+
     const selection = selectBatches(buffer, bytesRead, {
       fromOffset: this.#fromOffset,
       boundOffset: this.#bound,
@@ -367,6 +377,7 @@ class ReadJob {
       neededBytes - BATCH_HEADER_BYTES > Math.min(batchBytesMax, this.#endPosition - this.#position)
     )
       return this.#onFault('a record batch has an invalid length')
+
     this.#neededBytes = neededBytes
     if (
       neededBytes > this.#options.sizeBytesMax &&
@@ -395,6 +406,7 @@ class ReadJob {
         batchSizeBytes(this.#buffers[0] as Buffer, 0) >= this.#regionLimits.regionBatchBytesMin,
       ),
     })
+
     const acquired = this.#acquired
     const { buffers } = this.#reader.state.environment
     if (this.#nextOffset >= this.#bound) this.#reader.state.hasTailReader = true
@@ -426,7 +438,7 @@ class ReadJob {
 
     const hadGaps = this.#segment.findings.hasGaps
     const retry = (): void => {
-      // A read may have to cross many segments that compaction has emptied.
+      // A newly found compaction gap does not count as a fault: a read may cross many emptied segments.
       const faults = this.#segment.findings.hasGaps === hadGaps ? this.#faults + 1 : this.#faults
       this.#reader.read(this.#fromOffset, this.#options, this.#done, faults)
     }
@@ -456,6 +468,7 @@ class ReadJob {
       this.#reader.read(this.#fromOffset, this.#options, this.#done)
       return
     }
+
     const { log } = this.#segment
     if (
       this.#faults < FAULTS_MAX &&
@@ -467,6 +480,7 @@ class ReadJob {
       )
       return
     }
+
     if (!isTransient(error)) this.#reader.owner.diskFailed(error)
     this.#done(readFailure(errorCode.KAFKA_STORAGE_ERROR, error.message))
   }

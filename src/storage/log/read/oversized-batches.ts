@@ -10,11 +10,11 @@
  */
 import type { OversizedBatchGate } from './read-outcome.ts'
 
-/** The memory of one fetch. What it admits is held until `release`. */
+/** One fetch's claim on the memory for oversized batches. The fetch holds admitted memory until `release`. */
 export interface BatchClaim extends OversizedBatchGate {
-  /** A batch was refused, and its memory is still lacking. */
+  /** Whether the fetch still lacks the memory for a batch that was refused. */
   isRefused(): boolean
-  /** Gives up what the fetch holds. If a batch was refused, calls back once its memory is held instead. */
+  /** Releases the fetch's memory. If a batch was refused, calls `admitted` once the fetch holds memory for it. */
   waitIfRefused(admitted: () => void): void
   stopWaiting(): void
   release(): void
@@ -62,7 +62,7 @@ export class OversizedBatches {
       },
       isRefused: () => holder.refusedBytes > 0,
       waitIfRefused: (admitted) => {
-        // A fetch that waited with memory in hand could deadlock with another.
+        // Release first: two fetches that held memory while waiting could deadlock.
         this.#release(holder)
         if (holder.refusedBytes === 0) return
         this.#waiting.set(holder, admitted)

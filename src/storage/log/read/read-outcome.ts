@@ -15,8 +15,8 @@ export interface ReadOptions {
   /** The size limit. With `atLeastOneBatch`, the first batch may exceed it (KIP-74). */
   readonly sizeBytesMax: number
   /**
-   * Excludes batches from this offset on: the high watermark, the last stable offset or, for a follower, the
-   * log end offset.
+   * Excludes batches from this offset on: the high watermark, the last stable offset or, for a follower, the written
+   * offset.
    */
   readonly upperBoundOffset: number
   readonly atLeastOneBatch: boolean

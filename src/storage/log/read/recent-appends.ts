@@ -49,6 +49,7 @@ export class RecentAppends {
     if (isCopied && bytes.length > limits.recentAppendCopyBytesMax) return
     const entry = isCopied ? { bytes: Buffer.from(bytes), memory: null } : { bytes, memory }
     entry.memory?.retain()
+
     const { buffer } = entry.bytes
     const retainedBytes = buffer.byteLength
     const newest = this.#recent.at(-1)
@@ -63,6 +64,7 @@ export class RecentAppends {
       retainedBytes,
       wasRead: false,
     })
+
     while (
       this.#recent.length > limits.recentAppendsMax ||
       this.#retainedBytes > limits.recentAppendsBytesMax
@@ -80,7 +82,7 @@ export class RecentAppends {
 
   /** Reads [fromOffset, boundOffset) up to the size limit. Returns null if the file would return more. */
   read(log: CachedLog, fromOffset: number, boundOffset: number, sizeBytesMax: number): LogSlice | null {
-    // A tail reader wants one of the newest entries.
+    // Search from the end, because a tail reader wants one of the newest entries.
     const first = this.#recent.findLastIndex((recent) => startsAt(recent, log, fromOffset))
     if (first < 0) return null
     const found: RecentAppend[] = []
@@ -96,6 +98,7 @@ export class RecentAppends {
       sizeBytes += bytes.length
       nextOffset = endOffset
     }
+
     if (found.length === 0 || (nextOffset < boundOffset && !isFull)) return null
     return sliceOf(found, sizeBytes)
   }

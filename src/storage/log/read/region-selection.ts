@@ -67,7 +67,10 @@ export function selectRegion(
   return sizeBytes < regionBytesMin ? null : { sizeBytes, nextOffset }
 }
 
-/** A response orders its aborted transactions by their batches, so it needs to see those. */
+/**
+ * Whether the batch in `header` is valid, non-empty and not transactional. Transactional batches must be read into
+ * memory, because a Fetch response orders its aborted transactions by them.
+ */
 function isPlainBatch(expectedOffset: number, { segmentEndOffset, epochOf }: RegionBounds): boolean {
   return (
     isBatchAt(header, 0) &&

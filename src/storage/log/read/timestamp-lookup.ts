@@ -74,6 +74,7 @@ function firstIn(
       else if (found !== null) done(found, null)
       else firstIn(log, batches, isWanted, done)
     }
+
     const scan = scanInline(batch, { onRecord }, limits.inlinePayloadBytes)
     if (scan?.ok === true && found === null) continue
     if (scan !== null) onScanned(scan)
@@ -140,6 +141,7 @@ export function findTimestamp(log: SearchedLog, timestampMs: number, done: Looku
     const entry = startEntry(state, segment, timestampMs)
     return Math.max(logStartOffset, entry?.offset ?? segment.baseOffset)
   })
+
   const isWanted = (record: ScannedRecord): boolean =>
     record.timestampMs >= timestampMs && record.offset >= logStartOffset
   if ('failure' in lookup) done(null, lookup.failure)
@@ -159,6 +161,7 @@ export function findMaxTimestamp(log: SearchedLog, done: LookupCallback): void {
     }
     return largest
   })
+
   if ('failure' in lookup) done(null, lookup.failure)
   else if (lookup.start === null || lookup.start.offset < log.logStartOffset) done(null, null)
   else {
