@@ -95,3 +95,23 @@ it('discards the pending offsets of a deleted topic', () => {
   run({ type: 'topics-deleted', topics: ['t'] }, { topics: { ...context.topics, idOf: () => undefined } })
   expect(offsetAfterCommit('g')).toBeUndefined()
 })
+
+it.each([
+  ['old-id', -1n, 5n],
+  ['old-id', 8n, 5n],
+  // OffsetFetch could not tell this offset from one of the new topic, so it must go.
+  [ZERO_UUID, -1n, undefined],
+])(
+  'handles a pending offset of a recreated topic beside one with id %s from producer %i',
+  (topicId, producerId, offset) => {
+    const value = { offset: 99n, leaderEpoch: -1, metadata: '', commitTimestamp: 0n, topicId }
+    state = applyRecord(
+      state,
+      { type: 'OffsetCommit', key: { group: 'g', topic: 't', partition: 0 }, value },
+      { offset: 0n, producerId },
+    )
+    commit('g', -1)
+    run({ type: 'topics-deleted', topics: ['t'] })
+    expect(offsetAfterCommit('g')).toBe(offset)
+  },
+)

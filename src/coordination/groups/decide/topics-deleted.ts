@@ -4,6 +4,7 @@
  * The new topic may already exist and have commits, which are kept.
  */
 
+import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import type { GroupsContext, GroupsDecision } from '../decision.ts'
 import type { GroupRecord } from '../record.ts'
 import { forgetDeletedTopics } from '../share/share-state.ts'
@@ -16,11 +17,26 @@ export function decideTopicsDeleted(
   context: GroupsContext,
 ): GroupsDecision {
   const records: GroupRecord[] = forgetDeletedTopics(state, context.topics)
+  const pendingOfNewTopics = [...state.transactions.values()]
+    .flat()
+    .filter(
+      ({ topic, committed }) =>
+        topics.includes(topic) && committed !== null && committed.topicId === context.topics.idOf(topic),
+    )
+  // A tombstone would also delete a pending offset of the new topic. The old offset can stay if it has its topic's id,
+  // because OffsetFetch then ignores it.
+  const remove = (groupId: string, topic: string, partition: number, topicId = ZERO_UUID): void => {
+    const isPending = pendingOfNewTopics.some(
+      (one) => one.groupId === groupId && one.topic === topic && one.partition === partition,
+    )
+    if (!isPending || topicId === ZERO_UUID) records.push(offsetTombstone(groupId, topic, partition))
+  }
+
   for (const [groupId, offsets] of state.offsets) {
     for (const topic of topics) {
       const presentId = context.topics.idOf(topic)
       for (const [partition, { topicId }] of offsets.get(topic) ?? []) {
-        if (topicId !== presentId) records.push(offsetTombstone(groupId, topic, partition))
+        if (topicId !== presentId) remove(groupId, topic, partition, topicId)
       }
     }
   }
@@ -33,7 +49,7 @@ export function decideTopicsDeleted(
       // too.
       const isRecommitted =
         presentId !== undefined && committedOffset(state, groupId, topic, partition)?.topicId === presentId
-      if (!isRecommitted) records.push(offsetTombstone(groupId, topic, partition))
+      if (!isRecommitted) remove(groupId, topic, partition, committed?.topicId)
     }
   }
   return { records, changes: [], replies: [], timers: [] }
