@@ -56,6 +56,16 @@ describe('a partition log', () => {
     expect(world.offsets(log, 9)).toEqual([9])
   })
 
+  it('releases its buffer when a read fails', () => {
+    const world = new TestWorld()
+    const log = world.create()
+    world.append(log, sizedBatch(100))
+    world.settle()
+    world.disk.fault = (operation) => (operation === 'read' ? 'EIO' : null)
+    expect(world.read(log, 0)).toMatchObject({ ok: false })
+    expect(world.environment.buffers.inUseCount).toBe(0)
+  })
+
   it('reads a batch larger than a chunk', () => {
     const world = new TestWorld()
     const log = world.create({ maxMessageBytes: 10_000_000 })

@@ -174,15 +174,23 @@ class ReadJob {
         while (this.#position >= this.#endPosition) if (!this.#enterNextSegment()) return
         const length = this.#chunkLength()
         const buffer = this.#reader.state.environment.buffers.acquire(length)
-        if (!this.#isWarm()) {
-          this.#readCold(buffer, length)
-          return
-        }
-        const bytesRead = this.#segment.log.use().readSync(buffer, 0, length, this.#position)
-        if (!this.#consumeChunk(buffer, bytesRead)) return
+        const bytesRead = this.#readChunk(buffer, length)
+        if (bytesRead === null || !this.#consumeChunk(buffer, bytesRead)) return
       }
     } catch (error) {
       this.#fail(error)
+    }
+  }
+
+  /** Returns null if the read continues in the thread pool. If it throws, it has released the buffer. */
+  #readChunk(buffer: Buffer, length: number): number | null {
+    try {
+      if (this.#isWarm()) return this.#segment.log.use().readSync(buffer, 0, length, this.#position)
+      this.#readCold(buffer, length)
+      return null
+    } catch (error) {
+      this.#reader.state.environment.buffers.release(buffer)
+      throw error
     }
   }
 
