@@ -1,7 +1,9 @@
 /** The rules of a cut, of stale copies, and of the status, one by one. */
+
 import { describe, expect, it } from 'vitest'
 import { CommitHold } from '../../src/broker/coordinators/transactions/commit-hold.ts'
 import { handlers as brokerHandlers } from '../../src/broker/handlers/index.ts'
+import { partitionKey } from '../../src/common/partition-key.ts'
 import { backupStateRecord, NO_BACKUP } from '../../src/coordination/backup/backup-state.ts'
 import { backupStatus, backupWarnings } from '../../src/coordination/backup/backup-status.ts'
 import { cutPhase, hasOutdatedTier, isCutValid } from '../../src/coordination/backup/cut.ts'
@@ -29,7 +31,7 @@ it.each([
   const imageOf = ([leader, leaderEpoch]) => ({
     topics: new Map([['t', { id: 't', partitions: new Map([[0, { leader, leaderEpoch }]]) }]]),
   })
-  const reports = new Map(reportedEpoch === null ? [] : [['t-0', { leaderEpoch: reportedEpoch }]])
+  const reports = new Map(reportedEpoch === null ? [] : [[partitionKey(ID), { leaderEpoch: reportedEpoch }]])
   expect(isCutValid(imageOf(before), imageOf(after), reports)).toBe(isValid)
 })
 
@@ -47,7 +49,7 @@ it.each([
     hasOutdatedTier(
       image,
       new Map([
-        ['t-0', report],
+        [partitionKey(ID), report],
         ['u-0', { tier: null }],
       ]),
     ),

@@ -1,4 +1,5 @@
 import { describe, expect, it } from 'vitest'
+import { partitionKey } from '../../../src/common/partition-key.ts'
 import { backupRoles } from '../../../src/coordination/backup/backup-roles.ts'
 import { backupStatus, backupWarnings } from '../../../src/coordination/backup/backup-status.ts'
 import { hasOutdatedTier, isCutValid } from '../../../src/coordination/backup/cut.ts'
@@ -79,7 +80,7 @@ it.each([
   const known = { generation: 1, revision: 5, startOffset: 10 }
   quorum.setConfig(TIER_RESOURCE_TYPE, 'a', '0', JSON.stringify(known))
   const report = { topicId: 'a', partition: 0, tier: JSON.stringify({ ...known, ...change }) }
-  expect(hasOutdatedTier(quorum.image, new Map([['a-0', report]]))).toBe(isOutdated)
+  expect(hasOutdatedTier(quorum.image, new Map([[partitionKey(report), report]]))).toBe(isOutdated)
 })
 
 it.each([
@@ -90,7 +91,13 @@ it.each([
   quorum.setTopic('a', [leader])
   const before = quorum.image
   quorum.setTopic('a', [1], 1)
-  expect(isCutValid(before, quorum.image, new Map([[`${idOf('a')}-0`, { leaderEpoch: 1 }]]))).toBe(isValid)
+  expect(
+    isCutValid(
+      before,
+      quorum.image,
+      new Map([[partitionKey({ topicId: idOf('a'), partition: 0 }), { leaderEpoch: 1 }]]),
+    ),
+  ).toBe(isValid)
 })
 
 describe('the metadata of a point', () => {
