@@ -98,11 +98,13 @@ it.each([
   ['15m', 900_000],
   ['36h', 129_600_000],
   ['7d', 604_800_000],
+  ['1w', 604_800_000],
+  ['0.5ms', 0.5],
   [42, 42],
 ] as const)('parses %s', (text, ms) => {
   expect(toMilliseconds(text)).toBe(ms)
 })
 
-it.each(['7', 'd', '1w', '-1s', '1 s', -5, Number.NaN])('rejects %s', (text) => {
+it.each(['7', 'd', '1y', '-1s', '1 s', -5, Number.NaN])('rejects %s', (text) => {
   expect(() => toMilliseconds(text as '7d')).toThrow('is not a duration')
 })

@@ -19,12 +19,18 @@ const SIZE_CONFIG =
   /\.bytes(\.|$)|\.throttled\.rate$|(^|\.)(buffer|receive|request|batch|part)\.(size|memory)$/
 
 /** Parses `7d` or `1h30m`. Returns null for any other text, such as a number without a unit. */
-export function durationMs(text: string): number | null {
+export function exactDurationMs(text: string): number | null {
   if (!/^(\d{1,15}(\.\d+)?(ms|[smhdw]))+$/.test(text)) return null
   let sum = 0
   for (const [, amount, unit] of text.matchAll(/([\d.]+)([a-z]+)/g))
     sum += Number(amount) * UNIT_MS[unit as keyof typeof UNIT_MS]
-  return Math.round(sum)
+  return sum
+}
+
+/** Like `exactDurationMs`, in whole milliseconds. */
+export function durationMs(text: string): number | null {
+  const ms = exactDurationMs(text)
+  return ms === null ? null : Math.round(ms)
 }
 
 /**
