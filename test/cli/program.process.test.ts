@@ -108,7 +108,10 @@ describe('sluice topic', () => {
       partitions: 3,
       replicas: 1,
     })
-    await sluice('topic add-partitions plants 4')
+    expect(await run('topic add-partitions plants 4'.split(' '))).toMatchObject({
+      code: 0,
+      errors: expect.stringMatching(/^Warning: keys of topic plants now move.*\n$/),
+    })
     await sluice('topic alter plants --set cleanup.policy=compact --unset retention.ms')
     const described = await sluice('topic describe plants')
     expect(described).toContain('cleanup.policy=compact')
