@@ -12,6 +12,9 @@ const EXPORTS = {
   testing: 'src/embedded/testing.ts',
 }
 
+/** Editors read the doc comments from the declarations, so the bundles omit them. */
+const comments = { jsdoc: false }
+
 const shared = {
   platform: 'node',
   logLevel: 'warn',
@@ -39,6 +42,7 @@ const esModules = {
   output: {
     dir: 'dist',
     format: 'esm',
+    comments,
     sourcemap: true,
     // Stack traces need only the positions. The sources would triple the size of the maps.
     sourcemapExcludeSources: true,
@@ -56,6 +60,7 @@ export const commonJs = {
   output: {
     dir: 'dist',
     format: 'cjs',
+    comments,
     strict: true,
     entryFileNames: '[name].cjs',
     chunkFileNames: '[name]-[hash].cjs',
