@@ -29,6 +29,15 @@ export interface ClusterFlags extends ConnectionFlags {
 /** Long enough for a broker restart, and short enough to report a wrong address promptly. */
 const RETRY_MS = 5_000
 
+/** Reads the brokers' addresses and the login from the flags, the variables and the client properties. */
+export function readConnection(
+  { terminal, world }: CliContext,
+  flags: ConnectionFlags,
+  onFallback?: Parameters<typeof connectionOptions>[3],
+): ReturnType<typeof connectionOptions> {
+  return connectionOptions(flags, terminal.environment, { readFile: () => null, ...world }, onFallback)
+}
+
 /** Connects to the cluster, runs `work`, reports any failure and disconnects. */
 export async function withCluster(
   context: CliContext,
@@ -38,12 +47,7 @@ export async function withCluster(
   let cluster: Cluster | null = null
   try {
     const { world, terminal } = context
-    const options = await connectionOptions(
-      flags,
-      terminal.environment,
-      { readFile: () => null, ...world },
-      (fallback) => reportFallback(terminal, fallback),
-    )
+    const options = await readConnection(context, flags, (fallback) => reportFallback(terminal, fallback))
     cluster = new Cluster(world, {
       ...options,
       clientId: 'sluice-cli',

@@ -1,8 +1,9 @@
 /** Lets a command log in to the registry, Connect or SQL with the Kafka login of its profile, as `sluice start --with` expects. */
 
 import type { CliContext } from './context.ts'
+import { readConnection } from './context.ts'
 import { warn } from './output.ts'
-import { type ConnectionFlags, connectionOptions } from './profile.ts'
+import type { ConnectionFlags } from './profile.ts'
 
 export interface ServiceLogin {
   readonly auth?: { readonly username: string; readonly password: string }
@@ -24,13 +25,6 @@ const HTTPS_URL_WITHOUT_LOGIN = /^https:\/\/[^@,]+$/
 
 export function isLocalAddress(address: string): boolean {
   return LOCAL_ADDRESS.test(address)
-}
-
-function readConnection(
-  { terminal, world }: CliContext,
-  flags: ConnectionFlags,
-): ReturnType<typeof connectionOptions> {
-  return connectionOptions(flags, terminal.environment, { readFile: () => null, ...world })
 }
 
 /** If the cluster is elsewhere, the service on this machine may belong to another one. Throws if flags select that cluster. */

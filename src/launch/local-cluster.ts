@@ -3,12 +3,13 @@
  *
  * If a node fails to start, all are stopped. If a node exits later, the others keep running, so that users can try a failover.
  */
+
 import { type LocalNode, planLocalCluster } from '../broker/config/hosts/local-cluster-plan.ts'
 import type { StartOptions } from '../cli/start.ts'
-import { readHostFile, realHostPath } from '../runtime/node/files/host-files.ts'
 import { shellCommand } from '../runtime/node/process/invocation.ts'
 import type { Processes, StartedProcess } from '../runtime/processes.ts'
 import type { Terminal } from '../runtime/terminal.ts'
+import { hostConfigSources } from './broker-process.ts'
 import { clusterGreeting, connectable, WARNING_PREFIX } from './greeting.ts'
 import type { LocalServices } from './local-services.ts'
 
@@ -19,13 +20,7 @@ export async function runLocalCluster(
   options: StartOptions,
   services: LocalServices,
 ): Promise<void> {
-  const { nodes, problems, warnings } = planLocalCluster(options.nodes, {
-    files: options.configFiles,
-    environment: terminal.environment,
-    overrides: options.overrides,
-    readFile: readHostFile,
-    realPath: realHostPath,
-  })
+  const { nodes, problems, warnings } = planLocalCluster(options.nodes, hostConfigSources(terminal, options))
   for (const message of [...warnings, ...problems]) terminal.writeError(`sluice: ${message}\n`)
   terminal.exit(problems.length > 0 ? 1 : await supervise(terminal, processes, nodes, services))
 }

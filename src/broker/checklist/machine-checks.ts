@@ -7,7 +7,7 @@ import type { DirectoryDescription } from '../../storage/directories/log-directo
 import type { Settings } from '../config/settings.ts'
 import type { BrokerTls } from '../security/tls/broker-tls.ts'
 
-/** The warning's share is that of the alert SluiceDiskFilling. */
+/** The warning has the same threshold as the alert SluiceDiskFilling. */
 const FREE_SHARE_MIN = { warning: 0.15, error: 0.05 } as const
 const DESCRIPTORS_MIN = 10_000
 const MIB = 1_024 ** 2
@@ -57,7 +57,7 @@ export function checkLimits(
   settings: Settings,
   replicaCount: number,
 ): void {
-  // Kafka's default, which config files repeat, means no limit.
+  // Kafka's default of 2^31 - 1 means no limit, even if a config file sets it.
   const connections = settings.number('max.connections')
   const descriptors = Math.max(
     DESCRIPTORS_MIN,

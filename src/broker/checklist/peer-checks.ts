@@ -1,8 +1,10 @@
 /** Connects to every other broker as a follower would. Health notices a wrong address only while a follower needs it. */
+
 import { messageOf } from '../../common/errors.ts'
 import type { Findings } from '../../protocol/extensions/check-node.ts'
 import { formatAddress } from '../config/endpoints.ts'
 import type { ChannelServices } from '../peers/broker-channel.ts'
+import { interBrokerEndpoint } from '../peers/inter-broker-endpoint.ts'
 
 /** Leaves time for the response within the CLI's deadline. */
 const TIMEOUT_MS = 2_500
@@ -17,7 +19,7 @@ export async function checkPeers(
     responseTimeoutMs: TIMEOUT_MS,
   }
   const checks = [...quorum.image.brokers.values()].map(async ({ id, fenced, endPoints }) => {
-    const endpoint = endPoints.find(({ name }) => name === config.interBrokerListener) ?? endPoints[0]
+    const endpoint = interBrokerEndpoint(endPoints, config.interBrokerListener)
     if (id === config.nodeId || fenced || endpoint === undefined) return
     try {
       const connection = await connectToBroker(endpoint.host, endpoint.port, options)

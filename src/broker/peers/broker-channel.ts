@@ -5,12 +5,14 @@
  * several connections to each broker, and batches items only while all of them are busy. Each API needs a channel of
  * its own, because an AddPartitionsToTxn request may wait for markers that would otherwise be queued behind it.
  */
+
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'
 import type { Api } from '../../protocol/schema/message.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { World } from '../../runtime/world.ts'
 import type { BrokerConfig } from '../config/broker-config.ts'
+import { interBrokerEndpoint } from './inter-broker-endpoint.ts'
 
 export interface BrokerConnection {
   /** Rejects if the connection is closed or the response times out. `waitMs` extends the timeout. */
@@ -117,8 +119,7 @@ export class BrokerChannel<Item, Result> {
     const { quorum, config } = this.#services()
     const broker = quorum.image.brokers.get(brokerId)
     if (this.#isClosed || broker === undefined) return null
-    const endpoint =
-      broker.endPoints.find(({ name }) => name === config.interBrokerListener) ?? broker.endPoints[0]
+    const endpoint = interBrokerEndpoint(broker.endPoints, config.interBrokerListener)
     if (endpoint === undefined) return null
     const destination: Destination<Item, Result> = {
       brokerId,

@@ -1,7 +1,9 @@
 /** Sends a rare request to another broker, on a connection that lasts only as long as the request. */
+
 import type { Fields, StructInput, StructValue } from '../../protocol/schema/field.ts'
 import type { Api } from '../../protocol/schema/message.ts'
 import type { BrokerConnection, ChannelServices } from './broker-channel.ts'
+import { interBrokerEndpoint } from './inter-broker-endpoint.ts'
 
 /** Rejects if there is no response. `timeoutMs` applies to each step. The response must have no `bytes` field. */
 export type RequestToBroker = <Q extends Fields, R extends Fields>(
@@ -19,7 +21,7 @@ export async function connectTo(
   timeoutMs: number,
 ): Promise<BrokerConnection> {
   const endPoints = quorum.image.brokers.get(brokerId)?.endPoints ?? []
-  const endpoint = endPoints.find((one) => one.name === config.interBrokerListener) ?? endPoints[0]
+  const endpoint = interBrokerEndpoint(endPoints, config.interBrokerListener)
   if (endpoint === undefined) throw new Error(`broker ${brokerId} is not registered`)
   return await connectToBroker(endpoint.host, endpoint.port, {
     clientId: `broker-${config.nodeId}-${name}`,

@@ -1,12 +1,14 @@
 /**
  * Assigns each followed partition to a fetcher for its leader. A fetcher exists as long as it has partitions.
  */
+
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import { SlabPool } from '../network/slab-pool.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { ReplicaFollowing } from '../partitions/replica-following.ts'
+import { interBrokerEndpoint } from '../peers/inter-broker-endpoint.ts'
 import type { FetcherEnvironment } from './fetcher-environment.ts'
 import { type FollowedOwner, FollowedPartition } from './followed-partition.ts'
 import { FollowerThrottle } from './follower-throttle.ts'
@@ -153,7 +155,7 @@ export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
     const broker = image.brokers.get(leader)
     if (broker === undefined) return null
     const name = this.#environment.interBrokerListener()
-    const endpoint = broker.endPoints.find((candidate) => candidate.name === name) ?? broker.endPoints[0]
+    const endpoint = interBrokerEndpoint(broker.endPoints, name)
     if (endpoint === undefined) return null
     return { host: endpoint.host, port: endpoint.port, brokerEpoch: broker.epoch }
   }

@@ -1,12 +1,13 @@
 /** Reaches the registry and the Connect worker. Their default addresses do not follow the brokers', so they could be another cluster's. */
+
 import { Admin, type Cluster } from '../../client/internal.ts'
 import type { RegistryClient } from '../../serde/registry/client.ts'
 import { RegistryError } from '../../serde/registry/errors.ts'
 import { Transport } from '../../serde/registry/transport.ts'
 import { type CallConnect, type ConnectFlags, connectOf } from '../connector/connect-client.ts'
 import type { CliContext } from '../context.ts'
+import { readConnection } from '../context.ts'
 import { warn } from '../output.ts'
-import { connectionOptions } from '../profile.ts'
 import { type RegistryFlags, readRegistryOptions, registryOf } from '../schema/registry-flags.ts'
 
 type Flags = RegistryFlags & ConnectFlags
@@ -20,11 +21,8 @@ interface RegistryIds {
 }
 
 /** A default service is refused if a flag names remote brokers. Here the same applies if a variable names them. */
-async function withBootstrapFlag({ flags, terminal, world }: Invocation): Promise<Flags> {
-  const { bootstrap } = await connectionOptions(flags, terminal.environment, {
-    readFile: () => null,
-    ...world,
-  })
+async function withBootstrapFlag({ flags, ...context }: Invocation): Promise<Flags> {
+  const { bootstrap } = await readConnection(context, flags)
   return { ...flags, bootstrap: bootstrap.join() }
 }
 

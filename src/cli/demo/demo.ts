@@ -7,9 +7,9 @@ import { Cluster } from '../../client/internal.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { onSupervisorExit } from '../../runtime/processes.ts'
 import { withConnectFlags } from '../connector/connect-client.ts'
-import { type CliContext, stopOnSignal } from '../context.ts'
+import { type CliContext, readConnection, stopOnSignal } from '../context.ts'
 import { withConnectionFlags } from '../grammar/flags.ts'
-import { BOOTSTRAP_DEFAULT, type ConnectionFlags, connectionOptions, reportFallback } from '../profile.ts'
+import { BOOTSTRAP_DEFAULT, type ConnectionFlags, reportFallback } from '../profile.ts'
 import { withRegistryFlags } from '../schema/registry-flags.ts'
 import { Manifest, type Resource } from './manifest.ts'
 import { manifestTopic, resourcesOf } from './resources.ts'
@@ -145,12 +145,7 @@ async function remove({ terminal }: CliContext, demo: Demo): Promise<void> {
 
 async function demoCommand(context: CliContext, flags: Flags): Promise<void> {
   const { terminal, world } = context
-  const connection = await connectionOptions(
-    flags,
-    terminal.environment,
-    { readFile: () => null, ...world },
-    (fallback) => reportFallback(terminal, fallback),
-  )
+  const connection = await readConnection(context, flags, (fallback) => reportFallback(terminal, fallback))
   const cluster = new Cluster(world, { ...connection, clientId: CLIENT_ID, retryMs: RETRY_MS })
   const client = new Client(cluster)
   try {

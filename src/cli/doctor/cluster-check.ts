@@ -14,7 +14,7 @@ import { describeError } from '../context.ts'
 const TIMEOUT_MS = 4_000
 /** NTP keeps clocks far closer. */
 const BROKER_SKEW_MS_MAX = 2_000
-/** The operator's machine is no reference, so only a gross difference counts. */
+/** The operator's own clock may be wrong, so only a large difference counts. */
 const OWN_SKEW_MS_MAX = 60_000
 const OLDER_VERSION = '0.2.0 or older'
 

@@ -33,7 +33,7 @@ function reportUsageErrors(command: Command, terminal: Terminal): void {
     })
 }
 
-/** Hands the connection flags that precede a command to that command. They are defaults, as in a shell alias, so its own flags replace them. */
+/** Connection flags before a command's name are defaults, as in a shell alias. Flags after the name replace them. */
 function forwardConnectionFlags(parent: Command | null, command: Command): void {
   if (parent === null) return
   for (const option of parent.options) {

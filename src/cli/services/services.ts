@@ -3,10 +3,11 @@
 import { type Command, InvalidArgumentError } from 'commander'
 import type { ClusterOptions } from '../../client/internal.ts'
 import type { CliContext } from '../context.ts'
+import { readConnection } from '../context.ts'
 import { withConfigFlags, withConnectionFlags } from '../grammar/flags.ts'
 import { collector } from '../grammar/repetition.ts'
 import { warn } from '../output.ts'
-import { type ConnectionFlags, connectionOptions, propertiesFileOf } from '../profile.ts'
+import { type ConnectionFlags, propertiesFileOf } from '../profile.ts'
 
 /** In the order in which `--with` starts them. */
 const SERVICES = {
@@ -62,11 +63,12 @@ export function defaultPortOf(name: ServiceName): number {
 const connectConfigOf = (name: ServiceName): string => (name === 'sql' ? 'ksql.connect.url' : 'connect.url')
 
 async function loadOptions(
-  { terminal, world }: CliContext,
+  context: CliContext,
   name: ServiceName,
   flags: Flags,
   files: readonly string[],
 ): Promise<ServiceOptions> {
+  const { terminal } = context
   const overrides = Object.entries(flags.set ?? {})
   if (files.length > 0) overrides.push(['connector.files', files.join()])
   if (flags.listen !== undefined) overrides.push(['listeners', flags.listen])
@@ -76,11 +78,8 @@ async function loadOptions(
   if (flags.connect !== undefined) serviceUrls.push([connectConfigOf(name), flags.connect])
   if (flags.sql !== undefined) serviceUrls.push(['sql.url', flags.sql])
 
-  const connection = await connectionOptions(
-    flags,
-    terminal.environment,
-    { readFile: () => null, ...world },
-    ({ message }) => warn(terminal, `${message}. An address in the service's own configs takes precedence.`),
+  const connection = await readConnection(context, flags, ({ message }) =>
+    warn(terminal, `${message}. An address in the service's own configs takes precedence.`),
   )
   return {
     configFiles: flags.config ?? [],
