@@ -1,11 +1,9 @@
-/** The manifest, the lock file, the exports and the launcher. test/integration/install.test.ts installs the package for real. */
-import { execFile, spawnSync } from 'node:child_process'
 import { cpSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { promisify } from 'node:util'
 import { describe, expect, it, onTestFinished } from 'vitest'
 import { startCluster } from '../src/embedded/testing.ts'
 import { temporaryDirectory } from '../src/runtime/node/files/temporary-directory.ts'
+import { execute, tryExecuteSync } from './support/processes.ts'
 
 const ROOT = resolve(import.meta.dirname, '..')
 
@@ -48,9 +46,7 @@ describe.each([
   async function run(body: string): Promise<string> {
     const program = `(async () => { const { Client, ClientError } = ${load('sluice/client')}\n${body} })()`
     const options = { cwd: ROOT, timeout: 20_000 }
-    return (
-      await promisify(execFile)(process.execPath, [`--input-type=${system}`, '-e', program], options)
-    ).stdout.trim()
+    return (await execute([process.execPath, `--input-type=${system}`, '-e', program], options)).trim()
   }
 
   it('loads no broker code', () => {
@@ -108,9 +104,7 @@ it('offers the names of kafkajs in sluice/kafkajs: by name, as a writable defaul
     const { default: _, ...named } = namespace
     for (const api of [stock, all, named, createRequire(import.meta.url)('sluice/kafkajs')])
       console.log(Object.keys(api).sort().join())`
-  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], {
-    cwd: ROOT,
-  })
+  const stdout = await execute([process.execPath, '--input-type=module', '-e', program], { cwd: ROOT })
   const [stock, ...ours] = stdout.trim().split('\n')
   expect(ours).toEqual([stock, stock, stock])
 })
@@ -125,15 +119,15 @@ describe('the launcher', () => {
   function start(root: string, preload: string, cwd = scratchDirectory()) {
     const options = ['--import', `data:text/javascript,${encodeURIComponent(preload)}`]
     const command = [join(root, 'bin/sluice.js'), 'start', '--listen', '127.0.0.1:0']
-    return spawnSync(process.execPath, [...options, ...command], { cwd, encoding: 'utf8', timeout: 30_000 })
+    return tryExecuteSync([process.execPath, ...options, ...command], { cwd, timeout: 30_000 })
   }
 
   it.each(['18.20.0', '20.18.3'])('refuses Node.js %s', (version) => {
-    const { status, stderr } = start(
+    const { code, stderr } = start(
       ROOT,
       `Object.defineProperty(process.versions, 'node', { value: '${version}' })`,
     )
-    expect(status).toBe(1)
+    expect(code).toBe(1)
     expect(stderr).toMatch(/^sluice: Node.js 20.19 or later is required; this is \S+\n$/)
   })
 
@@ -142,7 +136,7 @@ describe('the launcher', () => {
     for (const name of ['bin', 'package.json'])
       cpSync(join(ROOT, name), join(checkout, name), { recursive: true })
     expect(start(checkout, '')).toMatchObject({
-      status: 1,
+      code: 1,
       stderr: 'sluice: dist/main.js is missing. Run `npm ci` in the checkout to build it.\n',
     })
   })
@@ -151,7 +145,7 @@ describe('the launcher', () => {
     const cwd = scratchDirectory()
     const preload = `Object.defineProperty(process, 'platform', { value: 'win32' })`
     expect(start(ROOT, preload, cwd)).toMatchObject({
-      status: 1,
+      code: 1,
       stderr: expect.stringContaining(
         'sluice: Storing data on Windows is not supported. Run the broker in WSL 2 or in Docker.\n',
       ),

@@ -1,20 +1,14 @@
-/** The one test of `npm test` with real processes: three nodes, kafkajs and the CLI, through the loss of a node. */
-import { execFile } from 'node:child_process'
-import { resolve } from 'node:path'
-import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
 import { BrokerCluster } from './cluster/support/broker-cluster.ts'
 import { kafkaOf, readTopic } from './cluster/support/kafkajs-client.ts'
-
-const SLUICE = resolve(import.meta.dirname, '../bin/sluice.js')
+import { execute } from './support/processes.ts'
+import { sluiceCommand } from './support/sluice.ts'
 
 it('keeps acknowledged records when their leader is killed', async () => {
   const cluster = await BrokerCluster.start()
   onTestFinished(() => cluster.close())
-  const sluice = async (words: string) => {
-    const args = [SLUICE, ...words.split(' '), '--bootstrap', cluster.bootstrap, '-o', 'json']
-    return JSON.parse((await promisify(execFile)(process.execPath, args)).stdout)
-  }
+  const sluice = async (words: string) =>
+    JSON.parse(await execute(sluiceCommand(`${words} -o json`, cluster.bootstrap)))
   expect(await sluice('topic create orders --partitions 1')).toMatchObject([{ replicationFactor: 3 }])
 
   const kafka = kafkaOf(cluster)

@@ -1,21 +1,16 @@
-/**
- * The cost of backups to a broker, the rate of a restore, the memory of both at two sizes, and what merging adds to the uploads
- * of slowly growing partitions. It needs the connectors' servers.
- *
- *   npm run bench -- backup [--megabytes 100] [--seconds 15] [--store-dir /dev/shm] [cost] [size] [merging]
- */
-import { execFile } from 'node:child_process'
+import assert from 'node:assert/strict'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { parseArgs, promisify } from 'node:util'
+import { parseArgs } from 'node:util'
 import { Client } from '../../src/client/index.ts'
 import { nodeObjectStores } from '../../src/runtime/node/objects/stores.ts'
 import { createNodeClock } from '../../src/runtime/node/timers/clock.ts'
-import { PROGRAM } from '../../test/cluster/support/broker-process.ts'
 import { freePort } from '../../test/cluster/support/free-port.ts'
 import { scrapePort } from '../../test/cluster/support/scrape.ts'
 import { PASSWORD, startS3 } from '../../test/integration/connectors/servers.ts'
+import { execute } from '../../test/support/processes.ts'
+import { sluiceCommand, spawnSluice } from '../../test/support/sluice.ts'
 import { startCountedBroker } from '../support/full-collections.ts'
 import { startBroker } from '../support/servers.ts'
 
@@ -37,7 +32,7 @@ Object.assign(process.env, { AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: P
 const s3 = await startS3(mkdtempSync(join(options['store-dir'], 'sluice-s3-')))
 
 const median = (values: number[]) => values.toSorted((a, b) => a - b)[values.length >> 1]
-const run = (...words: string[]) => promisify(execFile)(process.execPath, [PROGRAM, ...words])
+const run = (...words: string[]) => execute(sluiceCommand(words))
 const settingsFor = (prefix: string) => ({
   'object.store.url': `s3://lake/${prefix}`,
   'object.store.endpoint': s3.url,
@@ -76,7 +71,7 @@ async function measureCost(isEnabled: boolean, round: number) {
 
   const before = broker.cpuSeconds()
   const collectionsBefore = broker.fullCollections()
-  const { latencyMs } = JSON.parse((await produce(options.seconds)).stdout)
+  const { latencyMs } = JSON.parse(await produce(options.seconds))
   const cpuSeconds = broker.cpuSeconds() - before
   const fullCollections = broker.fullCollections() - collectionsBefore
   const metrics = await scrapePort(metricsPort)
@@ -112,7 +107,7 @@ async function measureSize(megabytes: number) {
   const rounds = []
   for (let round = 0; round < ROUNDS; round++) {
     const startMs = performance.now()
-    const restoring = run(
+    const restoring = spawnSluice([
       'restore',
       '--from',
       url,
@@ -123,8 +118,9 @@ async function measureSize(megabytes: number) {
       '--data-dir',
       target,
       '--execute',
-    )
-    const restoreMb = await peakDuring(restoring, () => residentBytesOf(restoring.child.pid))
+    ])
+    const restored = restoring.exited.then(({ code, output }) => assert.equal(code, 0, output))
+    const restoreMb = await peakDuring(restored, () => residentBytesOf(restoring.child.pid))
     const restoreRate = megabytes / ((performance.now() - startMs) / 1_000)
     rmSync(target, { recursive: true })
     const downloadRate = megabytes / (await downloadSeconds(url))

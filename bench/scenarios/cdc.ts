@@ -15,7 +15,8 @@ import { startWithBinlog } from '../../test/integration/connectors/cdc-mysql-sup
 import { startPostgres } from '../../test/integration/connectors/servers.ts'
 import { spawnDebezium } from '../../test/interop/support/cdc/debezium.ts'
 import { HISTORY, spawnMysqlDebezium } from '../../test/interop/support/cdc-mysql/debezium.ts'
-import { eventually, spawnWorker } from '../../test/services/connect/support.ts'
+import { spawnWorker } from '../../test/services/connect/support.ts'
+import { eventually } from '../../test/support/wait.ts'
 import { median, percentile } from '../support/percentile.ts'
 import { cpuSeconds, megabytes } from '../support/process-usage.ts'
 

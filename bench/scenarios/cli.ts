@@ -1,19 +1,16 @@
 /** Times whole commands on three nodes with 100 topics of 100 partitions, as the median of three: `npm run bench -- cli`. */
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
 import { BrokerCluster } from '../../test/cluster/support/broker-cluster.ts'
-import { PROGRAM } from '../../test/cluster/support/broker-process.ts'
+import { tryExecute } from '../../test/support/processes.ts'
+import { sluiceCommand } from '../../test/support/sluice.ts'
 
 const cluster = await BrokerCluster.start({ nodes: 3 })
 
 /** `doctor` exits with 2, because this cluster has findings. */
 async function time(words: string): Promise<number> {
   const startMs = performance.now()
-  const command = [PROGRAM, ...words.split(' '), '--bootstrap', cluster.bootstrap]
-  await promisify(execFile)(process.execPath, command).catch((failure) =>
-    assert.equal(failure.code, 2, failure.stdout + failure.stderr),
-  )
+  const { code, output } = await tryExecute(sluiceCommand(words, cluster.bootstrap))
+  assert.ok(code === 0 || code === 2, output)
   return Math.round(performance.now() - startMs)
 }
 

@@ -1,21 +1,10 @@
-/**
- * Records per CPU second of the client, for Sluice's and the other Node.js clients, against one broker.
- *
- *   npm run bench -- client [--rdkafka DIRECTORY] [--records 1000000] [--rounds 3] [--only NAME]
- *                           [--mode produce|consume|idle]
- *
- * `--rdkafka` is the directory of an installed node-rdkafka or @confluentinc/kafka-javascript. `--records` applies to
- * 100-byte records, and half as many have 1 KiB. Records have keys and go to six partitions, uncompressed. Only
- * Sluice's producer is idempotent. Every topic that a client wrote is read back, and all consumers read the same one.
- * `--only kafkajs` compares kafkajs with its replacement.
- */
-import { execFile } from 'node:child_process'
 import { resolve } from 'node:path'
-import { parseArgs, promisify } from 'node:util'
+import { parseArgs } from 'node:util'
 import { LATEST, lookUpOffset } from '../../src/client/consumer/list-offsets.ts'
 import { createTopic, deleteTopic } from '../../test/client/admin-calls.ts'
 import { BrokerCluster } from '../../test/cluster/support/broker-cluster.ts'
 import { connectTo } from '../../test/faults/support/test-client.ts'
+import { execute } from '../../test/support/processes.ts'
 import { CONTENDERS } from '../support/client-contenders.ts'
 import { median } from '../support/percentile.ts'
 
@@ -57,9 +46,7 @@ interface Load {
 /** Returns CPU seconds. */
 async function run(name: string, mode: string, topic: string, load: Load): Promise<number> {
   const job = JSON.stringify({ name, mode, topic, bootstrap: broker.bootstrap, rdkafka, ...load })
-  const { stdout } = await promisify(execFile)(process.execPath, [WORKER, job], {
-    timeout: WORKER_TIMEOUT_MS,
-  })
+  const stdout = await execute([process.execPath, WORKER, job], { timeout: WORKER_TIMEOUT_MS })
   return Number(stdout)
 }
 

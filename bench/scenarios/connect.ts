@@ -10,7 +10,8 @@ import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../src/client/index.ts'
 import { spawnJavaWorker } from '../../test/interop/support/connect/java-worker.ts'
-import { eventually, spawnWorker } from '../../test/services/connect/support.ts'
+import { spawnWorker } from '../../test/services/connect/support.ts'
+import { eventually } from '../../test/support/wait.ts'
 import { cpuSeconds, megabytes } from '../support/process-usage.ts'
 
 const [bootstrap, lineCount = '1000000'] = process.argv.slice(2)

@@ -8,7 +8,8 @@ import { Client } from '../../src/client/index.ts'
 import { BrokerCluster } from '../../test/cluster/support/broker-cluster.ts'
 import { insertOrders, ordersTable } from '../../test/integration/connectors/pipeline.ts'
 import { startMysql } from '../../test/integration/connectors/servers.ts'
-import { eventually, spawnWorker } from '../../test/services/connect/support.ts'
+import { spawnWorker } from '../../test/services/connect/support.ts'
+import { eventually } from '../../test/support/wait.ts'
 
 const rowsMax = Number(process.argv[2] ?? 1_000_000)
 

@@ -1,17 +1,5 @@
-/**
- * Measures the startup time and memory of `startCluster`.
- *
- *   npm run bench -- embedded [--starts 200] [--cold 20]
- *
- * - Warm: consecutive starts in one process.
- * - Cold: one process per start, from the import until the cluster serves.
- * - Memory: a process with a cluster, alternating with an empty process.
- *
- * `--other COMMAND --other-stop COMMAND [--turns 5]` also measures another cluster. Each turn starts it once,
- * then runs a share of Sluice's starts.
- */
-import { execFileSync, execSync } from 'node:child_process'
 import { parseArgs } from 'node:util'
+import { executeSync } from '../../test/support/processes.ts'
 import { percentile } from '../support/percentile.ts'
 
 const TESTING = new URL('../../dist/testing.js', import.meta.url).href
@@ -28,7 +16,7 @@ interface Process {
 /** Runs code in a new process, and parses the last line of its output. */
 function inProcess(code: string): Process {
   const options = ['--input-type=module', '--expose-gc', '-e', code]
-  return JSON.parse(execFileSync(process.execPath, options, { encoding: 'utf8' }))
+  return JSON.parse(executeSync([process.execPath, ...options]))
 }
 
 const printResult = `gc(); console.log(JSON.stringify({ readyMs, startMs, rssBytes: process.memoryUsage.rss() }))`
@@ -62,9 +50,9 @@ function tell(what: string, times: readonly number[]): void {
 /** Times the command, which must return only when its cluster serves. */
 function otherStart(command: string, stop: string): number {
   const startedMs = performance.now()
-  execSync(command, { stdio: 'ignore' })
+  executeSync(['sh', '-c', command], { stdio: 'ignore' })
   const startMs = performance.now() - startedMs
-  execSync(stop, { stdio: 'ignore' })
+  executeSync(['sh', '-c', stop], { stdio: 'ignore' })
   return startMs
 }
 

@@ -6,7 +6,8 @@
 import { Consumer } from '@platformatic/kafka'
 import { startBroker } from '../../test/cluster/support/broker-process.ts'
 import { kafkaOf } from '../../test/cluster/support/kafkajs-client.ts'
-import { textArgument, until } from '../../test/faults/support/script.ts'
+import { textArgument } from '../../test/faults/support/script.ts'
+import { until } from '../../test/support/wait.ts'
 
 const MEMBERS = 10
 const SHARE = 3
@@ -26,7 +27,7 @@ async function settleMs(bootstrap: string): Promise<number> {
   const startedMs = performance.now()
   await Promise.all(consumers.map((consumer) => consumer.consume({ topics: [topic] })))
   const isSettled = () => consumers.every(({ assignments }) => assignments?.[0]?.partitions.length === SHARE)
-  await until('the group settles', 120_000, async () => isSettled() || null)
+  await until('the group settles', 120_000, () => isSettled())
   const elapsedMs = performance.now() - startedMs
   await Promise.all(consumers.map((consumer) => consumer.close(true)))
   return elapsedMs

@@ -1,17 +1,10 @@
-/**
- * Copies topics between two clusters with `sluice mirror` and with MirrorMaker 2, and reports each one's CPU and memory. Both run
- * exactly once. It needs Linux, Java and Maven.
- *
- *   npm run bench -- mirror SOURCE TARGET [RECORDS]
- */
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../src/client/index.ts'
 import { JVM_FLAGS, kafkaClasspath } from '../../test/interop/support/connect/java-worker.ts'
+import { launch } from '../../test/support/processes.ts'
 import { cpuSeconds, megabytes } from '../support/process-usage.ts'
 
 const [from, to, recordCount = '1000000'] = process.argv.slice(2)
@@ -50,8 +43,7 @@ function propertiesFile(alias: string): string {
 async function measure(name: string, commandOf: (file: string) => string[]): Promise<void> {
   const topic = `bench-${Date.now()}`
   await source.admin.createTopics([{ name: topic, partitions: PARTITIONS }])
-  const [program, ...words] = commandOf(propertiesFile(topic))
-  const mirror = { child: spawn(program, words, { stdio: 'ignore' }) }
+  const mirror = launch(commandOf(propertiesFile(topic)), { stdio: 'ignore' })
   const producer = source.producer({ transactionalId: topic })
   const consumer = target.consumer({
     topics: [`${topic}.${topic}`],
@@ -85,7 +77,7 @@ async function measure(name: string, commandOf: (file: string) => string[]): Pro
       `${name}: ${median} records per CPU second (${rates.join(', ')}), peak RSS ${megabytes(mirror, 'VmHWM')} MB`,
     )
   } finally {
-    if (mirror.child.kill('SIGKILL')) await once(mirror.child, 'close')
+    await mirror.kill('SIGKILL')
     await consumer.close()
   }
   await source.admin.deleteTopics([topic])

@@ -1,17 +1,10 @@
-/**
- * Measures the Schema Registry: startup, idle memory, loading 100,000 schemas, and lookups by id beside a bare fastify route.
- *
- *   npm run bench -- registry
- *
- * Each figure is the median of three. Lookups are compared by the server's CPU time, which the load generator cannot limit.
- */
-import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { connect } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../src/client/index.ts'
 import { startCluster } from '../../src/embedded/testing.ts'
+import { launch } from '../../test/support/processes.ts'
 
 const SCHEMA_COUNT = 100_000
 const CONNECTION_COUNT = 20
@@ -30,24 +23,21 @@ const app = (await import('fastify')).fastify()
 app.get('/schemas/ids/:id', async () => ({ schemaType: 'AVRO', schema: ${JSON.stringify(schemaOf(1))} }))
 console.log(await app.listen({ host: '127.0.0.1', port: 0 }))`
 
-async function launch(words: string[]) {
+async function startServer(words: string[]) {
   const startMs = performance.now()
-  const child = spawn(process.execPath, words, { stdio: ['ignore', 'pipe', 'ignore'] })
-  const [line] = await once(child.stdout, 'data')
+  const { child, line, kill } = launch([process.execPath, ...words], { stdio: ['ignore', 'pipe', 'ignore'] })
+  const [, port] = await line(/:(\d+)\s*$/)
   const proc = (file: string) => readFileSync(`/proc/${child.pid}/${file}`, 'utf8')
   return {
     startMs: performance.now() - startMs,
-    port: Number(/:(\d+)\s*$/.exec(String(line))?.[1]),
+    port: Number(port),
     rssMiB: () => Number(/VmRSS:\s+(\d+)/.exec(proc('status'))?.[1]) / 1024,
     cpuSeconds: () =>
       proc('stat')
         .split(' ')
         .slice(13, 15)
         .reduce((sum, ticks) => sum + Number(ticks), 0) / TICKS_PER_SECOND,
-    async [Symbol.asyncDispose]() {
-      child.kill()
-      await once(child, 'exit')
-    },
+    [Symbol.asyncDispose]: async () => void (await kill('SIGTERM')),
   }
 }
 
@@ -83,7 +73,7 @@ await client.producer().send(
 )
 
 const registry = (topic: string) =>
-  launch(
+  startServer(
     `bin/sluice.js registry start --listen 127.0.0.1:0 --bootstrap ${cluster.bootstrap} --set kafkastore.topic=${topic} --set schema.registry.group.id=${topic}`.split(
       ' ',
     ),
@@ -94,7 +84,7 @@ for (let round = 0; round < 3; round++) {
   await using empty = await registry('empty')
   await sleep(3_000)
   await using full = await registry('many')
-  await using bare = await launch(['--input-type=module', '-e', BARE])
+  await using bare = await startServer(['--input-type=module', '-e', BARE])
   rounds.push({
     'start, ms': empty.startMs,
     'idle, MiB': empty.rssMiB(),

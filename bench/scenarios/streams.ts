@@ -1,11 +1,3 @@
-/**
- * The memory that `sluice/streams` needs for a large state, and the time in which a standby takes over. It needs Linux, and disk
- * space for three times the state.
- *
- *   npm run bench -- streams [--only state|takeover] [--state-mib 2048] [--rounds 5]
- */
-import { execFileSync, fork } from 'node:child_process'
-import { once } from 'node:events'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -13,6 +5,8 @@ import { parseArgs } from 'node:util'
 import { Client } from 'sluice/client'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { startBroker } from '../../test/cluster/support/broker-process.ts'
+import { executeSync, launch } from '../../test/support/processes.ts'
+import { until } from '../../test/support/wait.ts'
 import { peakMiBOf } from '../support/nexmark/measure.ts'
 
 const { values: options } = parseArgs({
@@ -40,18 +34,22 @@ async function setUp(cleanup: AsyncDisposableStack) {
   const producer = client.producer()
   let failure = null
   async function waitUntil(condition: () => unknown) {
-    for (const endMs = Date.now() + WAIT_MS_MAX; !(await condition()); await sleep(100))
-      if (failure !== null || Date.now() > endMs)
-        throw new Error(failure ?? `Timed out waiting for ${condition}`)
+    await until(
+      String(condition),
+      WAIT_MS_MAX,
+      async () => failure !== null || Boolean(await condition()),
+      100,
+    )
+    if (failure !== null) throw new Error(failure)
   }
   function start(extra = {}) {
     const config = { applicationId: 'bench', client: { bootstrap }, stateDir: path, ...extra }
-    const child = fork(join(import.meta.dirname, '../support/streams-worker.ts'), [JSON.stringify(config)], {
-      execArgv: [],
+    const worker = join(import.meta.dirname, '../support/streams-worker.ts')
+    const { child, exited, kill } = launch([process.execPath, worker, JSON.stringify(config)], {
+      stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
     })
-    const exited = once(child, 'exit').then(([code]) => code && (failure = `An instance exited with ${code}`))
-    const stop = (signal: NodeJS.Signals) => child.kill(signal) && exited
-    const instance = { pid: child.pid, stop, activeCount: 0, assignedMs: 0, runningMs: null }
+    void exited.then(({ code }) => code && (failure = `An instance exited with ${code}`))
+    const instance = { pid: child.pid, stop: kill, activeCount: 0, assignedMs: 0, runningMs: null }
     child.on('message', ({ type, state, active }) => {
       if (type === 'assigned')
         Object.assign(instance, {
@@ -61,7 +59,7 @@ async function setUp(cleanup: AsyncDisposableStack) {
         })
       if (type === 'state') instance.runningMs = state === 'running' ? performance.now() : null
     })
-    cleanup.defer(() => stop('SIGKILL'))
+    cleanup.defer(() => kill('SIGKILL'))
     return instance
   }
   async function send(value: string, count: number, indexOf = (index: number) => index) {
@@ -99,7 +97,7 @@ async function measureState() {
     await checkEveryTenthKey()
     const peakMiB = peakMiBOf(instance.pid)
     await instance.stop('SIGTERM')
-    const diskMiB = Number.parseInt(String(execFileSync('du', ['-sm', path])), 10)
+    const diskMiB = Number.parseInt(executeSync(['du', '-sm', path]), 10)
     console.log({ phase, seconds, peakMiB, diskMiB })
     rmSync(join(path, 'bench'), { recursive: true })
   }

@@ -1,20 +1,14 @@
-/**
- * Reads of tiered history, their effect on the tail, the replacement of a node, and the cost to other topics. It needs the
- * connectors' servers.
- *
- *   npm run bench -- tiering [--megabytes 600] [history] [tail] [replace] [others]
- */
-import { execFile } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { parseArgs, promisify } from 'node:util'
+import { parseArgs } from 'node:util'
 import { Client } from '../../src/client/index.ts'
 import { nodeObjectStores } from '../../src/runtime/node/objects/stores.ts'
 import { createNodeClock } from '../../src/runtime/node/timers/clock.ts'
 import { BrokerCluster } from '../../test/cluster/support/broker-cluster.ts'
-import { PROGRAM } from '../../test/cluster/support/broker-process.ts'
 import { PASSWORD, startS3 } from '../../test/integration/connectors/servers.ts'
+import { execute } from '../../test/support/processes.ts'
+import { sluiceCommand } from '../../test/support/sluice.ts'
 import { startCountedBroker } from '../support/full-collections.ts'
 import { startBroker } from '../support/servers.ts'
 
@@ -57,8 +51,7 @@ const settingsFor = (prefix: string) => ({
 })
 
 async function perf(bootstrap: string, words: string) {
-  const all = [PROGRAM, 'perf', ...words.split(' '), '-o', 'json', '--bootstrap', bootstrap]
-  return JSON.parse((await promisify(execFile)(process.execPath, all)).stdout)
+  return JSON.parse(await execute(sluiceCommand(`perf ${words} -o json`, bootstrap)))
 }
 
 async function secondsOf(work: () => Promise<unknown>) {

@@ -1,13 +1,5 @@
-/**
- * Touches memory and releases it just before a measurement.
- *
- * A hypervisor reclaims a guest's free memory. The first touch of such pages costs about 2 CPU seconds per
- * GB, ten times the cost of writing to the page cache, so a produce benchmark would measure the hypervisor. A
- * separate process holds the memory and releases it by exiting.
- */
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { freemem } from 'node:os'
+import { launch } from '../../test/support/processes.ts'
 
 const GIB = 1024 ** 3
 const HELD_BYTES_MAX = 4 * GIB
@@ -21,11 +13,10 @@ process.stdin.resume().on('end', () => process.exit(0))
 /** Touches a quarter of the free memory, at most `bytesMax`. Resolves with a function that releases it. */
 export async function holdMemory(bytesMax = HELD_BYTES_MAX): Promise<() => Promise<void>> {
   const bytes = Math.min(bytesMax, Math.floor(freemem() / 4))
-  const child = spawn(process.execPath, ['-e', HOLD, String(bytes)], { stdio: ['pipe', 'pipe', 'inherit'] })
-  const gone = once(child, 'exit')
-  await once(child.stdout, 'data')
+  const holder = launch([process.execPath, '-e', HOLD, String(bytes)])
+  await holder.printed(/^held/)
   return async () => {
-    child.stdin.end()
-    await gone
+    holder.child.stdin.end()
+    await holder.exited
   }
 }

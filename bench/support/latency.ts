@@ -1,7 +1,5 @@
-/** End-to-end latency of Sluice with and without syncing, and optionally of another broker. */
-import { spawn } from 'node:child_process'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
+import { launch } from '../../test/support/processes.ts'
 import { median } from './percentile.ts'
 import type { Measurable } from './servers.ts'
 import { flushingEach, NODES, onBroker, onCluster, onOther, unflushed } from './sides.ts'
@@ -44,11 +42,9 @@ export async function endToEnd(
   },
 ): Promise<Latencies> {
   const options = JSON.stringify({ port, topic, ...rate })
-  const child = spawn(process.execPath, [join(import.meta.dirname, 'end-to-end.ts'), options], {
-    stdio: ['ignore', 'pipe', 'inherit'],
-  })
-  for await (const line of createInterface({ input: child.stdout })) return JSON.parse(line) as Latencies
-  throw new Error('The load generator exited without a result')
+  const script = join(import.meta.dirname, 'end-to-end.ts')
+  const [result] = await launch([process.execPath, script, options]).line(/.+/)
+  return JSON.parse(result) as Latencies
 }
 
 async function endToEndOnOne(server: Measurable, topic: string): Promise<Latencies> {

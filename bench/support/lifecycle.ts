@@ -1,8 +1,10 @@
 /** Measures startup, restart after SIGKILL, creating many partitions, and idle memory. */
+
 import { mkdtempSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { batch, createTopicsFrame, metadataFrame, produceFrame } from './frames.ts'
 import { median } from './percentile.ts'
 import { startBroker } from './servers.ts'
@@ -13,12 +15,6 @@ const GIB = 1024 ** 3
 const MIB = 1024 ** 2
 /** Long enough for the memory used during startup to be released. */
 const SETTLE_MS = 4_000
-
-function sleep(ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    setTimeout(resolve, ms)
-  })
-}
 
 /** Milliseconds from process start to the first response, with an empty data directory. */
 export async function startTimes(rounds: number): Promise<number> {

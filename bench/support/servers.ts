@@ -1,10 +1,9 @@
-/** Starts the measured server processes, and reads their CPU time and memory from /proc. */
-import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
+import { type Launched, launch } from '../../test/support/processes.ts'
+import { setFlags, spawnSluice } from '../../test/support/sluice.ts'
 
-const ROOT = resolve(import.meta.dirname, '../..')
 /** Clock ticks of /proc on Linux. */
 const TICKS_PER_SECOND = 100
 
@@ -18,7 +17,7 @@ export interface Server extends Measurable {
   readonly name: string
   readonly directory: string
   residentBytes(): number
-  kill(signal: NodeJS.Signals): Promise<void>
+  kill(signal: NodeJS.Signals): Promise<unknown>
   /** Kills the process and deletes its directory. */
   close(): Promise<void>
 }
@@ -36,37 +35,21 @@ export function cpuSecondsOf(pid: number | undefined): number {
   return userSeconds + systemSeconds
 }
 
-function started(name: string, child: ChildProcess, directory: string): Promise<Server> {
-  return new Promise((done, fail) => {
-    let output = ''
-    let errors = ''
-    child.stderr?.on('data', (chunk: Buffer) => (errors += chunk.toString()))
-    child.once('exit', (code) => fail(new Error(`${name} exited with code ${code}: ${errors}`)))
-    child.stdout?.on('data', (chunk: Buffer) => {
-      output += chunk.toString()
-      const match = /listening on .*:(\d+)\n/.exec(output)
-      if (match === null) return
-      const kill = (signal: NodeJS.Signals): Promise<void> =>
-        new Promise((gone) => {
-          if (child.exitCode !== null || child.signalCode !== null) gone()
-          child.once('exit', () => gone())
-          child.kill(signal)
-        })
-      done({
-        name,
-        port: Number(match[1]),
-        directory,
-        cpuSeconds: () => cpuSecondsOf(child.pid),
-        residentBytes: () =>
-          Number(/VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))?.[1]) * 1024,
-        kill,
-        async close() {
-          await kill('SIGKILL')
-          rmSync(directory, { recursive: true, force: true })
-        },
-      })
-    })
-  })
+async function started(name: string, { child, line, kill }: Launched, directory: string): Promise<Server> {
+  const [, port] = await line(/listening on .*:(\d+)$/)
+  return {
+    name,
+    port: Number(port),
+    directory,
+    cpuSeconds: () => cpuSecondsOf(child.pid),
+    residentBytes: () =>
+      Number(/VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${child.pid}/status`, 'utf8'))?.[1]) * 1024,
+    kill,
+    async close() {
+      await kill('SIGKILL')
+      rmSync(directory, { recursive: true, force: true })
+    },
+  }
 }
 
 /** Starts the built broker, with its data in `directory` or a temporary directory. */
@@ -76,27 +59,15 @@ export function startBroker(
   options: readonly string[] = ['--listen', '127.0.0.1:0'],
   environment: Record<string, string> = {},
 ): Promise<Server> {
-  const sets = Object.entries({ 'log.level': 'warn', ...settings }).flatMap(([key, value]) => [
-    '--set',
-    `${key}=${value}`,
-  ])
-  const child = spawn(
-    process.execPath,
-    [join(ROOT, 'bin/sluice.js'), 'start', ...options, '--data-dir', directory, ...sets],
-    {
-      env: { ...process.env, ...environment },
-      stdio: ['ignore', 'pipe', 'pipe'],
-    },
-  )
-  return started('broker', child, directory)
+  const configs = setFlags({ 'log.level': 'warn', ...settings })
+  const words = ['start', ...options, '--data-dir', directory, ...configs]
+  return started('broker', spawnSluice(words, environment), directory)
 }
 
 export function startSkeleton(): Promise<Server> {
   const directory = mkdtempSync(join(tmpdir(), 'sluice-skeleton-'))
-  const child = spawn(process.execPath, [join(ROOT, 'bench/support/skeleton.ts'), join(directory, 'log')], {
-    stdio: ['ignore', 'pipe', 'pipe'],
-  })
-  return started('skeleton', child, directory)
+  const command = [process.execPath, join(import.meta.dirname, 'skeleton.ts'), join(directory, 'log')]
+  return started('skeleton', launch(command), directory)
 }
 
 /** A broker that is already running on this machine. */

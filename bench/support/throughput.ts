@@ -1,11 +1,5 @@
-/**
- * Runs the same load in alternation against the broker, the skeleton and optionally another broker.
- *
- * The main figure is CPU per request, which is the least sensitive to a noisy machine.
- */
-import { spawn } from 'node:child_process'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
+import { launch } from '../../test/support/processes.ts'
 import { holdMemory } from './held-memory.ts'
 import { median } from './percentile.ts'
 import type { Measurable } from './servers.ts'
@@ -114,11 +108,12 @@ export async function runLoad(
   warm: () => Promise<void> = async () => {},
 ): Promise<Measured> {
   const options = { ...scenario, ...durations, port: server.port, topic }
-  const child = spawn(process.execPath, [join(import.meta.dirname, 'load.ts'), JSON.stringify(options)], {
-    stdio: ['pipe', 'pipe', 'inherit'],
-  })
+  const { child, lines } = launch(
+    [process.execPath, join(import.meta.dirname, 'load.ts'), JSON.stringify(options)],
+    { stdio: ['pipe', 'pipe', 'inherit'] },
+  )
   let cpuBefore = 0
-  for await (const line of createInterface({ input: child.stdout })) {
+  for await (const line of lines()) {
     if (line === 'warm') {
       await warm()
       child.stdin.write('go\n')

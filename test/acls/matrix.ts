@@ -21,7 +21,7 @@ import { streamsGroupRows } from './rows/streams-groups.ts'
 import { tokenRows } from './rows/tokens.ts'
 import { topicRows } from './rows/topics.ts'
 import { transactionRows } from './rows/transactions.ts'
-import { aclOf, Session, until } from './session.ts'
+import { aclOf, Session, soon } from './session.ts'
 
 export const rows: readonly Row[] = [
   ...recordRows,
@@ -86,15 +86,15 @@ async function createFixture(admin: Session): Promise<Fixture> {
   const [topicId, otherTopicId] = [await admin.createTopic(TOPIC), await admin.createTopic(OTHER_TOPIC)]
   const isOk = (response: unknown): boolean => errorCodesIn(response).every((code) => code === 0)
   for (const keyType of [0, 1])
-    await until('a coordinator', async () =>
+    await soon('a coordinator', async () =>
       isOk(await admin.send(findCoordinator, 3, { key: GROUP, keyType })),
     )
   const partitions = [{ partitionIndex: 0, committedOffset: 0n, committedMetadata: '' }]
   const topics = [TOPIC, OTHER_TOPIC].map((name) => ({ name, partitions }))
-  await until('an offset commit', async () =>
+  await soon('an offset commit', async () =>
     isOk(await admin.send(offsetCommit, 8, { groupId: GROUP, memberId: '', topics })),
   )
-  const { producerId, producerEpoch } = await until('a producer id', async () => {
+  const { producerId, producerEpoch } = await soon('a producer id', async () => {
     const response = await admin.send(initProducerId, 4, {
       transactionalId: OPEN_TRANSACTION,
       transactionTimeoutMs: 600_000,
@@ -107,7 +107,7 @@ async function createFixture(admin: Session): Promise<Fixture> {
     v3AndBelowProducerEpoch: producerEpoch,
     v3AndBelowTopics: topics.map(({ name }) => ({ name, partitions: [0] })),
   }
-  await until('a transaction', async () => isOk(await admin.send(addPartitionsToTxn, 3, transaction)))
+  await soon('a transaction', async () => isOk(await admin.send(addPartitionsToTxn, 3, transaction)))
   return { admin, topicId, otherTopicId, freshName: () => FRESH_PREFIX + randomUUID() }
 }
 

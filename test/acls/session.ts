@@ -1,6 +1,5 @@
 /** A logged-in connection that sends typed requests, and an administrator who sets the ACLs of the user under test. */
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import {
   type Acl,
   aclOperation,
@@ -20,10 +19,12 @@ import { saslHandshake } from '../../src/protocol/messages/sasl-handshake.ts'
 import type { Fields, StructInput, StructValue } from '../../src/protocol/schema/field.ts'
 import type { Api } from '../../src/protocol/schema/message.ts'
 import { type Struct, Wire } from '../differential/wire.ts'
+import { type Check, until } from '../support/wait.ts'
 
 export const USER = 'User:alice'
-const POLL_MS = 5
-const POLL_TIMEOUT_MS = 20_000
+
+/** Polls often, because each of the many cases waits several times. */
+export const soon = <T>(what: string, check: Check<T>) => until(what, 20_000, check, 5)
 
 export interface Right {
   readonly operation: keyof typeof aclOperation
@@ -42,16 +43,6 @@ export function aclOf({ operation, resourceType, name }: Right, permission: 'ALL
     operation: aclOperation[operation],
     permissionType: aclPermission[permission],
   }
-}
-
-export async function until<T>(what: string, attempt: () => Promise<T | false | undefined>): Promise<T> {
-  const deadlineMs = Date.now() + POLL_TIMEOUT_MS
-  while (Date.now() < deadlineMs) {
-    const result = await attempt()
-    if (result !== false && result !== undefined) return result
-    await sleep(POLL_MS)
-  }
-  throw new Error(`Timed out waiting for ${what}`)
 }
 
 export class Session {
@@ -87,12 +78,12 @@ export class Session {
       (await this.send(describeAcls, 3, filter)).resources.flatMap((resource) => resource.acls).length ===
       count
     await this.send(deleteAcls, 3, { filters: [filter] })
-    await until('the ACLs to be deleted', () => hasCount(0))
+    await soon('the ACLs to be deleted', () => hasCount(0))
     if (acls.length === 0) return
     await this.send(createAcls, 3, {
       creations: acls.map((acl) => ({ ...acl, resourcePatternType: acl.patternType })),
     })
-    await until('the ACLs to be created', () => hasCount(acls.length))
+    await soon('the ACLs to be created', () => hasCount(acls.length))
   }
 
   /** Returns the topic's id. */
@@ -101,7 +92,7 @@ export class Session {
       topics: [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }],
       timeoutMs: 10_000,
     })
-    return until(`topic ${name}`, async () => {
+    return soon(`topic ${name}`, async () => {
       const [topic] = (
         await this.send(metadata, 12, {
           topics: [{ name }],

@@ -1,44 +1,27 @@
-/** Runs admin commands against a cluster started with `start --nodes 3`. */
-import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { freePortWith } from '../cluster/support/free-port.ts'
-import { until } from '../faults/support/script.ts'
+import { execute, type Launched, launch, tryExecute } from '../support/processes.ts'
+import { sluiceCommand } from '../support/sluice.ts'
+import { until } from '../support/wait.ts'
 
-const PROGRAM = resolve(import.meta.dirname, '../../bin/sluice.js')
 const NODES = 3
 const QUORUM_PORT_OFFSET = 1_000
 
 const directory = mkdtempSync(join(tmpdir(), 'sluice-local-'))
-let nodes: ChildProcess
+let nodes: Launched
 let bootstrap = ''
 
-interface Outcome {
-  readonly code: number | null
-  readonly output: string
-  readonly errors: string
-}
-
-function run(words: readonly string[]): Promise<Outcome> {
-  return new Promise((done) => {
-    const child = spawn(process.execPath, [PROGRAM, ...words], {
-      env: { ...process.env, SLUICE_BOOTSTRAP: bootstrap },
-      stdio: ['ignore', 'pipe', 'pipe'],
-    })
-    let output = ''
-    let errors = ''
-    child.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()))
-    child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()))
-    child.on('close', (code) => done({ code, output, errors }))
-  })
+function run(words: readonly string[]) {
+  return tryExecute(sluiceCommand(words), { env: { ...process.env, SLUICE_BOOTSTRAP: bootstrap }, input: '' })
 }
 
 async function rows<Row>(words: string): Promise<Row[]> {
-  const { code, output, errors } = await run([...words.split(' '), '-o', 'json'])
-  expect([code, errors]).toEqual([0, expect.not.stringContaining('sluice:')])
-  return JSON.parse(output) as Row[]
+  const { code, stdout, stderr } = await run([...words.split(' '), '-o', 'json'])
+  expect([code, stderr]).toEqual([0, expect.not.stringContaining('sluice:')])
+  return JSON.parse(stdout) as Row[]
 }
 
 beforeAll(async () => {
@@ -47,37 +30,23 @@ beforeAll(async () => {
   )
   bootstrap = `127.0.0.1:${port}`
   const words = ['start', '--nodes', String(NODES), '--listen', `127.0.0.1:${port}`, '--data-dir', directory]
-  nodes = spawn(process.execPath, [PROGRAM, ...words, '--set', 'log.level=error'], {
+  nodes = launch(sluiceCommand([...words, '--set', 'log.level=error']), {
     stdio: ['ignore', 'pipe', 'inherit'],
   })
-  await new Promise<void>((done, fail) => {
-    let output = ''
-    nodes.stdout?.on('data', (chunk: Buffer) => {
-      output += chunk.toString()
-      if (output.includes('point any Kafka client at')) done()
-    })
-    nodes.once('exit', (code) => fail(new Error(`The cluster exited with code ${code}`)))
-  })
+  await nodes.printed('point any Kafka client at')
 }, 60_000)
 
 afterAll(async () => {
-  const ended = new Promise((done) => nodes.once('exit', done))
-  nodes.kill('SIGINT')
-  expect(await ended).toBe(0)
+  expect((await nodes.kill('SIGINT')).code).toBe(0)
   rmSync(directory, { recursive: true, force: true })
 }, 30_000)
 
 /** Gracefully stops one node process of this test's cluster. */
 async function stopNode(node: number): Promise<void> {
-  const list = await new Promise<string>((done) => {
-    const found = spawn('pgrep', ['-f', `start --node-id ${node} .*${directory}/${node}`])
-    let output = ''
-    found.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()))
-    found.on('close', () => done(output))
-  })
+  const list = await execute(['pgrep', '-f', `start --node-id ${node} .*${directory}/${node}`])
   const pid = Number(list.trim().split('\n')[0])
   process.kill(pid, 'SIGTERM')
-  await until(`node ${node} has stopped`, 10_000, async () => {
+  await until(`node ${node} has stopped`, 10_000, () => {
     try {
       process.kill(pid, 0)
       return null
@@ -112,14 +81,14 @@ describe('sluice, with three nodes', () => {
   it('prints a plan, executes it with a throttle, and removes the throttle', async () => {
     const created = await run(['topic', 'create', 'orders', '-p', '4', '--replication-factor', '2'])
     const existing = await run(['topic', 'create', 'orders', '--if-not-exists'])
-    expect(created.output).toContain('Created topic orders\n')
-    expect(existing.output).toContain('Topic orders already exists\n')
+    expect(created.stdout).toContain('Created topic orders\n')
+    expect(existing.stdout).toContain('Topic orders already exists\n')
     for (const result of [created, existing])
-      expect(result.output).toContain('partitions: 4, replication factor: 2')
+      expect(result.stdout).toContain('partitions: 4, replication factor: 2')
     const plan = await run(['partition', 'reassign', 'orders', '--to', '1,2'])
-    expect(plan.errors).toContain('repeat the command with --execute')
+    expect(plan.stderr).toContain('repeat the command with --execute')
     const done = await run('partition reassign orders --to 1,2 --execute --throttle 50M'.split(' '))
-    expect([done.code, done.errors]).toEqual([0, expect.stringContaining('Reassigned')])
+    expect([done.code, done.stderr]).toEqual([0, expect.stringContaining('Reassigned')])
     const placed = await rows<Placed>('topic describe orders')
     for (const { replicas } of placed) expect(replicas).not.toContain('3')
     expect(await rows('partition list-reassignments')).toEqual([])
@@ -139,17 +108,17 @@ describe('sluice, with three nodes', () => {
   it('uncordons a broker with drain --undo', async () => {
     expect((await run('node drain 3 --execute'.split(' '))).code).toBe(0)
     const undone = await run('node drain 3 --undo'.split(' '))
-    expect([undone.code, undone.output]).toEqual([0, 'Uncordoned broker 3\n'])
+    expect([undone.code, undone.stdout]).toEqual([0, 'Uncordoned broker 3\n'])
     await run('topic create wide -p 3 --replication-factor 3'.split(' '))
     for (const { isr } of await rows<Placed>('topic describe wide')) expect(isr.split(',')).toHaveLength(3)
     const unknown = await run('config alter 3 -t broker --set cordoned.log.dirs=/nope'.split(' '))
-    expect([unknown.code, unknown.errors]).toEqual([1, expect.stringContaining('Missing entries : /nope')])
+    expect([unknown.code, unknown.stderr]).toEqual([1, expect.stringContaining('Missing entries : /nope')])
     await run(['topic', 'delete', 'wide'])
   })
 
   it('drains a node and removes it from the quorum once it has no replicas', async () => {
     const early = await run(['node', 'remove', '2'])
-    expect([early.code, early.errors]).toEqual([1, expect.stringContaining('still holds replicas')])
+    expect([early.code, early.stderr]).toEqual([1, expect.stringContaining('still holds replicas')])
     expect((await run('node drain 2 --execute'.split(' '))).code).toBe(0)
     const placed = await rows<Placed>('topic describe orders')
     for (const { replicas } of placed) expect(replicas).not.toContain('2')
@@ -159,11 +128,11 @@ describe('sluice, with three nodes', () => {
     expect(states.map(({ state }) => state)).toEqual(['online', 'cordoned', 'online'])
     await stopNode(2)
     const undone = await run('node drain 2 --undo'.split(' '))
-    expect([undone.code, undone.errors]).toEqual([1, expect.stringContaining('broker 2 is unavailable')])
+    expect([undone.code, undone.stderr]).toEqual([1, expect.stringContaining('broker 2 is unavailable')])
     const again = await run('node drain 2 --execute'.split(' '))
-    expect([again.code, again.errors]).toEqual([0, expect.stringContaining('broker 2 is unavailable')])
+    expect([again.code, again.stderr]).toEqual([0, expect.stringContaining('broker 2 is unavailable')])
     const removed = await run(['node', 'remove', '2'])
-    expect([removed.code, removed.output]).toEqual([0, 'Removed node 2 from the cluster\n'])
+    expect([removed.code, removed.stdout]).toEqual([0, 'Removed node 2 from the cluster\n'])
     await until('node 2 is no longer a voter', 10_000, async () => {
       const quorum = await rows<{ node: number; role: string }>('cluster quorum')
       return quorum.some(({ node, role }) => node === 2 && role !== 'observer') ? null : true
@@ -171,7 +140,7 @@ describe('sluice, with three nodes', () => {
   })
 
   it('rejects single-node options with --nodes', async () => {
-    const { code, errors } = await run(['start', '--nodes', '3', '--node-id', '7'])
-    expect([code, errors]).toEqual([1, expect.stringContaining('--nodes sets node.id for each node')])
+    const { code, stderr } = await run(['start', '--nodes', '3', '--node-id', '7'])
+    expect([code, stderr]).toEqual([1, expect.stringContaining('--nodes sets node.id for each node')])
   })
 })

@@ -1,14 +1,12 @@
 /** Runs the built CLI against a broker process. */
 
-import { execFile, spawn } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
 import { type BrokerProcess, startBroker } from '../cluster/support/broker-process.ts'
 import { hasPrerequisite } from '../support/prerequisites.ts'
-
-const PROGRAM = resolve(import.meta.dirname, '../../bin/sluice.js')
+import { launch, tryExecute } from '../support/processes.ts'
+import { PROGRAM, sluiceCommand } from '../support/sluice.ts'
 
 let broker: BrokerProcess
 
@@ -18,37 +16,27 @@ beforeAll(async () => {
 
 afterAll(() => broker.close())
 
-interface Outcome {
-  readonly code: number | null
-  readonly output: string
-  readonly errors: string
-}
-
-function run(words: readonly string[], input = ''): Promise<Outcome> {
-  return new Promise((done) => {
-    const child = spawn(process.execPath, [PROGRAM, ...words], {
-      env: { ...process.env, SLUICE_BOOTSTRAP: broker.bootstrap },
-    })
-    let output = ''
-    let errors = ''
-    child.stdout.on('data', (chunk: Buffer) => (output += chunk.toString()))
-    child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()))
-    child.on('close', (code) => done({ code, output, errors }))
-    child.stdin.end(input)
+function run(words: readonly string[], input = '') {
+  return tryExecute(sluiceCommand(words), {
+    env: { ...process.env, SLUICE_BOOTSTRAP: broker.bootstrap },
+    input,
   })
 }
 
 async function sluice(words: string, input = ''): Promise<string> {
-  const { code, output, errors } = await run(words.split(' '), input)
-  expect(errors.replace(/^(\d+ records? sent|Warning: topic \S+ did not exist).*\n/gm, '')).toBe('')
+  const { code, stdout, stderr } = await run(words.split(' '), input)
+  expect(stderr.replace(/^(\d+ records? sent|Warning: topic \S+ did not exist).*\n/gm, '')).toBe('')
   expect(code).toBe(0)
-  return output
+  return stdout
 }
 
 /** Runs a bash script in which `sluice` is the built program. */
-function bash(script: string): Promise<{ stdout: string; stderr: string }> {
+async function bash(script: string): Promise<{ stdout: string; stderr: string }> {
   const env = { ...process.env, SLUICE_BOOTSTRAP: broker.bootstrap, NODE: process.execPath, PROGRAM }
-  return promisify(execFile)('bash', ['-c', `sluice() { "$NODE" "$PROGRAM" "$@"; }\n${script}`], { env })
+  const command = ['bash', '-c', `sluice() { "$NODE" "$PROGRAM" "$@"; }\n${script}`]
+  const { code, stdout, stderr } = await tryExecute(command, { env })
+  expect(code, stderr).toBe(0)
+  return { stdout, stderr }
 }
 
 describe('in a shell', () => {
@@ -75,14 +63,12 @@ describe('in a shell', () => {
 
   it('produce reports its count after Ctrl-C, though its input stays open', async () => {
     await sluice('topic create stopped')
-    const child = spawn(process.execPath, [PROGRAM, 'produce', 'stopped', '--bootstrap', broker.bootstrap])
-    let errors = ''
-    child.stderr.on('data', (chunk) => (errors += chunk))
+    const { child, kill } = launch(sluiceCommand('produce stopped', broker.bootstrap))
     child.stdin.write('a\n')
     await sluice('consume stopped -b -F -n 1')
-    child.kill('SIGINT')
-    expect(await new Promise((done) => child.on('close', done))).toBe(130)
-    expect(errors).toBe('sluice: stopped by SIGINT\n1 record sent. To resume at line 2, use --skip 1.\n')
+    const { code, stderr } = await kill('SIGINT')
+    expect(code).toBe(130)
+    expect(stderr).toBe('sluice: stopped by SIGINT\n1 record sent. To resume at line 2, use --skip 1.\n')
   })
 
   it('bash completes commands and values', async () => {
@@ -110,7 +96,7 @@ describe('sluice topic', () => {
     })
     expect(await run('topic add-partitions plants 4'.split(' '))).toMatchObject({
       code: 0,
-      errors: expect.stringMatching(/^Warning: keys of topic plants now move.*\n$/),
+      stderr: expect.stringMatching(/^Warning: keys of topic plants now move.*\n$/),
     })
     await sluice('topic alter plants --set cleanup.policy=compact --unset retention.ms')
     const described = await sluice('topic describe plants')
@@ -198,7 +184,7 @@ describe('sluice log dump', () => {
     expect(await sluice(`log dump ${file} --records -o jsonl`)).toMatch(/"key":"key","value":"value"/)
     const torn = await run(['log', 'dump', PROGRAM])
     expect(torn.code).toBe(1)
-    expect(torn.errors).toContain('incomplete or corrupt batch at byte 0')
+    expect(torn.stderr).toContain('incomplete or corrupt batch at byte 0')
   })
 
   it("takes a partition's directory, and decodes the metadata log", async () => {
@@ -216,8 +202,8 @@ describe('sluice wire', () => {
       '{"api":"Heartbeat","version":0,"kind":"request","json":{"groupId":"g","generationId":1,"memberId":"m"}}'
     expect(await run(['wire', 'encode', '--strict'], `nonsense\n${json}\n`)).toMatchObject({
       code: 1,
-      errors: 'sluice: could not encode 1 line\n',
-      output: expect.stringContaining('"hex"'),
+      stderr: 'sluice: could not encode 1 line\n',
+      stdout: expect.stringContaining('"hex"'),
     })
     const encoded = await sluice('wire encode', `${json}\nnonsense\n`)
     const [first = '', second = ''] = encoded.split('\n')
@@ -244,15 +230,15 @@ describe('failures', () => {
     [['no-such-command'], 'unknown command'],
     [['topic', 'create', 'x', '-p', 'many'], 'non-negative integer'],
   ])('%j prints an error and exits with a non-zero code', async (words, sentence) => {
-    const { code, output, errors } = await run(words)
-    expect(errors).toContain(sentence)
+    const { code, stdout, stderr } = await run(words)
+    expect(stderr).toContain(sentence)
     expect(code).toBeGreaterThan(0)
-    expect(output).toBe('')
+    expect(stdout).toBe('')
   })
 
   it('start reports an invalid config or a locked directory', async () => {
     const bad = await run(['start', '--set', 'log.retention.ms=abc'])
-    expect(bad).toMatchObject({ code: 1, errors: expect.stringContaining('Not a number of type LONG') })
+    expect(bad).toMatchObject({ code: 1, stderr: expect.stringContaining('Not a number of type LONG') })
     const busy = await run([
       'start',
       '--listen',
@@ -260,9 +246,9 @@ describe('failures', () => {
       '--data-dir',
       `${broker.dataDirectory}/other`,
     ])
-    expect(busy.errors).toContain(`sluice: 127.0.0.1:${broker.port} is in use`)
-    expect(busy.errors).not.toContain('"level":40')
+    expect(busy.stderr).toContain(`sluice: 127.0.0.1:${broker.port} is in use`)
+    expect(busy.stderr).not.toContain('"level":40')
     const taken = await run(['start', '--listen', '127.0.0.1:0', '--data-dir', broker.dataDirectory])
-    expect(taken).toMatchObject({ code: 1, errors: expect.stringContaining('is used by another broker') })
+    expect(taken).toMatchObject({ code: 1, stderr: expect.stringContaining('is used by another broker') })
   })
 })

@@ -1,6 +1,3 @@
-/** `sluice security` as a process, and the clusters that start from its files. */
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,8 +5,9 @@ import kafkajs from 'kafkajs'
 import { beforeEach, expect, it, onTestFinished } from 'vitest'
 import { describeCertificate } from '../../src/security/tls/key-stores.ts'
 import { accepted } from '../broker/config/support.ts'
-import { PROGRAM } from '../cluster/support/broker-process.ts'
 import { freePortWith } from '../cluster/support/free-port.ts'
+import { launch } from '../support/processes.ts'
+import { sluiceCommand } from '../support/sluice.ts'
 
 /** Offsets of the client, replication and controller ports of four nodes. */
 const PORTS = [0, 1, 2, 3].flatMap((node) => [node, 100 + node, 1_000 + node])
@@ -22,19 +20,12 @@ beforeEach(() => {
 })
 
 function sluice(command: string) {
-  const child = spawn(process.execPath, [PROGRAM, ...command.split(' ')], {
+  const { exited, kill, printed } = launch(sluiceCommand(command), {
     cwd: directory,
     env: { HOME: directory },
   })
-  let output = ''
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk: Buffer) => (output += chunk))
-  const result = once(child, 'close').then(([code]) => ({ code, output }))
-  onTestFinished(async () => {
-    child.kill()
-    await result
-  })
-  const prints = (text: string | RegExp) => expect.poll(() => output, { timeout: 40_000 }).toMatch(text)
-  return { result, prints }
+  onTestFinished(() => kill('SIGTERM'))
+  return { result: exited, prints: (text: string | RegExp) => printed(text, 40_000) }
 }
 
 const pathOf = (name: string): string => join(directory, 'sluice-security', name)
@@ -43,12 +34,12 @@ const outcome = (code: number, text: string) => ({ code, output: expect.stringCo
 
 it('starts three secure nodes, renews their certificates, and keeps a client certificate out of the quorum', async () => {
   const port = await freePortWith(PORTS)
-  expect(await sluice(`security init --nodes 3 --port ${port} --profile dev`).result).toEqual(
+  expect(await sluice(`security init --nodes 3 --port ${port} --profile dev`).result).toMatchObject(
     outcome(0, `start --nodes 3 ${CONFIG}`),
   )
   const cluster = sluice(`start --nodes 3 ${CONFIG}`)
   await cluster.prints('clients need TLS or SASL settings')
-  expect(await sluice('security issue alice').result).toEqual(outcome(0, 'User:CN=alice'))
+  expect(await sluice('security issue alice').result).toMatchObject(outcome(0, 'User:CN=alice'))
   const voters = [0, 1, 2].map((node) => `${node + 1}@127.0.0.1:${port + 1_000 + node}`)
   const intruder = sluice(
     `start ${CONFIG} --node-id 4 --quorum ${voters} --data-dir intruder --listen CLIENT://127.0.0.1:${port + 3} --listen REPLICATION://127.0.0.1:${port + 103} --set listener.name.controller.ssl.keystore.location=${pathOf('clients/alice/client.pem')}`,
@@ -62,7 +53,9 @@ it('starts three secure nodes, renews their certificates, and keeps a client cer
     code: 0,
   })
   const asAlice = `--command-config ${pathOf('clients/alice/client.properties')} --bootstrap localhost:${port + 100}`
-  expect(await sluice(`topic delete orders ${asAlice}`).result).toEqual(outcome(1, 'AUTHORIZATION_FAILED'))
+  expect(await sluice(`topic delete orders ${asAlice}`).result).toMatchObject(
+    outcome(1, 'AUTHORIZATION_FAILED'),
+  )
 })
 
 it('starts a single node from private files that hold the password only once', async () => {
@@ -122,7 +115,7 @@ it('writes a directory for each host, renews its names, and never overwrites', a
   const after = describeCertificate(read('node-3/node.pem'))
   expect(after.alternativeNames).toEqual(before.alternativeNames)
   expect(after.serialNumber).not.toBe(before.serialNumber)
-  expect([again, read('admin.properties')]).toEqual([outcome(1, 'is not empty'), admin])
+  expect([again, read('admin.properties')]).toMatchObject([outcome(1, 'is not empty'), admin])
 })
 
 it('refuses bad input before it writes anything', async () => {
@@ -134,6 +127,6 @@ it('refuses bad input before it writes anything', async () => {
     'issue sluice-node': 'is the name of the nodes',
   }
   const results = await Promise.all(Object.keys(cases).map((command) => sluice(`security ${command}`).result))
-  expect(results).toEqual(Object.values(cases).map((problem) => outcome(1, problem)))
+  expect(results).toMatchObject(Object.values(cases).map((problem) => outcome(1, problem)))
   expect(existsSync(pathOf('.'))).toBe(false)
 })

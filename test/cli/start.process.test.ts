@@ -1,14 +1,12 @@
-/** `sluice start` as a process: its output, config validation and the `--nodes` supervisor. */
-import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { beforeEach, expect, it, onTestFinished } from 'vitest'
 import { freePort, freePortWith } from '../cluster/support/free-port.ts'
+import { executeSync, launch } from '../support/processes.ts'
+import { sluiceCommand } from '../support/sluice.ts'
 
-const PROGRAM = resolve(import.meta.dirname, '../../bin/sluice.js')
 /** Offsets of the client, observability and controller ports of three nodes. */
 const CLUSTER_PORTS = [0, 1, 2].flatMap((node) => [node, 10 + node, 1_000 + node])
 
@@ -19,20 +17,13 @@ beforeEach(() => {
 })
 
 function sluice(command: string, environment: Record<string, string> = {}) {
-  const child = spawn(process.execPath, [PROGRAM, ...command.split(' ')], {
+  const { child, exited, kill, printed } = launch(sluiceCommand(command), {
     cwd: directory,
     env: environment,
   })
-  let output = ''
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk: Buffer) => (output += chunk))
   // Nodes inherit standard error, so this also waits for them.
-  const result = once(child, 'close').then(([code]) => ({ code, output }))
-  onTestFinished(async () => {
-    child.kill()
-    await result
-  })
-  const prints = (text: string) => expect.poll(() => output, { timeout: 30_000 }).toContain(text)
-  return { child, result, prints }
+  onTestFinished(() => kill('SIGTERM'))
+  return { child, result: exited, prints: (text: string) => printed(text, 30_000) }
 }
 
 const failure = (text: string) => ({ code: 1, output: expect.stringContaining(text) })
@@ -54,7 +45,7 @@ it('starts from a UTF-16 file and greets with the advertised address', async () 
 })
 
 it('refuses a config before it touches the disk', async () => {
-  expect(await sluice('start --listen 127.0.0.1:0 --set authorizer.class.name=a.B').result).toEqual(
+  expect(await sluice('start --listen 127.0.0.1:0 --set authorizer.class.name=a.B').result).toMatchObject(
     failure('full access'),
   )
   expect(readdirSync(directory)).toEqual([])
@@ -70,7 +61,7 @@ it('refuses dynamic security, listener and limit configs, and logs ineffective t
     'listeners=SSL://:9093',
     'listener.name.controller.ssl.client.auth=none',
   ])
-    expect(await run(`config alter 1 -t broker --set ${config}`)).toEqual(failure('INVALID_CONFIG'))
+    expect(await run(`config alter 1 -t broker --set ${config}`)).toMatchObject(failure('INVALID_CONFIG'))
   expect(await run('config alter 1 -t broker --set num.io.threads=9 --unset listeners')).toMatchObject({
     code: 0,
   })
@@ -89,16 +80,14 @@ it('runs --nodes on all interfaces, reports a killed node, and leaves no orphans
   const { output } = await sluice(`cluster info --bootstrap 127.0.0.1:${port}`).result
   expect(output.match(/127\.0\.0\.1/g)).toHaveLength(3)
 
-  const pid = execFileSync('pgrep', ['-P', String(cluster.child.pid), '-f', 'node-id 2'], {
-    encoding: 'utf8',
-  })
+  const pid = executeSync(['pgrep', '-P', String(cluster.child.pid), '-f', 'node-id 2'])
   process.kill(Number.parseInt(pid, 10), 'SIGKILL')
   await cluster.prints('node 2 exited (SIGKILL)')
   await cluster.prints(`start --node-id 2 --listen 0.0.0.0:${port + 1}`)
 
   cluster.child.kill('SIGKILL')
   await cluster.result
-  expect(await sluice(`start --nodes 5 --listen 0.0.0.0:${port}`).result).toEqual(
+  expect(await sluice(`start --nodes 5 --listen 0.0.0.0:${port}`).result).toMatchObject(
     failure('holds a cluster of 3 nodes'),
   )
 })
@@ -110,12 +99,12 @@ it('stops all nodes when one fails to start', async () => {
   const cluster = sluice(
     `start --nodes 3 --listen 127.0.0.1:${port} --set observability.listener=127.0.0.1:${port + 10}`,
   )
-  expect(await cluster.result).toEqual(failure('node 2 failed to start'))
+  expect(await cluster.result).toMatchObject(failure('node 2 failed to start'))
 })
 
 it('takes a properties file as its argument, and names the line of an invalid value', async () => {
   writeFileSync(join(directory, 'server.properties'), '# comment\nlog.retention.ms=abc\n')
-  expect(await sluice('start server.properties --listen 0 --roles both').result).toEqual(
+  expect(await sluice('start server.properties --listen 0 --roles both').result).toMatchObject(
     failure('(set by server.properties:2)'),
   )
 })

@@ -1,6 +1,6 @@
 /** Under kafkajs load, a fourth broker joins and is then lost for good, and the cluster adapts without a command. */
 import { expect, onTestFinished, test } from 'vitest'
-import { until } from '../faults/support/script.ts'
+import { until } from '../support/wait.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
 import { kafkaOf, readTopic } from './support/kafkajs-client.ts'
 
@@ -31,10 +31,7 @@ test('the new broker receives its share, redundancy returns after its loss, and 
         partitions.length > 0 && partitions.every((one) => one.replicas.length === 3 && one.isr.length === 3)
       const held = partitions.filter((one) => one.replicas.includes(4))
       return (
-        (isWhole &&
-          held.length === replicas &&
-          held.filter(({ leader }) => leader === 4).length === leaders) ||
-        null
+        isWhole && held.length === replicas && held.filter(({ leader }) => leader === 4).length === leaders
       )
     })
   await cluster.addNode()

@@ -1,14 +1,14 @@
 /** A real node whose only copy of a batch is corrupt: it shows, the rest stays usable, and one command ends it. */
 
-import { execFile } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { startConsole } from '../../src/services/console/console.ts'
 import { consoleClient } from '../services/console/support.ts'
 import { serviceContext } from '../services/support.ts'
+import { tryExecute } from '../support/processes.ts'
+import { sluiceCommand } from '../support/sluice.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
-import { PROGRAM } from './support/broker-process.ts'
 import { freePort } from './support/free-port.ts'
 import { kafkaOf } from './support/kafkajs-client.ts'
 import { scrapePort } from './support/scrape.ts'
@@ -25,14 +25,7 @@ async function startCorruptNode() {
     settings: { 'observability.listener': `127.0.0.1:${port}` },
   })
   onTestFinished(() => cluster.close())
-  const sluice = (words) =>
-    new Promise((resolve) =>
-      execFile(
-        process.execPath,
-        [PROGRAM, ...words.split(' '), '--bootstrap', cluster.bootstrap],
-        (_error, output, errors) => resolve(output + errors),
-      ),
-    )
+  const sluice = async (words) => (await tryExecute(sluiceCommand(words, cluster.bootstrap))).output
   const sent = []
   async function write(count) {
     const producer = kafkaOf(cluster).producer()

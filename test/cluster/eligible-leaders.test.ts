@@ -5,7 +5,7 @@ import {
   type DescribeTopicPartitionsResponse,
   describeTopicPartitions,
 } from '../../src/protocol/messages/describe-topic-partitions.ts'
-import { until } from '../faults/support/script.ts'
+import { until } from '../support/wait.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
 import { kafkaOf, readTopic } from './support/kafkajs-client.ts'
 import { RawConnection } from './support/raw-connection.ts'

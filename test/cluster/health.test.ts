@@ -1,11 +1,10 @@
-/** The HTTP health checks and the CLI's deadline, on broker processes that are killed and frozen. */
-import { spawnSync } from 'node:child_process'
 import { expect, onTestFinished, test } from 'vitest'
-import { until } from '../faults/support/script.ts'
+import { tryExecuteSync } from '../support/processes.ts'
+import { sluiceCommand } from '../support/sluice.ts'
+import { until } from '../support/wait.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
 import { freePort } from './support/free-port.ts'
 
-const SLUICE = new URL('../../bin/sluice.js', import.meta.url).pathname
 const PATHS = ['readyz', 'health/serving', 'health/in-sync', 'health/safe-to-restart']
 
 test('the checks follow the loss of one node, and then of the quorum', async () => {
@@ -24,20 +23,17 @@ test('the checks follow the loss of one node, and then of the quorum', async () 
     until(
       `the checks are ${wanted}`,
       20_000,
-      async () => (await Promise.all(PATHS.map(statusOf))).join() === wanted || null,
+      async () => (await Promise.all(PATHS.map(statusOf))).join() === wanted,
     )
-  const health = () =>
-    spawnSync(process.execPath, [SLUICE, 'cluster', 'health', '--bootstrap', cluster.bootstrap], {
-      encoding: 'utf8',
-    })
+  const health = () => tryExecuteSync(sluiceCommand(['cluster', 'health'], cluster.bootstrap))
   await untilChecksAre('200,200,200,200')
   await cluster.kill(3)
   await untilChecksAre('200,200,200,503')
   cluster.signal(2, 'SIGSTOP')
   await untilChecksAre('200,503,503,503')
-  expect(health()).toMatchObject({ status: 1, stdout: expect.stringContaining('No controller quorum') })
+  expect(health()).toMatchObject({ code: 1, stdout: expect.stringContaining('No controller quorum') })
   cluster.signal(1, 'SIGSTOP')
-  expect(health()).toMatchObject({ status: 1, stderr: expect.stringContaining('no broker answered') })
+  expect(health()).toMatchObject({ code: 1, stderr: expect.stringContaining('no broker answered') })
   for (const node of [1, 2]) cluster.signal(node, 'SIGCONT')
   await untilChecksAre('200,200,200,503')
 })

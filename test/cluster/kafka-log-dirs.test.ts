@@ -1,10 +1,9 @@
-/** Starts a broker on log directories that Kafka 4.3.1 wrote, after a clean and an unclean shutdown. */
-import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { Kafka, logLevel } from 'kafkajs'
 import { describe, expect, it, onTestFinished } from 'vitest'
+import { executeSync } from '../support/processes.ts'
 import { startBroker } from './support/broker-process.ts'
 import { RawConnection } from './support/raw-connection.ts'
 import { fetchFrom } from './support/raw-requests.ts'
@@ -18,7 +17,7 @@ describe.each([
 ])('the log directory %s', (archive, endOffset, startOffset) => {
   it('serves existing records, accepts appends and lowers unsupported features', async () => {
     const dataDirectory = mkdtempSync(join(tmpdir(), 'sluice-kafka-'))
-    execFileSync('tar', ['xzf', join(ARCHIVES, `${archive}.tar.gz`), '-C', dataDirectory])
+    executeSync(['tar', 'xzf', join(ARCHIVES, `${archive}.tar.gz`), '-C', dataDirectory])
     const broker = await startBroker({ dataDirectory })
     const kafka = new Kafka({ brokers: [broker.bootstrap], logLevel: logLevel.NOTHING })
     const admin = kafka.admin()
@@ -40,7 +39,7 @@ describe.each([
 
   it('aborts the transaction that Kafka left open, without a request from its producer', async () => {
     const dataDirectory = mkdtempSync(join(tmpdir(), 'sluice-kafka-'))
-    execFileSync('tar', ['xzf', join(ARCHIVES, `${archive}.tar.gz`), '-C', dataDirectory])
+    executeSync(['tar', 'xzf', join(ARCHIVES, `${archive}.tar.gz`), '-C', dataDirectory])
     const broker = await startBroker({ dataDirectory })
     const raw = await RawConnection.open(broker.port)
     onTestFinished(async () => {

@@ -1,15 +1,14 @@
-/** Operator mistakes on real processes with default configs, checked with kafkajs. */
-import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { tryExecuteSync } from '../support/processes.ts'
+import { sluiceCommand } from '../support/sluice.ts'
 import { type BrokerProcess, startBroker } from './support/broker-process.ts'
 import { freePort } from './support/free-port.ts'
 import { kafkaOf } from './support/kafkajs-client.ts'
 
-const PROGRAM = resolve(import.meta.dirname, '../../bin/sluice.js')
 const RECORDS = 100
 const ALL = [1, 2, 3]
 const POLL = { timeout: 30_000, interval: 100 }
@@ -55,7 +54,7 @@ function wipe(...ids: number[]): void {
 }
 
 function sluice(...args: string[]) {
-  return spawnSync(process.execPath, [PROGRAM, ...args], { encoding: 'utf8' })
+  return tryExecuteSync(sluiceCommand(args))
 }
 
 async function write(id: number, topics: readonly string[]): Promise<void> {
@@ -251,13 +250,13 @@ describe('after two of three nodes lost their disks and formed a new cluster', (
     expect(preview.stderr).toMatch(/Lost nodes: 2, 3.*Stop all consumers.*Nothing was changed/s)
     expect(fingerprint(dataOf(1))).toEqual(files)
     expect(sluice('recover', '--data-dir', dataOf(2))).toMatchObject({
-      status: 1,
+      code: 1,
       stderr: expect.stringContaining('Stop the node'),
     })
 
     // Node 2 keeps running, and node 3 is restarted.
     await stop([3])
-    expect(sluice('recover', '--data-dir', dataOf(1), '--execute').status).toBe(0)
+    expect(sluice('recover', '--data-dir', dataOf(1), '--execute').code).toBe(0)
     expect(sluice('recover', '--data-dir', dataOf(1), '--execute').stderr).toContain('Recovered.')
     await start([1, 3])
     await expectServed(3, ['orders'], 3)
@@ -271,7 +270,7 @@ describe('after two of three nodes lost their disks and formed a new cluster', (
     await write(2, ['other'])
     await stop([2, 3])
     const logs = fingerprint(dataOf(2), /other-0.*\.log /)
-    expect(sluice('recover', '--data-dir', dataOf(1), '--execute').status).toBe(0)
+    expect(sluice('recover', '--data-dir', dataOf(1), '--execute').code).toBe(0)
     await start([1])
     await expect(start([2])).rejects.toThrow(/node 2 has accepted other records: other-0.*move .* away/s)
     expect(fingerprint(dataOf(2), /other-0.*\.log /)).toEqual(logs)

@@ -1,15 +1,13 @@
-/** Broker processes with mutual TLS in the quorum form a cluster and reject untrusted nodes. */
-import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { setFlags, spawnSluice } from '../support/sluice.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
 import { Authority, type Certificate } from './support/certificates.ts'
 import { freePort } from './support/free-port.ts'
 import { kafkaOf } from './support/kafkajs-client.ts'
 
-const PROGRAM = resolve(import.meta.dirname, '../../bin/sluice.js')
 const SECURE = {
   'listener.security.protocol.map': 'CONTROLLER:SSL,PLAINTEXT:PLAINTEXT',
   'ssl.client.auth': 'required',
@@ -43,31 +41,16 @@ function inlineOf(issued: Certificate): Readonly<Record<string, string>> {
   }
 }
 
-/** Starts a node that should be rejected, and returns its output once it matches or the node exits. */
+/** Starts a node that should be rejected, and returns its output once it matches. */
 async function outputUntil(words: RegExp, settings: Readonly<Record<string, string>>): Promise<string> {
   const port = await freePort()
   const quorum = [1, 2, 3].map((node) => `${node}@${cluster.quorumAddressOf(node)}`)
-  const options = Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`])
-  const child: ChildProcess = spawn(
-    process.execPath,
-    [
-      ...[PROGRAM, 'start', '--node-id', '9', '--quorum', quorum.join(',')],
-      ...['--listen', `127.0.0.1:${port}`, '--data-dir', join(directory, String(port)), ...options],
-    ],
-    { stdio: ['ignore', 'ignore', 'pipe'] },
-  )
-  const ended = new Promise((done) => child.once('exit', done))
-  let output = ''
-  await new Promise<void>((done) => {
-    child.stderr?.on('data', (text: Buffer) => {
-      output += text.toString()
-      if (words.test(output)) done()
-    })
-    void ended.then(() => done())
-  })
-  child.kill('SIGKILL')
-  await ended
-  return output
+  await using node = spawnSluice([
+    ...['start', '--node-id', '9', '--quorum', quorum.join(',')],
+    ...['--listen', `127.0.0.1:${port}`, '--data-dir', join(directory, String(port)), ...setFlags(settings)],
+  ])
+  await node.printed(words)
+  return node.stderr()
 }
 
 beforeAll(async () => {

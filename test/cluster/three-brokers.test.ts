@@ -10,7 +10,7 @@ import { createTopics } from '../../src/protocol/messages/create-topics.ts'
 import { describeQuorum } from '../../src/protocol/messages/describe-quorum.ts'
 import { metadata } from '../../src/protocol/messages/metadata.ts'
 import { measureFailover } from '../faults/scenarios/failover.ts'
-import { until } from '../faults/support/script.ts'
+import { until } from '../support/wait.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
 import { kafkaOf, readTopic } from './support/kafkajs-client.ts'
 import { RawConnection } from './support/raw-connection.ts'
@@ -126,13 +126,9 @@ describe('three brokers', () => {
       await until(`node ${node} is in sync again`, 30_000, async () => {
         const partitions = await partitionsOf(node, 'orders')
         return partitions.length === 3 && partitions.every(({ isrNodes }) => isrNodes.length === 3)
-          ? true
-          : null
       })
     }
-    await until('all records are consumed', 60_000, async () =>
-      sent.every((value) => seen.has(value)) ? true : null,
-    )
+    await until('all records are consumed', 60_000, () => sent.every((value) => seen.has(value)))
     await producer.disconnect()
     await consumer.disconnect()
     const reader = kafka.consumer({ groupId: 'once-more' })
@@ -140,9 +136,7 @@ describe('three brokers', () => {
     await reader.connect()
     await reader.subscribe({ topic: 'orders', fromBeginning: true })
     await reader.run({ eachMessage: async ({ message }) => void all.push(message.value?.toString() ?? '') })
-    await until('all records are consumed again', 60_000, async () =>
-      all.length >= sent.length ? true : null,
-    )
+    await until('all records are consumed again', 60_000, () => all.length >= sent.length)
     await reader.disconnect()
     expect([...all].sort()).toEqual([...sent].sort())
   }, 240_000)
@@ -169,7 +163,7 @@ describe('three brokers', () => {
         const votes = row?.currentVoters.some(
           ({ replicaId, logEndOffset }) => replicaId === node && logEndOffset >= (row?.highWatermark ?? 0n),
         )
-        return votes === true && row?.observers.length === 0 && partition?.isrNodes.length === 3 ? true : null
+        return votes === true && row?.observers.length === 0 && partition?.isrNodes.length === 3
       })
     }
     await producer.disconnect()
@@ -188,7 +182,7 @@ describe('three brokers', () => {
     expect(move.responses[0]?.partitions[0]?.errorCode).toBe(0)
     await until('the reassignment is complete', 20_000, async () => {
       const [partition] = await partitionsOf(1, 'moving')
-      return partition?.replicaNodes.join() === '3,2' && partition.isrNodes.length === 2 ? true : null
+      return partition?.replicaNodes.join() === '3,2' && partition.isrNodes.length === 2
     })
   })
 })

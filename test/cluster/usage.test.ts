@@ -1,16 +1,14 @@
-/** `sluice usage` on broker processes with SASL and ACLs, after a kafkajs workload and a shutdown of all nodes. */
-import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { Kafka, logLevel, Partitioners } from 'kafkajs'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { errorCode } from '../../src/protocol/errors.ts'
 import { usage, usageAction } from '../../src/protocol/extensions/usage.ts'
 import { onCluster, onTopic } from '../acls/row.ts'
 import { aclOf, Session } from '../acls/session.ts'
+import { execute } from '../support/processes.ts'
+import { sluiceCommand } from '../support/sluice.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
-import { PROGRAM } from './support/broker-process.ts'
 import { readTopic } from './support/kafkajs-client.ts'
 
 const NODES = [1, 2, 3]
@@ -50,8 +48,7 @@ function fileWith(name: string, content: string): string {
 async function usageAs(user: string, ...flags: string[]): Promise<string> {
   const properties = `security.protocol=SASL_PLAINTEXT\nsasl.mechanism=PLAIN\nsasl.jaas.config=${LOGIN} username="${user}" password="${user}";`
   const connection = ['--bootstrap', cluster.bootstrap, '--command-config', fileWith(user, properties)]
-  const words = [PROGRAM, 'usage', '--from', '2020-01', ...connection, ...flags]
-  return (await promisify(execFile)(process.execPath, words)).stdout
+  return await execute(sluiceCommand(['usage', '--from', '2020-01', ...connection, ...flags]))
 }
 
 const withinOnePercent = (expected: number) =>

@@ -1,13 +1,12 @@
-/** The background check and `sluice partition verify` beside a node of an earlier release. */
-import { spawnSync } from 'node:child_process'
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { PROGRESS_FILE } from '../../src/broker/verification/progress-file.ts'
+import { tryExecuteSync } from '../support/processes.ts'
 import { buildRelease, FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE } from '../support/releases.ts'
+import { PROGRAM, sluiceCommand } from '../support/sluice.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
-import { PROGRAM } from './support/broker-process.ts'
 
 const WAIT = { timeout: 30_000 }
 
@@ -25,10 +24,7 @@ it.each([FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE])(
     })
     onTestFinished(() => cluster.close())
     const sluice = (words, input = '') =>
-      spawnSync(process.execPath, [PROGRAM, ...words.split(' '), '--bootstrap', cluster.node(1).bootstrap], {
-        input,
-        encoding: 'utf8',
-      }).stdout
+      tryExecuteSync(sluiceCommand(words, cluster.node(1).bootstrap), { input }).stdout
     async function restart(node) {
       await cluster.kill(node, 'SIGTERM')
       await cluster.startNode(node)

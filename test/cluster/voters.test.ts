@@ -2,7 +2,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { addRaftVoter } from '../../src/protocol/messages/add-raft-voter.ts'
 import { describeQuorum } from '../../src/protocol/messages/describe-quorum.ts'
-import { until } from '../faults/support/script.ts'
+import { until } from '../support/wait.ts'
 import { BrokerCluster } from './support/broker-cluster.ts'
 import { RawConnection } from './support/raw-connection.ts'
 

@@ -1,14 +1,8 @@
-/**
- * Runs generated regular expressions and time patterns in Java 17, and prints those for which Sluice has another result.
- *
- *   node test/common/record-java-patterns.ts             rewrites what java-patterns.test.ts replays
- *   node test/common/record-java-patterns.ts SEED COUNT  only compares, and exits with 1 on a difference
- */
-import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
 import fc from 'fast-check'
+import { executeSync } from '../support/processes.ts'
 import { printCases, RECORDED, regexCases, resultOf } from './pattern-cases.ts'
 
 const [seed = 1, count = 3_000] = process.argv.slice(2).map(Number)
@@ -17,7 +11,7 @@ const lineOf = (words: string[]) => words.map(encodeURIComponent).join('\t')
 function withJavaResults(cases: string[][]): string[][] {
   const oracle = join(import.meta.dirname, '../interop/support/java/PatternOracle.java')
   const input = cases.map(lineOf).join('\n')
-  const results = execFileSync('java', [oracle], { input, encoding: 'utf8', maxBuffer: 2 ** 30 }).split('\n')
+  const results = executeSync(['java', oracle], { input }).split('\n')
   return cases.map((words, index) => [...words, decodeURIComponent(results[index])])
 }
 

@@ -1,8 +1,7 @@
-/** Rewrites java-text.tsv with what Java prints and parses. It needs Java and Maven: `node test/common/record-java-text.ts`. */
-import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { java } from '../interop/support/programs.ts'
+import { executeSync } from '../support/processes.ts'
 
 const TIMES = ['2024-02-29T00:05:09.007Z', '2001-12-30T12:59:00.450Z', '1979-07-06T23:00:59.999Z']
 const QUOTES = "'at' HH 'o''clock' '' (.*)"
@@ -190,8 +189,8 @@ const cases = [
   ),
 ].map((words) => words.join('\t'))
 
-const [command, ...words] = java('TextOracle')
-const results = execFileSync(command, words, { input: cases.join('\n'), encoding: 'utf8' }).split('\n')
+const command = java('TextOracle')
+const results = executeSync(command, { input: cases.join('\n') }).split('\n')
 writeFileSync(
   join(import.meta.dirname, 'java-text.tsv'),
   cases.map((line, index) => `${line}\t${results[index]}\n`).join(''),

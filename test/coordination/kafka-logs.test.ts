@@ -1,5 +1,3 @@
-/** Loads a metadata log, a metadata snapshot and a `__consumer_offsets` log that Kafka wrote. */
-import { execFileSync } from 'node:child_process'
 import { join } from 'node:path'
 import { describe, expect, it } from 'vitest'
 import { applyRecord, applyTransactionEnd } from '../../src/coordination/groups/apply.ts'
@@ -24,6 +22,7 @@ import {
 import { decodeRecords } from '../../src/protocol/records/record.ts'
 import { decodeGroupRecord } from '../../src/protocol/stored/groups.ts'
 import { decodeMetadataRecord } from '../../src/protocol/stored/metadata.ts'
+import { executeForBytes } from '../support/processes.ts'
 import { applied, plain } from './metadata/support.ts'
 
 const archive = join(import.meta.dirname, '../golden/log-dirs/whole-clean.tar.gz')
@@ -39,7 +38,7 @@ interface ReadRecord {
 
 /** Reads a log or snapshot from the archive. None is compressed. */
 function recordsOf(file: string): ReadRecord[] {
-  const bytes = execFileSync('tar', ['xzOf', archive, `./${file}`], { maxBuffer: 1 << 26 })
+  const bytes = executeForBytes(['tar', 'xzOf', archive, `./${file}`])
   const records: ReadRecord[] = []
   for (let position = 0; position < bytes.length; position += batchSizeBytes(bytes, position)) {
     const end = position + batchSizeBytes(bytes, position)

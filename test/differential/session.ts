@@ -1,6 +1,5 @@
 /** One request sequence on one broker: its topics and groups, and the ids that this broker assigned. */
 
-import { setTimeout as sleep } from 'node:timers/promises'
 import { errorCode } from '../../src/protocol/errors.ts'
 import { createTopics } from '../../src/protocol/messages/create-topics.ts'
 import { deleteGroups } from '../../src/protocol/messages/delete-groups.ts'
@@ -20,6 +19,7 @@ import { metadata } from '../../src/protocol/messages/metadata.ts'
 import { offsetFetch } from '../../src/protocol/messages/offset-fetch.ts'
 import type { Fields, StructInput, StructValue } from '../../src/protocol/schema/field.ts'
 import type { Api } from '../../src/protocol/schema/message.ts'
+import { type Check, until } from '../support/wait.ts'
 import { TRANSACTION_TIMEOUT_MS, TransactionalProducer } from './transactional-producer.ts'
 import { isStruct, type Outcome, type Request, type Struct, Wire } from './wire.ts'
 
@@ -84,22 +84,22 @@ export class Session {
     await this.#call(createTopics, 7, { topics, timeoutMs: TIMEOUT_MS })
     await this.awaitMetadata()
     this.logDir = (await this.#call(describeLogDirs, 4, { topics: [] })).results[0]?.logDir ?? ''
-    await until('the group coordinator', async () => {
+    await soon('the group coordinator', async () => {
       await this.#call(findCoordinator, 3, { key: this.name('g') })
       const { groups } = await this.#call(describeGroups, 5, { groups: this.#groups })
       return groups.every((group) => group.errorCode === errorCode.NONE)
     })
-    await until('a producer id', async () => {
+    await soon('a producer id', async () => {
       const request = { transactionalId: null, transactionTimeoutMs: TIMEOUT_MS }
       this.producerId = (await this.#call(initProducerId, 4, request)).producerId
       return this.producerId >= 0n
     })
-    await until('the transaction coordinator', async () => {
+    await soon('the transaction coordinator', async () => {
       await this.#call(findCoordinator, 3, { key: this.name('t'), keyType: TRANSACTION_COORDINATOR })
       const states = await this.#transactions()
       return states.every((state) => state.errorCode === errorCode.TRANSACTIONAL_ID_NOT_FOUND)
     })
-    await until('a transactional producer id', async () => {
+    await soon('a transactional producer id', async () => {
       await this.#initTransactions()
       return this.transactional.producerId >= 0n
     })
@@ -108,7 +108,7 @@ export class Session {
   /** Kafka responds to EndTxn before it has written the markers. */
   async awaitCompletion(): Promise<void> {
     const deadlineMs = Date.now() + COMPLETION_MS_MAX
-    await until('the markers', async () => {
+    await soon('the markers', async () => {
       const isPrepared = (await this.#transactions()).some(({ transactionState }) =>
         transactionState.startsWith('Prepare'),
       )
@@ -145,7 +145,7 @@ export class Session {
         resources: [{ ...resource, configs }],
         validateOnly: false,
       })
-      await until('a metadata change', async () => {
+      await soon('a metadata change', async () => {
         const { results } = await this.#call(describeConfigs, 4, {
           resources: [{ ...resource, configurationKeys: [name] }],
         })
@@ -268,10 +268,5 @@ export class Session {
   }
 }
 
-async function until(what: string, isDone: () => Promise<boolean>): Promise<void> {
-  const deadlineMs = Date.now() + TIMEOUT_MS
-  while (!(await isDone())) {
-    if (Date.now() > deadlineMs) throw new Error(`Timed out waiting for ${what}`)
-    await sleep(5)
-  }
-}
+/** Polls often, because each of the many cases waits several times. */
+const soon = <T>(what: string, check: Check<T>) => until(what, TIMEOUT_MS, check, 5)

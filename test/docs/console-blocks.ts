@@ -1,9 +1,7 @@
-/** Runs the `console` blocks of a page, and compares their output. `…` in the documented output stands for any text. */
-import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { promisify } from 'node:util'
 import { expect } from 'vitest'
+import { execute } from '../support/processes.ts'
 
 /** `addresses` maps each documented `host:port` to the real one. Resolves to the number of commands. */
 export async function runConsoleBlocks(page: string, addresses: Record<string, string>): Promise<number> {
@@ -15,9 +13,7 @@ export async function runConsoleBlocks(page: string, addresses: Record<string, s
   const steps = blocks.join('').split(/^\$ /m).slice(1)
   for (const step of steps) {
     const [, command, documented] = /^(.*?[^\\])\n(.*)$/s.exec(step)
-    const { stdout } = await promisify(execFile)('sh', ['-c', command], {
-      env: { ...process.env, no_proxy: '*' },
-    })
+    const stdout = await execute(['sh', '-c', command], { env: { ...process.env, no_proxy: '*' } })
     const parts = documented
       .trim()
       .split('…')

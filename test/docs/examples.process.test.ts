@@ -1,9 +1,8 @@
-/** Compiles every TypeScript example of the Markdown files in one run of tsc, against the source. */
-import { spawnSync } from 'node:child_process'
 import { symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
+import { tryExecuteSync } from '../support/processes.ts'
 import { EXAMPLE_CONTEXTS } from './example-contexts.ts'
 import { PAGES, ROOT, read } from './pages.ts'
 
@@ -56,7 +55,7 @@ it('compiles every TypeScript example', () => {
   writeFileSync(join(path, 'tsconfig.json'), JSON.stringify(config))
 
   const compiler = join(ROOT, 'node_modules/typescript/bin/tsc')
-  const { stdout, stderr, status } = spawnSync(process.execPath, [compiler], { cwd: path, encoding: 'utf8' })
+  const { stdout, stderr, code } = tryExecuteSync([process.execPath, compiler], { cwd: path })
   expect(stdout + stderr).toBe('')
-  expect(status).toBe(0)
+  expect(code).toBe(0)
 }, 180_000)

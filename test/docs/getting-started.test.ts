@@ -1,20 +1,14 @@
-/**
- * Follows docs/start/getting-started.md and then docs/start/sql-tutorial.md on one real cluster, on other ports, and compares the
- * documented output.
- */
-import { execFile, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { promisify } from 'node:util'
 import { expect, onTestFinished, test } from 'vitest'
 import { Client } from '../../src/client/index.ts'
 import { freePortWith } from '../cluster/support/free-port.ts'
+import { execute, launch } from '../support/processes.ts'
+import { PROGRAM, sluiceCommand } from '../support/sluice.ts'
 import { ROOT, read } from './pages.ts'
 import { sqlTutorialSteps } from './sql-tutorial.ts'
 
-const PROGRAM = join(ROOT, 'bin/sluice.js')
 const PAGE = read('docs/start/getting-started.md')
 const WAIT = { timeout: 60_000, interval: 200 }
 
@@ -29,18 +23,11 @@ function startAsIn(markdown: string, cwd: string, port: number) {
   const options =
     /npm start -- ([^`\n]*)/.exec(markdown)?.[1]?.split(' ') ?? expect.unreachable('no start command')
   const overrides = ['--listen', `127.0.0.1:${port}`, '--set', 'log.retention.check.interval.ms=500']
-  const child = spawn(process.execPath, [PROGRAM, 'start', ...options, ...overrides], {
+  const cluster = launch(sluiceCommand(['start', ...options, ...overrides]), {
     cwd,
     env: { ...process.env, KSQL_LISTENERS: '127.0.0.1:0', KSQL_KSQL_STREAMS_STATE_DIR: join(cwd, 'state') },
   })
-  const cluster = {
-    output: '',
-    async stop() {
-      if (child.kill()) await once(child, 'exit')
-    },
-  }
-  onTestFinished(cluster.stop)
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (cluster.output += chunk))
+  onTestFinished(() => cluster.kill('SIGTERM'))
   return cluster
 }
 
@@ -54,7 +41,7 @@ async function followGettingStarted(cwd: string, port: number): Promise<void> {
   )
 
   const cluster = startAsIn(PAGE, cwd, port)
-  await expect.poll(() => cluster.output.match(/node \d listening on/g)?.length, WAIT).toBe(3)
+  await expect.poll(() => cluster.output().match(/node \d listening on/g)?.length, WAIT).toBe(3)
 
   const env = {
     ...process.env,
@@ -66,16 +53,16 @@ async function followGettingStarted(cwd: string, port: number): Promise<void> {
     expect(steps.length).toBeGreaterThan(0)
     for (const step of steps) {
       const [command = '', ...expected] = step.split('\n')
-      const { stdout } = await promisify(execFile)('sh', ['-c', command], { cwd, env })
+      const stdout = await execute(['sh', '-c', command], { cwd, env })
       if (expected.join('') !== '') expect(stdout, command).toBe(expected.join('\n'))
     }
   }
   const [healthy = '', degraded = ''] = PAGE.split('## Kill a node')
   await run(healthy)
   process.kill(Number.parseInt(readFileSync(join(cwd, 'data/3/.lock'), 'utf8'), 10), 'SIGKILL')
-  await expect.poll(() => cluster.output, WAIT).toContain('Restart it with')
+  await expect.poll(cluster.output, WAIT).toContain('Restart it with')
   await run(degraded)
-  await cluster.stop()
+  await cluster.kill('SIGTERM')
 }
 
 /** Writes an expired record to a partition that each broker leads, and waits until all are deleted. */
@@ -93,17 +80,12 @@ async function awaitRetentionCheck(port: number): Promise<void> {
 async function followSqlTutorial(cwd: string, port: number): Promise<void> {
   const cluster = startAsIn(read('docs/start/sql-tutorial.md'), cwd, port)
   const listening = /^sql listening on (.+)/m
-  await expect.poll(() => cluster.output, WAIT).toMatch(listening)
-  const server = `http://${listening.exec(cluster.output)?.[1]}`
+  await expect.poll(cluster.output, WAIT).toMatch(listening)
+  const server = `http://${listening.exec(cluster.output())?.[1]}`
 
-  const run = async (input: string): Promise<string> => {
-    // A push query whose rows were deleted would never end.
-    const shell = promisify(execFile)(process.execPath, [PROGRAM, 'sql', '--server', server], {
-      timeout: WAIT.timeout,
-    })
-    shell.child.stdin?.end(input)
-    return (await shell).stdout
-  }
+  // A push query whose rows were deleted would never end.
+  const run = (input: string) =>
+    execute(sluiceCommand(['sql', '--server', server]), { input, timeout: WAIT.timeout })
   const steps = sqlTutorialSteps()
   // The last section drops a table, so the queries before it are repeated first.
   const cleanUp = steps.splice(steps.findIndex(({ input }) => input.includes('DROP TABLE')))
@@ -119,7 +101,7 @@ async function followSqlTutorial(cwd: string, port: number): Promise<void> {
   await awaitRetentionCheck(port)
   await follow(steps.filter(({ out }) => out !== undefined))
   await follow(cleanUp)
-  await cluster.stop()
+  await cluster.kill('SIGTERM')
 }
 
 test('the tutorials work one after the other on one cluster, also after a retention check', async () => {

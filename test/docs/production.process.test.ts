@@ -1,12 +1,10 @@
-/** Builds the cluster of the production page with its commands. Three loopback addresses stand for the machines. */
-import { execFile } from 'node:child_process'
 import { appendFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { promisify } from 'node:util'
 import kafkajs from 'kafkajs'
 import { expect, it, onTestFinished } from 'vitest'
 import { CHECKS } from '../../src/protocol/extensions/check-node.ts'
-import { PROGRAM } from '../cluster/support/broker-process.ts'
 import { freePortWith } from '../cluster/support/free-port.ts'
+import { launch, tryExecute } from '../support/processes.ts'
+import { PROGRAM, sluiceCommand } from '../support/sluice.ts'
 
 const page = readFileSync(new URL('../../docs/operate/production.md', import.meta.url), 'utf8')
 const blocks = (language) =>
@@ -24,11 +22,7 @@ it('has no findings, until a kafkajs producer connects and a certificate runs ou
   const port = await freePortWith([0, 1, 100, 1_000])
   const options = { cwd: root, env: { HOME: root, PATH: process.env.PATH } }
   const shell = (script) =>
-    promisify(execFile)(
-      'sh',
-      ['-ec', `sluice() { '${process.execPath}' '${PROGRAM}' "$@"; }\n${script}`],
-      options,
-    ).catch((failure) => failure)
+    tryExecute(['sh', '-ec', `sluice() { '${process.execPath}' '${PROGRAM}' "$@"; }\n${script}`], options)
   const directoryOf = (id) => `${root}/sluice-security/node-${id}`
   const follow = async (block) => {
     for (const step of block.split(/^\$ /m).slice(1)) {
@@ -60,14 +54,12 @@ it('has no findings, until a kafkajs producer connects and a certificate runs ou
 
   await Promise.all(
     IDS.map(async (id) => {
-      const child = execFile(
-        process.execPath,
-        [PROGRAM, 'start', '--config', `${directoryOf(id)}/server.properties`],
+      const node = launch(
+        sluiceCommand(['start', '--config', `${directoryOf(id)}/server.properties`]),
         options,
       )
-      const closed = new Promise((resolve) => child.once('close', resolve))
-      onTestFinished(() => child.kill('SIGKILL') && closed)
-      await Promise.race([closed, new Promise((resolve) => child.stdout.once('data', resolve))])
+      onTestFinished(() => node.kill('SIGKILL'))
+      await node.line(/./)
     }),
   )
   await expect

@@ -1,15 +1,9 @@
-/**
- * The built `sluice/testing` package in a bare process, under node:test, and under the compiler.
- *
- * Needs `npm run build` and `npm run types`, which `npm test` runs first.
- */
-import { execFile, execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { promisify } from 'node:util'
 import { afterAll, beforeAll, describe, expect, it } from 'vitest'
+import { execute, tryExecuteSync } from '../support/processes.ts'
 
 const ROOT = resolve(import.meta.dirname, '../..')
 const MODULES = dirname(dirname(createRequire(import.meta.url).resolve('kafkajs/package.json')))
@@ -52,7 +46,7 @@ await cluster.close()
 console.log(JSON.stringify({ sent, before, after: process.getActiveResourcesInfo() }))
 `,
     )
-    const { stdout } = await promisify(execFile)(process.execPath, ['--no-deprecation', file])
+    const stdout = await execute([process.execPath, '--no-deprecation', file])
     const told = JSON.parse(stdout)
     expect(told.sent).toMatchObject({ topicName: 't', errorCode: 0 })
     expect(told.after).toEqual(told.before)
@@ -76,10 +70,7 @@ async function main() {
 main()
 `,
       )
-      const { stdout } = await promisify(execFile)(process.execPath, [
-        '--no-experimental-require-module',
-        file,
-      ])
+      const stdout = await execute([process.execPath, '--no-experimental-require-module', file])
       expect(stdout).toBe('undefined,undefined,undefined\n')
     },
   )
@@ -103,9 +94,7 @@ test('counts', async () => {
     )
     // With this variable set, a nested node:test run reports to its parent.
     const { NODE_TEST_CONTEXT: _, ...env } = process.env
-    const { stdout } = await promisify(execFile)(process.execPath, ['--test', '--test-reporter=tap', file], {
-      env,
-    })
+    const stdout = await execute([process.execPath, '--test', '--test-reporter=tap', file], { env })
     expect(stdout).toMatch(/# pass 1\n# fail 0/)
   })
 
@@ -121,11 +110,7 @@ describe('under the compiler', () => {
   function compile(text: string): string {
     const file = write('uses.ts', text)
     const options = ['--noEmit', '--strict', '--module', 'nodenext', '--target', 'esnext', '--types', 'node']
-    try {
-      return execFileSync(process.execPath, [COMPILER, ...options, file], { cwd: project, encoding: 'utf8' })
-    } catch (error) {
-      return String((error as { stdout?: string }).stdout)
-    }
+    return tryExecuteSync([process.execPath, COMPILER, ...options, file], { cwd: project }).stdout
   }
 
   it('is typed', () => {

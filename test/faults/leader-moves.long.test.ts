@@ -1,7 +1,6 @@
-/** Short runs of the leader moves script. It gets a process of its own, because kafkajs has other defaults under NODE_ENV=test. */
-import { execFile } from 'node:child_process'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
+import { tryExecute } from '../support/processes.ts'
 
 const SCRIPT = join(import.meta.dirname, 'scenarios/leader-moves.ts')
 /** Few enough to leave a core to the other tests. */
@@ -9,11 +8,7 @@ const PRODUCERS = '^(keys|idempotent|transactional|wakes-.*)$'
 
 function run(options: string): Promise<string> {
   const { NODE_ENV: _, ...env } = process.env
-  return new Promise((resolve) =>
-    execFile(process.execPath, [SCRIPT, ...options.split(' ')], { env }, (_error, output, errors) =>
-      resolve(output + errors),
-    ),
-  )
+  return tryExecute([process.execPath, SCRIPT, ...options.split(' ')], { env }).then(({ output }) => output)
 }
 
 test.each(['--network secure --restarts 3 --moves 4', '--network proxy --restarts 3 --moves 0'])(

@@ -15,7 +15,9 @@ import { freePort } from '../cluster/support/free-port.ts'
 import { kafkaOf } from '../cluster/support/kafkajs-client.ts'
 import { spawnWorker } from '../services/connect/support.ts'
 import { EARLIEST, sqlClient } from '../services/sql/api.ts'
-import { httpClient, spawnService, spawnSluice } from '../services/support.ts'
+import { httpClient, spawnService } from '../services/support.ts'
+import { execute } from '../support/processes.ts'
+import { sluiceCommand } from '../support/sluice.ts'
 import { PASSWORD, startS3 } from './connectors/servers.ts'
 
 const ACCOUNTS = 7
@@ -51,14 +53,8 @@ const settingsFor = (prefix: string) => ({
 })
 
 async function sluice(...words: string[]) {
-  const { child, exited } = spawnSluice([...words, '-o', 'json'], {
-    AWS_ACCESS_KEY_ID: 'test',
-    AWS_SECRET_ACCESS_KEY: PASSWORD,
-  })
-  const output = child.stdout.toArray()
-  const { code, errors } = await exited
-  if (code !== 0) throw new Error(`sluice ${words.join(' ')}: ${errors}`)
-  return JSON.parse(Buffer.concat(await output).toString())
+  const env = { ...process.env, AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: PASSWORD }
+  return JSON.parse(await execute(sluiceCommand([...words, '-o', 'json']), { env }))
 }
 
 const restore = (prefix: string, dataDirectory: string) =>

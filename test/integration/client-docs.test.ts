@@ -1,11 +1,9 @@
-/** Runs the samples of the client's guide against the built package. */
-import { execFile } from 'node:child_process'
 import { mkdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
 import { startCluster } from '../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
+import { execute } from '../support/processes.ts'
 
 const ROOT = resolve(import.meta.dirname, '../..')
 
@@ -42,7 +40,7 @@ it.each([
       .replace('localhost:9093', secure.bootstrap[0])
     writeFileSync(join(cwd, 'sample.mts'), program)
     const options = { cwd, env: { KAFKA_PASSWORD: 'secret' }, timeout: 30_000 }
-    printed.push((await promisify(execFile)(process.execPath, ['sample.mts'], options)).stdout)
+    printed.push(await execute([process.execPath, 'sample.mts'], options))
   }
   expect(printed).toEqual(outputs.map((output) => expect.stringContaining(output)))
 })

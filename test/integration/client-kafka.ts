@@ -1,42 +1,26 @@
 /** Runs one Apache Kafka node from Maven Central's jars. */
 
-import { execFile, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
-import { existsSync, writeFileSync } from 'node:fs'
+import { writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
-import { promisify } from 'node:util'
+import { join } from 'node:path'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { freePort } from '../cluster/support/free-port.ts'
+import { fetchProfile } from '../interop/support/maven.ts'
 import { hasPrerequisite } from '../support/prerequisites.ts'
+import { execute, launch, tryExecuteSync } from '../support/processes.ts'
 
-const run = promisify(execFile)
-const POM = resolve(import.meta.dirname, '../interop/support/java/pom.xml')
 const LIBS = join(tmpdir(), 'sluice-interop/kafka')
 
-export const hasMaven = hasPrerequisite('Maven', spawnSync('mvn', ['--version']).status === 0)
+export const hasMaven = hasPrerequisite('Maven', tryExecuteSync(['mvn', '--version']).code === 0)
 
 /** Downloads Kafka on first use. */
-export async function kafkaClassPath(): Promise<string> {
-  if (!existsSync(join(LIBS, 'complete'))) {
-    await run('mvn', [
-      '-q',
-      '-B',
-      '-f',
-      POM,
-      '-P',
-      'Tools',
-      'dependency:copy-dependencies',
-      `-DoutputDirectory=${LIBS}`,
-    ])
-    writeFileSync(join(LIBS, 'complete'), '')
-  }
-  return `${LIBS}/*`
+export function kafkaClassPath(): string {
+  return fetchProfile('Tools', LIBS)
 }
 
 /** Returns before the node accepts connections. */
 export async function startKafka(configs: Record<string, string | number>) {
-  const jvm = ['-Xmx512m', '-XX:TieredStopAtLevel=1', '-cp', await kafkaClassPath()]
+  const jvm = ['-Xmx512m', '-XX:TieredStopAtLevel=1', '-cp', kafkaClassPath()]
   const directory = temporaryDirectory('sluice-kafka-')
   const [broker, controller] = [`127.0.0.1:${await freePort()}`, `127.0.0.1:${await freePort()}`]
   const properties = {
@@ -63,14 +47,13 @@ export async function startKafka(configs: Record<string, string | number>) {
       .map(([name, value]) => `${name}=${value}\n`)
       .join(''),
   )
-  await run('java', [...jvm, 'kafka.tools.StorageTool', 'format', '-t', 'AAAAAAAAQACAAAAAAAAAAQ', '-c', file])
-  const child = spawn('java', [...jvm, 'kafka.Kafka', file], { stdio: 'inherit' })
-  const exited = once(child, 'exit')
+  const format = ['kafka.tools.StorageTool', 'format', '-t', 'AAAAAAAAQACAAAAAAAAAAQ', '-c', file]
+  await execute(['java', ...jvm, ...format])
+  const child = launch(['java', ...jvm, 'kafka.Kafka', file], { stdio: 'inherit' })
   return {
     bootstrap: [broker],
     async close() {
-      child.kill('SIGKILL')
-      await exited
+      await child.kill('SIGKILL')
       directory.remove()
     },
   }

@@ -1,13 +1,11 @@
-/** Lints the Helm chart, and checks what it renders against Kubernetes' schemas and the broker's config loader. */
-import { execFile, spawnSync } from 'node:child_process'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
-import { promisify } from 'node:util'
 import { afterAll, describe, expect, it } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
 import { loadConfig } from '../../src/broker/config/load-config.ts'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { hasPrerequisite } from '../support/prerequisites.ts'
+import { execute, tryExecuteSync } from '../support/processes.ts'
 
 const ROOT = resolve(import.meta.dirname, '../..')
 const CHART = `${ROOT}/deploy/helm/sluice`
@@ -78,15 +76,14 @@ const COMBINATIONS = {
   },
 }
 
-const execute = promisify(execFile)
 const hasTools = hasPrerequisite(
   'helm and kubernetes-validate',
-  spawnSync('sh', ['-c', 'command -v helm && command -v kubernetes-validate']).status === 0,
+  tryExecuteSync(['sh', '-c', 'command -v helm && command -v kubernetes-validate']).code === 0,
 )
 
 async function helm(command: string[], values: object): Promise<string> {
   const json = JSON.stringify({ image: 'sluice:test', ...values })
-  return (await execute('helm', [...command, CHART, '--set-json', json])).stdout
+  return await execute(['helm', ...command, CHART, '--set-json', json])
 }
 
 const rendered = new Map<string, Promise<string>>()
@@ -113,7 +110,7 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
   it("renders objects that fit Kubernetes' schemas", async () => {
     const file = `${folder.path}/all.yaml`
     writeFileSync(file, (await Promise.all(Object.keys(COMBINATIONS).map(render))).join('\n'))
-    const { stdout } = await execute('kubernetes-validate', ['--strict', file])
+    const stdout = await execute(['kubernetes-validate', '--strict', file])
     expect(stdout).toContain('passed for resource statefulset/sluice-sql')
   }, 300_000)
 
@@ -144,7 +141,7 @@ describe.skipIf(!hasTools)('the Helm chart', () => {
       .map(({ name }) => [name, 'a/@,'])
 
     const sluice = 'sluice() { [[ $1 != apply ]] || echo "$SLUICE_REGISTRY $SLUICE_CONNECT $*"; }'
-    const { stdout } = await execute('bash', ['-euc', `${sluice}\n${args[2]}`], {
+    const stdout = await execute(['bash', '-euc', `${sluice}\n${args[2]}`], {
       env: { PATH: process.env.PATH, ...Object.fromEntries(secrets) },
     })
     expect(stdout).toBe(

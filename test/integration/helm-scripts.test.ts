@@ -1,17 +1,15 @@
-/** The decisions of the chart's scripts, with shell functions in place of the network. `test/kubernetes` runs them in pods. */
-import { spawnSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
+import { tryExecuteSync } from '../support/processes.ts'
 
 const SCRIPTS = resolve(import.meta.dirname, '../../deploy/helm/sluice/scripts')
 
 function runScript(name: string, prelude: string, variables: object) {
   const env = { PATH: process.env.PATH, NODE_DOMAIN: 'nodes', ...variables }
-  return spawnSync('bash', ['-c', `${prelude}\nsource "$0" --from=bucket`, `${SCRIPTS}/${name}`], {
+  return tryExecuteSync(['bash', '-c', `${prelude}\nsource "$0" --from=bucket`, `${SCRIPTS}/${name}`], {
     env,
-    encoding: 'utf8',
   })
 }
 
@@ -32,10 +30,10 @@ it.each([
   [{ DOWN: 'a-b-0.nodes', RESOLVED: 'nodes' }, 0, ''],
   [{ DOWN: 'a-b-0.nodes', POLICY: 'force' }, 0, ''],
   [{ DOWN: 'a-b-3.nodes' }, 0, ''],
-])('the startup probe of pod 2 with %j exits with %i', (variables, status, text) => {
+])('the startup probe of pod 2 with %j exits with %i', (variables, code, text) => {
   const pod = { HOSTNAME: 'a-b-2', POLICY: 'safe', READY_HOST: 'ready', RESOLVED: 'nodes ready' }
   expect(runScript('startup-probe', HEALTH_LISTENERS, { ...pod, ...variables })).toMatchObject({
-    status,
+    code,
     stdout: expect.stringContaining(text),
   })
 })
@@ -62,12 +60,12 @@ it.each([
     onTestFinished(() => directory.remove())
     for (const file of files) writeFileSync(`${directory.path}/${file}`, '')
 
-    const { status, stdout } = runScript('restore', VOTER_PORTS, {
+    const { code, stdout } = runScript('restore', VOTER_PORTS, {
       HOSTNAME,
       OPEN,
       VOTERS: '3',
       DATA_DIR: directory.path,
     })
-    expect([status, stdout.trim().split('\n').at(-1)]).toEqual([0, expect.stringMatching(outcome)])
+    expect([code, stdout.trim().split('\n').at(-1)]).toEqual([0, expect.stringMatching(outcome)])
   },
 )

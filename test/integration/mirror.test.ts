@@ -4,8 +4,8 @@ import { Kafka, logLevel, Partitioners } from 'kafkajs'
 import { expect, it, onTestFinished } from 'vitest'
 import { Client } from '../../src/client/index.ts'
 import { startCluster } from '../../src/embedded/testing.ts'
-import { eventually } from '../services/connect/support.ts'
-import { spawnSluice } from '../services/support.ts'
+import { spawnSluice } from '../support/sluice.ts'
+import { eventually } from '../support/wait.ts'
 import { startKafka } from './client-kafka.ts'
 
 const PARTITIONS = [0, 1, 2]

@@ -1,8 +1,5 @@
-/** Generates a client from each service's OpenAPI document with openapi-typescript, type-checks it and runs it. Needs the npm registry. */
-import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join, resolve } from 'node:path'
-import { promisify } from 'node:util'
 import { afterAll, beforeAll, expect, it, vi } from 'vitest'
 import { Resources } from '../../src/common/resources.ts'
 import { startCluster } from '../../src/embedded/testing.ts'
@@ -12,6 +9,7 @@ import { startConsole } from '../../src/services/console/console.ts'
 import { startRestProxy } from '../../src/services/rest/rest.ts'
 import { sqlService } from '../../src/services/sql/sql.ts'
 import { serviceContext } from '../services/support.ts'
+import { execute, tryExecute } from '../support/processes.ts'
 
 vi.setConfig({ testTimeout: 120_000, hookTimeout: 300_000 })
 
@@ -70,8 +68,7 @@ const directory = temporaryDirectory('sluice-openapi-')
 const resources = new Resources()
 const urls = {}
 
-const run = (command: string, ...words: string[]) =>
-  promisify(execFile)(command, words, { cwd: directory.path })
+const run = (command: string, ...words: string[]) => execute([command, ...words], { cwd: directory.path })
 
 beforeAll(async () => {
   resources.defer(directory.remove)
@@ -119,11 +116,11 @@ it.each(Object.entries(PROGRAMS))(
       )
 
     const files = Object.keys(variants).map((variant) => `${name}-${variant}.ts`)
-    const { stdout: errors } = await run(TSC, ...TSC_FLAGS, ...files).catch((failure) => failure)
+    const { stdout: errors } = await tryExecute([TSC, ...TSC_FLAGS, ...files], { cwd: directory.path })
     expect([...new Set(errors.match(/^[\w.-]+(?=\(\d+,\d+\): error)/gm))].sort(), errors).toEqual([
       `${name}-read.ts`,
       `${name}-sent.ts`,
     ])
-    expect(JSON.parse((await run(process.execPath, `${name}-right.ts`)).stdout)).toBe(expected)
+    expect(JSON.parse(await run(process.execPath, `${name}-right.ts`))).toBe(expected)
   },
 )

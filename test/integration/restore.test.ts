@@ -16,8 +16,9 @@ import { keyOfExtent } from '../../src/storage/backup/backup-store.ts'
 import { BrokerCluster } from '../cluster/support/broker-cluster.ts'
 import { startBroker } from '../cluster/support/broker-process.ts'
 import { kafkaOf, startConsumer, unique } from '../cluster/support/kafkajs-client.ts'
-import { spawnSluice } from '../services/support.ts'
+import { execute } from '../support/processes.ts'
 import { buildRelease, THIRD_RELEASE } from '../support/releases.ts'
+import { sluiceCommand } from '../support/sluice.ts'
 import { PASSWORD, startS3 } from './connectors/servers.ts'
 
 const NODES = [1, 2, 3]
@@ -41,15 +42,8 @@ afterAll(async () => {
 })
 
 async function sluice(...words: string[]) {
-  const { child, exited } = spawnSluice([...words, '-o', 'json'], {
-    AWS_ACCESS_KEY_ID: 'test',
-    AWS_SECRET_ACCESS_KEY: PASSWORD,
-  })
-  const chunks = child.stdout.toArray()
-  const { code, errors } = await exited
-  const output = Buffer.concat(await chunks).toString()
-  if (code !== 0) throw new Error(`sluice ${words.join(' ')}: ${errors}${output}`)
-  return JSON.parse(output)
+  const env = { ...process.env, AWS_ACCESS_KEY_ID: 'test', AWS_SECRET_ACCESS_KEY: PASSWORD }
+  return JSON.parse(await execute(sluiceCommand([...words, '-o', 'json']), { env }))
 }
 
 function bucketAt(prefix: string) {

@@ -10,8 +10,8 @@ import { startCluster } from '../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import * as current from '../../src/streams/index.ts'
 import { sqlClient } from '../services/sql/api.ts'
-import { spawnSluice } from '../services/support.ts'
 import { buildRelease, RELEASES_WITH_SERVICES } from '../support/releases.ts'
+import { spawnSluice } from '../support/sluice.ts'
 
 const SHOPS = ['a', 'b', 'c', 'd', 'e', 'f']
 const ROUND_ORDERS = 10 * SHOPS.length

@@ -1,14 +1,14 @@
-/** Rolling upgrades to this checkout from the earlier releases, which are built from git history. */
-import { execFile } from 'node:child_process'
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import kafkajs, { type Admin, type Kafka } from 'kafkajs'
 import { afterAll, beforeAll, expect, it, onTestFinished, vi } from 'vitest'
 import { BrokerCluster, type ClusterOptions } from '../cluster/support/broker-cluster.ts'
-import { PROGRAM, startBroker } from '../cluster/support/broker-process.ts'
+import { startBroker } from '../cluster/support/broker-process.ts'
 import { kafkaOf, startConsumer } from '../cluster/support/kafkajs-client.ts'
+import { tryExecute } from '../support/processes.ts'
 import { buildRelease, FIRST_RELEASE, SECOND_RELEASE, THIRD_RELEASE } from '../support/releases.ts'
+import { sluiceCommand } from '../support/sluice.ts'
 
 const TOPIC = 'orders'
 const PARTITIONS = [0, 1, 2]
@@ -38,14 +38,9 @@ async function startNodes(
 }
 
 /** Runs this checkout's CLI. */
-function sluice({ bootstrap }: BrokerCluster, words: string): Promise<{ failed: boolean; text: string }> {
-  return new Promise((done) =>
-    execFile(
-      process.execPath,
-      [PROGRAM, ...words.split(' '), '--bootstrap', bootstrap],
-      (error, output, errors) => done({ failed: error !== null, text: output + errors }),
-    ),
-  )
+async function sluice({ bootstrap }: BrokerCluster, words: string) {
+  const { code, output } = await tryExecute(sluiceCommand(words, bootstrap))
+  return { failed: code !== 0, text: output }
 }
 
 async function transactionVersion(cluster: BrokerCluster): Promise<number | undefined> {

@@ -1,6 +1,7 @@
 /** A kafkajs producer that writes to every partition without a pause, and remembers what was acknowledged. */
 import kafkajs, { type Kafka, type KafkaConfig } from 'kafkajs'
-import { pause, until } from '../faults/support/script.ts'
+import { pause } from '../faults/support/script.ts'
+import { until } from '../support/wait.ts'
 import { HOST } from './release.ts'
 
 process.env.KAFKAJS_NO_PARTITIONER_WARNING = '1'
@@ -45,7 +46,7 @@ export class Load {
   /** Waits for one more write. Returns the longest time without one since the previous call. */
   async takeLongestGapMs(): Promise<number> {
     const count = this.#acknowledged.length
-    await until('a write', 120_000, async () => this.#acknowledged.length > count || null)
+    await until('a write', 120_000, () => this.#acknowledged.length > count)
 
     const gapMs = Math.round(this.#longestGapMs)
     this.#longestGapMs = 0
@@ -64,7 +65,7 @@ export class Load {
       eachMessage: async ({ partition, message: { offset, value } }) =>
         void missing.delete(`${partition}@${offset}=${value}`),
     })
-    await until('every acknowledged record is read', 120_000, async () => missing.size === 0 || null)
+    await until('every acknowledged record is read', 120_000, () => missing.size === 0)
     await consumer.disconnect()
     return this.#acknowledged.length
   }

@@ -1,7 +1,7 @@
 /** Upgrades a release of the chart 0.2.0, and tries to rename it. `run` starts this. */
 import assert from 'node:assert/strict'
-import { execSync } from 'node:child_process'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
+import { executeSync } from '../support/processes.ts'
 import { THIRD_RELEASE } from '../support/releases.ts'
 import { timeStep } from './load.ts'
 import { Release, SMALL } from './release.ts'
@@ -27,7 +27,8 @@ const additions = {
 async function installPrevious(): Promise<void> {
   const directory = temporaryDirectory('sluice-chart-')
   try {
-    execSync(`git archive ${THIRD_RELEASE} deploy/helm monitoring | tar -x -C ${directory.path}`)
+    const unpack = `git archive ${THIRD_RELEASE} deploy/helm monitoring | tar -x -C ${directory.path}`
+    executeSync(['sh', '-c', unpack])
     await release.deploy(values, ['--wait'], `${directory.path}/deploy/helm/sluice`)
   } finally {
     directory.remove()
@@ -52,7 +53,7 @@ async function upgradeManually(): Promise<void> {
   const before = await release.brokerStates()
   const deploy = () => release.deploy({ rollout: { policy: 'manual' } }, ['--reuse-values'])
   const [remedy] = /kubectl .*'/.exec(await deploy().catch(({ stderr }) => stderr))
-  execSync(remedy)
+  executeSync(['sh', '-c', remedy])
   await deploy()
   assert.deepEqual(await release.brokerStates(), before)
 }

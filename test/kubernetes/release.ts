@@ -1,9 +1,8 @@
 /** The `helm` and `kubectl` command lines, for the release `sluice` in one namespace. */
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
 import { resolve } from 'node:path'
-import { promisify } from 'node:util'
-import { pause, until } from '../faults/support/script.ts'
+import { execute } from '../support/processes.ts'
+import { until } from '../support/wait.ts'
 
 const CHART = resolve(import.meta.dirname, '../../deploy/helm/sluice')
 const IMAGE = 'local/sluice:test'
@@ -15,7 +14,7 @@ export const SMALL = { requests: { cpu: '100m', memory: '512Mi' }, limits: { mem
 
 /** Polls slowly, because each attempt starts a process. */
 export function eventually(what: string, isDone: () => Promise<boolean>): Promise<unknown> {
-  return until(what, TIMEOUT_MS, async () => (await isDone()) || pause(2_000).then(() => null))
+  return until(what, TIMEOUT_MS, isDone, 2_000)
 }
 
 export class Release {
@@ -103,7 +102,6 @@ export class Release {
   }
 
   async #run(program: string, args: string[]): Promise<string> {
-    const { stdout } = await promisify(execFile)(program, ['--namespace', this.#namespace, ...args])
-    return stdout
+    return await execute([program, '--namespace', this.#namespace, ...args])
   }
 }

@@ -1,4 +1,3 @@
-import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
 import { loadConfig } from '../../src/broker/config/load-config.ts'
@@ -7,6 +6,7 @@ import { checkMemoryLimit } from '../../src/launch/container-fit.ts'
 import { payloadStreamsMax, UNLIMITED } from '../../src/runtime/limits.ts'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { cpuQuota, memoryQuota } from '../../src/runtime/node/process/cgroup.ts'
+import { executeSync } from '../support/processes.ts'
 
 const MiB = 1024 * 1024
 const limitedTo = (memoryMiB: number) => ({ ...UNLIMITED, memoryBytes: memoryMiB * MiB })
@@ -100,7 +100,7 @@ describe('the heap of a container with 200 MiB', () => {
     )
     try {
       const env = { ...process.env, NODE_OPTIONS: nodeOptions }
-      return JSON.parse(String(execFileSync(process.execPath, [`${folder.path}/main.mjs`, 'start'], { env })))
+      return JSON.parse(executeSync([process.execPath, `${folder.path}/main.mjs`, 'start'], { env }))
     } finally {
       folder.remove()
     }

@@ -1,28 +1,20 @@
-/** `sluice start --brokers` with real processes: a single node grows, loses a broker and its supervisor, and shrinks again. */
-import { spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
-import { PROGRAM } from '../cluster/support/broker-process.ts'
 import { freePortWith } from '../cluster/support/free-port.ts'
+import { tryExecuteSync } from '../support/processes.ts'
+import { sluiceCommand, spawnSluice } from '../support/sluice.ts'
 
 const WAIT = { timeout: 60_000, interval: 50 }
 
 function start(flags: readonly string[]) {
-  const child = spawn(process.execPath, [PROGRAM, 'start', ...flags], { stdio: ['ignore', 'pipe', 'pipe'] })
+  const { child, printed, kill } = spawnSluice(['start', ...flags])
   onTestFinished(() => void child.kill('SIGKILL'))
-  let output = ''
-  for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (output += chunk))
-  // The brokers inherit standard error, so it closes only when the last of them has exited.
-  const closed = once(child, 'close')
   return {
     child,
-    printed: (pattern: RegExp) => vi.waitFor(() => expect(output).toMatch(pattern), WAIT),
-    async end(signal: NodeJS.Signals) {
-      child.kill(signal)
-      return (await closed)[0]
-    },
+    printed: (pattern: RegExp) => printed(pattern, WAIT.timeout),
+    // The brokers inherit standard error, so this also waits for them.
+    end: async (signal: NodeJS.Signals) => (await kill(signal)).code,
   }
 }
 
@@ -54,17 +46,14 @@ it.runIf(process.platform === 'linux')(
       'offsets.topic.num.partitions=2',
     ]
     const cli = (line: string, input = '') =>
-      spawnSync(process.execPath, [PROGRAM, ...line.split(' '), '--bootstrap', `127.0.0.1:${port}`], {
-        input,
-        encoding: 'utf8',
-      })
+      tryExecuteSync(sluiceCommand(line, `127.0.0.1:${port}`), { input })
     const nodes = () => JSON.parse(cli('cluster health -o json').stdout).nodes
     const values = Array.from({ length: 60 }, (_, index) => `value ${index}`)
     const read = (topic: string) => cli(`consume ${topic} --from-beginning`).stdout.trim().split('\n').sort()
 
     const single = start(flags)
     await single.printed(/point any Kafka client/)
-    expect(cli('produce old', 'kept\n').status).toBe(0)
+    expect(cli('produce old', 'kept\n').code).toBe(0)
     expect(await single.end('SIGTERM')).toBe(0)
 
     const grown = start([...flags, '--brokers', '3'])
@@ -73,13 +62,13 @@ it.runIf(process.platform === 'linux')(
       [1, 1001, 2001].map((nodeId) => ({ nodeId, hostId: 'host-1', isVoter: nodeId === 1, isUp: true })),
     )
     expect(cli('topic create copies --replication-factor 2').stderr).toContain('run on 1 host(s)')
-    expect(cli('topic create spread --partitions 6').status).toBe(0)
+    expect(cli('topic create spread --partitions 6').code).toBe(0)
     for (const partition of [0, 1, 2])
       expect(
         cli(
           `produce spread --partition ${partition}`,
           values.filter((_, index) => index % 3 === partition).join('\n'),
-        ).status,
+        ).code,
       ).toBe(0)
 
     process.kill(brokerPid(grown.child.pid, 1001), 'SIGKILL')

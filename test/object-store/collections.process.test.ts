@@ -1,11 +1,9 @@
-/** The built broker and its transfer thread. */
-import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
-import { promisify } from 'node:util'
 import { expect, it, onTestFinished } from 'vitest'
 import { startCountedBroker } from '../../bench/support/full-collections.ts'
 import { Client } from '../../src/client/index.ts'
-import { PROGRAM } from '../cluster/support/broker-process.ts'
+import { execute } from '../support/processes.ts'
+import { sluiceCommand } from '../support/sluice.ts'
 import { scratchDirectory } from './support/scratch.ts'
 
 const RECORD_COUNT = 400
@@ -30,7 +28,7 @@ it('backs up, tiers and serves 200 MB without forcing full collections', async (
   const before = broker.fullCollections()
 
   await admin.alterConfigs([{ type: 'broker', name: '', set: { 'backup.enable': true } }])
-  await promisify(execFile)(process.execPath, [PROGRAM, 'backup', 'create', '--bootstrap', bootstrap])
+  await execute(sluiceCommand(['backup', 'create'], bootstrap))
   await admin.alterConfigs([
     { type: 'topic', name: 't', set: { 'remote.storage.enable': true, 'local.retention.bytes': 1 } },
   ])

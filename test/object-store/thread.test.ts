@@ -1,6 +1,3 @@
-/** A store whose calls run in the transfer thread. */
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
 import { expect, it, vi } from 'vitest'
 import { openBackupStore } from '../../src/broker/backup/restore/open-store.ts'
 import { errorFieldsOf } from '../../src/broker/object-store/thread-store.ts'
@@ -18,6 +15,7 @@ import {
 } from '../../src/storage/object-store/blocks.ts'
 import { ObjectDraft } from '../../src/storage/object-store/object-draft.ts'
 import { TierStore } from '../../src/storage/tiering/tier-store.ts'
+import { execute } from '../support/processes.ts'
 import { refusal, startMockS3 } from './support/mock-s3.ts'
 import { scratchDirectory } from './support/scratch.ts'
 
@@ -108,8 +106,6 @@ it('keeps its process alive during each call, and no longer', async () => {
     await new Promise(setImmediate)
     await thread.call('throw').catch(() => thread.call('id'))
     console.log('done')`
-  const { stdout } = await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], {
-    timeout: 30_000,
-  })
+  const stdout = await execute([process.execPath, '--input-type=module', '-e', program], { timeout: 30_000 })
   expect(stdout).toBe('done\n')
 })

@@ -1,9 +1,8 @@
-/** `npm run test:planted [TEXT]`: checks that the tests catch each planted bug whose file or name has the text. */
-import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { conclude } from '../faults/support/script.ts'
+import { tryExecuteSync } from '../support/processes.ts'
 import { copyCheckout, loadBugs, plantBug } from './planting.ts'
 
 /** A bug may cause an endless loop, which no test's timeout ends. */
@@ -19,7 +18,7 @@ copyCheckout(['src', 'test', 'docs', 'examples', 'package.json', 'tsconfig.json'
 
 function passes(tests: readonly string[]): boolean {
   const args = ['node_modules/vitest/vitest.mjs', 'run', '--bail', '1', '--no-cache', ...tests]
-  return spawnSync(process.execPath, args, { cwd: copy, timeout: TIMEOUT_MS }).status === 0
+  return tryExecuteSync([process.execPath, ...args], { cwd: copy, timeout: TIMEOUT_MS }).code === 0
 }
 
 if (!passes([...new Set(bugs.flatMap(({ tests }) => tests))]))

@@ -1,14 +1,8 @@
-/** Compiles the generated types together with values that the codecs decoded. */
-import { spawnSync } from 'node:child_process'
-import { writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
-import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
+import { expect, it } from 'vitest'
 import { Decimal, Timestamp, typescriptTypes } from '../../src/serde/index.ts'
+import { checkTypes } from '../support/compiler.ts'
 import { ORDER_SCHEMA } from './shop-schemas.ts'
 import { avro, field, fixture, jsonSchema, protobuf, record } from './support.ts'
-
-const ROOT = resolve(import.meta.dirname, '../..')
 
 const CASES = [
   {
@@ -85,22 +79,7 @@ function literal(value): string {
 
 /** Returns the errors of each file. */
 function compile(files: Record<string, string>): Record<string, string> {
-  const { path, remove } = temporaryDirectory('sluice-types-')
-  onTestFinished(remove)
-  for (const [name, source] of Object.entries(files)) writeFileSync(join(path, `${name}.mts`), source)
-  const compilerOptions = {
-    noUnusedLocals: false,
-    typeRoots: [join(ROOT, 'node_modules/@types')],
-    paths: { 'sluice/*': [join(ROOT, 'src/*/index.ts')] },
-  }
-  writeFileSync(
-    join(path, 'tsconfig.json'),
-    JSON.stringify({ extends: join(ROOT, 'tsconfig.json'), compilerOptions, include: ['*.mts'] }),
-  )
-  const { stdout } = spawnSync(process.execPath, [join(ROOT, 'node_modules/typescript/bin/tsc')], {
-    cwd: path,
-    encoding: 'utf8',
-  })
+  const { stdout } = checkTypes(files, { noUnusedLocals: false })
   const errors = Object.groupBy(stdout.split(/^(?=\S)/m), (error) => error.split('.mts(')[0])
   return Object.fromEntries(Object.entries(errors).map(([name, texts]) => [name, texts.join('')]))
 }

@@ -1,6 +1,5 @@
 /** A share group on one topic, driven by raw requests to a single broker, which may be Sluice or Kafka. */
 import { randomUUID } from 'node:crypto'
-import { setTimeout as sleep } from 'node:timers/promises'
 import { errorName } from '../../src/protocol/errors.ts'
 import { findCoordinator } from '../../src/protocol/messages/find-coordinator.ts'
 import { incrementalAlterConfigs } from '../../src/protocol/messages/incremental-alter-configs.ts'
@@ -13,6 +12,7 @@ import {
 import { type ShareFetchRequestInput, shareFetch } from '../../src/protocol/messages/share-fetch.ts'
 import { RawConnection } from '../cluster/support/raw-connection.ts'
 import { batchesIn, batchOf, createTopic, produceTo } from '../cluster/support/raw-requests.ts'
+import { until } from '../support/wait.ts'
 
 export const [GAP, ACCEPT, RELEASE, REJECT, RENEW] = [0, 1, 2, 3, 4]
 const GROUP_RESOURCE = 32
@@ -28,11 +28,10 @@ export interface QueueOptions {
 }
 
 async function untilNoError(what: string, attempt: () => Promise<number | undefined>): Promise<void> {
-  const deadlineMs = Date.now() + 30_000
-  for (let code = await attempt(); code !== 0; code = await attempt()) {
-    if (Date.now() > deadlineMs) throw new Error(`${what} failed with ${errorName(code ?? -1)}`)
-    await sleep(20)
-  }
+  let code: number | undefined
+  await until(what, 30_000, async () => (code = await attempt()) === 0, 20).catch((cause) => {
+    throw new Error(`${what} failed with ${errorName(code ?? -1)}`, { cause })
+  })
 }
 
 export class RawQueue {

@@ -1,9 +1,7 @@
-/** Runs a range of seeds with one process per core, and prints the results. */
-import { spawn } from 'node:child_process'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import type { RunReport } from '../../src/simulation/run.ts'
+import { launch } from '../support/processes.ts'
 
 /** A report as serialised by a worker process. */
 export type SeedResult = Omit<RunReport, 'lines' | 'faults' | 'loads'> & {
@@ -80,22 +78,15 @@ export async function* resultsOf(
   every: number,
 ): AsyncGenerator<SeedResult, void, void> {
   const own = ['--from', String(from), '--seeds', String(seeds), '--every', String(every)]
-  const child = spawn(process.execPath, [...RUNTIME_OPTIONS, main, ...passed, ...own], {
-    stdio: ['ignore', 'pipe', 'pipe'],
-  })
-  let errors = ''
-  child.stderr.on('data', (chunk: Buffer) => (errors += chunk.toString()))
-  const ended = new Promise<number | string | null>((resolve) =>
-    child.once('close', (code, signal) => resolve(code ?? signal)),
-  )
+  const { child, exited, lines } = launch([process.execPath, ...RUNTIME_OPTIONS, main, ...passed, ...own])
   const silence = setTimeout(() => child.kill('SIGKILL'), SEED_MS_MAX)
   try {
-    for await (const line of createInterface({ input: child.stdout })) {
+    for await (const line of lines()) {
       silence.refresh()
       yield JSON.parse(line) as SeedResult
     }
-    const code = await ended
-    if (code !== 0) throw new Error(`A sweep worker exited with ${code}: ${errors}`)
+    const { code, signal, stderr } = await exited
+    if (code !== 0) throw new Error(`A sweep worker exited with ${code ?? signal}: ${stderr}`)
   } finally {
     clearTimeout(silence)
     child.kill()

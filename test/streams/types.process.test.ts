@@ -1,11 +1,5 @@
-/** Compiles uses of the DSL, one per line, and checks which lines the compiler refuses. */
-import { spawnSync } from 'node:child_process'
-import { writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
-import { expect, it, onTestFinished } from 'vitest'
-import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
-
-const ROOT = resolve(import.meta.dirname, '../..')
+import { expect, it } from 'vitest'
+import { checkTypes } from '../support/compiler.ts'
 
 const HEADER = `import { defineTopic, StreamsBuilder, serializers, windows } from 'sluice/streams'
 const topic = <Key,>() => defineTopic('t', { key: serializers.json<Key>(), value: serializers.json<{ id: number }>() })
@@ -39,20 +33,9 @@ const CASES = [
 ]
 
 it('refuses mismatched keys and unchecked nulls, and accepts the same code without them', () => {
-  const { path, remove } = temporaryDirectory('sluice-types-')
-  onTestFinished(remove)
   const [right, wrong] = [1, 2].map((index) => CASES.map((one) => one[0].replace('$', one[index])))
   const lines = [...HEADER.split('\n'), ...right, ...wrong]
-  writeFileSync(join(path, 'cases.mts'), lines.join(';\n'))
-  const compilerOptions = { typeRoots: [join(ROOT, 'node_modules/@types')] }
-  writeFileSync(
-    join(path, 'tsconfig.json'),
-    JSON.stringify({ extends: join(ROOT, 'tsconfig.json'), compilerOptions, include: ['*.mts'] }),
-  )
-  const { stdout } = spawnSync(process.execPath, [join(ROOT, 'node_modules/typescript/bin/tsc')], {
-    cwd: path,
-    encoding: 'utf8',
-  })
+  const { stdout } = checkTypes({ cases: lines.join(';\n') })
   const refused = [...stdout.matchAll(/^cases\.mts\((\d+),/gm)].map(([, line]) => lines[Number(line) - 1])
   expect([...new Set(refused)]).toEqual(wrong)
 })

@@ -1,7 +1,6 @@
-/** Builds earlier releases from git history, for the tests of upgrades. */
-import { execFileSync } from 'node:child_process'
 import { mkdirSync, symlinkSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { executeSync } from './processes.ts'
 
 /** Both call themselves 0.1.0. Only the second has the services. */
 export const FIRST_RELEASE = 'e1ed427'
@@ -21,15 +20,15 @@ export function buildRelease(commit: string, parent: string): string {
   const directory = join(parent, commit)
   const archive = `${directory}.tar`
   try {
-    execFileSync('git', ['archive', '--output', archive, commit], { cwd: ROOT, stdio: 'pipe' })
+    executeSync(['git', 'archive', '--output', archive, commit], { cwd: ROOT })
   } catch (cause) {
     const advice = 'Run this test in a git clone, after `git fetch --unshallow` if the clone is shallow.'
     throw new Error(`Cannot read commit ${commit} (an earlier release). ${advice}`, { cause })
   }
 
   mkdirSync(directory)
-  execFileSync('tar', ['xf', archive], { cwd: directory })
+  executeSync(['tar', 'xf', archive], { cwd: directory })
   symlinkSync(join(ROOT, 'node_modules'), join(directory, 'node_modules'))
-  execFileSync('npm', ['run', '--silent', 'build'], { cwd: directory, stdio: 'pipe' })
+  executeSync(['npm', 'run', '--silent', 'build'], { cwd: directory })
   return directory
 }

@@ -1,7 +1,6 @@
-/** Runs commands as a user would, outside the checkout. */
-import { execFile } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
+import { execute } from './processes.ts'
 
 const PLATFORM = `${process.platform}-${process.arch}`
 
@@ -40,11 +39,7 @@ export class Shell {
   }
 
   /** Resolves to the trimmed standard output; rejects with all output if the command fails. */
-  run(command: string): Promise<string> {
-    return new Promise((resolve, reject) => {
-      execFile('sh', ['-ec', command], { cwd: this.cwd, env: this.env, timeout: 280_000 }, (error, stdout) =>
-        error === null ? resolve(stdout.trim()) : reject(new Error(`${error.message}\n${stdout}`)),
-      )
-    })
+  async run(command: string): Promise<string> {
+    return (await execute(['sh', '-ec', command], { cwd: this.cwd, env: this.env, timeout: 280_000 })).trim()
   }
 }

@@ -1,9 +1,8 @@
-/** The import check of `npm run check` reports each kind of broken import, and no valid one. */
-import { spawnSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { expect, it, onTestFinished } from 'vitest'
+import { tryExecuteSync } from '../support/processes.ts'
 
 const CHECK = join(import.meta.dirname, '../../tools/check-imports.ts')
 
@@ -16,7 +15,7 @@ function check(script: string) {
   )
   writeFileSync(join(cwd, 'all.ts'), "export * from './a.ts'")
   writeFileSync(join(cwd, 'script.ts'), script)
-  return spawnSync(process.execPath, [CHECK, '.'], { cwd, encoding: 'utf8' })
+  return tryExecuteSync([process.execPath, CHECK, '.'], { cwd })
 }
 
 it('accepts valid imports without running them', () => {
@@ -27,11 +26,11 @@ it('accepts valid imports without running them', () => {
     import { Client } from 'sluice/client'
     export { two }
     const { value: renamed } = await import('./a.ts')`)
-  expect(result).toMatchObject({ status: 0, stderr: '' })
+  expect(result).toMatchObject({ code: 0, stderr: '' })
 })
 
 it('reports every broken import', () => {
-  const { status, stderr } = check(`
+  const { code, stderr } = check(`
     // Positions must survive text such as ≤ 3 µs.
     import './a.js'
     import 'absent-package'
@@ -40,7 +39,7 @@ it('reports every broken import', () => {
     import { Absent } from 'sluice/client'
     export { forwarded } from './a.ts'
     const { lazy } = await import('./a.ts')`)
-  expect(status).toBe(1)
+  expect(code).toBe(1)
   expect(stderr.trim().split('\n')).toEqual([
     "script.ts: './a.js' does not resolve: no such file",
     expect.stringContaining("script.ts: 'absent-package' does not resolve"),

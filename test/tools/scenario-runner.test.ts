@@ -1,6 +1,3 @@
-/** The lists of scenarios match the files, and the runner is transparent to the scenario that it starts. */
-import { spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
 import { existsSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -9,10 +6,11 @@ import { bench } from '../../bench/main.ts'
 import { scenarioFile } from '../../tools/scenario-runner.ts'
 import { faults } from '../faults/main.ts'
 import { interop } from '../interop/main.ts'
+import { launch, tryExecuteSync } from '../support/processes.ts'
 
 const RUNNER = new URL('../../tools/scenario-runner.ts', import.meta.url)
 
-const runNode = (...args: string[]) => spawnSync(process.execPath, args, { encoding: 'utf8' })
+const runNode = (...args: string[]) => tryExecuteSync([process.execPath, ...args])
 
 /** Returns the entry point of a suite whose only scenario is `probe`. */
 function writeSuite(source: string, file = 'probe.ts'): string {
@@ -42,8 +40,8 @@ describe.each([bench, faults, interop])('npm run $command', (suite) => {
   })
 
   it('prints the scenarios without a name', () => {
-    const { status, stdout } = runNode(join(suite.directory, 'main.ts'))
-    expect(status).toBe(0)
+    const { code, stdout } = runNode(join(suite.directory, 'main.ts'))
+    expect(code).toBe(0)
     for (const [name, { summary, needs = 'only Node.js', duration }] of Object.entries(suite.scenarios))
       expect(stdout.replace(/\s+/g, ' ')).toContain(
         `${name} ${summary} Needs: ${needs}. Duration: ${duration}.`,
@@ -56,7 +54,7 @@ it.each([
   ['probe', '#!/bin/sh\necho "$1|$2|$3"; exit 7'],
 ])('passes on the arguments and the exit status of %s', (file, source) => {
   const result = runNode(writeSuite(source, file), 'probe', '--help', '', 'a $b')
-  expect(result).toMatchObject({ status: 7, stdout: '--help||a $b\n', stderr: '' })
+  expect(result).toMatchObject({ code: 7, stdout: '--help||a $b\n', stderr: '' })
 })
 
 it.each([
@@ -66,15 +64,15 @@ it.each([
   const main = writeSuite(
     'process.on("SIGINT", () => process.exit(9)); process.stdin.resume(); console.log("ready")',
   )
-  const child = spawn(process.execPath, [main, 'probe'])
-  await once(child.stdout, 'data')
-  child.kill(signal)
-  expect(await once(child, 'close')).toEqual(outcome)
+  const runner = launch([process.execPath, main, 'probe'])
+  await runner.line(/ready/)
+  const ended = await runner.kill(signal)
+  expect([ended.code, ended.signal]).toEqual(outcome)
 })
 
 it.each(['absent', 'constructor'])('rejects the name %s', (name) => {
   expect(runNode(writeSuite(''), name)).toMatchObject({
-    status: 2,
+    code: 2,
     stderr: `Unknown scenario "${name}". To list the scenarios, run: npm run sample\n`,
   })
 })

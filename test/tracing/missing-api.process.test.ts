@@ -1,12 +1,10 @@
-/** A bundle of the client in a directory without `@opentelemetry/api`. */
-import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { build } from 'rolldown'
 import { expect, it, onTestFinished } from 'vitest'
 import { startCluster } from '../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
+import { execute } from '../support/processes.ts'
 
 const PROGRAM = `
 import { Client } from ${JSON.stringify(join(import.meta.dirname, '../../src/client/index.ts'))}
@@ -33,7 +31,7 @@ it('sends without the package, and warns once if an SDK is registered', async ()
   await build({ input, platform: 'node', logLevel: 'silent', output: { file, codeSplitting: false } })
 
   await using cluster = await startCluster({ topics: ['t'] })
-  const { stdout } = await promisify(execFile)(process.execPath, [file, cluster.bootstrap], { env: {} })
+  const stdout = await execute([process.execPath, file, cluster.bootstrap], { env: {} })
   expect(stdout.trim().split('\n')).toEqual([
     '0',
     expect.stringContaining('cannot load @opentelemetry/api'),

@@ -1,14 +1,14 @@
-/** Starts one or three nodes of Sluice or Apache Kafka with the same configs. Linux only. */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { createAuthority, issueCertificate } from '../../../src/security/tls/certificates.ts'
 import { freePort } from '../../../test/cluster/support/free-port.ts'
 import { kafkaClassPath } from '../../../test/integration/client-kafka.ts'
+import { executeSync, type Launched, launch } from '../../../test/support/processes.ts'
+import { PROGRAM } from '../../../test/support/sluice.ts'
+import { until } from '../../../test/support/wait.ts'
 import { megabytes } from '../process-usage.ts'
 import { cpuSecondsOf, cpuTimesOf } from '../servers.ts'
 import { type Endpoint, Link } from './link.ts'
@@ -38,10 +38,7 @@ export interface Cluster {
 }
 
 const CLUSTER_ID = 'AAAAAAAAQACAAAAAAAAAAQ'
-export const SLUICE: Product = {
-  name: 'Sluice',
-  program: resolve(import.meta.dirname, '../../../bin/sluice.js'),
-}
+export const SLUICE: Product = { name: 'Sluice', program: PROGRAM }
 export const KAFKA: Product = { name: 'Kafka', program: null }
 /** The defaults of kafka-server-start.sh. */
 const JVM = [
@@ -88,21 +85,23 @@ function propertiesOf(
     .join('')
 }
 
-async function commandOf(product: Product, file: string): Promise<string[]> {
+function commandOf(product: Product, file: string): string[] {
   if (product.program !== null)
     return [process.execPath, product.program, 'start', '--config', file, '--set', 'log.level=error']
-  const java = ['-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp', await kafkaClassPath()]
-  execFileSync('java', [...java, 'kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', file])
+  const java = ['-Dorg.slf4j.simpleLogger.defaultLogLevel=error', '-cp', kafkaClassPath()]
+  executeSync(['java', ...java, 'kafka.tools.StorageTool', 'format', '-t', CLUSTER_ID, '-c', file])
   return ['java', ...JVM, ...java, 'kafka.Kafka', file]
 }
 
-async function awaitBrokers(endpoint: Endpoint, count: number, child: ChildProcess): Promise<void> {
-  for (; child.exitCode === null; await sleep(10)) {
+async function awaitBrokers(endpoint: Endpoint, count: number, node: Launched): Promise<void> {
+  const listsAll = async () => {
+    if (!node.isRunning())
+      throw new Error(`The node on port ${endpoint.port} exited with code ${node.child.exitCode}`)
     const link = await Link.open(endpoint).catch(() => null)
     const response = await link?.request(metadata, 12, { topics: [] }).finally(() => link.close())
-    if (response?.brokers.length === count) return
+    return response?.brokers.length === count
   }
-  throw new Error(`The node on port ${endpoint.port} exited with code ${child.exitCode}`)
+  await until(`${count} brokers`, Number.POSITIVE_INFINITY, listsAll, 10)
 }
 
 /** Waits until background work, mostly a JVM's compiler, would no longer take cores from the next turn. */
@@ -128,18 +127,14 @@ export async function startCluster(product: Product, count: number, hasTls = fal
   for (let id = 1; id <= count; id++) {
     const file = join(directory, `${id}.properties`)
     writeFileSync(file, propertiesOf(product, id, ports, directory, hasTls))
-    commands.push(await commandOf(product, file))
+    commands.push(commandOf(product, file))
   }
   const startedMs = performance.now()
-  const children = commands.map(([file, ...args]) =>
-    spawn(file, args, { stdio: ['ignore', 'ignore', 'inherit'] }),
-  )
-  const exits = children.map((child) => once(child, 'exit'))
-  const kill = (): void => {
-    for (const child of children) child.kill('SIGKILL')
-  }
+  const children = commands.map((command) => launch(command, { stdio: ['ignore', 'ignore', 'inherit'] }))
+  const kill = async (signal: NodeJS.Signals) =>
+    void (await Promise.all(children.map((one) => one.kill(signal))))
   const remove = (): void => rmSync(directory, { recursive: true, force: true, maxRetries: 5 })
-  process.on('exit', kill).on('exit', remove)
+  process.on('exit', remove)
   const nodes = ports.map(({ plain }) => ({ port: plain }))
   await Promise.all(nodes.map((endpoint, index) => awaitBrokers(endpoint, count, children[index])))
   return {
@@ -147,17 +142,13 @@ export async function startCluster(product: Product, count: number, hasTls = fal
     nodes,
     tls: { port: ports[0].tls, ca: authority.certificate },
     startMs: performance.now() - startedMs,
-    cpuSeconds: () => children.reduce((sum, { pid }) => sum + cpuSecondsOf(pid), 0),
-    userSeconds: () => children.reduce((sum, { pid }) => sum + cpuTimesOf(pid).userSeconds, 0),
-    residentMegabytes: () => children.reduce((sum, child) => sum + megabytes({ child }, 'VmRSS'), 0),
-    async stop() {
-      for (const child of children) child.kill('SIGTERM')
-      await Promise.all(exits)
-    },
+    cpuSeconds: () => children.reduce((sum, { child }) => sum + cpuSecondsOf(child.pid), 0),
+    userSeconds: () => children.reduce((sum, { child }) => sum + cpuTimesOf(child.pid).userSeconds, 0),
+    residentMegabytes: () => children.reduce((sum, { child }) => sum + megabytes({ child }, 'VmRSS'), 0),
+    stop: () => kill('SIGTERM'),
     async close() {
-      process.off('exit', kill).off('exit', remove)
-      kill()
-      await Promise.all(exits)
+      process.off('exit', remove)
+      await kill('SIGKILL')
       remove()
     },
   }

@@ -1,10 +1,8 @@
-/** The least that a produce can cost in this run: the same bytes through a socket into a file, and nothing else. */
-import { execFile } from 'node:child_process'
 import { once } from 'node:events'
 import { type AddressInfo, createServer } from 'node:net'
 import { pipeline } from 'node:stream/promises'
-import { promisify } from 'node:util'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
+import { execute } from '../../../test/support/processes.ts'
 import { holdMemory } from '../held-memory.ts'
 
 const CHUNK = Buffer.alloc(64 * 1024, 1)
@@ -29,14 +27,9 @@ export async function measureFloor(gigabytes: number): Promise<number> {
   await release()
 
   const { port } = server.address() as AddressInfo
-  const sink = await promisify(execFile)(process.execPath, [
-    '-e',
-    SINK,
-    String(port),
-    `${directory.path}/floor`,
-  ])
+  const sink = await execute([process.execPath, '-e', SINK, String(port), `${directory.path}/floor`])
   server.close()
   directory.remove()
-  const { user, system }: NodeJS.CpuUsage = JSON.parse(sink.stdout)
+  const { user, system }: NodeJS.CpuUsage = JSON.parse(sink)
   return (user + system) / 1e6 / gigabytes
 }

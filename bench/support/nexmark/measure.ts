@@ -1,10 +1,8 @@
-/** Measures a process that runs a query, from outside: its progress by its committed offsets, and its costs in Linux's /proc. */
-import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { Client } from 'sluice/client'
+import { launch } from '../../../test/support/processes.ts'
 
 const TICKS_PER_SECOND = 100
 const SAMPLE_INTERVAL_MS = 200
@@ -44,16 +42,12 @@ export async function measure(
   groupId: string,
   inputs: readonly string[],
 ) {
-  const child = spawn(command[0], command.slice(1), { stdio: ['ignore', 'ignore', 'pipe'] })
-  const exited = once(child, 'exit')
-  let errors = ''
-  child.stderr.on('data', (chunk) => (errors += chunk))
+  const { child, isRunning, stderr, kill } = launch(command, { stdio: ['ignore', 'ignore', 'pipe'] })
   try {
     const samples = []
     for (const endMs = Date.now() + RUN_MS_MAX; !samples.at(-1)?.isDone; await sleep(SAMPLE_INTERVAL_MS)) {
       const progress = await progressOf(client, groupId, inputs)
-      if (child.exitCode !== null || Date.now() > endMs)
-        throw new Error(`${groupId} did not finish: ${errors}`)
+      if (!isRunning() || Date.now() > endMs) throw new Error(`${groupId} did not finish: ${stderr()}`)
       // Only the first sample of a commit, whose CPU time includes the least uncommitted work.
       if (progress.isDone || progress.consumed !== samples.at(-1)?.consumed)
         samples.push({ ...progress, cpuSeconds: cpuSecondsOf(child.pid) })
@@ -66,8 +60,7 @@ export async function measure(
       peakMiB: peakMiBOf(child.pid),
     }
   } finally {
-    child.kill('SIGTERM')
-    await exited
+    await kill('SIGTERM')
   }
 }
 

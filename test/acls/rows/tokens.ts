@@ -4,7 +4,7 @@ import { describeDelegationToken } from '../../../src/protocol/messages/describe
 import { expireDelegationToken } from '../../../src/protocol/messages/expire-delegation-token.ts'
 import { renewDelegationToken } from '../../../src/protocol/messages/renew-delegation-token.ts'
 import { type Need, type Row, row } from '../row.ts'
-import { until } from '../session.ts'
+import { soon } from '../session.ts'
 
 const hmac = Buffer.alloc(64)
 const ownToken = { renewers: [], maxLifetimeMs: -1n }
@@ -20,7 +20,7 @@ function describing(title: string, need: Omit<Need, 'denied'>): Row {
     title,
     async request(_version, { admin }) {
       await admin.send(createDelegationToken, 3, tokenOf('described'))
-      await until(
+      await soon(
         'a token',
         async () => (await admin.send(describeDelegationToken, 3, { owners })).tokens.length > 0,
       )

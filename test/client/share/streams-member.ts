@@ -2,7 +2,7 @@
 import { streamsGroupHeartbeat } from '../../../src/protocol/messages/streams-group-heartbeat.ts'
 import { RawConnection } from '../../cluster/support/raw-connection.ts'
 import { streamsJoin, subtopology } from '../../cluster/support/typical/streams-groups.ts'
-import { until } from '../../faults/support/script.ts'
+import { until } from '../../support/wait.ts'
 
 /** `address` is the only broker, and its coordinator must be loaded. Resolves when the member has tasks. */
 export async function joinStreamsGroup(address: string, groupId: string, topic: string): Promise<void> {
@@ -17,6 +17,6 @@ export async function joinStreamsGroup(address: string, groupId: string, topic: 
         memberEpoch: response.memberEpoch,
         endpointInformationEpoch: 0,
       }
-    return response.activeTasks?.length > 0 || null
+    return response.activeTasks?.length > 0
   }).finally(() => raw.close())
 }

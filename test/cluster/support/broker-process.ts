@@ -1,10 +1,10 @@
-/** Runs the built broker as a process, on a free port and with its own data directory. */
-import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
+import { type Launched, launch } from '../../support/processes.ts'
+import { PROGRAM, setFlags } from '../../support/sluice.ts'
 
-export const PROGRAM = resolve(import.meta.dirname, '../../../bin/sluice.js')
+const READY = /listening on .*:(\d+)$|takes part in the quorum$/
 const START_MS_MAX = 30_000
 
 export interface BrokerOptions {
@@ -30,7 +30,7 @@ export interface BrokerProcess {
   readonly port: number
   readonly bootstrap: string
   readonly dataDirectory: string
-  readonly process: ChildProcess
+  readonly process: Launched['child']
   /** Its standard error so far. */
   readonly errors: () => string
   /** Sends a signal and waits for the process to exit. */
@@ -42,63 +42,35 @@ export interface BrokerProcess {
 /** Without the initial delay, a group's first rebalance completes immediately. */
 const TEST_SETTINGS = { 'group.initial.rebalance.delay.ms': '0' }
 
-function exited(child: ChildProcess): Promise<number | null> {
-  if (child.exitCode !== null || child.signalCode !== null) return Promise.resolve(child.exitCode)
-  return new Promise((done) => child.once('exit', (code) => done(code)))
-}
-
 export async function startBroker(options: BrokerOptions = {}): Promise<BrokerProcess> {
   const dataDirectory = options.dataDirectory ?? mkdtempSync(join(tmpdir(), 'sluice-test-'))
   const settings = { ...TEST_SETTINGS, ...options.settings }
   const host = options.host ?? '127.0.0.1'
-  const [command = process.execPath, ...prefix] = [...(options.launcher ?? []), process.execPath]
-  const child = spawn(
-    command,
-    [
-      ...prefix,
-      options.program ?? PROGRAM,
-      'start',
-      ...(options.isController === true || 'listeners' in settings
-        ? []
-        : ['--listen', `${host}:${options.port ?? 0}`]),
-      ...['--data-dir', dataDirectory],
-      ...Object.entries(settings).flatMap(([key, value]) => ['--set', `${key}=${value}`]),
-      ...(options.arguments ?? []),
-    ],
-    { stdio: ['ignore', 'pipe', 'pipe'] },
-  )
-  options.signal?.addEventListener('abort', () => child.kill('SIGKILL'))
-  let output = ''
-  let errors = ''
-  child.stderr?.on('data', (chunk: Buffer) => (errors += chunk.toString()))
-  const { startMsMax = START_MS_MAX } = options
-  const port = await new Promise<number>((done, fail) => {
-    const expire = setTimeout(() => {
-      fail(new Error(`The broker did not listen within ${startMsMax} ms: ${errors}`))
-      child.kill('SIGKILL')
-    }, startMsMax)
-    child.stdout?.on('data', (chunk: Buffer) => {
-      output += chunk.toString()
-      const match = /listening on .*:(\d+)\n|takes part in the quorum\n/.exec(output)
-      if (match === null) return
-      clearTimeout(expire)
-      done(Number(match[1] ?? 0))
-    })
-    child.once('exit', (code) => {
-      clearTimeout(expire)
-      fail(new Error(`The broker exited with code ${code}: ${errors}`))
-    })
+  const hasOwnListeners = options.isController === true || 'listeners' in settings
+  const command = [
+    ...(options.launcher ?? []),
+    ...[process.execPath, options.program ?? PROGRAM, 'start'],
+    ...(hasOwnListeners ? [] : ['--listen', `${host}:${options.port ?? 0}`]),
+    ...['--data-dir', dataDirectory],
+    ...setFlags(settings),
+    ...(options.arguments ?? []),
+  ]
+
+  const broker = launch(command, { stdio: ['ignore', 'pipe', 'pipe'] })
+  const kill = async (signal: NodeJS.Signals) => (await broker.kill(signal)).code
+  options.signal?.addEventListener('abort', () => kill('SIGKILL'))
+  const ready = await broker.line(READY, options.startMsMax ?? START_MS_MAX).catch((error) => {
+    broker.child.kill('SIGKILL')
+    throw error
   })
-  const kill = (signal: NodeJS.Signals): Promise<number | null> => {
-    child.kill(signal)
-    return exited(child)
-  }
+
+  const port = Number(ready[1] ?? 0)
   return {
     port,
     bootstrap: `${host}:${port}`,
     dataDirectory,
-    process: child,
-    errors: () => errors,
+    process: broker.child,
+    errors: broker.stderr,
     kill,
     async close() {
       await kill('SIGTERM')

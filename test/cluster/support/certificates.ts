@@ -1,8 +1,7 @@
-/** A certificate authority for one test, and the certificates that it issues with openssl. */
-import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { executeSync } from '../../support/processes.ts'
 
 const DAYS = '7300'
 const LOOPBACK = 'DNS:localhost,IP:127.0.0.1'
@@ -63,6 +62,6 @@ export class Authority {
   }
 
   #openssl(options: readonly string[]): void {
-    execFileSync('openssl', options, { stdio: 'ignore' })
+    executeSync(['openssl', ...options], { stdio: 'ignore' })
   }
 }

@@ -1,6 +1,6 @@
 /** A producer of consecutive numbers, and the checks that none of them was lost. */
 import type { Kafka } from 'kafkajs'
-import { until } from '../../faults/support/script.ts'
+import { until } from '../../support/wait.ts'
 import { readTopic } from './kafkajs-client.ts'
 
 /** Every partition of the topic has three replicas in sync. */
@@ -10,7 +10,7 @@ export function whole(kafka: Kafka, topic: string): Promise<true> {
     try {
       await admin.connect()
       const { topics } = await admin.fetchTopicMetadata({ topics: [topic] })
-      return topics[0]?.partitions.every(({ isr }) => isr.length === 3) === true ? true : null
+      return topics[0]?.partitions.every(({ isr }) => isr.length === 3) === true
     } catch {
       return null
     }
@@ -30,7 +30,7 @@ export class NumberedLoad {
   /** Resolves when so many more have been acknowledged. */
   more(count: number): Promise<true> {
     const wanted = this.acknowledged + count
-    return until('acknowledgements', 30_000, async () => (this.acknowledged >= wanted ? true : null))
+    return until('acknowledgements', 30_000, () => this.acknowledged >= wanted)
   }
 
   async stop(): Promise<number> {

@@ -1,7 +1,5 @@
-/** The built package under the mock timers of node:test. */
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
 import { expect, it } from 'vitest'
+import { execute } from '../../support/processes.ts'
 
 const PRELUDE = `const { mock } = require('node:test')
 const scenarios = require('./scenarios.cjs')
@@ -11,7 +9,7 @@ const install = () => mock.timers.enable()`
 async function run(body: string): Promise<string[]> {
   const program = `${PRELUDE}\nasync function main() { ${body}\nconsole.log('done') }\nmain()`
   const options = { cwd: import.meta.dirname, timeout: 50_000 }
-  return (await promisify(execFile)(process.execPath, ['-e', program], options)).stdout.trim().split('\n')
+  return (await execute([process.execPath, '-e', program], options)).trim().split('\n')
 }
 
 it('works with timers that are mocked before or after the start', async () => {

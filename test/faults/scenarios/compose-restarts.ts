@@ -10,7 +10,8 @@ import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import kafkajs from 'kafkajs'
 import { ComposeProject, docker, waitUntilHealthy } from '../../integration/docker/docker-cli.ts'
-import { conclude, textArgument, until } from '../support/script.ts'
+import { until } from '../../support/wait.ts'
+import { conclude, textArgument } from '../support/script.ts'
 
 const TOPIC = 'lines'
 const LINES_PER_SEND = 50
@@ -39,7 +40,7 @@ async function untilBalanced(nodes: number): Promise<void> {
     const isSettled = partitions.every(
       ({ leader, replicas, isr }) => leader === replicas[0] && isr.length === replicas.length,
     )
-    return (isSettled && new Set(partitions.map(({ leader }) => leader)).size === nodes) || null
+    return isSettled && new Set(partitions.map(({ leader }) => leader)).size === nodes
   })
 }
 
@@ -94,7 +95,7 @@ async function readBack(): Promise<{ stored: number; intact: number }> {
       if (Number(offset) === unread.get(partition)) unread.delete(partition)
     },
   })
-  await until('The group has read the topic', STEP_MS_MAX, async () => unread.size === 0 || null)
+  await until('The group has read the topic', STEP_MS_MAX, () => unread.size === 0)
   await consumer.disconnect()
   return { stored: ends.reduce((sum, { high }) => sum + Number(high), 0), intact: intact.size }
 }

@@ -1,17 +1,9 @@
-/**
- * Starts three nodes with default configs from a fresh clone of HEAD. kafkajs and @platformatic/kafka each send a file to an
- * auto-created topic while every node is killed in turn and one loses its data. Consumer groups then read everything back.
- *
- *   npm run faults -- end-to-end --mode compose --file FILE
- *   npm run faults -- end-to-end --mode nodes --file FILE [--port FIRST_PORT]
- *
- * `--acks all` overrides the default of @platformatic/kafka, acks=1, with which a killed leader can lose records.
- */
-import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import type { PartitionMetadata } from 'kafkajs'
+import { executeSync } from '../../support/processes.ts'
+import { until } from '../../support/wait.ts'
 import { createKafka, kafkajsClient, platformaticClient } from '../support/end-to-end/clients.ts'
 import {
   composeDeployment,
@@ -20,7 +12,7 @@ import {
   nodesDeployment,
 } from '../support/end-to-end/deployments.ts'
 import { FileTransfer } from '../support/end-to-end/file-transfer.ts'
-import { conclude, numberArgument, textArgument, until, wordArgument } from '../support/script.ts'
+import { conclude, numberArgument, textArgument, wordArgument } from '../support/script.ts'
 
 const NODES = [1, 2, 3]
 /** The file is sent in equal parts: one at the start, and one during each kill and each restart. */
@@ -85,7 +77,7 @@ if (file.length < FILE_BYTES_MIN) throw new Error(`${path} must have at least ${
 const port = mode === 'nodes' ? numberArgument('port', DEFAULT_PORT) : DEFAULT_PORT
 
 const clone = mkdtempSync(join(tmpdir(), 'sluice-end-to-end-'))
-execFileSync('git', ['clone', '--quiet', resolve(import.meta.dirname, '../../..'), clone])
+executeSync(['git', 'clone', '--quiet', resolve(import.meta.dirname, '../../..'), clone])
 const deployment = mode === 'compose' ? composeDeployment(clone) : nodesDeployment(clone, port)
 const aborted = new Promise<never>((_, reject) => {
   for (const event of ['SIGINT', 'SIGTERM', 'uncaughtException']) process.on(event, reject)

@@ -19,12 +19,13 @@ import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
 import { describeQuorum } from '../../../src/protocol/messages/describe-quorum.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { RawConnection } from '../../cluster/support/raw-connection.ts'
+import { until } from '../../support/wait.ts'
 import { AcknowledgedTimes } from '../support/acknowledged-times.ts'
 import { DiskWatch } from '../support/disk-watch.ts'
 import { GapWriter } from '../support/gap-writer.ts'
 import { leadersBy, leadersOf, type TopicView } from '../support/leaders-of.ts'
 import { type Direction, NodeNetworks } from '../support/node-networks.ts'
-import { conclude, isProgram, numberArgument, pause, until, wordArgument } from '../support/script.ts'
+import { conclude, isProgram, numberArgument, pause, wordArgument } from '../support/script.ts'
 import {
   busySettings,
   promptSettings,
@@ -132,7 +133,7 @@ async function allBack(cluster: BrokerCluster): Promise<void> {
     const views = await Promise.all(cluster.runningNodes.map((node) => leadersBy(cluster, TOPIC, node)))
     const isWhole = (view: TopicView | null) =>
       view?.size === PARTITIONS && [...view.values()].every(({ inSync }) => inSync.length === 3)
-    return views.every(isWhole) ? true : null
+    return views.every(isWhole)
   })
 }
 

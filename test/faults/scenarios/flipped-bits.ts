@@ -17,7 +17,8 @@ import {
   isCrcValid,
 } from '../../../src/protocol/records/batch.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
-import { conclude, isProgram, numberArgument, pause, until } from '../support/script.ts'
+import { until } from '../../support/wait.ts'
+import { conclude, isProgram, numberArgument, pause } from '../support/script.ts'
 import { seededRandom } from '../support/seeded-random.ts'
 import { disconnected } from '../support/stock-client.ts'
 
@@ -176,7 +177,7 @@ async function startReader(kafka: Kafka, groupId: string, violations: string[]) 
   return {
     rewind: (partition: number) => isJoined && consumer.seek({ topic: TOPIC, partition, offset: '0' }),
     reach: (offset: number) =>
-      until(`${groupId} reads every record`, SETTLE_MS, async () => Math.min(...positions) >= offset || null),
+      until(`${groupId} reads every record`, SETTLE_MS, () => Math.min(...positions) >= offset),
     stop: () => disconnected(consumer),
   }
 }
@@ -235,7 +236,7 @@ export async function flipBits({
     const lateReader = await startReader(kafka, 'late-reader', violations)
     clients.push(lateReader)
     await Promise.all([reader, lateReader].map(({ reach }) => reach(progress.acknowledged)))
-    await until('the replicas are equal', SETTLE_MS, async () => areReplicasEqual(cluster) || null)
+    await until('the replicas are equal', SETTLE_MS, () => areReplicasEqual(cluster))
     const records = PARTITIONS.length * progress.acknowledged
     return {
       violations,

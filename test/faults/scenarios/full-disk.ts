@@ -8,7 +8,6 @@
  * Metadata keep working. Once space is freed, everything works again without a restart.
  */
 
-import { spawnSync } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { alterGroupOffsets } from '../../../src/client/admin/groups/group-offsets.ts'
@@ -18,10 +17,12 @@ import { committedOffsets } from '../../../src/client/group/offsets.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { createTopic } from '../../client/admin-calls.ts'
 import { type BrokerProcess, startBroker } from '../../cluster/support/broker-process.ts'
+import { executeSync } from '../../support/processes.ts'
+import { until } from '../../support/wait.ts'
 import { fillDisk, SmallDisk, whyNoDisks } from '../support/loop-disk.ts'
 import { NumberedWriter, parseNumbered, senderTo } from '../support/numbered-writer.ts'
 import { readPartition } from '../support/read-partition.ts'
-import { conclude, isProgram, until } from '../support/script.ts'
+import { conclude, isProgram } from '../support/script.ts'
 import { connectTo, outcomeOf } from '../support/test-client.ts'
 
 export interface FullDiskReport {
@@ -57,9 +58,7 @@ function smallDisk(): DiskSpaceFault {
 
 function fileSizeLimit(): DiskSpaceFault {
   const set = (broker: BrokerProcess, soft: string): void => {
-    const values = ['--pid', String(broker.process.pid), `--fsize=${soft}:unlimited`]
-    const result = spawnSync('prlimit', values, { encoding: 'utf8' })
-    if (result.status !== 0) throw new Error(`prlimit: ${result.error?.message ?? result.stderr}`)
+    executeSync(['prlimit', '--pid', String(broker.process.pid), `--fsize=${soft}:unlimited`])
   }
   return {
     dataDirectory: null,
@@ -132,13 +131,13 @@ class FullDiskRun {
 
   async #whenFreed(sent: Promise<boolean>): Promise<void> {
     for (const writer of this.#writers)
-      await until(`${writer.name} is served again`, WAIT_MS, async () =>
-        (await writer.sendNext()) ? true : null,
-      )
+      await until(`${writer.name} is served again`, WAIT_MS, async () => await writer.sendNext())
     this.#expect('the idempotent send that began on the full disk', 'true', String(await sent))
     await this.#committed(3)
-    await until('topics can be created again', WAIT_MS, async () =>
-      (await this.#create(`made-${Math.random()}`, 1)) === 'OK' ? true : null,
+    await until(
+      'topics can be created again',
+      WAIT_MS,
+      async () => (await this.#create(`made-${Math.random()}`, 1)) === 'OK',
     )
     await this.#write(50)
     await this.#check('after the disk was freed')
@@ -182,9 +181,7 @@ class FullDiskRun {
   }
 
   #committed(offset: number): Promise<true> {
-    return until(`a commit of ${offset}`, WAIT_MS, async () =>
-      (await this.#commit(offset)) === 'OK' ? true : null,
-    )
+    return until(`a commit of ${offset}`, WAIT_MS, async () => (await this.#commit(offset)) === 'OK')
   }
 
   /** Reads the new records and checks them against the acknowledgements. */

@@ -1,21 +1,14 @@
-/**
- * Runs misbehaving clients against a broker that it starts, and measures the effect on a normal client.
- *
- *   npm run faults -- hostile --seconds 60          (per kind of client)
- *
- * The broker must stay up, grow by at most 256 MiB, log no internal error and respond normally afterwards.
- * The normal client's p99 must stay within three times its baseline.
- */
-import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { createTopic } from '../../client/admin-calls.ts'
 import { type BrokerProcess, startBroker } from '../../cluster/support/broker-process.ts'
+import { executeSync, type Launched, launch } from '../../support/processes.ts'
+import { within } from '../../support/wait.ts'
 import { BULK_PARTITIONS, BULK_TOPIC, type HostileKind, KINDS } from '../support/hostile-load.ts'
 import { NormalClient } from '../support/normal-client.ts'
-import { conclude, isProgram, numberArgument, textArgument, within } from '../support/script.ts'
+import { conclude, isProgram, numberArgument, textArgument } from '../support/script.ts'
 import { connectTo } from '../support/test-client.ts'
 
 const RSS_GROWTH_BYTES_MAX = 256 * 1024 * 1024
@@ -42,27 +35,22 @@ export interface HostileReport {
 }
 
 function residentBytes(pid: number): number {
-  if (process.platform !== 'linux')
-    return 1024 * Number(execFileSync('ps', ['-o', 'rss=', '-p', String(pid)], { encoding: 'utf8' }))
+  if (process.platform !== 'linux') return 1024 * Number(executeSync(['ps', '-o', 'rss=', '-p', String(pid)]))
   const found = /VmRSS:\s+(\d+) kB/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))
   return 1024 * Number(found?.[1] ?? 0)
 }
 
-function startAttack(kind: HostileKind, port: number, scale: number): ChildProcess {
+function startAttack(kind: HostileKind, port: number, scale: number): Launched {
   const program = join(import.meta.dirname, '../support/hostile-load.ts')
-  return spawn(process.execPath, [program, kind, String(port), String(scale)], {
+  return launch([process.execPath, program, kind, String(port), String(scale)], {
     stdio: ['ignore', 'pipe', 'inherit', 'ipc'],
   })
 }
 
 /** Stops the misbehaving client and returns its summary. */
-function endAttack(attack: ChildProcess): Promise<string> {
-  let output = ''
-  attack.stdout?.on('data', (chunk: Buffer) => (output += chunk.toString()))
-  return new Promise((resolve) => {
-    attack.once('close', (code, signal) => resolve(output.trim() || `exited with ${code ?? signal}`))
-    attack.kill('SIGTERM')
-  })
+async function endAttack(attack: Launched): Promise<string> {
+  const { stdout, code, signal } = await attack.kill('SIGTERM')
+  return stdout.trim() || `exited with ${code ?? signal}`
 }
 
 /** Creates enough records and topics to make Fetch and Metadata responses large. */
@@ -108,7 +96,7 @@ async function measure(
   let latencies: number[] = []
   try {
     // Measure only after the misbehaving client has opened its connections.
-    if (attack !== null) await within(once(attack, 'message'), CONNECT_MS_MAX)
+    if (attack !== null) await within(once(attack.child, 'message'), CONNECT_MS_MAX)
     const client = await NormalClient.open(broker.bootstrap)
     latencies = await client.work(seconds * 1_000)
     await client.close()

@@ -1,23 +1,14 @@
-/**
- * Loses one of three hosts, each with two brokers, under acks=all load, and checks every acknowledged record.
- *
- *   npm run faults -- hosts [--seconds 10]    (root, Linux: network namespaces)
- *
- * The lost host is that of the active controller. Its packets are dropped, its processes are killed and its data is deleted.
- * The records are read back from the two other hosts. The host then returns with an empty disk, and must catch up.
- * `--seconds` is how long the load runs before and after the loss.
- */
-import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
-import { once } from 'node:events'
 import { readFileSync, rmSync } from 'node:fs'
 import { Admin, type Cluster, clusterHealth, healthProblems } from '../../../src/client/internal.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
-import { PROGRAM } from '../../cluster/support/broker-process.ts'
+import { type Launched, launch, tryExecuteSync } from '../../support/processes.ts'
+import { PROGRAM } from '../../support/sluice.ts'
+import { until } from '../../support/wait.ts'
 import { NodeNetworks } from '../support/node-networks.ts'
 import { labelOf, NumberedWriter, parseNumbered, senderTo } from '../support/numbered-writer.ts'
 import { readPartition } from '../support/read-partition.ts'
-import { conclude, numberArgument, pause, until } from '../support/script.ts'
+import { conclude, numberArgument, pause } from '../support/script.ts'
 import { connectTo } from '../support/test-client.ts'
 
 const HOSTS = [1, 2, 3]
@@ -35,9 +26,7 @@ class Host {
   readonly #id: number
   readonly #networks: NodeNetworks
   readonly #directory: string
-  #child: ChildProcess | null = null
-  #closed: Promise<unknown> = Promise.resolve()
-  output = ''
+  supervisor: Launched | null = null
 
   constructor(id: number, networks: NodeNetworks, parent: string) {
     this.#id = id
@@ -47,34 +36,25 @@ class Host {
 
   async start(): Promise<void> {
     const voters = HOSTS.map((id) => `${id}@${this.#networks.hostOf(id)}:${CONTROLLER_PORT}`)
-    const [launcher = '', ...words] = [
+    const command = [
       ...this.#networks.launcherOf(this.#id),
       ...[process.execPath, PROGRAM, 'start', '--brokers', '2', '--node-id', String(this.#id)],
       ...['--listen', `${this.#networks.hostOf(this.#id)}:${PORT}`, '--quorum', voters.join()],
       ...['--data-dir', this.#directory],
     ]
-    const child = spawn(launcher, words, { stdio: ['ignore', 'pipe', 'pipe'] })
-    this.#child = child
-    this.#closed = once(child, 'close')
-    this.output = ''
-    for (const stream of [child.stdout, child.stderr]) stream.on('data', (chunk) => (this.output += chunk))
-    await until(
-      `the start of host ${this.#id}`,
-      WAIT_MS,
-      async () => this.output.includes('point any') || null,
-    )
+    this.supervisor = launch(command, { stdio: ['ignore', 'pipe', 'pipe'] })
+    await this.supervisor.printed('point any', WAIT_MS)
   }
 
   /** Kills the supervisor and its brokers. They are frozen first, so that none reacts to the end of another. */
   async destroy(): Promise<void> {
-    const pid = this.#child?.exitCode === null ? this.#child.pid : undefined
-    this.#child = null
+    const pid = this.supervisor?.isRunning() ? this.supervisor.child.pid : undefined
     if (pid !== undefined) {
       process.kill(pid, 'SIGSTOP')
       const brokers = readFileSync(`/proc/${pid}/task/${pid}/children`, 'utf8').split(' ').filter(Boolean)
       for (const id of [...brokers.map(Number), pid]) process.kill(id, 'SIGKILL')
     }
-    await this.#closed
+    await this.supervisor?.exited
     rmSync(this.#directory, { recursive: true, force: true })
   }
 }
@@ -160,7 +140,7 @@ async function loseHost(hosts: readonly Host[], networks: NodeNetworks, loadMs: 
 
   // One batch may have been acknowledged just before the cut, so each writer must get further than that.
   const hasResumed = (): boolean => load.counts().every((count, index) => count > before[index] + 100)
-  await until('writes to every partition', WAIT_MS, async () => hasResumed() || null)
+  await until('writes to every partition', WAIT_MS, () => hasResumed())
   await pause(loadMs)
   const gapMs = await load.stop()
   console.log(`Health: ${(await problems()).join(' ')}`)
@@ -172,7 +152,7 @@ async function loseHost(hosts: readonly Host[], networks: NodeNetworks, loadMs: 
   networks.heal()
   const returnMs = performance.now()
   await hosts[lost - 1].start()
-  await until('a healthy cluster', WAIT_MS, async () => (await problems()).length === 0 || null)
+  await until('a healthy cluster', WAIT_MS, async () => (await problems()).length === 0)
   console.log(
     `Healthy ${(performance.now() - returnMs).toFixed(0)} ms after host ${lost} started with an empty disk`,
   )
@@ -184,11 +164,12 @@ async function loseHost(hosts: readonly Host[], networks: NodeNetworks, loadMs: 
 if (!process.argv.includes('--isolated')) {
   const setup = 'mkdir -p /run/netns && mount -t tmpfs none /run/netns && exec "$@"'
   const script = [process.execPath, ...process.argv.slice(1), '--isolated']
-  const { status, error } = spawnSync('unshare', ['--net', '--mount', 'sh', '-c', setup, 'sh', ...script], {
-    stdio: 'inherit',
-  })
-  if (error !== undefined) console.log(`Cannot create network namespaces: ${error.message}`)
-  process.exit(status ?? 2)
+  const { code, stderr } = tryExecuteSync(
+    ['unshare', '--net', '--mount', 'sh', '-c', setup, 'sh', ...script],
+    { stdio: 'inherit' },
+  )
+  if (stderr !== '') console.log(`Cannot create network namespaces: ${stderr}`)
+  process.exit(code ?? 2)
 }
 
 const loadMs = 1_000 * numberArgument('seconds', 10)
@@ -196,7 +177,7 @@ const networks = new NodeNetworks(HOSTS.length)
 const directory = temporaryDirectory('sluice-hosts-')
 const hosts = HOSTS.map((id) => new Host(id, networks, directory.path))
 const violations = await loseHost(hosts, networks, loadMs).catch((error: unknown) => {
-  for (const { output } of hosts) console.log(output.split('\n').slice(-40).join('\n'))
+  for (const { supervisor } of hosts) console.log(supervisor?.output().split('\n').slice(-40).join('\n'))
   return [String(error)]
 })
 await Promise.all(hosts.map((host) => host.destroy()))

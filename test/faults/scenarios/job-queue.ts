@@ -1,19 +1,11 @@
-/**
- * Worker processes share one partition on three real brokers, while workers and brokers are killed. Every job must be
- * done, none may be delivered after a confirmed acceptance, and the group's lag must end at 0.
- *
- *   npm run faults -- job-queue --jobs 100000 --workers 20 --kills 40
- *
- * The kills are spread over the jobs. Every fourth hits a broker: in turn the partition's leader and the next node.
- */
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Client } from '../../../src/client/index.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
-import { conclude, isProgram, numberArgument, pause, until } from '../support/script.ts'
+import { type Launched, launch } from '../../support/processes.ts'
+import { until } from '../../support/wait.ts'
+import { conclude, isProgram, numberArgument, pause } from '../support/script.ts'
 
 const WORKER = join(import.meta.dirname, '../support/job-worker.ts')
 const NAME = 'jobs'
@@ -29,11 +21,11 @@ export interface JobQueueOptions {
 
 /** Replaces a worker that exits, as a supervisor would. */
 function superviseWorkers(count: number, args: readonly string[], violations: string[]) {
-  const children: ChildProcess[] = []
+  const children: Launched[] = []
   let isStopped = false
   const start = (index: number): void => {
-    children[index] = spawn(process.execPath, [WORKER, ...args], { stdio: ['ignore', 'ignore', 'inherit'] })
-    children[index].once('exit', (code) => {
+    children[index] = launch([process.execPath, WORKER, ...args], { stdio: ['ignore', 'ignore', 'inherit'] })
+    void children[index].exited.then(({ code }) => {
       if (code !== null && (code !== 0 || !isStopped))
         violations.push(`worker ${index} exited with code ${code}`)
       if (!isStopped) start(index)
@@ -41,10 +33,10 @@ function superviseWorkers(count: number, args: readonly string[], violations: st
   }
   for (let index = 0; index < count; index++) start(index)
   return {
-    kill: (index: number) => children[index % count].kill('SIGKILL'),
+    kill: (index: number) => children[index % count].child.kill('SIGKILL'),
     async stop(signal: NodeJS.Signals): Promise<void> {
       isStopped = true
-      await Promise.all(children.map((child) => child.kill(signal) && once(child, 'exit')))
+      await Promise.all(children.map((child) => child.kill(signal)))
     },
   }
 }

@@ -9,8 +9,9 @@ import kafkajs from 'kafkajs'
 import { Client } from '../../../src/client/index.ts'
 import * as replacement from '../../../src/kafkajs/index.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
+import { until } from '../../support/wait.ts'
 import { untilSettled } from '../support/leaders-of.ts'
-import { conclude, numberArgument, until } from '../support/script.ts'
+import { conclude, numberArgument } from '../support/script.ts'
 import { readBack, type SenderKind, StockSender } from '../support/stock-sender.ts'
 
 const TOPIC = 'killed'
@@ -41,10 +42,8 @@ const senders = [...sendersOf('kafkajs', kafkajs, KINDS), ...judged]
 async function untilProgress(): Promise<void> {
   const countOf = ({ timings, failures }: StockSender) => timings.length + failures.length
   const before = senders.map(countOf)
-  await until(
-    'Every sender goes on',
-    STEP_MS_MAX,
-    async () => senders.every((sender, at) => countOf(sender) > before[at]) || null,
+  await until('Every sender goes on', STEP_MS_MAX, () =>
+    senders.every((sender, at) => countOf(sender) > before[at]),
   )
 }
 

@@ -1,26 +1,16 @@
-/**
- * Restarts nodes and moves leaders under stock kafkajs producers, and counts their acknowledged records.
- *
- *   npm run faults -- leader-moves [--restarts 100] [--moves 500] [--network direct|secure|proxy] [--forwarding off]
- *                                    [--only REGEX]
- *
- * A move is a preferred election or a reassignment of three partitions. Halfway through the moves a fourth node joins, and
- * the balancer fills it. At the end it is drained and stopped. `secure` is TLS with SASL and ACLs. `proxy` puts a proxy
- * before each node that accepts connections even while its node is down, as Docker's does.
- */
-import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { Client } from '../../../src/client/index.ts'
 import { createAuthority, issueCertificate } from '../../../src/security/tls/certificates.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
-import { PROGRAM } from '../../cluster/support/broker-process.ts'
 import { freePort } from '../../cluster/support/free-port.ts'
+import { execute } from '../../support/processes.ts'
+import { sluiceCommand } from '../../support/sluice.ts'
+import { until } from '../../support/wait.ts'
 import { untilSettled } from '../support/leaders-of.ts'
-import { conclude, numberArgument, pause, textArgument, until, wordArgument } from '../support/script.ts'
+import { conclude, numberArgument, pause, textArgument, wordArgument } from '../support/script.ts'
 import { seededRandom } from '../support/seeded-random.ts'
 import { readBack, type SenderKind, StockSender } from '../support/stock-sender.ts'
 import { outcomeOf } from '../support/test-client.ts'
@@ -142,14 +132,7 @@ async function sluice(...words: string[]): Promise<void> {
     `ssl.truststore.location=${join(directory, 'ca.pem')}`,
   ]
   writeFileSync(config, network === 'secure' ? properties.join('\n') : '')
-  await promisify(execFile)(process.execPath, [
-    PROGRAM,
-    ...words,
-    '--bootstrap',
-    bootstrap,
-    '--command-config',
-    config,
-  ])
+  await execute(sluiceCommand([...words, '--command-config', config], bootstrap))
 }
 
 async function wake(when: SenderKind['wakes']): Promise<void> {
@@ -194,7 +177,7 @@ async function moveLeaders(count: number): Promise<void> {
       }
     })
     await admin.alterReassignments(changes)
-    await until('Reassigned', STEP_MS_MAX, async () => (await admin.listReassignments()).length === 0 || null)
+    await until('Reassigned', STEP_MS_MAX, async () => (await admin.listReassignments()).length === 0)
     await Promise.all([untilSettled(admin, [TOPIC]), outcomeOf(admin.electLeaders(changes))])
     await Promise.all([wake('back'), pause(100)])
     const during = senders[0].timings.filter((send) => send.startMs + send.durationMs > startMs)

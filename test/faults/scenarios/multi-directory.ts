@@ -20,10 +20,11 @@ import {
 } from '../../../src/protocol/messages/describe-log-dirs.ts'
 import { createTopic } from '../../client/admin-calls.ts'
 import { type BrokerProcess, startBroker } from '../../cluster/support/broker-process.ts'
+import { until } from '../../support/wait.ts'
 import { LoopDisk, whyNoDisks } from '../support/loop-disk.ts'
 import { NumberedWriter, parseNumbered, senderTo } from '../support/numbered-writer.ts'
 import { readPartition } from '../support/read-partition.ts'
-import { conclude, isProgram, until } from '../support/script.ts'
+import { conclude, isProgram } from '../support/script.ts'
 import { connectTo, outcomeOf } from '../support/test-client.ts'
 
 export interface MultiDirectoryReport {

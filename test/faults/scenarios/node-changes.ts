@@ -1,15 +1,3 @@
-/**
- * Reassigns partitions and replaces a node of a real cluster under load.
- *
- *   npm run faults -- node-changes [--megabytes 1024] [--partitions 100]
- *
- * The script reassigns every partition of a filled topic, adds a fourth node as a voter, and drains, stops
- * and removes the first. It then kills each remaining node in turn. No retrying producer may see an error,
- * and no acknowledged write may be lost. It prints the duration of each step.
- */
-import { execFile } from 'node:child_process'
-import { resolve } from 'node:path'
-import { promisify } from 'node:util'
 import { describeBrokers, quorumOf, unfinished } from '../../../src/client/admin/cluster/cluster.ts'
 import type { PartitionMove } from '../../../src/client/admin/reassignment/plan.ts'
 import { describeTopics } from '../../../src/client/admin/topics.ts'
@@ -17,9 +5,12 @@ import type { Cluster } from '../../../src/client/cluster.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { createTopic, reassign } from '../../client/admin-calls.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
+import { execute } from '../../support/processes.ts'
+import { sluiceCommand } from '../../support/sluice.ts'
+import { until } from '../../support/wait.ts'
 import { ClusterLedger } from '../support/cluster-ledger.ts'
 import { readPartition } from '../support/read-partition.ts'
-import { conclude, isProgram, numberArgument, pause, until } from '../support/script.ts'
+import { conclude, isProgram, numberArgument, pause } from '../support/script.ts'
 import { connectTo, outcomeOf } from '../support/test-client.ts'
 
 const TOPIC = 'moved'
@@ -29,7 +20,6 @@ const WRITERS = 4
 const RETRY_MS = 60_000
 const STEP_MS_MAX = 120_000
 const LEAVING = 1
-const PROGRAM = resolve(import.meta.dirname, '../../../bin/sluice.js')
 
 export interface NodeChangesOptions {
   readonly partitions: number
@@ -156,7 +146,7 @@ class NodeChanges {
     )
     await until('all reassignments complete', STEP_MS_MAX, async () => {
       const left = await this.#admin.retrying(() => unfinished(this.#admin, moves))
-      return left.length === 0 ? true : null
+      return left.length === 0
     })
     const after = new Map(
       (await describeTopics(this.#admin, [TOPIC]))[0]?.partitions.map((one) => [one.partitionIndex, one]),
@@ -169,11 +159,7 @@ class NodeChanges {
   /** Runs the CLI. Throws with its output if it fails. */
   async sluice(...words: string[]): Promise<string> {
     const bootstrap = this.#brokers.runningNodes.map((node) => `127.0.0.1:${this.#brokers.portOf(node)}`)
-    const { stdout } = await promisify(execFile)(
-      process.execPath,
-      [PROGRAM, ...words, '--bootstrap', bootstrap.join(',')],
-      { maxBuffer: 2 ** 26, timeout: STEP_MS_MAX },
-    )
+    const stdout = await execute(sluiceCommand(words, bootstrap.join(',')), { timeout: STEP_MS_MAX })
     return stdout.trim()
   }
 
@@ -214,7 +200,7 @@ class NodeChanges {
         if (ids(brokers.map(({ brokerId }) => brokerId)) !== ids(nodes)) return null
         const topics = await describeTopics(this.#admin, null)
         const isLed = topics.every(({ partitions }) => partitions.every(({ leaderId }) => leaderId > 0))
-        return isLed ? true : null
+        return isLed
       } catch {
         return null
       }
@@ -228,7 +214,7 @@ class NodeChanges {
       const isWhole = topics.every(({ partitions }) =>
         partitions.every(({ isrNodes, replicaNodes }) => isrNodes.length === replicaNodes.length),
       )
-      return isWhole ? true : null
+      return isWhole
     })
   }
 }
@@ -268,8 +254,10 @@ async function runSteps(
       await brokers.kill(node)
       await changes.holds(others, [2, 3, fourth])
       const before = filled.recordCount
-      await until('records are acknowledged', STEP_MS_MAX, async () =>
-        filled.recordCount > before + options.partitions * 3 ? true : null,
+      await until(
+        'records are acknowledged',
+        STEP_MS_MAX,
+        () => filled.recordCount > before + options.partitions * 3,
       )
     })
     await changes.step(`restarted it, back in sync`, async () => {

@@ -1,21 +1,10 @@
-/**
- * Repeatedly cuts the power of a broker's disk and checks what it recovers.
- *
- *   npm run faults -- power-cut --rounds 50        (root, Linux: ext4 on a loop device)
- *
- * The workload is `ClusterLedger`, with rolling segments. Each round stops the disk at a random moment, kills
- * the broker, remounts and restarts. Every fourth round also cuts the power during startup. No acknowledged
- * write may be lost, duplicated, reordered or rolled back.
- */
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { join, resolve } from 'node:path'
+import { join } from 'node:path'
 import { type BrokerProcess, startBroker } from '../../cluster/support/broker-process.ts'
+import { spawnSluice } from '../../support/sluice.ts'
 import { ClusterLedger } from '../support/cluster-ledger.ts'
 import { LoopDisk, whyNoDisks } from '../support/loop-disk.ts'
 import { conclude, isProgram, numberArgument, pause } from '../support/script.ts'
 
-const PROGRAM = resolve(import.meta.dirname, '../../../bin/sluice.js')
 const DISK_MIB = 4_096
 const SETTINGS = { 'log.segment.bytes': '1048576', 'offsets.topic.num.partitions': '4' }
 const LOAD_MS = [200, 1_200] as const
@@ -37,19 +26,11 @@ function cut(disk: LoopDisk): void {
 
 /** Cuts the power during or just after a broker's startup. */
 async function cutWhileStarting(disk: LoopDisk, dataDirectory: string): Promise<void> {
-  const child = spawn(
-    process.execPath,
-    [PROGRAM, 'start', '--listen', '127.0.0.1:0', '--data-dir', dataDirectory],
-    {
-      stdio: 'ignore',
-    },
-  )
-  const ended = once(child, 'exit')
+  const broker = spawnSluice(['start', '--listen', '127.0.0.1:0', '--data-dir', dataDirectory])
   await pause(between(50, 900))
   cut(disk)
   await pause(between(0, 100))
-  child.kill('SIGKILL')
-  await ended
+  await broker.kill('SIGKILL')
   disk.unmount()
   disk.mount()
 }

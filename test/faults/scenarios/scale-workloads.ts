@@ -21,8 +21,9 @@ import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { RawConnection } from '../../cluster/support/raw-connection.ts'
 import { batchOf, createTopic, fetchBody, fetchFrom, produceTo } from '../../cluster/support/raw-requests.ts'
+import { until } from '../../support/wait.ts'
 import { type Costs, costLine, cpuTimes } from '../support/costs.ts'
-import { numberArgument, pause, until } from '../support/script.ts'
+import { numberArgument, pause } from '../support/script.ts'
 
 const TOPIC = 'scale'
 const PARALLEL_REQUESTS = 100
@@ -72,7 +73,7 @@ async function manyGroups(cluster: BrokerCluster, count: number): Promise<Costs>
     until('the groups are listed', WAIT_MS_MAX, async () => {
       await connection.request(findCoordinator, 3, { key: 'any', keyType: 0 })
       const { errorCode, groups } = await connection.request(listGroups, 4, {})
-      return errorCode === 0 && groups.length === wanted ? true : null
+      return errorCode === 0 && groups.length === wanted
     })
   await awaitListed(lanes[0], 0)
   await pause(1_000)
@@ -188,7 +189,7 @@ async function manyKeys(cluster: BrokerCluster, count: number): Promise<Costs> {
       const offset = await firstOffset(connection)
       longestResponseMs = Math.max(longestResponseMs, performance.now() - startedMs)
       if (offset > count) throw new Error(`Compaction removed the latest record at offset ${count}`)
-      return offset === count ? true : null
+      return offset === count
     })
   })
   connection.close()

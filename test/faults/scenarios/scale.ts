@@ -12,9 +12,10 @@ import { createTopics } from '../../../src/protocol/messages/create-topics.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { RawConnection } from '../../cluster/support/raw-connection.ts'
+import { until } from '../../support/wait.ts'
 import { type Costs, costLine, cpuTimes } from '../support/costs.ts'
 import { GapWriter } from '../support/gap-writer.ts'
-import { isProgram, numberArgument, pause, until } from '../support/script.ts'
+import { isProgram, numberArgument, pause } from '../support/script.ts'
 
 const TOPIC_PARTITIONS = 50
 const TOPICS_PER_REQUEST = process.argv.includes('--at-once') ? Number.POSITIVE_INFINITY : 10
@@ -111,7 +112,7 @@ class Scene {
     await until('the node is idle', WAIT_MS_MAX, async () => {
       const before = cpuSeconds(pid)
       await pause(SETTLE_MS)
-      return cpuSeconds(pid) - before < (SETTLED_CPU_SHARE * SETTLE_MS) / 1_000 ? true : null
+      return cpuSeconds(pid) - before < (SETTLED_CPU_SHARE * SETTLE_MS) / 1_000
     })
   }
 
@@ -176,7 +177,7 @@ class Scene {
       const partitions = response.topics
         .filter(({ name }) => name === SAMPLE || name?.startsWith('many-'))
         .flatMap((topic) => topic.partitions)
-      return partitions.length === this.#partitions && partitions.every(holds) ? true : null
+      return partitions.length === this.#partitions && partitions.every(holds)
     })
   }
 }

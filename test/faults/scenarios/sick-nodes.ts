@@ -1,12 +1,3 @@
-/**
- * Sends a file with kafkajs through three nodes on small file systems, while one disk is full, then the syncs of one node
- * hang, and then all disks are full until a topic is deleted. Nodes and clients have their default settings.
- *
- *   npm run faults -- sick-nodes [--file PATH] [--disk-mib 96] [--hung-node ID]
- *
- * It needs root and a C compiler. By default the node that hangs is the active controller.
- */
-import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -15,8 +6,10 @@ import kafkajs from 'kafkajs'
 import { quorumOf } from '../../../src/client/admin/cluster/cluster.ts'
 import { clusterHealth, healthProblems } from '../../../src/client/admin/cluster/health.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
+import { executeSync } from '../../support/processes.ts'
+import { until } from '../../support/wait.ts'
 import { fillDisk, LoopDisk, whyNoDisks } from '../support/loop-disk.ts'
-import { conclude, isProgram, numberArgument, pause, textArgument, until } from '../support/script.ts'
+import { conclude, isProgram, numberArgument, pause, textArgument } from '../support/script.ts'
 import { disconnected } from '../support/stock-client.ts'
 import { connectTo } from '../support/test-client.ts'
 
@@ -97,8 +90,8 @@ class FileTransfer {
   /** Waits until every partition has had a run of acknowledgements, and returns the longest gap since `sinceMs`. */
   async gapSince(sinceMs: number): Promise<number> {
     const nowMs = performance.now()
-    await until('writes resume', WAIT_MS, async () =>
-      this.#acknowledgedMs.every((times) => (times.at(-10) ?? 0) > nowMs) ? true : null,
+    await until('writes resume', WAIT_MS, () =>
+      this.#acknowledgedMs.every((times) => (times.at(-10) ?? 0) > nowMs),
     )
     const gaps = this.#acknowledgedMs.flatMap((times) =>
       times.filter((ms) => ms > sinceMs).map((ms, index, later) => ms - (later[index - 1] ?? sinceMs)),
@@ -110,9 +103,7 @@ class FileTransfer {
   async finish(): Promise<Buffer> {
     this.#isHurrying = true
     await this.#sending
-    await until('the group has read every chunk', WAIT_MS, async () =>
-      this.received.size === CHUNKS ? true : null,
-    )
+    await until('the group has read every chunk', WAIT_MS, () => this.received.size === CHUNKS)
     await disconnected(this.#consumer)
     return Buffer.concat([...this.received].sort(([a], [b]) => a - b).map(([, chunk]) => chunk))
   }
@@ -133,7 +124,7 @@ async function injectFaults(
   const untilHealth = (what: string, holds: (problems: string) => boolean) =>
     until(what, WAIT_MS, async () => {
       const problems = await clusterHealth(operator, 4_000).then(healthProblems, () => null)
-      return problems !== null && holds(problems.join('\n')) ? true : null
+      return problems !== null && holds(problems.join('\n'))
     })
   const untilHealthy = () => untilHealth('the cluster is healthy', (problems) => problems === '')
   await admin.createTopics({ topics: [TOPIC, 'big'].map((topic) => ({ topic, numPartitions: PARTITIONS })) })
@@ -188,14 +179,8 @@ async function injectFaults(
 export async function runSickNodes(options: SickNodesOptions) {
   const scratch = mkdtempSync(join(tmpdir(), 'sluice-sick-'))
   const library = join(scratch, 'hanging-sync.so')
-  execFileSync('cc', [
-    '-O1',
-    '-shared',
-    '-fPIC',
-    '-o',
-    library,
-    join(import.meta.dirname, '../support/hanging-sync.c'),
-  ])
+  const source = join(import.meta.dirname, '../support/hanging-sync.c')
+  executeSync(['cc', '-O1', '-shared', '-fPIC', '-o', library, source])
   const disks = NODES.map(() => new LoopDisk(options.diskMiB))
   const places = disks.map(({ mountPoint }, index) => ({
     dataDirectory: join(mountPoint, 'data'),

@@ -1,15 +1,10 @@
-/**
- * Runs examples/exactly-once.js against three real nodes, kills nodes and the application in turn, and checks that every
- * transfer is booked exactly once.
- *
- *   npm run faults -- transfers --kills 30
- */
-import { type ChildProcess, spawn } from 'node:child_process'
 import { resolve } from 'node:path'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { kafkaOf } from '../../cluster/support/kafkajs-client.ts'
+import { type Launched, launch } from '../../support/processes.ts'
+import { until } from '../../support/wait.ts'
 import { CommittedReader } from '../support/committed-reader.ts'
-import { conclude, isProgram, numberArgument, pause, until } from '../support/script.ts'
+import { conclude, isProgram, numberArgument, pause } from '../support/script.ts'
 
 const APP = resolve(import.meta.dirname, '../../../examples/exactly-once.js')
 const TIMEOUT_MS = 120_000
@@ -17,18 +12,18 @@ const PARTITIONS = 3
 
 /** Restarts the application whenever it exits, as a supervisor would. */
 function supervise(bootstrap: string) {
-  let child: ChildProcess
+  let app: Launched
   let isStopped = false
   const start = (): void => {
-    child = spawn(process.execPath, [APP, bootstrap], { stdio: 'ignore' })
-    child.once('exit', () => isStopped || start())
+    app = launch([process.execPath, APP, bootstrap], { stdio: 'ignore' })
+    void app.exited.then(() => isStopped || start())
   }
   start()
   return {
-    kill: () => child.kill('SIGKILL'),
+    kill: () => app.child.kill('SIGKILL'),
     stop() {
       isStopped = true
-      child.kill('SIGKILL')
+      app.child.kill('SIGKILL')
     },
   }
 }
@@ -57,11 +52,7 @@ export async function runTransfers(kills: number, report: (line: string) => void
     }
   })()
   const booked = (count: number) =>
-    until(
-      `${count} transfers are booked`,
-      TIMEOUT_MS,
-      async () => new Set(ledger.values).size >= 2 * count || null,
-    )
+    until(`${count} transfers are booked`, TIMEOUT_MS, () => new Set(ledger.values).size >= 2 * count)
   try {
     for (let kill = 0; kill < kills; kill++) {
       await booked(sent + 10)

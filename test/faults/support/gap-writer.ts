@@ -8,9 +8,10 @@ import { produce } from '../../../src/protocol/messages/produce.ts'
 import type { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { RawConnection } from '../../cluster/support/raw-connection.ts'
 import { batchOf } from '../../cluster/support/raw-requests.ts'
+import { within } from '../../support/wait.ts'
 import { AcknowledgedTimes } from './acknowledged-times.ts'
 import { leadersOf } from './leaders-of.ts'
-import { pause, within } from './script.ts'
+import { pause } from './script.ts'
 
 const RETRY_MS = 5
 const ASK_MS = 400

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import type { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { RawConnection } from '../../cluster/support/raw-connection.ts'
-import { until } from './script.ts'
+import { until } from '../../support/wait.ts'
 
 const NODE_IDS = [1, 2, 3] as const
 const NODES = NODE_IDS.length
@@ -48,7 +48,7 @@ export async function healed(cluster: BrokerCluster): Promise<void> {
     const isWhole = views.every(
       (topics) => topics !== null && topics.length > 0 && topics.every((topic) => topic.isWhole),
     )
-    return isWhole ? true : null
+    return isWhole
   })
 }
 
@@ -61,7 +61,7 @@ export async function agreed(cluster: BrokerCluster): Promise<void> {
     const views = await Promise.all(NODE_IDS.map((node) => topicsOn(cluster, node)))
     const [first = '', ...others] = views.map((topics) => JSON.stringify(topics))
     const isWhole = views[0]?.every((topic) => topic.isWhole) ?? false
-    return isWhole && others.every((other) => other === first) ? true : null
+    return isWhole && others.every((other) => other === first)
   })
 }
 

@@ -4,7 +4,7 @@ import type { Client } from '../../../src/client/index.ts'
 import { metadata } from '../../../src/protocol/messages/metadata.ts'
 import type { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { RawConnection } from '../../cluster/support/raw-connection.ts'
-import { until, within } from './script.ts'
+import { until, within } from '../../support/wait.ts'
 
 const ASK_MS = 400
 const SETTLE_MS_MAX = 120_000
@@ -55,10 +55,8 @@ export async function leadersOf(
 export async function untilSettled(admin: Client['admin'], topics: string[]): Promise<void> {
   await until('The partitions have settled', SETTLE_MS_MAX, async () => {
     const partitions = (await admin.describeTopics(topics)).flatMap((topic) => topic.partitions)
-    return (
-      partitions.every(
-        ({ leader, replicas, isr }) => leader === replicas[0] && isr.length === replicas.length,
-      ) || null
+    return partitions.every(
+      ({ leader, replicas, isr }) => leader === replicas[0] && isr.length === replicas.length,
     )
   })
 }

@@ -1,28 +1,12 @@
-/**
- * Temporary file systems that a test can fill or power off: ext4 on a loop device, or a tmpfs.
- *
- * They need root, and touch nothing outside their own directory.
- */
-import { spawnSync } from 'node:child_process'
 import { closeSync, mkdirSync, mkdtempSync, openSync, rmSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { executeSync, tryExecuteSync } from '../../support/processes.ts'
 
 /** Whether a power cut drops the journal or flushes it first, which persists metadata without its data. */
 export type JournalFate = 'drop' | 'keep'
 
 const UNMOUNT_ATTEMPTS = 50
-
-function run(command: string, ...values: string[]): string | null {
-  const result = spawnSync(command, values, { encoding: 'utf8' })
-  if (result.error !== undefined) return `${command}: ${result.error.message}`
-  return result.status === 0 ? null : `${command} ${values.join(' ')}: ${result.stderr.trim()}`
-}
-
-function mustRun(command: string, ...values: string[]): void {
-  const problem = run(command, ...values)
-  if (problem !== null) throw new Error(problem)
-}
 
 /** Returns why this machine cannot create disks, or null if it can. */
 export function whyNoDisks(): string | null {
@@ -67,23 +51,23 @@ export class LoopDisk {
     this.#image = join(this.#directory, 'image')
     this.mountPoint = join(this.#directory, 'mount')
     mkdirSync(this.mountPoint)
-    mustRun('truncate', '-s', `${sizeMiB}M`, this.#image)
-    mustRun('mkfs.ext4', '-q', this.#image)
+    executeSync(['truncate', '-s', `${sizeMiB}M`, this.#image])
+    executeSync(['mkfs.ext4', '-q', this.#image])
     this.mount()
   }
 
   mount(): void {
-    mustRun('mount', '-o', 'loop', this.#image, this.mountPoint)
+    executeSync(['mount', '-o', 'loop', this.#image, this.mountPoint])
     this.#isMounted = true
   }
 
   /** Waits for a killed process's last file handle to close. */
   unmount(): void {
     for (let attempt = 1; ; attempt++) {
-      const problem = run('umount', this.mountPoint)
-      if (problem === null) break
-      if (attempt === UNMOUNT_ATTEMPTS) throw new Error(problem)
-      spawnSync('sleep', ['0.1'])
+      const { code, stderr } = tryExecuteSync(['umount', this.mountPoint])
+      if (code === 0) break
+      if (attempt === UNMOUNT_ATTEMPTS) throw new Error(`Cannot unmount ${this.mountPoint}: ${stderr}`)
+      tryExecuteSync(['sleep', '0.1'])
     }
     this.#isMounted = false
   }
@@ -91,7 +75,7 @@ export class LoopDisk {
   /** Fails all further I/O and discards unsynced data. `others` lose power at the same moment. */
   cutPower(journal: JournalFate, others: readonly LoopDisk[] = []): void {
     this.#cutter ??= this.#compileCutter()
-    mustRun(this.#cutter, journal, this.mountPoint, ...others.map((disk) => disk.mountPoint))
+    executeSync([this.#cutter, journal, this.mountPoint, ...others.map((disk) => disk.mountPoint)])
   }
 
   remove(): void {
@@ -101,7 +85,7 @@ export class LoopDisk {
 
   #compileCutter(): string {
     const program = join(this.#directory, 'power-cut')
-    mustRun('cc', '-O1', '-o', program, join(import.meta.dirname, 'power-cut.c'))
+    executeSync(['cc', '-O1', '-o', program, join(import.meta.dirname, 'power-cut.c')])
     return program
   }
 }
@@ -112,11 +96,11 @@ export class SmallDisk {
 
   constructor(sizeMiB: number) {
     this.mountPoint = mkdtempSync(join(tmpdir(), 'sluice-small-'))
-    mustRun('mount', '-t', 'tmpfs', '-o', `size=${sizeMiB}m`, 'tmpfs', this.mountPoint)
+    executeSync(['mount', '-t', 'tmpfs', '-o', `size=${sizeMiB}m`, 'tmpfs', this.mountPoint])
   }
 
   remove(): void {
-    mustRun('umount', this.mountPoint)
+    executeSync(['umount', this.mountPoint])
     rmSync(this.mountPoint, { recursive: true, force: true })
   }
 }

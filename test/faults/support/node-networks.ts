@@ -1,11 +1,4 @@
-/**
- * Puts each test node in its own network namespace, connected to the clients by a bridge.
- *
- * Partitions drop packets inside one namespace, so they can be one-way. This needs root. All resources use
- * this module's names, and leftovers of an earlier run are removed first. The only other change is one
- * firewall rule for the bridge.
- */
-import { spawnSync } from 'node:child_process'
+import { executeSync, tryExecuteSync } from '../../support/processes.ts'
 
 const BRIDGE = 'sluicebr0'
 const SUBNET = '10.213.77'
@@ -14,23 +7,6 @@ const CLIENTS = 254
 const NAMESPACES = '/run/netns'
 
 export type Direction = 'in' | 'out'
-
-interface Ran {
-  readonly output: string
-  readonly problem: string | null
-}
-
-function run(command: string, ...values: readonly string[]): Ran {
-  const result = spawnSync(command, values, { encoding: 'utf8' })
-  if (result.error !== undefined) return { output: '', problem: `${command}: ${result.error.message}` }
-  const problem = result.status === 0 ? null : `${command} ${values.join(' ')}: ${result.stderr.trim()}`
-  return { output: result.stdout, problem }
-}
-
-function mustRun(command: string, ...values: readonly string[]): void {
-  const { problem } = run(command, ...values)
-  if (problem !== null) throw new Error(problem)
-}
 
 function namespaceOf(node: number): string {
   return `sluice-node-${node}`
@@ -97,28 +73,29 @@ export class NodeNetworks {
 
   /** Removes the namespaces, the bridge and their processes, including those of an earlier run. */
   remove(): void {
-    for (const name of run('ip', 'netns', 'list')
-      .output.split('\n')
+    for (const name of tryExecuteSync(['ip', 'netns', 'list'])
+      .stdout.split('\n')
       .map((line) => line.split(' ')[0] ?? '')) {
       if (!name.startsWith(namespaceOf(0).slice(0, -1))) continue
-      for (const id of run('ip', 'netns', 'pids', name).output.split('\n').filter(Boolean)) killed(Number(id))
-      mustRun('ip', 'netns', 'delete', name)
+      for (const id of tryExecuteSync(['ip', 'netns', 'pids', name]).stdout.split('\n').filter(Boolean))
+        killed(Number(id))
+      executeSync(['ip', 'netns', 'delete', name])
     }
-    for (const node of [1, 2, 3, 4, 5]) run('ip', 'link', 'delete', cableOf(node))
-    run('ip', 'link', 'delete', BRIDGE)
-    while (run('iptables', '-w', '-D', ...LET_BRIDGED_PASS).problem === null);
+    for (const node of [1, 2, 3, 4, 5]) tryExecuteSync(['ip', 'link', 'delete', cableOf(node)])
+    tryExecuteSync(['ip', 'link', 'delete', BRIDGE])
+    while (tryExecuteSync(['iptables', '-w', '-D', ...LET_BRIDGED_PASS]).code === 0);
   }
 
   #build(): void {
-    mustRun('ip', 'link', 'add', BRIDGE, 'type', 'bridge')
-    mustRun('ip', 'address', 'add', `${SUBNET}.${CLIENTS}/24`, 'dev', BRIDGE)
-    mustRun('ip', 'link', 'set', BRIDGE, 'up')
-    mustRun('iptables', '-w', '-I', ...LET_BRIDGED_PASS)
+    executeSync(['ip', 'link', 'add', BRIDGE, 'type', 'bridge'])
+    executeSync(['ip', 'address', 'add', `${SUBNET}.${CLIENTS}/24`, 'dev', BRIDGE])
+    executeSync(['ip', 'link', 'set', BRIDGE, 'up'])
+    executeSync(['iptables', '-w', '-I', ...LET_BRIDGED_PASS])
     for (const node of this.#nodes) {
       const [namespace, cable] = [namespaceOf(node), cableOf(node)]
-      mustRun('ip', 'netns', 'add', namespace)
-      mustRun('ip', 'link', 'add', cable, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', namespace)
-      mustRun('ip', 'link', 'set', cable, 'master', BRIDGE, 'up')
+      executeSync(['ip', 'netns', 'add', namespace])
+      executeSync(['ip', 'link', 'add', cable, 'type', 'veth', 'peer', 'name', 'eth0', 'netns', namespace])
+      executeSync(['ip', 'link', 'set', cable, 'master', BRIDGE, 'up'])
       this.#inside(node, 'ip', 'address', 'add', `${this.hostOf(node)}/24`, 'dev', 'eth0')
       this.#inside(node, 'ip', 'link', 'set', 'lo', 'up')
       this.#inside(node, 'ip', 'link', 'set', 'eth0', 'up')
@@ -133,7 +110,7 @@ export class NodeNetworks {
 
   #inside(node: number, command: string, ...values: readonly string[]): void {
     const [launcher = '', ...prefix] = this.launcherOf(node)
-    mustRun(launcher, ...prefix, command, ...values)
+    executeSync([launcher, ...prefix, command, ...values])
   }
 }
 

@@ -1,4 +1,4 @@
-/** Helpers for the fault scripts: arguments, waiting and the exit status. */
+/** Helpers for the fault scripts: arguments, pacing and the exit status. */
 import { pathToFileURL } from 'node:url'
 
 /** True if the module is the entry point, not an import. */
@@ -35,26 +35,6 @@ export function pause(durationMs: number): Promise<void> {
   return new Promise((resolve) => {
     setTimeout(resolve, durationMs)
   })
-}
-
-/** Rejects if `promise` does not settle in time. */
-export function within<T>(promise: Promise<T>, timeoutMs: number): Promise<T> {
-  let timer: NodeJS.Timeout | undefined
-  const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error('Timed out')), timeoutMs)
-  })
-  return Promise.race([promise, late]).finally(() => clearTimeout(timer))
-}
-
-/** Polls until `found` returns a value. Throws on timeout. */
-export async function until<T>(what: string, timeoutMs: number, found: () => Promise<T | null>): Promise<T> {
-  const deadlineMs = performance.now() + timeoutMs
-  for (;;) {
-    const result = await found()
-    if (result !== null) return result
-    if (performance.now() > deadlineMs) throw new Error(`${what}: not within ${timeoutMs} ms`)
-    await pause(50)
-  }
 }
 
 /** Prints the violations and the verdict, and exits with the matching status. */

@@ -2,7 +2,7 @@
  * Disconnects a kafkajs client with a timeout. After a consumer has begun restarting itself, `disconnect`
  * sometimes never resolves, although its sockets are closed and it has left the group.
  */
-import { within } from './script.ts'
+import { within } from '../../support/wait.ts'
 
 const DISCONNECT_MS_MAX = 20_000
 

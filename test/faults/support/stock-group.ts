@@ -20,8 +20,8 @@ import type { Consumer, Kafka } from 'kafkajs'
 import { describeGroup } from '../../../src/client/admin/groups/groups.ts'
 import type { Cluster } from '../../../src/client/cluster.ts'
 import { committedOffsets } from '../../../src/client/group/offsets.ts'
+import { until } from '../../support/wait.ts'
 import { labelOf } from './numbered-writer.ts'
-import { until } from './script.ts'
 import { disconnected } from './stock-client.ts'
 import type { WrittenTopic } from './written-topic.ts'
 
@@ -102,7 +102,7 @@ export class StockGroup {
       if (committedNow > committed || isGroupStill) movedMs = performance.now()
       committed = committedNow
       const isThere = offsets.every((offset, partition) => offset === this.#topic.endOf(partition))
-      return isThere || violations.length > 0 ? true : null
+      return isThere || violations.length > 0
     }).catch(async (error: unknown) => {
       throw new Error(`${String(error)}; ${await this.#describeState(cluster, offsets)}`)
     })

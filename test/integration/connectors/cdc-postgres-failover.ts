@@ -1,10 +1,10 @@
 /** Promotes real standbys of PostgreSQL, and restores a copy of a server's files. */
 
-import { execFileSync } from 'node:child_process'
 import { expect, it } from 'vitest'
 import { testSource } from '../../../src/services/connect/api/index.ts'
 import { postgresSource } from '../../../src/services/connect/connectors/cdc/postgres/connector.ts'
-import { eventually } from '../../services/connect/support.ts'
+import { executeSync } from '../../support/processes.ts'
+import { eventually } from '../../support/wait.ts'
 import { pollUntil, summaryOf } from './cdc-support.ts'
 import { startPostgresStandby } from './servers.ts'
 
@@ -62,7 +62,7 @@ export function failoverCases({ configOf }, server): void {
     await second.stop()
     const crash = async (command) => {
       await standby.kill()
-      execFileSync('sh', ['-c', command], { cwd: standby.directory })
+      executeSync(['sh', '-c', command], { cwd: standby.directory })
       await standby.start()
     }
 

@@ -1,15 +1,15 @@
 /** Change data capture from a real PostgreSQL: what it does to the database, and what it does when changes are missing. */
 
-import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { createNodeClock } from '../../../src/runtime/node/timers/clock.ts'
 import { parseConfig, testSource } from '../../../src/services/connect/api/index.ts'
 import { postgresSource } from '../../../src/services/connect/connectors/cdc/postgres/connector.ts'
-import { eventually, startWorker } from '../../services/connect/support.ts'
+import { startWorker } from '../../services/connect/support.ts'
+import { execute } from '../../support/processes.ts'
+import { eventually } from '../../support/wait.ts'
 import { coverageCases } from './cdc-postgres-coverage.ts'
 import { failoverCases } from './cdc-postgres-failover.ts'
 import { captureConfig, pollUntil, summaryOf } from './cdc-support.ts'
@@ -90,12 +90,7 @@ export function postgresCaptureCases(server): void {
     await using cluster = await startCluster()
     await using worker = await startWorker(cluster)
     const database = `postgres://app:${PASSWORD}@127.0.0.1:${server().port}/postgres`
-    const { stdout } = await promisify(execFile)(process.execPath, [
-      EXAMPLE,
-      database,
-      cluster.bootstrap.join(),
-      worker.url,
-    ])
+    const stdout = await execute([process.execPath, EXAMPLE, database, cluster.bootstrap.join(), worker.url])
     expect(stdout).toBe('OrderPlaced: order 1 for 19.90 EUR\n')
   })
 }

@@ -2,7 +2,8 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { Client } from '../../../src/client/index.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
-import { eventually, startWorker } from '../../services/connect/support.ts'
+import { startWorker } from '../../services/connect/support.ts'
+import { eventually } from '../../support/wait.ts'
 import { JSON_FORMAT, range, readObjects } from './s3-suite.ts'
 
 const CONVERTERS = { 'key.converter': 'StringConverter', 'value.converter.schemas.enable': false }

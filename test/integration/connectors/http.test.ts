@@ -5,7 +5,8 @@ import { createServer } from 'node:http'
 import { expect, it, onTestFinished } from 'vitest'
 import { Client, headerText } from '../../../src/client/index.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
-import { eventually, startWorker } from '../../services/connect/support.ts'
+import { startWorker } from '../../services/connect/support.ts'
+import { eventually } from '../../support/wait.ts'
 import { readTopics } from './cdc-support.ts'
 
 it('continues in order after a restart during an outage, and repeats nothing that it committed', async () => {

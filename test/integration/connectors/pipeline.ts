@@ -6,8 +6,9 @@ import assert from 'node:assert/strict'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { parse } from 'lossless-json'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
-import { eventually, spawnWorker } from '../../services/connect/support.ts'
+import { spawnWorker } from '../../services/connect/support.ts'
 import { spawnService } from '../../services/support.ts'
+import { eventually } from '../../support/wait.ts'
 import { PASSWORD } from './servers.ts'
 
 const PAGE_ROWS = 5000

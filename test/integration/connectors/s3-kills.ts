@@ -2,7 +2,8 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { Client } from '../../../src/client/index.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
-import { eventually, spawnWorker } from '../../services/connect/support.ts'
+import { spawnWorker } from '../../services/connect/support.ts'
+import { eventually } from '../../support/wait.ts'
 
 import { JSON_FORMAT, range, readObjects } from './s3-suite.ts'
 

@@ -1,18 +1,14 @@
-/** Starts the real servers that the connectors talk to, on loopback, from the environment of `.ci/connector-servers`. */
-import { execFile, execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { closeSync, cpSync, mkdirSync, mkdtempSync, openSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { promisify } from 'node:util'
 import mysql from 'mysql2/promise'
 import pg from 'pg'
 import { freePort } from '../../cluster/support/free-port.ts'
+import { type Command, execute, executeSync, type Launched, launch } from '../../support/processes.ts'
+import { until } from '../../support/wait.ts'
 
 export const PASSWORD = 'hunter2-secret'
 const START_TIMEOUT_MS = 180_000
-const run = promisify(execFile)
 
 /** PostgreSQL and OpenSearch refuse to run as root. */
 const UNPRIVILEGED = process.getuid() === 0 ? { uid: 65534, gid: 65534 } : {}
@@ -26,33 +22,37 @@ function installed(path: string): string {
 const newDirectory = (name: string) => mkdtempSync(join(tmpdir(), `sluice-${name}-`))
 
 async function handOver(directory: string): Promise<void> {
-  if (UNPRIVILEGED.uid) await run('chown', ['-R', `${UNPRIVILEGED.uid}:${UNPRIVILEGED.gid}`, directory])
+  if (UNPRIVILEGED.uid) await execute(['chown', '-R', `${UNPRIVILEGED.uid}:${UNPRIVILEGED.gid}`, directory])
 }
 
 /** A server that can be killed and started again on the same data. `probe` rejects until it is ready. */
-async function supervise(directory: string, [program, ...words]: string[], options, probe) {
+async function supervise(directory: string, command: Command, options, probe) {
   const log = join(directory, 'server.log')
-  let child = null
+  let running: Launched
   const server = {
     async start() {
       const output = openSync(log, 'a')
-      child = spawn(program, words, { ...options, cwd: directory, stdio: ['ignore', output, output] })
+      running = launch(command, { ...options, cwd: directory, stdio: ['ignore', output, output] })
       closeSync(output)
-      await once(child, 'spawn')
-      for (const deadline = Date.now() + START_TIMEOUT_MS; ; await sleep(200)) {
+
+      let cause: unknown
+      const isReady = async () => {
         try {
-          return void (await probe())
-        } catch (cause) {
-          if (child.exitCode === null && Date.now() < deadline) continue
-          child.kill('SIGKILL')
-          throw new Error(`${program} did not start: ${readFileSync(log, 'utf8').slice(-3000)}`, { cause })
+          await probe()
+          return true
+        } catch (error) {
+          cause = error
+          if (!running.isRunning()) throw error
+          return false
         }
       }
+      await until('the server', START_TIMEOUT_MS, isReady, 200).catch(async () => {
+        await running.kill('SIGKILL')
+        throw new Error(`${command[0]} did not start: ${readFileSync(log, 'utf8').slice(-3000)}`, { cause })
+      })
     },
     async kill() {
-      if (child.exitCode !== null || child.signalCode !== null) return
-      child.kill(options.crashSignal ?? 'SIGKILL')
-      await once(child, 'exit')
+      await running.kill(options.crashSignal ?? 'SIGKILL')
     },
     async close() {
       await server.kill()
@@ -76,7 +76,7 @@ const mysqlOptions = (directory: string) => [
 
 /** Returns each row that a database's own client prints, as the texts of its columns. */
 async function printedRows(program: string, words: string[], env): Promise<string[][]> {
-  const { stdout } = await run(program, words, { env: { ...process.env, ...env }, maxBuffer: 2 ** 28 })
+  const stdout = await execute([program, ...words], { env: { ...process.env, ...env } })
   return stdout
     .split('\n')
     .slice(0, -1)
@@ -90,7 +90,7 @@ async function printedRows(program: string, words: string[], env): Promise<strin
 export async function startMysql(tls?, options = ['--skip-log-bin']) {
   const directory = newDirectory('mysql')
   const mysqld = [installed('bin/mysqld'), ...mysqlOptions(directory)]
-  await run(mysqld[0], [...mysqld.slice(1), '--skip-log-bin', '--initialize-insecure'])
+  await execute([...mysqld, '--skip-log-bin', '--initialize-insecure'])
   return await serveMysql(
     'mysql',
     [...mysqld, ...options, '--mysqlx=OFF'],
@@ -104,7 +104,12 @@ export async function startMysql(tls?, options = ['--skip-log-bin']) {
 export async function startMariadb(tls?, serverOptions = []) {
   const directory = newDirectory('mariadb')
   const options = [...mysqlOptions(directory), '--innodb-log-file-size=16M']
-  await run('mariadb-install-db', [...options, '--auth-root-authentication-method=normal', '--skip-test-db'])
+  await execute([
+    'mariadb-install-db',
+    ...options,
+    '--auth-root-authentication-method=normal',
+    '--skip-test-db',
+  ])
   return await serveMysql(
     'mariadb',
     ['/usr/sbin/mariadbd', ...options, ...serverOptions],
@@ -142,7 +147,7 @@ async function serveMysql(scheme: string, mysqld: string[], client: string, dire
   )
   const print = (text: string) => printedRows(client, [...flags, '-e', text], { MYSQL_PWD: PASSWORD })
   const load = (path: string) =>
-    void execFileSync(client, flags, {
+    void executeSync([client, ...flags], {
       input: readFileSync(path),
       env: { ...process.env, MYSQL_PWD: PASSWORD },
     })
@@ -162,10 +167,10 @@ async function serveMysql(scheme: string, mysqld: string[], client: string, dire
 export async function startPostgres(tls?) {
   const directory = newDirectory('postgres')
   if (tls) for (const name of ['cert', 'key']) cpSync(tls[name], join(directory, name))
-  await run('sh', ['-c', `echo ${PASSWORD} > password; chmod 600 *`], { cwd: directory })
+  await execute(['sh', '-c', `echo ${PASSWORD} > password; chmod 600 *`], { cwd: directory })
   await handOver(directory)
   const initialize = '-D data -N -E UTF8 --no-locale -U app -A scram-sha-256 --pwfile=password'.split(' ')
-  await run(installed('bin/initdb'), initialize, { ...UNPRIVILEGED, cwd: directory })
+  await execute([installed('bin/initdb'), ...initialize], { ...UNPRIVILEGED, cwd: directory })
   return await servePostgres(directory, tls)
 }
 
@@ -175,7 +180,7 @@ export async function startPostgresStandby(primary, slot: string) {
   await handOver(directory)
   const source = `host=127.0.0.1 port=${primary.port} user=app password=${PASSWORD} dbname=postgres`
   const words = ['-d', source, ...`-D data -N -R -c fast --no-manifest -C -S ${slot}`.split(' ')]
-  await run(installed('bin/pg_basebackup'), words, { ...UNPRIVILEGED, cwd: directory })
+  await execute([installed('bin/pg_basebackup'), ...words], { ...UNPRIVILEGED, cwd: directory })
   return await servePostgres(directory, undefined, [
     '--hot_standby_feedback=on',
     '--wal_receiver_status_interval=1',
@@ -229,7 +234,7 @@ export async function startSearch() {
   cpSync(elasticsearch ?? installed('libexec/opensearch'), directory, { recursive: true, dereference: true })
   if (!elasticsearch) {
     const unused = 'find modules -mindepth 1 -maxdepth 1 ! -name transport-netty4 -exec rm -r {} +'
-    await run('sh', ['-c', unused], { cwd: directory })
+    await execute(['sh', '-c', unused], { cwd: directory })
   }
   mkdirSync(join(directory, 'plugins'), { recursive: true })
   await handOver(directory)

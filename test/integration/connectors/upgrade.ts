@@ -9,8 +9,8 @@ import { expect, vi } from 'vitest'
 import { Client } from '../../../src/client/index.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { workerApi } from '../../services/connect/support.ts'
-import { spawnSluice } from '../../services/support.ts'
 import { buildRelease } from '../../support/releases.ts'
+import { spawnSluice } from '../../support/sluice.ts'
 import { JSON_FORMAT, range, readObjects } from './s3-suite.ts'
 
 /** Not a multiple of `FLUSH_SIZE`, so that the S3 sink has an open object at each step. */

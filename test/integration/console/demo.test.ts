@@ -2,7 +2,7 @@
 import { expect, it, onTestFinished } from 'vitest'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { freePortWith } from '../../cluster/support/free-port.ts'
-import { spawnSluice } from '../../services/support.ts'
+import { spawnSluice } from '../../support/sluice.ts'
 import { launchBrowser, Visit } from './browser.ts'
 
 const LISTENERS = ['SCHEMA_REGISTRY', 'KAFKA_REST', 'CONNECT', 'KSQL', 'CONSOLE']

@@ -1,28 +1,25 @@
-/** The `docker` and Compose command lines. */
-import { execFile, spawnSync } from 'node:child_process'
 import { randomUUID } from 'node:crypto'
-import { promisify } from 'node:util'
-import { until } from '../../faults/support/script.ts'
+import { execute, tryExecute, tryExecuteSync } from '../../support/processes.ts'
+import { until } from '../../support/wait.ts'
 
-const execute = promisify(execFile)
 const HEALTHY_TIMEOUT_MS = 120_000
 
 export async function docker(...args: string[]): Promise<string> {
-  return (await execute('docker', args)).stdout.trim()
+  return (await execute(['docker', ...args])).trim()
 }
 
 export async function waitUntilHealthy(container: string): Promise<void> {
   await until(`container ${container} is healthy`, HEALTHY_TIMEOUT_MS, async () => {
     const state = await docker('inspect', '--format', '{{.State.Status}} {{.State.Health.Status}}', container)
-    if (state.startsWith('exited')) throw new Error((await execute('docker', ['logs', container])).stderr)
-    return state === 'running healthy' ? true : null
+    if (state.startsWith('exited')) throw new Error((await tryExecute(['docker', 'logs', container])).stderr)
+    return state === 'running healthy'
   })
 }
 
 export class ComposeProject {
   /** Unique, so that `remove` cannot touch a user's volumes. */
   readonly name = `sluice-test-${randomUUID().slice(0, 8)}`
-  readonly #isPlugin = spawnSync('docker', ['compose', 'version']).status === 0
+  readonly #isPlugin = tryExecuteSync(['docker', 'compose', 'version']).code === 0
   readonly #file: string
   readonly #environment: NodeJS.ProcessEnv
 
@@ -32,17 +29,9 @@ export class ComposeProject {
   }
 
   async run(...args: string[]): Promise<string> {
-    const all = [
-      ...(this.#isPlugin ? ['compose'] : []),
-      '--project-name',
-      this.name,
-      '--file',
-      this.#file,
-      ...args,
-    ]
-    return (
-      await execute(this.#isPlugin ? 'docker' : 'docker-compose', all, { env: this.#environment })
-    ).stdout.trim()
+    const compose = this.#isPlugin ? ['docker', 'compose'] : ['docker-compose']
+    const command = [...compose, '--project-name', this.name, '--file', this.#file, ...args]
+    return (await execute(command, { env: this.#environment })).trim()
   }
 
   /** Resolves when every container is healthy. */

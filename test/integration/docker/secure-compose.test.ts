@@ -1,5 +1,3 @@
-/** Follows docs/secure/security.md and docs/secure/tls.md: a secure Compose cluster with its services, through a kill and a certificate rotation. */
-import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { request } from 'node:https'
@@ -9,9 +7,10 @@ import { text } from 'node:stream/consumers'
 import { connect } from 'node:tls'
 import kafkajs from 'kafkajs'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { PROGRAM } from '../../cluster/support/broker-process.ts'
 import { freePortWith } from '../../cluster/support/free-port.ts'
 import { NumberedLoad, numbersTo, valuesOf, whole } from '../../cluster/support/numbered-load.ts'
+import { executeSync } from '../../support/processes.ts'
+import { sluiceCommand } from '../../support/sluice.ts'
 import { ComposeProject } from './docker-cli.ts'
 import { BUILD_TIMEOUT_MS, buildImage, hasDocker, IMAGE } from './docker-engine.ts'
 
@@ -22,11 +21,7 @@ describe.skipIf(!hasDocker)('a Compose cluster from sluice security init', () =>
   let port: number
   let compose: ComposeProject
 
-  const sluice = (command: string): string =>
-    execFileSync(process.execPath, [PROGRAM, ...command.split(' ')], {
-      cwd: directory,
-      stdio: 'pipe',
-    }).toString()
+  const sluice = (command: string): string => executeSync(sluiceCommand(command), { cwd: directory })
   const read = (name: string): string => readFileSync(join(directory, 'sluice-security', name), 'utf8')
 
   async function servedSerialNumber(node: number): Promise<string> {

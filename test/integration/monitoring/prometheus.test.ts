@@ -1,8 +1,7 @@
-/** The shipped dashboard and alert rules, against a real Prometheus and `promtool`. */
-import { spawnSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { tryExecuteSync } from '../../support/processes.ts'
 import { panelsOf, startScrapedCluster } from './scraped-cluster.ts'
 
 const MONITORING = resolve(import.meta.dirname, '../../../monitoring')
@@ -12,8 +11,8 @@ const dashboard = JSON.parse(readFileSync(`${MONITORING}/grafana-dashboard.json`
 let scraped: Awaited<ReturnType<typeof startScrapedCluster>>
 
 function promtool(words: string[], input = '') {
-  const { status, stdout, stderr } = spawnSync('promtool', words, { input, encoding: 'utf8' })
-  return { status, output: `${stdout}${stderr}` }
+  const { code, output } = tryExecuteSync(['promtool', ...words], { input })
+  return { status: code, output }
 }
 
 beforeAll(async () => {

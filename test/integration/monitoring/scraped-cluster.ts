@@ -1,6 +1,3 @@
-/** Three brokers under a kafkajs workload, scraped by a real Prometheus, which must be on the PATH. */
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -8,6 +5,7 @@ import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { freePort } from '../../cluster/support/free-port.ts'
 import { consumerOf, kafkaOf } from '../../cluster/support/kafkajs-client.ts'
 import { pause } from '../../faults/support/script.ts'
+import { launch } from '../../support/processes.ts'
 
 export interface Panel {
   readonly title: string
@@ -68,19 +66,14 @@ export async function startScrapedCluster(
       scrape_configs: [{ job_name: 'sluice', static_configs: targets }],
     }
     writeFileSync(join(directory, 'prometheus.yml'), JSON.stringify(config))
-    const prometheus = spawn(
-      'prometheus',
-      ['--config.file=prometheus.yml', '--storage.tsdb.path=data', `--web.listen-address=127.0.0.1:${port}`],
-      {
-        cwd: directory,
-        stdio: 'ignore',
-      },
-    )
-    await once(prometheus, 'spawn').catch((cause) => {
-      throw new Error('Cannot run `prometheus`. Put it on the PATH; `.ci/prometheus` fetches it.', { cause })
-    })
-    const exited = once(prometheus, 'exit')
-    cleanup.push(() => prometheus.kill('SIGKILL') && exited)
+    const flags = [
+      '--config.file=prometheus.yml',
+      '--storage.tsdb.path=data',
+      `--web.listen-address=127.0.0.1:${port}`,
+    ]
+    // `.ci/prometheus` fetches the program.
+    const prometheus = launch(['prometheus', ...flags], { cwd: directory, stdio: 'ignore' })
+    cleanup.push(() => prometheus.kill('SIGKILL'))
     const cluster = await BrokerCluster.start({
       settings: { 'offsets.topic.num.partitions': '3' },
       settingsOf: (node) => ({ 'observability.listener': `127.0.0.1:${metricsPorts[node - 1]}` }),

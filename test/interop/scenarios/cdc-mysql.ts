@@ -14,7 +14,8 @@ import { Client } from '../../../src/client/index.ts'
 import { startBroker } from '../../cluster/support/broker-process.ts'
 import { binlogConfig, startWithBinlog } from '../../integration/connectors/cdc-mysql-support.ts'
 import { readTopics } from '../../integration/connectors/cdc-support.ts'
-import { eventually, spawnWorker } from '../../services/connect/support.ts'
+import { spawnWorker } from '../../services/connect/support.ts'
+import { eventually } from '../../support/wait.ts'
 import { afterSnapshot, beforeSnapshot, CONFIGS } from '../support/cdc-mysql/cases.ts'
 import {
   comparable,

@@ -1,23 +1,9 @@
-/**
- * Runs programs in other languages against Sluice. Needs a JDK with Maven, Python and Go.
- *
- *   npm run interop -- clients [--only NAME]
- *   npm run interop -- clients --peer HOST:PORT    runs the clients against another broker, to confirm the expected errors
- *
- * Each client commits, aborts and gets fenced. Each framework copies a topic while every node is killed in turn (`--only StormApp`).
- * Four clients move a live group to KIP-848 and back (`--only migration`).
- * Sluice's consumer shares groups with Java and kafkajs consumers (`--only shared-group`).
- * Java's and librdkafka's share consumers and Kafka's share tools must do the same on Sluice and on Kafka (`--only share`).
- * Then each client logs in with each SASL mechanism over TLS (`--only sasl`).
- * A Streams application on the streams protocol loses an instance and its coordinator (`--only streams-protocol`).
- */
-
-import { execFile } from 'node:child_process'
-import { promisify } from 'node:util'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { kafkaOf } from '../../cluster/support/kafkajs-client.ts'
 import { CommittedReader } from '../../faults/support/committed-reader.ts'
-import { conclude, textArgument, until } from '../../faults/support/script.ts'
+import { conclude, textArgument } from '../../faults/support/script.ts'
+import { execute } from '../../support/processes.ts'
+import { until } from '../../support/wait.ts'
 import { FRAMEWORKS, runFramework } from '../support/frameworks.ts'
 import { runMigration } from '../support/migration.ts'
 import { franzGo, java, librdkafka } from '../support/programs.ts'
@@ -50,11 +36,11 @@ async function createTopic(name: string, numPartitions: number): Promise<string>
   return topic
 }
 
-async function runClient(name: string, [command = '', ...args]: string[], fencedWith: string): Promise<void> {
+async function runClient(name: string, command: string[], fencedWith: string): Promise<void> {
   const topic = await createTopic(name, 1)
-  const { stdout } = await promisify(execFile)(command, [...args, bootstrap, topic], { timeout: TIMEOUT_MS })
+  const stdout = await execute([...command, bootstrap, topic], { timeout: TIMEOUT_MS })
   const reader = await CommittedReader.start(kafka, topic)
-  await until(`${name}'s last record`, TIMEOUT_MS, async () => reader.values.includes('successor') || null)
+  await until(`${name}'s last record`, TIMEOUT_MS, () => reader.values.includes('successor'))
   await reader.stop()
   const outcome = `${reader.values}; ${stdout.trim()}`
   console.log(`${name}: ${outcome}`)

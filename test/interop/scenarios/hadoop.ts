@@ -5,15 +5,14 @@
  * The jobs run in Hadoop's local runner, and read the bucket through S3A.
  */
 
-import { execFile } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { Decimal, schemas, Timestamp, testSink } from '../../../src/services/connect/api/index.ts'
 import { s3Sink } from '../../../src/services/connect/connectors/s3/connector.ts'
 import { conclude } from '../../faults/support/script.ts'
 import { startS3 } from '../../integration/connectors/servers.ts'
+import { execute } from '../../support/processes.ts'
 import { java } from '../support/programs.ts'
 
 process.env.AWS_EC2_METADATA_DISABLED = 'true'
@@ -128,8 +127,8 @@ async function runJobs(store, directory: string): Promise<void> {
     `s3a://${store.config['s3.bucket.name']}/topics/${topic}`,
     join(directory, topic),
   ])
-  const [command, ...args] = java('HadoopJob')
-  await promisify(execFile)(command, [...args, ...options, ...jobs], { timeout: TIMEOUT_MS })
+  const command = java('HadoopJob')
+  await execute([...command, ...options, ...jobs], { timeout: TIMEOUT_MS })
 }
 
 function violationsOf(topic: string, directory: string): string[] {

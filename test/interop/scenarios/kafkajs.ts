@@ -3,11 +3,11 @@
  * tarball as its README says, and expects the same results and spans. It needs the npm registry, `unshare` and `ip`.
  */
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
 import { cpSync, readFileSync } from 'node:fs'
 import { delimiter, join, resolve } from 'node:path'
-import { parseArgs, promisify } from 'node:util'
+import { parseArgs } from 'node:util'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
+import { execute } from '../../support/processes.ts'
 import { OLDEST_NODE, OLDEST_NODE_PACKAGE, Shell } from '../../support/shell.ts'
 import { PROJECTS } from '../support/kafkajs/projects.ts'
 
@@ -60,7 +60,7 @@ async function runIsolated({ cwd }: Shell, node: string, commands: string[]) {
     node,
     ...commands,
   ]
-  const { stdout } = await promisify(execFile)('unshare', ['--map-root-user', '--net', ...script], { cwd })
+  const stdout = await execute(['unshare', '--map-root-user', '--net', ...script], { cwd })
   return JSON.parse(stdout)
 }
 

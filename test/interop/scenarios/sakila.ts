@@ -4,7 +4,6 @@
  * PYTHON with `pip install pyarrow`.
  */
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
@@ -13,6 +12,7 @@ import { parse } from 'lossless-json'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { startMysql, startPostgres, startS3, startSearch } from '../../integration/connectors/servers.ts'
 import { spawnWorker } from '../../services/connect/support.ts'
+import { executeSync } from '../../support/processes.ts'
 
 process.env.AWS_EC2_METADATA_DISABLED = 'true'
 
@@ -99,9 +99,7 @@ const READERS = {
       for (const [index, key] of (await s3.list(`topics/${topic}/`)).entries())
         writeFileSync(join(directory, `${index}.parquet`), await s3.read(key))
       const script = join(import.meta.dirname, '../support/connect/sakila.py')
-      const printed = execFileSync(process.env.PYTHON ?? 'python3', [script, directory], {
-        maxBuffer: 2 ** 28,
-      })
+      const printed = executeSync([process.env.PYTHON ?? 'python3', script, directory])
       return JSON.parse(String(printed)).map((row) => columns.map(({ name }) => row[name]))
     } finally {
       rmSync(directory, { recursive: true })

@@ -3,13 +3,13 @@
  * needs CONNECTOR_SERVERS, and PYTHON with `pip install pyarrow duckdb avro fastavro cramjam`.
  */
 
-import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { Decimal, schemas, Timestamp, testSink } from '../../../src/services/connect/api/index.ts'
 import { s3Sink } from '../../../src/services/connect/connectors/s3/connector.ts'
 import { startS3 } from '../../integration/connectors/servers.ts'
+import { executeSync } from '../../support/processes.ts'
 import { compareValues } from '../support/sink-values.ts'
 
 process.env.AWS_EC2_METADATA_DISABLED = 'true'
@@ -73,5 +73,5 @@ for (const format of FORMATS) {
   writeFileSync(paths.at(-1), await store.read(key))
 }
 const reader = join(import.meta.dirname, '../support/s3-files.py')
-execFileSync(process.env.PYTHON ?? 'python3', [reader, String(ROWS), ...paths], { stdio: 'inherit' })
+executeSync([process.env.PYTHON ?? 'python3', reader, String(ROWS), ...paths], { stdio: 'inherit' })
 await compareValues(store, directory.path)

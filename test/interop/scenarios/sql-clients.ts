@@ -1,37 +1,22 @@
 /** Creates, inserts, pushes and pulls with the stock npm and Python clients for ksqlDB, which it installs in the temporary directory. */
 import assert from 'node:assert/strict'
-import { execFile } from 'node:child_process'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { promisify } from 'node:util'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { sqlService } from '../../../src/services/sql/sql.ts'
 import { serviceContext } from '../../services/support.ts'
+import { execute } from '../../support/processes.ts'
 
 const CACHE = join(tmpdir(), 'sluice-interop/ksql-clients')
 /** One of the clients needs Python 3.12. */
 const PYTHON = process.env.PYTHON ?? 'python3'
-const run = promisify(execFile)
-await run('npm', [
-  'install',
-  '--ignore-scripts',
-  '--prefix',
-  CACHE,
-  'ksqldb-client@1.0.5',
-  '@babel/runtime@7',
-])
-await run(PYTHON, [
-  '-m',
-  'pip',
-  'install',
-  '-q',
-  '--target',
-  CACHE,
-  'ksqldb==1.0.1',
-  'jetblack-ksql-dbapi==0.1.0',
-])
+const NODE_CLIENTS = ['ksqldb-client@1.0.5', '@babel/runtime@7']
+const PYTHON_CLIENTS = ['ksqldb==1.0.1', 'jetblack-ksql-dbapi==0.1.0']
+
+await execute(['npm', 'install', '--ignore-scripts', '--prefix', CACHE, ...NODE_CLIENTS])
+await execute([PYTHON, '-m', 'pip', 'install', '-q', '--target', CACHE, ...PYTHON_CLIENTS])
 
 await using cluster = await startCluster()
 await using server = await sqlService.start(
@@ -69,7 +54,7 @@ assert.deepEqual(
 await client.disconnect()
 console.log('ksqldb-client passed')
 
-await run(PYTHON, [join(import.meta.dirname, '../support/sql/clients.py'), server.url], {
+await execute([PYTHON, join(import.meta.dirname, '../support/sql/clients.py'), server.url], {
   env: { ...process.env, PYTHONPATH: CACHE },
 })
 console.log('ksqldb and jetblack-ksql-dbapi passed')

@@ -1,9 +1,3 @@
-/**
- * Runs the scenario of tiered storage against Kafka, with its LocalTieredStorage, and against Sluice. Needs Java and Maven.
- *
- *   npm run interop -- tiering-kafka [--record]    also rewrites the recording that `npm test` compares with
- */
-import { execFileSync } from 'node:child_process'
 import { existsSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,6 +5,7 @@ import { Client } from '../../../src/client/index.ts'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { conclude } from '../../faults/support/script.ts'
 import { startKafka } from '../../integration/client-kafka.ts'
+import { fetchArtifact } from '../support/maven.ts'
 import { differencesOf, observeSluice, RECORDING } from '../support/tiering/comparison.ts'
 import { runScenario } from '../support/tiering/scenario.ts'
 
@@ -21,9 +16,7 @@ const START_MS = 180_000
 function fetchPlugin(): string {
   const directory = join(tmpdir(), 'sluice-interop/kafka-tiering')
   const jar = join(directory, `kafka-storage-${VERSION}-test.jar`)
-  const artifact = `-Dartifact=org.apache.kafka:kafka-storage:${VERSION}:jar:test`
-  if (!existsSync(jar))
-    execFileSync('mvn', ['-q', '-B', 'dependency:copy', artifact, `-DoutputDirectory=${directory}`])
+  if (!existsSync(jar)) fetchArtifact(`org.apache.kafka:kafka-storage:${VERSION}:jar:test`, directory)
   return jar
 }
 

@@ -1,23 +1,16 @@
-/**
- * Writes a transactional topic that is ten times as large as the file systems of three nodes together, through kills, a replaced
- * disk and an outage of the bucket. Then kafkajs, librdkafka and the Java client read it. Needs root, SeaweedFS, Java, Maven and
- * Python.
- *
- *   npm run interop -- tiering [--disk-mib 48] [--times 10]
- */
-import { execFile } from 'node:child_process'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { explainTopic } from '../../../src/client/admin/explain/partitions.ts'
 import { describePartitions } from '../../../src/client/admin/topics.ts'
 import { Client } from '../../../src/client/index.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { kafkaOf } from '../../cluster/support/kafkajs-client.ts'
 import { SmallDisk } from '../../faults/support/loop-disk.ts'
-import { conclude, numberArgument, pause, until } from '../../faults/support/script.ts'
+import { conclude, numberArgument, pause } from '../../faults/support/script.ts'
 import { connectTo } from '../../faults/support/test-client.ts'
 import { PASSWORD, startS3 } from '../../integration/connectors/servers.ts'
+import { execute } from '../../support/processes.ts'
+import { until } from '../../support/wait.ts'
 import { java, librdkafka } from '../support/programs.ts'
 import { LAST_KEY, lineOf, PARTITIONS, TOPIC, Transactions } from '../support/tiering/transactions.ts'
 
@@ -59,7 +52,7 @@ async function injectFaults(nodes: BrokerCluster, s3: S3, transactions: Transact
       ({ isrNodes }) => isrNodes.length === NODES.length,
     )
   const awaitBytes = (bytes: number) =>
-    until(`${bytes} written bytes`, WAIT_MS, async () => transactions.writtenBytes >= bytes || null)
+    until(`${bytes} written bytes`, WAIT_MS, () => transactions.writtenBytes >= bytes)
 
   // The others write more than a disk holds meanwhile, so the node cannot catch up from their logs alone.
   const restart = async (node: number, whileDown = () => {}) => {
@@ -73,7 +66,7 @@ async function injectFaults(nodes: BrokerCluster, s3: S3, transactions: Transact
     'a replaced disk on node 2': () => restart(2, () => rmSync(nodes.dataDirectory(2), { recursive: true })),
     async 'an outage of the bucket'() {
       await s3.kill()
-      await until('the outage in explain', WAIT_MS, async () => (await isFailing()) || null)
+      await until('the outage in explain', WAIT_MS, isFailing)
       await pause(OUTAGE_MS)
       await s3.start()
     },
@@ -88,7 +81,7 @@ async function injectFaults(nodes: BrokerCluster, s3: S3, transactions: Transact
     for (const [index, [name, inject]] of Object.entries(faults).entries()) {
       await awaitBytes((targetBytes * (index + 1)) / (Object.keys(faults).length + 1))
       await inject()
-      await until(`a full ISR after ${name}`, WAIT_MS, async () => (await isInSync()) || null)
+      await until(`a full ISR after ${name}`, WAIT_MS, isInSync)
       report(`recovered from ${name}, with ${Math.round(transactions.writtenBytes / MIB)} MiB written`)
     }
   } finally {
@@ -109,19 +102,15 @@ async function readWithKafkaJs(bootstrap: string): Promise<string[]> {
     },
   })
 
-  await until("kafkajs's last records", WAIT_MS, async () => finishedCount >= PARTITIONS || null)
+  await until("kafkajs's last records", WAIT_MS, () => finishedCount >= PARTITIONS)
   await consumer.disconnect()
   return lines
 }
 
-function readWith([command, ...args]: string[]) {
+function readWith(command: string[]) {
   return async (bootstrap: string): Promise<string[]> => {
-    const options = { timeout: WAIT_MS, maxBuffer: 256 * MIB }
-    const { stdout } = await promisify(execFile)(
-      command,
-      [...args, bootstrap, TOPIC, String(PARTITIONS)],
-      options,
-    )
+    const options = { timeout: WAIT_MS }
+    const stdout = await execute([...command, bootstrap, TOPIC, String(PARTITIONS)], options)
     return stdout.trimEnd().split('\n')
   }
 }

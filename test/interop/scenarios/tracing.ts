@@ -3,14 +3,15 @@
  * checks the trace that a collector has received. `npm run interop -- tracing` installs both in a temporary directory. It needs Python.
  */
 import assert from 'node:assert/strict'
-import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { copyFileSync, globSync, writeFileSync } from 'node:fs'
-import { connect, createServer } from 'node:net'
+import { connect } from 'node:net'
 import { join } from 'node:path'
-import { setTimeout } from 'node:timers/promises'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
+import { freePort } from '../../cluster/support/free-port.ts'
+import { type Command, executeSync, type Launched, launch } from '../../support/processes.ts'
+import { until } from '../../support/wait.ts'
 
 const COLLECTOR = 'rotel==0.0.1a15'
 const PACKAGES = {
@@ -40,7 +41,7 @@ await using cleanup = new AsyncDisposableStack()
 const directory = cleanup.adopt(temporaryDirectory('sluice-tracing-'), ({ remove }) => remove()).path
 
 function install() {
-  const run = (command, ...args) => execFileSync(command, args, { cwd: directory, stdio: 'inherit' })
+  const run = (command, ...args) => executeSync([command, ...args], { cwd: directory, stdio: 'inherit' })
   writeFileSync(join(directory, 'package.json'), JSON.stringify({ dependencies: PACKAGES }))
   copyFileSync(join(import.meta.dirname, '../support/tracing/programs.cjs'), join(directory, 'programs.cjs'))
   run('npm', 'install', '--ignore-scripts', '--no-audit', '--no-fund')
@@ -48,26 +49,13 @@ function install() {
   run('venv/bin/pip', 'install', '--quiet', '--no-deps', COLLECTOR)
 }
 
-function start(command, args, stdout = 'inherit') {
-  const child = spawn(command, args, { cwd: directory, stdio: ['ignore', stdout, 'inherit'] })
-  cleanup.defer(() => void child.kill('SIGKILL'))
-  return child
+function start(command: Command, stdout: 'inherit' | 'pipe' = 'inherit') {
+  return cleanup.use(launch(command, { cwd: directory, stdio: ['ignore', stdout, 'inherit'] }))
 }
 
-async function until(what, condition) {
-  for (const deadlineMs = Date.now() + DEADLINE_MS; !(await condition()); await setTimeout(100))
-    assert(Date.now() < deadlineMs, `Timed out waiting for ${what}`)
-}
-
-async function succeeded(name, child) {
-  await until(`the end of the ${name}`, () => child.exitCode !== null || child.signalCode !== null)
-  assert.equal(child.exitCode, 0, `The ${name} has failed`)
-}
-
-async function freePort() {
-  await using server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  return server.address().port
+async function succeeded(name: string, program: Launched) {
+  await until(`the end of the ${name}`, DEADLINE_MS, () => !program.isRunning())
+  assert.equal(program.child.exitCode, 0, `The ${name} has failed`)
 }
 
 function accepts(port) {
@@ -84,12 +72,9 @@ async function startCollector() {
   const port = await freePort()
   const endpoints = `--otlp-http-endpoint 127.0.0.1:${port} --otlp-grpc-endpoint 127.0.0.1:0`
   const output = '--exporter blackhole --debug-log traces --debug-log-verbosity detailed'
-  const collector = { url: `http://127.0.0.1:${port}/v1/traces`, log: '' }
-  start(agent, `start ${endpoints} ${output}`.split(' '), 'pipe').stdout.on('data', (chunk) => {
-    collector.log += chunk
-  })
-  await until('the collector', () => accepts(port))
-  return collector
+  const collector = start([agent, ...`start ${endpoints} ${output}`.split(' ')], 'pipe')
+  await until('the collector', DEADLINE_MS, () => accepts(port))
+  return { url: `http://127.0.0.1:${port}/v1/traces`, log: collector.output }
 }
 
 function spansIn(log) {
@@ -111,17 +96,17 @@ install()
 const collector = await startCollector()
 const cluster = cleanup.use(await startCluster({ topics: ['orders', 'totals'] }))
 const [producer, streams, consumer] = ['producer', 'streams', 'consumer'].map((role) =>
-  start(process.execPath, ['programs.cjs', role, cluster.bootstrap, collector.url, DIST]),
+  start([process.execPath, 'programs.cjs', role, cluster.bootstrap, collector.url, DIST]),
 )
 await succeeded('producer', producer)
 await succeeded('consumer', consumer)
-streams.kill('SIGTERM')
+streams.child.kill('SIGTERM')
 await succeeded('Streams application', streams)
 
-await until('the spans', () =>
-  EXPECTED.every((name) => spansIn(collector.log).some((span) => span.name === name)),
+await until('the spans', DEADLINE_MS, () =>
+  EXPECTED.every((name) => spansIn(collector.log()).some((span) => span.name === name)),
 )
-const spans = spansIn(collector.log)
+const spans = spansIn(collector.log())
 const { traceId } = spans.find(({ name }) => name === 'checkout')
 const trace = spans.filter((span) => span.traceId === traceId)
 const chain = []
@@ -134,6 +119,6 @@ for (
 
 assert.deepEqual(chain, EXPECTED)
 assert.equal(trace.length, EXPECTED.length, 'The trace has other spans')
-assert(!collector.log.includes('confidential'), "A span holds a record's content")
+assert(!collector.log().includes('confidential'), "A span holds a record's content")
 console.log(`The collector has received trace ${traceId}:`)
 for (const [depth, name] of chain.entries()) console.log(`${'  '.repeat(depth + 1)}${name}`)

@@ -6,10 +6,10 @@
  * It needs Java and Maven. It exits with 1 for a difference that is not listed here, and otherwise `--record` rewrites the snapshot.
  */
 
-import { execFileSync } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
+import { executeSync } from '../../support/processes.ts'
 import { kafkaClasspath } from '../support/connect/java-worker.ts'
 import {
   CASES,
@@ -19,6 +19,7 @@ import {
   resultsInSluice,
   SNAPSHOT,
 } from '../support/connect/transform-results.ts'
+import { fetchArtifact } from '../support/maven.ts'
 
 /** Each matches `TITLE: INPUT => JAVA'S RESULT`. */
 const KNOWN_DIFFERENCES = [
@@ -55,15 +56,8 @@ function debeziumClasspath(): string {
   const directory = join(tmpdir(), 'sluice-interop/debezium-transforms')
   const plugin = join(directory, 'debezium-connector-postgres')
   if (!existsSync(plugin)) {
-    const artifact = 'io.debezium:debezium-connector-postgres:3.7.1.Final:tar.gz:plugin'
-    execFileSync('mvn', [
-      '-q',
-      '-B',
-      'dependency:copy',
-      `-Dartifact=${artifact}`,
-      `-DoutputDirectory=${directory}`,
-    ])
-    execFileSync('tar', ['xzf', `${plugin}-3.7.1.Final-plugin.tar.gz`, '-C', directory])
+    fetchArtifact('io.debezium:debezium-connector-postgres:3.7.1.Final:tar.gz:plugin', directory)
+    executeSync(['tar', 'xzf', `${plugin}-3.7.1.Final-plugin.tar.gz`, '-C', directory])
   }
   return join(plugin, '*')
 }
@@ -74,12 +68,9 @@ function resultsInJava(): string[] {
   )
   const program = join(import.meta.dirname, '../support/connect/Transforms.java')
   const classpath = [kafkaClasspath(), debeziumClasspath()].join(delimiter)
-  const output = execFileSync('java', ['-Duser.language=en', '-cp', classpath, program], {
-    input,
-    maxBuffer: 2 ** 26,
-  })
+  const output = executeSync(['java', '-Duser.language=en', '-cp', classpath, program], { input })
   const decode = (base64) => (base64 === null ? null : Buffer.from(base64, 'base64'))
-  return JSON.parse(String(output)).map((result, index) =>
+  return JSON.parse(output).map((result, index) =>
     printResult(
       typeof result === 'string'
         ? result

@@ -1,14 +1,12 @@
-/** Has a Java framework copy a topic while each node is killed in turn. */
-
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { Admin, Producer } from '../../../src/client/internal.ts'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import type { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { kafkaOf } from '../../cluster/support/kafkajs-client.ts'
 import { CommittedReader } from '../../faults/support/committed-reader.ts'
-import { pause, until } from '../../faults/support/script.ts'
+import { pause } from '../../faults/support/script.ts'
 import { connectTo } from '../../faults/support/test-client.ts'
+import { launch } from '../../support/processes.ts'
+import { until } from '../../support/wait.ts'
 import { java } from './programs.ts'
 
 const TIMEOUT_MS = 180_000
@@ -28,11 +26,9 @@ function start(name: string, programArgs: string[]): () => Promise<void> {
   const [command = '', ...args] = java(name)
   const { path, remove } = temporaryDirectory('sluice-framework-')
   const jvmOptions = [`-Djava.io.tmpdir=${path}`, ...(FRAMEWORKS[name].jvmOptions ?? [])]
-  const app = spawn(command, [...jvmOptions, ...args, ...programArgs], { cwd: path, stdio: 'inherit' })
-  const exited = once(app, 'exit')
+  const app = launch([command, ...jvmOptions, ...args, ...programArgs], { cwd: path, stdio: 'inherit' })
   return async () => {
-    app.kill('SIGKILL')
-    await exited
+    await app.kill('SIGKILL')
     remove()
   }
 }
@@ -62,7 +58,7 @@ export async function runFramework(name: string, nodes: BrokerCluster): Promise<
         values.map((value) => ({ key: Buffer.from(value), value: Buffer.from(value) })),
       )
       await pause(50)
-      return new Set(reader.values).size >= target || null
+      return new Set(reader.values).size >= target
     })
   }
 
@@ -74,14 +70,14 @@ export async function runFramework(name: string, nodes: BrokerCluster): Promise<
     await sendUntilCopied()
   }
 
-  await until(`${name} copies everything`, TIMEOUT_MS, async () => {
+  await until(`${name} copies everything`, TIMEOUT_MS, () => {
     const copied = new Set(reader.values)
-    return sent.every((value) => copied.has(value)) || null
+    return sent.every((value) => copied.has(value))
   })
   if (FRAMEWORKS[name].commitsOffsets)
     await until(`${name} commits its offsets`, TIMEOUT_MS, async () => {
       const offsets = await admin.listGroupOffsets(input)
-      return offsets.reduce((sum, { offset }) => sum + offset, 0) === sent.length || null
+      return offsets.reduce((sum, { offset }) => sum + offset, 0) === sent.length
     })
 
   console.log(`${name}: ${sent.length} records in, ${reader.values.length} out, through three kills`)

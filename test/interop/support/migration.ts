@@ -1,12 +1,10 @@
-/** Four clients share a classic group under load, and restart one by one with KIP-848, and then back. */
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { listAllGroups } from '../../../src/client/admin/groups/groups.ts'
 import { kafkaOf } from '../../cluster/support/kafkajs-client.ts'
-import { pause, until } from '../../faults/support/script.ts'
+import { pause } from '../../faults/support/script.ts'
 import { connectTo } from '../../faults/support/test-client.ts'
+import { launch } from '../../support/processes.ts'
+import { until } from '../../support/wait.ts'
 import { franzGo, java, librdkafka } from './programs.ts'
 
 const TIMEOUT_MS = 120_000
@@ -30,12 +28,9 @@ export async function runMigration(bootstrap: string): Promise<string[]> {
   const violations: string[] = []
   let sent = 0
   const start = (name: string, protocol: string) => {
-    const [command, ...args] = programs[name]
-    const member = {
-      process: spawn(command, [...args, bootstrap, topic, protocol], { stdio: ['pipe', 'pipe', 'inherit'] }),
-      last: -1,
-    }
-    createInterface(member.process.stdout).on('line', (line) => {
+    const command = [...programs[name], bootstrap, topic, protocol]
+    const member = { process: launch(command, { stdio: ['pipe', 'pipe', 'inherit'] }), last: -1 }
+    member.process.lines().on('line', (line) => {
       seen.push(Number(line))
       member.last = Number(line)
     })
@@ -50,7 +45,7 @@ export async function runMigration(bootstrap: string): Promise<string[]> {
       }))
       await producer.send({ topic, messages })
       await pause(100)
-      return [...members.values()].every(({ last }) => last >= since) || null
+      return [...members.values()].every(({ last }) => last >= since)
     })
   }
   try {
@@ -59,8 +54,8 @@ export async function runMigration(bootstrap: string): Promise<string[]> {
     for (const protocol of ['consumer', 'classic']) {
       for (const name of Object.keys(programs)) {
         const { process: former } = members.get(name)
-        former.stdin.write('\n')
-        await once(former, 'close')
+        former.child.stdin.write('\n')
+        await former.exited
         start(name, protocol)
         await sendUntilAllConsume()
       }
@@ -68,10 +63,10 @@ export async function runMigration(bootstrap: string): Promise<string[]> {
       console.log(`migration: all four consume with ${protocol}, and the group's type is ${type}`)
       if (type !== protocol) violations.push(`the group did not become ${protocol}`)
     }
-    await until('every record is consumed', TIMEOUT_MS, async () => new Set(seen).size >= sent || null)
+    await until('every record is consumed', TIMEOUT_MS, () => new Set(seen).size >= sent)
     console.log(`migration: ${sent} records sent, none lost, ${seen.length - sent} repeated`)
   } finally {
-    for (const member of members.values()) member.process.kill('SIGKILL')
+    for (const member of members.values()) await member.process.kill('SIGKILL')
     await Promise.all([admin.disconnect(), producer.disconnect(), client.close()])
   }
   return violations

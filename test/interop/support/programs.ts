@@ -1,34 +1,21 @@
-/** Builds the programs of this directory outside the checkout, and returns the commands that run them. */
-import { execFileSync } from 'node:child_process'
 import { cpSync, existsSync, mkdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { executeSync } from '../../support/processes.ts'
+import { fetchProfile } from './maven.ts'
 
 const HERE = import.meta.dirname
 const CACHE = join(tmpdir(), 'sluice-interop')
 
 function run(cwd: string, command: string, ...args: string[]): void {
   mkdirSync(cwd, { recursive: true })
-  execFileSync(command, args, { cwd, stdio: 'inherit' })
+  executeSync([command, ...args], { cwd, stdio: 'inherit' })
 }
 
 /** `profile` names the libraries in pom.xml. */
 export function java(name: string, profile = name): string[] {
   const directory = join(CACHE, profile)
-  const classPath = `${directory}:${directory}/libs/*`
-  if (!existsSync(join(directory, 'libs')))
-    run(
-      directory,
-      'mvn',
-      '-q',
-      '-B',
-      '-f',
-      join(HERE, 'java/pom.xml'),
-      '-P',
-      profile,
-      'dependency:copy-dependencies',
-      `-DoutputDirectory=${directory}/libs`,
-    )
+  const classPath = `${directory}:${fetchProfile(profile, join(directory, 'libs'))}`
   run(directory, 'javac', '-cp', classPath, '-d', '.', join(HERE, `java/${name}.java`))
   return ['java', '-XX:TieredStopAtLevel=1', '-cp', classPath, name]
 }

@@ -1,16 +1,12 @@
-/**
- * Logs in with Java, librdkafka and franz-go over TLS: with each mechanism, and with valid and invalid credentials.
- * Sessions are short, so each client also re-authenticates. `kafka-configs` creates and deletes the SCRAM user.
- */
-import { execFile } from 'node:child_process'
 import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { type SaslMechanism, saslMechanisms } from '../../../src/security/sasl/sasl-options.ts'
 import { createAuthority, issueCertificate } from '../../../src/security/tls/certificates.ts'
-import { PROGRAM, startBroker } from '../../cluster/support/broker-process.ts'
+import { startBroker } from '../../cluster/support/broker-process.ts'
 import { AUDIENCE, CLIENT_SECRET, IdentityProvider } from '../../security/sasl/identity-provider.ts'
+import { execute } from '../../support/processes.ts'
+import { PROGRAM } from '../../support/sluice.ts'
 import { franzGo, java, librdkafka } from './programs.ts'
 
 interface Setup {
@@ -33,8 +29,8 @@ const REFUSALS: Record<SaslMechanism, string> = {
   OAUTHBEARER: 'invalid_token',
 }
 
-async function output([command = '', ...args]: readonly string[]): Promise<string> {
-  return (await promisify(execFile)(command, args, { timeout: TIMEOUT_MS })).stdout.trim()
+async function output(command: readonly string[]): Promise<string> {
+  return (await execute(command, { timeout: TIMEOUT_MS })).trim()
 }
 
 function javaProperties(

@@ -1,14 +1,10 @@
-/** Runs Java's and librdkafka's share consumers and Kafka's share tools on Sluice and on Kafka, and compares their output. */
-import { execFile, spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { createInterface } from 'node:readline'
-import { promisify } from 'node:util'
 import { alterConfigs } from '../../../src/client/admin/configs.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { createTopic } from '../../client/admin-calls.ts'
 import { startBroker } from '../../cluster/support/broker-process.ts'
 import { connectTo } from '../../faults/support/test-client.ts'
 import { startKafka } from '../../integration/client-kafka.ts'
+import { execute, launch } from '../../support/processes.ts'
 import { java, librdkafka } from './programs.ts'
 
 const TIMEOUT_MS = 180_000
@@ -31,17 +27,19 @@ interface Program {
   run(bootstrap: string, name: string): Promise<string>
 }
 
-async function outputOf([command = '', ...args]: readonly string[]): Promise<string> {
-  return (await promisify(execFile)(command, args, { timeout: TIMEOUT_MS })).stdout.trim()
+async function outputOf(command: readonly string[]): Promise<string> {
+  return (await execute(command, { timeout: TIMEOUT_MS })).trim()
 }
 
 /** The tool runs until it is stopped. Returns the offsets whose acknowledgement it reports, and its errors. */
-async function verifiableOutput([command = '', ...args]: readonly string[]): Promise<string> {
-  const child = spawn(command, args, { stdio: ['ignore', 'pipe', 'inherit'], timeout: TIMEOUT_MS })
-  const exited = once(child, 'exit')
+async function verifiableOutput(command: readonly string[]): Promise<string> {
+  const { child, exited, lines } = launch(command, {
+    stdio: ['ignore', 'pipe', 'inherit'],
+    timeout: TIMEOUT_MS,
+  })
   const offsets = new Set<number>()
   let failures = 0
-  for await (const line of createInterface(child.stdout)) {
+  for await (const line of lines()) {
     const event = line.startsWith('{') ? JSON.parse(line) : {}
     if (event.name !== 'offsets_acknowledged') continue
     if (!event.success) failures++

@@ -1,17 +1,12 @@
-/**
- * Sluice's consumer shares a group with other clients under load. Each side leads the group once, and every record
- * must be delivered exactly once, because all members leave gracefully.
- */
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { createInterface } from 'node:readline'
 import { Consumer } from '../../../src/client/consumer/consumer.ts'
 import { assignors } from '../../../src/client/group/assignors.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { createTopic } from '../../client/admin-calls.ts'
 import { kafkaOf } from '../../cluster/support/kafkajs-client.ts'
-import { pause, until } from '../../faults/support/script.ts'
+import { pause } from '../../faults/support/script.ts'
 import { connectTo } from '../../faults/support/test-client.ts'
+import { launch } from '../../support/processes.ts'
+import { until } from '../../support/wait.ts'
 import { java } from './programs.ts'
 
 const TIMEOUT_MS = 120_000
@@ -36,16 +31,15 @@ function sluiceMember(options) {
   }
 }
 
-function javaMember([command, ...args]: string[], ...settings: string[]) {
+function javaMember(command: string[], ...settings: string[]) {
   return (bootstrap: string, topic: string, onValue) => {
-    const child = spawn(command, [...args, bootstrap, topic, ...settings], {
+    const { child, exited, lines } = launch([...command, bootstrap, topic, ...settings], {
       stdio: ['pipe', 'pipe', 'inherit'],
     })
-    const closed = once(child, 'close')
-    createInterface(child.stdout).on('line', (line) => onValue(Number(line)))
+    lines().on('line', (line) => onValue(Number(line)))
     return async () => {
       child.stdin.end('\n')
-      await closed
+      await exited
     }
   }
 }
@@ -83,7 +77,7 @@ async function share(bootstrap: string, name: string, ours, theirs): Promise<str
       await producer.send(topic, messages)
       await pause(300)
       const shares = members.map(({ values }) => values.filter((value) => value >= since).length)
-      return shares.every((count) => count === PARTITIONS / members.length) || null
+      return shares.every((count) => count === PARTITIONS / members.length)
     })
   try {
     // The oldest member leads: first theirs, and then ours.
@@ -91,11 +85,7 @@ async function share(bootstrap: string, name: string, ours, theirs): Promise<str
       await (start === null ? members.shift().stop() : join(start))
       await sendUntilBalanced()
     }
-    await until(
-      `${name}: every record is consumed`,
-      TIMEOUT_MS,
-      async () => new Set(seen).size >= sent || null,
-    )
+    await until(`${name}: every record is consumed`, TIMEOUT_MS, () => new Set(seen).size >= sent)
   } finally {
     await Promise.all([...members.map(({ stop }) => stop()), producer.close()])
     await admin.close()

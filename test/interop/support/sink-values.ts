@@ -1,14 +1,10 @@
-/**
- * Passes the extremes of every type through each format of the S3 sink and through the file sink, and has pyarrow, DuckDB, Apache
- * Avro and Python's own parsers read them back. `s3-files.ts` runs it.
- */
-import { execFileSync } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { logicalTypeOf, testSink } from '../../../src/services/connect/api/index.ts'
 import { fileSink } from '../../../src/services/connect/connectors/file/sink.ts'
 import { s3Sink } from '../../../src/services/connect/connectors/s3/connector.ts'
 import { EXTREMES, rowsOf, toData } from '../../services/connect/extremes.ts'
+import { executeSync } from '../../support/processes.ts'
 
 /** With repetitions, Parquet's writer uses dictionaries and run lengths. */
 const FORMATS = [
@@ -63,7 +59,7 @@ export async function compareValues(store, directory: string): Promise<void> {
 
   const manifest = join(directory, 'manifest.json')
   writeFileSync(manifest, JSON.stringify(files))
-  execFileSync(process.env.PYTHON ?? 'python3', [join(import.meta.dirname, 'sink-values.py'), manifest], {
+  executeSync([process.env.PYTHON ?? 'python3', join(import.meta.dirname, 'sink-values.py'), manifest], {
     stdio: 'inherit',
   })
 }

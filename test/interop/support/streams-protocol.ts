@@ -1,21 +1,16 @@
-/**
- * A stateful Java Streams application on the streams protocol (KIP-1071) loses an instance, and then its coordinator.
- * Every count must be written exactly once, and the instances must know where the store's partitions are.
- */
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createInterface } from 'node:readline'
 import { describeGroups } from '../../../src/client/admin/groups/groups.ts'
 import { Producer } from '../../../src/client/producer/producer.ts'
 import { createTopic } from '../../client/admin-calls.ts'
 import { BrokerCluster } from '../../cluster/support/broker-cluster.ts'
 import { kafkaOf } from '../../cluster/support/kafkajs-client.ts'
 import { CommittedReader } from '../../faults/support/committed-reader.ts'
-import { pause, until } from '../../faults/support/script.ts'
+import { pause } from '../../faults/support/script.ts'
 import { connectTo } from '../../faults/support/test-client.ts'
+import { type Launched, launch } from '../../support/processes.ts'
+import { until } from '../../support/wait.ts'
 import { java } from './programs.ts'
 
 const TIMEOUT_MS = 120_000
@@ -31,18 +26,18 @@ const settings = {
 }
 
 class Instance {
-  readonly process: ChildProcess
+  readonly process: Launched
   #hosts = ''
 
-  constructor([command, ...args]: string[], bootstrap: string, directory: string, host: string) {
+  constructor(command: string[], bootstrap: string, directory: string, host: string) {
     const options = [bootstrap, APPLICATION, join(directory, host), `${host}:1`]
-    this.process = spawn(command, [...args, ...options], { stdio: ['pipe', 'pipe', 'inherit'] })
-    createInterface(this.process.stdout).on('line', (line) => (this.#hosts = line))
+    this.process = launch([...command, ...options], { stdio: ['pipe', 'pipe', 'inherit'] })
+    this.process.lines().on('line', (line) => (this.#hosts = line))
   }
 
   /** Returns the response to the previous query. */
   queryHosts(): string {
-    this.process.stdin.write('\n')
+    this.process.child.stdin.write('\n')
     return this.#hosts
   }
 }
@@ -78,7 +73,7 @@ async function run(cluster: BrokerCluster, start: (host: string) => Instance): P
       await pause(100)
       const { state, members = [] } = (await group()) ?? {}
       const isStable = state === 'Stable' && members.length === THREADS * hosts.length
-      return (isStable && reader.values.length >= target && observer.queryHosts() === hosts.join()) || null
+      return isStable && reader.values.length >= target && observer.queryHosts() === hosts.join()
     })
     console.log(
       `streams protocol: ${step} after ${Date.now() - startMs} ms, at ${reader.values.length} counts`,
@@ -87,7 +82,7 @@ async function run(cluster: BrokerCluster, start: (host: string) => Instance): P
   try {
     const [a, b] = [start('a'), start('b')]
     await settle('two instances run', b, 'a', 'b')
-    a.process.kill('SIGKILL')
+    a.process.child.kill('SIGKILL')
     await settle('the survivor has all tasks', b, 'b')
     const before = await group()
     await cluster.kill(before.coordinator)
@@ -95,9 +90,9 @@ async function run(cluster: BrokerCluster, start: (host: string) => Instance): P
     const after = await group()
     const c = start('c')
     await settle('a new instance has restored its share', c, 'b', 'c')
-    b.process.stdin.end()
+    b.process.child.stdin.end()
     await settle('an instance has left', c, 'c')
-    await until('all counts', TIMEOUT_MS, async () => reader.values.length >= sent || null)
+    await until('all counts', TIMEOUT_MS, () => reader.values.length >= sent)
     console.log(`streams protocol: ${sent} records in, ${reader.values.length} counts out`)
     const rebalanced =
       after.groupEpoch === before.groupEpoch ? [] : ['streams protocol: the failover caused a rebalance']
@@ -119,8 +114,7 @@ export async function runStreamsProtocol(): Promise<string[]> {
       (host) => instances[instances.push(new Instance(command, cluster.bootstrap, directory, host)) - 1],
     )
   } finally {
-    const running = instances.filter(({ process }) => process.kill('SIGKILL'))
-    await Promise.all([cluster.close(), ...running.map(({ process }) => once(process, 'exit'))])
+    await Promise.all([...instances.map(({ process }) => process.kill('SIGKILL')), cluster.close()])
     rmSync(directory, { recursive: true, force: true })
   }
 }

@@ -1,10 +1,9 @@
-/** The bundles decode in WebAssembly where it is available, and with the other decoders where it is not. */
-import { execFileSync } from 'node:child_process'
 import { join, resolve } from 'node:path'
 import { build } from 'rolldown'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import configs from '../../../rolldown.config.js'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
+import { executeSync } from '../../support/processes.ts'
 
 const OUTCOMES = [true, true, 'corrupt', 'too-large']
 const directory = temporaryDirectory('sluice-wasm-')
@@ -25,9 +24,7 @@ afterAll(() => directory.remove())
 
 function run(args: readonly string[]): unknown {
   const env = { ...process.env, NODE_PATH: resolve(import.meta.dirname, '../../../node_modules') }
-  return JSON.parse(
-    execFileSync(process.execPath, args, { cwd: directory.path, env, encoding: 'utf8', stdio: 'pipe' }),
-  )
+  return JSON.parse(executeSync([process.execPath, ...args], { cwd: directory.path, env }))
 }
 
 test.each([

@@ -1,7 +1,6 @@
-/** Real timers never fire early or after cancellation. */
-import { spawnSync } from 'node:child_process'
 import { expect, test } from 'vitest'
 import { createNodeClock } from '../../../src/runtime/node/timers/clock.ts'
+import { tryExecuteSync } from '../../support/processes.ts'
 
 test('never fires early, although Node.js timers may', async () => {
   const clock = createNodeClock({ keepsAlive: true })
@@ -47,17 +46,10 @@ test('fires an earlier timer before a later one that was scheduled first', async
 
 test('keeps the process alive only while a timer is pending', () => {
   const url = new URL('../../../src/runtime/node/timers/clock.ts', import.meta.url).href
-  const run = (code: string): { status: number | null; stdout: string } =>
-    spawnSync(
-      process.execPath,
-      [
-        '--input-type=module',
-        '-e',
-        `import { createNodeClock } from '${url}'; const clock = createNodeClock({ keepsAlive: true }); ${code}`,
-      ],
-      { encoding: 'utf8', timeout: 20_000 },
-    )
-  expect(run('clock.schedule(60_000, () => {}).cancel()').status).toBe(0)
+  const prelude = `import { createNodeClock } from '${url}'; const clock = createNodeClock({ keepsAlive: true });`
+  const run = (code: string) =>
+    tryExecuteSync([process.execPath, '--input-type=module', '-e', prelude + code], { timeout: 20_000 })
+  expect(run('clock.schedule(60_000, () => {}).cancel()').code).toBe(0)
   expect(run("clock.schedule(5, () => console.log('ran'))").stdout).toBe('ran\n')
 })
 

@@ -1,5 +1,5 @@
-import { execFileSync } from 'node:child_process'
 import { expect, it } from 'vitest'
+import { executeSync } from '../../support/processes.ts'
 
 const SOURCE = new URL('../../../src/runtime/node/process/descriptors.ts', import.meta.url).href
 
@@ -12,5 +12,5 @@ it.each([
     ${setup}
     process.stdout.write(String(descriptorsMax()))`
   const command = 'ulimit -n 777 && "$0" --input-type=module -e "$1"'
-  expect(execFileSync('sh', ['-c', command, process.execPath, program], { encoding: 'utf8' })).toBe('777')
+  expect(executeSync(['sh', '-c', command, process.execPath, program])).toBe('777')
 })

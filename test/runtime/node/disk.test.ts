@@ -1,11 +1,10 @@
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, it } from 'vitest'
 import { type Disk, DiskError } from '../../../src/runtime/disk.ts'
 import { createNodeDisk } from '../../../src/runtime/node/files/disk.ts'
+import { launch } from '../../support/processes.ts'
 
 describe('the Node.js disk', () => {
   let folder: string
@@ -100,17 +99,13 @@ describe('the Node.js disk', () => {
       // A claim lasts until release or death, also when nobody refers to it any more.
       gc()
       process.stdin.resume()`
-    const holder = spawn(process.execPath, ['--expose-gc', '--input-type=module', '-e', program, folder], {
-      stdio: ['pipe', 'pipe', 'inherit'],
-    })
-    const hasEnded = once(holder, 'exit')
-    expect(String(await once(holder.stdout, 'data'))).toBe('true\n')
+    const holder = launch([process.execPath, '--expose-gc', '--input-type=module', '-e', program, folder])
+    expect((await holder.line(/.*/))[0]).toBe('true')
     // Each container numbers its processes from 1, so the other broker may have this pid.
     const [, ...rest] = readFileSync(`${folder}/.lock`, 'utf8').split(' ')
     writeFileSync(`${folder}/.lock`, [process.pid, ...rest].join(' '))
     expect(disk.lock(folder)).toBeNull()
-    holder.kill('SIGKILL')
-    await hasEnded
+    await holder.kill('SIGKILL')
     const afterDeath = disk.lock(folder)
     expect(afterDeath).not.toBeNull()
     afterDeath?.release()

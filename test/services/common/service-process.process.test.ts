@@ -6,8 +6,9 @@ import { describe, expect, it, onTestFinished } from 'vitest'
 import { serviceDefaults } from '../../../src/launch/service-defaults.ts'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { freePortWith } from '../../cluster/support/free-port.ts'
+import { spawnSluice } from '../../support/sluice.ts'
 import { avro } from '../registry/schemas.ts'
-import { httpClient, spawnSluice } from '../support.ts'
+import { httpClient } from '../support.ts'
 
 const FREE_PORTS = { SCHEMA_REGISTRY_LISTENERS: '127.0.0.1:0', KAFKA_REST_LISTENERS: '127.0.0.1:0' }
 
@@ -32,8 +33,8 @@ it('starts the services beside a broker, and stops them with it', async () => {
   })
   expect(produced.body.offsets).toMatchObject([{ offset: 0 }])
   sluice.child.kill('SIGTERM')
-  const { code, errors } = await sluice.exited
-  expect([code, errors.match(/"level":[456]0.*/g)]).toEqual([0, null])
+  const { code, stderr } = await sluice.exited
+  expect([code, stderr.match(/"level":[456]0.*/g)]).toEqual([0, null])
   await expect(call('GET /')).rejects.toThrow()
 })
 
@@ -45,28 +46,28 @@ it('runs the demo after the services, lists the URLs and next commands, and stop
   await spawnSluice(words.split(' ')).line(/^demo-orders +0 /)
 
   sluice.child.kill('SIGTERM')
-  const { code, errors } = await sluice.exited
-  expect([code, errors.match(/^sluice: .*/gm)]).toEqual([0, null])
+  const { code, stderr } = await sluice.exited
+  expect([code, stderr.match(/^sluice: .*/gm)]).toEqual([0, null])
 })
 
 it('fails if a service cannot start', async () => {
   await using sluice = startWith('registry', { SCHEMA_REGISTRY_LISTENERS: 'nonsense' })
-  expect(await sluice.exited).toEqual({
+  expect(await sluice.exited).toMatchObject({
     code: 1,
-    errors: expect.stringMatching(/listeners: expected.*registry failed to start/s),
+    stderr: expect.stringMatching(/listeners: expected.*registry failed to start/s),
   })
 })
 
 it("refuses the console's masks among the brokers' configs", async () => {
   await using sluice = startWith('console', {}, '--set', 'mask.cards.fields=card')
-  expect(await sluice.exited).toEqual({ code: 1, errors: expect.stringContaining('CONSOLE_MASK_') })
+  expect(await sluice.exited).toMatchObject({ code: 1, stderr: expect.stringContaining('CONSOLE_MASK_') })
 })
 
 it('names the variable that moves a service from a port in use', async () => {
   await using taken = createServer().listen(0, '127.0.0.1')
   await once(taken, 'listening')
   await using sluice = startWith('console', { CONSOLE_LISTENERS: `127.0.0.1:${taken.address().port}` })
-  expect((await sluice.exited).errors).toMatch(/EADDRINUSE.*CONSOLE_LISTENERS=/)
+  expect((await sluice.exited).stderr).toMatch(/EADDRINUSE.*CONSOLE_LISTENERS=/)
 })
 
 it('listens on every address in the image', () => {
@@ -98,9 +99,9 @@ describe('on a cluster from sluice security init', () => {
 
   it('fails at once without a login', async () => {
     await using sluice = spawnSluice([...(await initialize()).start, 'all'])
-    expect(await sluice.exited).toEqual({
+    expect(await sluice.exited).toMatchObject({
       code: 1,
-      errors: expect.stringContaining('Set SLUICE_COMMAND_CONFIG'),
+      stderr: expect.stringContaining('Set SLUICE_COMMAND_CONFIG'),
     })
   })
 
@@ -130,7 +131,7 @@ describe('on a cluster from sluice security init', () => {
     const run = (...words) => spawnSluice(words, { ...login, ...urls })
     const sql =
       "CREATE STREAM a (b INT) WITH (kafka_topic='a', partitions=1, value_format='AVRO'); SHOW CONNECTORS;"
-    expect(await run('sql', '-e', sql).exited).toEqual({ code: 0, errors: '' })
+    expect(await run('sql', '-e', sql).exited).toMatchObject({ code: 0, stderr: '' })
     await run('schema', 'list').line(/a-value/)
     writeFileSync(
       `${keys}/leak.json`,
@@ -141,7 +142,7 @@ describe('on a cluster from sluice security init', () => {
         file: login.SLUICE_COMMAND_CONFIG,
       }),
     )
-    expect((await run('connector', 'create', '--file', `${keys}/leak.json`).exited).errors).toContain(
+    expect((await run('connector', 'create', '--file', `${keys}/leak.json`).exited).stderr).toContain(
       "one of the worker's own files",
     )
 

@@ -1,13 +1,14 @@
 /** `sluice connector` and `sluice mirror`, as processes. Both clusters have SASL and ACLs, and the first also TLS. */
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { text } from 'node:stream/consumers'
 import { afterAll, describe, expect, it } from 'vitest'
 import { Client } from '../../../src/client/index.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
-import { spawnSluice } from '../support.ts'
-import { eventually, spawnWorker } from './support.ts'
+import { tryExecute } from '../../support/processes.ts'
+import { sluiceCommand, spawnSluice } from '../../support/sluice.ts'
+import { eventually } from '../../support/wait.ts'
+import { spawnWorker } from './support.ts'
 
 const directory = temporaryDirectory('connect-commands-')
 const write = (name: string, content: string): string => {
@@ -50,9 +51,8 @@ function clientOf(cluster): Client {
 }
 
 async function run(...words: string[]) {
-  const { child, exited } = spawnSluice(words)
-  const [output, { code, errors }] = await Promise.all([text(child.stdout), exited])
-  return { code, output, errors }
+  const { code, stdout, stderr } = await tryExecute(sluiceCommand(words))
+  return { code, output: stdout, errors: stderr }
 }
 
 describe.concurrent('the commands', () => {
@@ -163,9 +163,9 @@ describe.concurrent('the commands', () => {
     ])
     expect(await target.admin.describeAcls({ principal: 'User:worker' })).toHaveLength(3)
     mirror.child.kill('SIGTERM')
-    expect(await mirror.exited).toEqual({
+    expect(await mirror.exited).toMatchObject({
       code: 0,
-      errors: expect.not.stringMatching(/-secret|"level":[456]0/),
+      stderr: expect.not.stringMatching(/-secret|"level":[456]0/),
     })
   })
 })

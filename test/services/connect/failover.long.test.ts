@@ -6,7 +6,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { expect, it } from 'vitest'
 import { Client } from '../../../src/client/index.ts'
 import { startCluster } from '../../../src/embedded/testing.ts'
-import { eventually, spawnWorker } from './support.ts'
+import { eventually } from '../../support/wait.ts'
+import { spawnWorker } from './support.ts'
 
 it.concurrent.for(['enabled', 'disabled'])(
   'loses no line with exactly once %s',

@@ -1,18 +1,8 @@
-/** Starts Connect workers in the test's process or as child processes, and drives them through the REST API. */
-import { setTimeout as sleep } from 'node:timers/promises'
 import { startConnect } from '../../../src/services/connect/connect.ts'
+import { eventually } from '../../support/wait.ts'
 import { httpClient, serviceContext, spawnService } from '../support.ts'
 
 const FAST = { 'offset.flush.interval.ms': 100, 'heartbeat.interval.ms': 100, 'task.restart.backoff.ms': 100 }
-
-/** Resolves to the first truthy result. */
-export async function eventually(check, timeoutMs = 30_000) {
-  for (const deadline = Date.now() + timeoutMs; ; await sleep(25)) {
-    const result = await check()
-    if (result) return result
-    if (Date.now() > deadline) throw new Error(`Still false after ${timeoutMs} ms: ${check}`)
-  }
-}
 
 export function workerApi(url: string) {
   const call = httpClient(url)

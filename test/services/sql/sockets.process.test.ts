@@ -8,7 +8,8 @@ import { afterAll, expect, it } from 'vitest'
 import { startCluster } from '../../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { createAuthority, issueCertificate } from '../../../src/security/tls/certificates.ts'
-import { basic, spawnSluice } from '../support.ts'
+import { spawnSluice } from '../../support/sluice.ts'
+import { basic } from '../support.ts'
 import { sqlClient } from './api.ts'
 import { sluiceSql, startSqlServer } from './shell-support.ts'
 
@@ -119,6 +120,6 @@ it('ends a push query on the server at SIGINT', async () => {
   await shell.line(/9007199254740993/)
   expect((await sql('-e', 'SHOW QUERIES')).out).toContain('PUSH')
   shell.child.kill('SIGINT')
-  expect(await shell.exited).toEqual({ code: 130, errors: '' })
+  expect(await shell.exited).toMatchObject({ code: 130, stderr: '' })
   await expect.poll(async () => (await sql('-e', 'SHOW QUERIES')).out).not.toContain('PUSH')
 })

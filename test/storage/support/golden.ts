@@ -1,5 +1,3 @@
-/** Extracts log directories that Kafka wrote, and reads Kafka's dump of them. */
-import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -11,6 +9,7 @@ import { createNodeClock } from '../../../src/runtime/node/timers/clock.ts'
 import { LogManager } from '../../../src/storage/directories/log-manager.ts'
 import type { Log } from '../../../src/storage/log/log.ts'
 import { defaultLogConfig, type LogConfig } from '../../../src/storage/log/log-config.ts'
+import { executeSync } from '../../support/processes.ts'
 
 const GOLDEN = join(import.meta.dirname, '../../golden/log-dirs')
 
@@ -26,7 +25,7 @@ export const TOPICS = [
 
 export function unpack(name: 'whole-clean' | 'whole-unclean'): { path: string; remove: () => void } {
   const path = mkdtempSync(join(tmpdir(), 'sluice-golden-'))
-  execFileSync('tar', ['xzf', join(GOLDEN, `${name}.tar.gz`), '-C', path])
+  executeSync(['tar', 'xzf', join(GOLDEN, `${name}.tar.gz`), '-C', path])
   return { path, remove: () => rmSync(path, { recursive: true, force: true }) }
 }
 

@@ -1,15 +1,4 @@
-/**
- * Kills, pauses and restarts three instances on RocksDB and deletes their state, while input arrives. The committed results must
- * equal those of the test driver, which has no faults.
- *
- *   npm run faults -- streams [--kills 30] [--bootstrap HOST:PORT]
- *
- * Without `--bootstrap` it starts a broker. Another one must not have the workload's topics yet, and needs the configs in
- * `BROKER_CONFIGS`.
- */
-import { type ChildProcess, fork } from 'node:child_process'
 import { randomInt } from 'node:crypto'
-import { once } from 'node:events'
 import { rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -17,6 +6,8 @@ import { isDeepStrictEqual, parseArgs } from 'node:util'
 import { Client } from '../../../src/client/index.ts'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { startBroker } from '../../cluster/support/broker-process.ts'
+import { type Launched, launch } from '../../support/processes.ts'
+import { until } from '../../support/wait.ts'
 import { expectedOf, followOutputs, inputOf, TOPICS, USER_COUNT } from './workload.ts'
 
 const BROKER_CONFIGS = {
@@ -36,7 +27,7 @@ const SEND_INTERVAL_MS = 50
 class Machine {
   readonly #options
   readonly #report
-  #child: ChildProcess
+  #child: Launched['child']
   #exited: Promise<unknown>
   isRunning = false
 
@@ -48,13 +39,17 @@ class Machine {
 
   start() {
     const script = join(import.meta.dirname, 'instance.ts')
-    this.#child = fork(script, [JSON.stringify(this.#options)], { execArgv: [], serialization: 'advanced' })
+    const { child, exited } = launch([process.execPath, script, JSON.stringify(this.#options)], {
+      stdio: ['inherit', 'inherit', 'inherit', 'ipc'],
+      serialization: 'advanced',
+    })
+    this.#child = child
     this.#child.on('message', (event) => {
       if (event.type === 'state') this.isRunning = event.state === 'running'
       if (event.type === 'retry') this.#report.retries++
       if (event.type === 'assigned') this.#report.assignments++
     })
-    this.#exited = once(this.#child, 'exit').then(([code, signal]) => {
+    this.#exited = exited.then(({ code, signal }) => {
       this.isRunning = false
       if (code !== 0 && signal !== 'SIGKILL')
         this.#report.violations.push(`an instance exited with ${code ?? signal}`)
@@ -115,10 +110,9 @@ function planOf(kills: number): string[] {
   return plan
 }
 
-async function waitUntil(condition: () => boolean, intervalMs: number): Promise<boolean> {
-  for (const endMs = Date.now() + WAIT_MS_MAX; !condition(); await sleep(intervalMs))
-    if (Date.now() > endMs) return false
-  return true
+function waitUntil(condition: () => boolean, intervalMs: number): Promise<boolean> {
+  // The callers report a timeout as a violation.
+  return until(String(condition), WAIT_MS_MAX, condition, intervalMs).catch(() => false)
 }
 
 /** Sends until `signal` aborts, and then the round that closes all windows. Returns what it has sent. */

@@ -1,5 +1,6 @@
 /** Sends a file through one client as numbered records, and compares what its consumer group reads back. */
-import { until } from '../script.ts'
+
+import { until } from '../../../support/wait.ts'
 import type { Client } from './clients.ts'
 
 const RECORD_BYTES = 1024
@@ -62,8 +63,10 @@ export class FileTransfer {
       previous = Math.max(previous, index)
       seen.add(index)
     })
-    await until('the consumer finishes or stalls', Number.POSITIVE_INFINITY, async () =>
-      seen.size >= this.#acknowledged || performance.now() - lastRecordMs > STALL_TIMEOUT_MS ? true : null,
+    await until(
+      'the consumer finishes or stalls',
+      Number.POSITIVE_INFINITY,
+      () => seen.size >= this.#acknowledged || performance.now() - lastRecordMs > STALL_TIMEOUT_MS,
     )
     await this.#client.close()
     const { duplicates, ...faults } = { ...counts, lost: this.#acknowledged - seen.size }

@@ -1,9 +1,9 @@
-/** Confluent's Avro converter is not on Maven Central, so Debezium's events are encoded by Apicurio's, which derives from it. */
-import { execFileSync } from 'node:child_process'
 import { tmpdir } from 'node:os'
 import { delimiter, join } from 'node:path'
 import { loadParser } from '../../../../src/serde/index.ts'
+import { executeSync } from '../../../support/processes.ts'
 import { kafkaClasspath } from '../connect/java-worker.ts'
+import { fetchArtifact } from '../maven.ts'
 
 const LIBS = join(tmpdir(), 'sluice-interop/apicurio')
 const ARTIFACTS = ['io.apicurio:apicurio-registry-utils-converter:2.6.8.Final', 'org.apache.avro:avro:1.12.0']
@@ -40,10 +40,7 @@ async function rewrite(topics, convert): Promise<void> {
 
 /** Rewrites Debezium's records, which are JSON. */
 export async function encodeInJava(topics): Promise<void> {
-  for (const artifact of ARTIFACTS)
-    execFileSync('mvn', ['-q', 'dependency:copy', `-Dartifact=${artifact}`, `-DoutputDirectory=${LIBS}`], {
-      cwd: tmpdir(),
-    })
+  for (const artifact of ARTIFACTS) fetchArtifact(artifact, LIBS)
   const texts = Object.values(topics)
     .flat()
     .flatMap(({ key, value }) => [key, value].filter(Boolean))
@@ -52,11 +49,7 @@ export async function encodeInJava(topics): Promise<void> {
     [join(LIBS, '*'), kafkaClasspath()].join(delimiter),
     join(import.meta.dirname, 'ToAvro.java'),
   ]
-  const lines = execFileSync('java', words, {
-    input: texts.join('\n'),
-    encoding: 'utf8',
-    maxBuffer: 2 ** 28,
-  }).split('\n')
+  const lines = executeSync(['java', ...words], { input: texts.join('\n') }).split('\n')
   await rewrite(topics, () => {
     const [schema, payload] = lines.shift().split('\t')
     return toJson(schema, Buffer.from(payload, 'base64'))

@@ -1,10 +1,10 @@
-/** Runs Debezium's PostgreSQL connector on Kafka's Connect worker. */
-import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DEBEZIUM_VERSION } from '../../../../src/services/connect/connectors/cdc/common/events.ts'
+import { executeSync } from '../../../support/processes.ts'
 import { spawnJavaWorker } from '../connect/java-worker.ts'
+import { fetchArtifact } from '../maven.ts'
 
 const DIRECTORY = join(tmpdir(), 'sluice-interop/debezium-postgres')
 
@@ -13,17 +13,9 @@ export async function spawnDebezium(bootstrap: string, configs) {
   if (!existsSync(join(plugins, 'debezium-connector-postgres'))) {
     const artifact = `io.debezium:debezium-connector-postgres:${DEBEZIUM_VERSION}:tar.gz:plugin`
     mkdirSync(plugins, { recursive: true })
-    execFileSync(
-      'mvn',
-      ['-q', 'dependency:copy', `-Dartifact=${artifact}`, `-DoutputDirectory=${DIRECTORY}`],
-      { cwd: DIRECTORY },
-    )
-    execFileSync('tar', [
-      '-C',
-      plugins,
-      '-xzf',
-      join(DIRECTORY, `debezium-connector-postgres-${DEBEZIUM_VERSION}-plugin.tar.gz`),
-    ])
+    fetchArtifact(artifact, DIRECTORY)
+    const archive = join(DIRECTORY, `debezium-connector-postgres-${DEBEZIUM_VERSION}-plugin.tar.gz`)
+    executeSync(['tar', '-C', plugins, '-xzf', archive])
   }
   return await spawnJavaWorker(bootstrap, DIRECTORY, {
     'plugin.path': plugins,

@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { Client } from '../../../../src/client/index.ts'
 import { startCluster } from '../../../../src/embedded/testing.ts'
 import { captureConfig, readTopics } from '../../../integration/connectors/cdc-support.ts'
-import { eventually, startWorker } from '../../../services/connect/support.ts'
+import { startWorker } from '../../../services/connect/support.ts'
+import { eventually } from '../../../support/wait.ts'
 import { spawnDebezium } from './debezium.ts'
 
 const BARE = {

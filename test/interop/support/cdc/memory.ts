@@ -5,7 +5,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { Client } from '../../../../src/client/index.ts'
 import { BrokerCluster } from '../../../cluster/support/broker-cluster.ts'
 import { captureConfig } from '../../../integration/connectors/cdc-support.ts'
-import { eventually, spawnWorker } from '../../../services/connect/support.ts'
+import { spawnWorker } from '../../../services/connect/support.ts'
+import { eventually } from '../../../support/wait.ts'
 
 const ROWS = 1_000_000
 const FREEZE_MS = 20_000

@@ -1,11 +1,11 @@
-/** Starts Kafka's own Connect worker. */
-import { execFileSync, spawn } from 'node:child_process'
-import { once } from 'node:events'
-import { existsSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:net'
+import { writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { eventually, workerApi } from '../../../services/connect/support.ts'
+import { freePort } from '../../../cluster/support/free-port.ts'
+import { workerApi } from '../../../services/connect/support.ts'
+import { launch } from '../../../support/processes.ts'
+import { eventually } from '../../../support/wait.ts'
+import { fetchProfile } from '../maven.ts'
 
 /** The heap and the collector of connect-distributed.sh and connect-mirror-maker.sh. */
 export const JVM_FLAGS = [
@@ -17,31 +17,7 @@ export const JVM_FLAGS = [
 
 /** KAFKA_CLASSPATH, or else jars from Maven Central. */
 export function kafkaClasspath(): string {
-  if (process.env.KAFKA_CLASSPATH) return process.env.KAFKA_CLASSPATH
-  const libs = join(tmpdir(), 'sluice-interop/connect')
-  if (!existsSync(join(libs, 'complete'))) {
-    const pom = join(import.meta.dirname, '../java/pom.xml')
-    execFileSync('mvn', [
-      '-q',
-      '-B',
-      '-f',
-      pom,
-      '-P',
-      'Connect',
-      'dependency:copy-dependencies',
-      `-DoutputDirectory=${libs}`,
-    ])
-    writeFileSync(join(libs, 'complete'), '')
-  }
-  return join(libs, '*')
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const { port } = server.address()
-  await new Promise((resolve) => server.close(resolve))
-  return port
+  return process.env.KAFKA_CLASSPATH || fetchProfile('Connect', join(tmpdir(), 'sluice-interop/connect'))
 }
 
 export async function spawnJavaWorker(bootstrap: string, directory: string, configs) {
@@ -63,15 +39,12 @@ export async function spawnJavaWorker(bootstrap: string, directory: string, conf
   }
   const file = join(directory, `${group}.properties`)
   writeFileSync(file, [...topics, ...Object.entries(all).map((entry) => entry.join('='))].join('\n'))
-  const child = spawn(
-    'java',
-    [...JVM_FLAGS, '-cp', kafkaClasspath(), 'org.apache.kafka.connect.cli.ConnectDistributed', file],
-    { stdio: 'ignore' },
-  )
-  const exited = once(child, 'close')
-  const stop = async () => void (child.kill('SIGKILL') && (await exited))
+  const main = 'org.apache.kafka.connect.cli.ConnectDistributed'
+  const worker = launch(['java', ...JVM_FLAGS, '-cp', kafkaClasspath(), main, file], { stdio: 'ignore' })
   const api = workerApi(url)
   const isHealthy = async () => (await api.call('GET /health').catch(() => null))?.status === 200
-  await eventually(isHealthy, 120_000).catch((error) => stop().then(() => Promise.reject(error)))
-  return { ...api, url, child, [Symbol.asyncDispose]: stop }
+  await eventually(isHealthy, 120_000).catch((error) =>
+    worker.kill('SIGKILL').then(() => Promise.reject(error)),
+  )
+  return { ...worker, ...api, url }
 }

@@ -2,7 +2,7 @@
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { eventually } from '../../../services/connect/support.ts'
+import { eventually } from '../../../support/wait.ts'
 
 const VARYING = ['worker_id', 'version', 'commit', 'message', 'trace']
 /** Only Java adds `task.class`, and only Sluice `head`. */

@@ -3,14 +3,13 @@
  * main.ts starts it in a network namespace, with the tools' directory, a Node.js binary and the programs' command lines.
  */
 import assert from 'node:assert/strict'
-import { execFile, execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import { startCluster } from '../../../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../../../src/runtime/node/files/temporary-directory.ts'
+import { execute, executeSync } from '../../../support/processes.ts'
 import { startCollector } from './collector.ts'
 
 const TOPICS = ['orders', 'invoices', 'failures', 'sum', 'sum.reply', 'each', 'each.reply']
@@ -34,19 +33,17 @@ async function run(command: string) {
     RESULT_FILE: join(scratch.path, 'result.json'),
   }
   try {
-    await promisify(execFile)(node, command.split(' '), { env, timeout: TIMEOUT_MS, killSignal: 'SIGKILL' })
+    await execute([node, ...command.split(' ')], { env, timeout: TIMEOUT_MS, killSignal: 'SIGKILL' })
     return { result: JSON.parse(readFileSync(env.RESULT_FILE, 'utf8')), spans: collector.spans() }
   } catch (error) {
-    return {
-      failure: `${error.killed ? 'Timed out. ' : ''}${error.message.slice(-3_000)}\n${error.stdout?.slice(-3_000)}`,
-    }
+    return { failure: `${error.message.split('\n')[0]}\n${error.message.slice(-6_000)}` }
   } finally {
     scratch.remove()
   }
 }
 
 assert.deepEqual(Object.keys(networkInterfaces()), [], 'This script must run in a new network namespace')
-execFileSync('ip', ['link', 'set', 'lo', 'up'])
+executeSync(['ip', 'link', 'set', 'lo', 'up'])
 
 const outcomes = {}
 for (const command of commands) outcomes[command] = await run(command)

@@ -1,8 +1,7 @@
-/** Compares validity, printed text and compatibility verdicts with those of Apache Avro for Java, on generated pairs. */
-import { execFileSync } from 'node:child_process'
 import { loadParser } from '../../../../src/serde/formats.ts'
 import { InvalidSchemaError } from '../../../../src/serde/schema.ts'
 import { chooser } from '../../../serde/generated/random.ts'
+import { executeSync } from '../../../support/processes.ts'
 import { java } from '../programs.ts'
 
 /** Java gives no verdict on some of these, and at least 5,000 must remain. */
@@ -181,9 +180,9 @@ export async function compareWithJava(): Promise<boolean> {
     })
     if (found) valid++
   }
-  const [command, ...words] = java('AvroOracle')
+  const command = java('AvroOracle')
   const input = cases.map(({ texts }) => `${texts.join('\t')}\n`).join('')
-  const theirs = execFileSync(command, words, { input, encoding: 'utf8', maxBuffer: 2 ** 28 }).split('\n')
+  const theirs = executeSync(command, { input }).split('\n')
   const all = cases.map((one, index) => ({ ...one, theirs: theirs[index] }))
   // Java cannot resolve some names and defaults that lead back to a record that is still being defined.
   const isRefusedByJavaOnly = (one) =>

@@ -1,9 +1,7 @@
 /** Exchanges records with Confluent's JavaScript and Python serializers, which register their schemas in Sluice's registry. */
 import { deepStrictEqual, rejects } from 'node:assert'
-import { execFile } from 'node:child_process'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { promisify } from 'node:util'
 import kafkajs from 'kafkajs'
 import {
   avroSerializer,
@@ -16,6 +14,7 @@ import {
 import { startCluster } from 'sluice/testing'
 import { temporaryDirectory } from '../../../../src/runtime/node/files/temporary-directory.ts'
 import { ORDER, orderOptions, SHOP } from '../../../serde/shop-schemas.ts'
+import { execute } from '../../../support/processes.ts'
 import { buf, pythonPath, requirePeer } from './peers.ts'
 
 /** The last message needs message indexes. Its neighbours bring in a well-known import, a map and a oneof. */
@@ -72,11 +71,9 @@ async function javascript(job) {
 }
 
 async function python(job) {
-  const running = promisify(execFile)('python3', [join(import.meta.dirname, 'confluent.py')], {
-    env: { ...process.env, PYTHONPATH: pythonPath() },
-  })
-  running.child.stdin.end(JSON.stringify(job))
-  return JSON.parse((await running).stdout)
+  const command = ['python3', join(import.meta.dirname, 'confluent.py')]
+  const env = { ...process.env, PYTHONPATH: pythonPath() }
+  return JSON.parse(await execute(command, { env, input: JSON.stringify(job) }))
 }
 
 function compiledDescriptors(): string {

@@ -1,14 +1,14 @@
-/** Installs buf, other clients and public schemas outside the checkout. */
-import { execFileSync } from 'node:child_process'
 import { existsSync, mkdirSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { executeForBytes, executeSync } from '../../../support/processes.ts'
 
 function install(name: string, marker: string, command: string, ...words: string[]): string {
   const directory = join(tmpdir(), 'sluice-interop', name)
   mkdirSync(directory, { recursive: true })
-  if (!existsSync(join(directory, marker))) execFileSync(command, words, { cwd: directory, stdio: 'inherit' })
+  if (!existsSync(join(directory, marker)))
+    executeSync([command, ...words], { cwd: directory, stdio: 'inherit' })
   return directory
 }
 
@@ -34,10 +34,8 @@ export function requirePeer(name: string) {
 /** Compiles the files under `directory`, and returns a FileDescriptorSet that includes their imports. */
 export function buf(directory: string): Buffer {
   const words = ['build', '--as-file-descriptor-set', '--exclude-source-info', '-o', '-']
-  return execFileSync(process.execPath, [join(nodePeers(), 'node_modules/@bufbuild/buf/bin/buf'), ...words], {
-    cwd: directory,
-    maxBuffer: 2 ** 28,
-  })
+  const program = join(nodePeers(), 'node_modules/@bufbuild/buf/bin/buf')
+  return executeForBytes([process.execPath, program, ...words], { cwd: directory })
 }
 
 export function pythonPath(): string {

@@ -3,24 +3,22 @@
  * console. Python then compares each record and each printed value with its message.
  */
 import { equal, ok } from 'node:assert/strict'
-import { execFile, spawnSync } from 'node:child_process'
-import { createReadStream, globSync, writeFileSync } from 'node:fs'
-import { join, resolve } from 'node:path'
-import { promisify } from 'node:util'
+import { createReadStream, globSync } from 'node:fs'
+import { join } from 'node:path'
 import { runProgram } from '../../../../src/cli/program.ts'
 import { Client } from '../../../../src/client/index.ts'
 import { createNodeClientWorld } from '../../../../src/client/node-world.ts'
 import { startCluster } from '../../../../src/embedded/testing.ts'
-import { temporaryDirectory } from '../../../../src/runtime/node/files/temporary-directory.ts'
 import { nodeHttpClient } from '../../../../src/runtime/node/http/client.ts'
 import { startConsole } from '../../../../src/services/console/console.ts'
 import { startRestProxy } from '../../../../src/services/rest/rest.ts'
 import { streamOf } from '../../../cli/simulated-terminal.ts'
 import { consoleClient } from '../../../services/console/support.ts'
 import { httpClient, serviceContext } from '../../../services/support.ts'
+import { checkTypes } from '../../../support/compiler.ts'
+import { execute } from '../../../support/processes.ts'
 import { googleProtos, openTelemetryProtos, pythonFormatsPath, pythonPath } from './peers.ts'
 
-const ROOT = resolve(import.meta.dirname, '../../../..')
 const MESSAGES_PER_FILE = 3
 const GOOGLE_FILES =
   `api/service api/distribution rpc/error_details longrunning/operations iam/v1/iam_policy logging/v2/log_entry
@@ -33,12 +31,9 @@ const GOOGLE_FILES =
     .map((name) => `google/${name}.proto`)
 
 async function python(step: string, job) {
-  const running = promisify(execFile)('python3', [join(import.meta.dirname, 'public-protos.py'), step], {
-    env: { ...process.env, PYTHONPATH: `${pythonPath()}:${pythonFormatsPath()}` },
-    maxBuffer: 2 ** 28,
-  })
-  running.child.stdin.end(JSON.stringify(job))
-  return JSON.parse((await running).stdout)
+  const command = ['python3', join(import.meta.dirname, 'public-protos.py'), step]
+  const env = { ...process.env, PYTHONPATH: `${pythonPath()}:${pythonFormatsPath()}` }
+  return JSON.parse(await execute(command, { env, input: JSON.stringify(job) }))
 }
 
 /** Runs a command in this process, and resolves to its output. */
@@ -126,20 +121,8 @@ async function exchange({ sluice, client, rest, api }, { path, message, json, re
 }
 
 function compileTypes(sources: readonly string[]): void {
-  const { path, remove } = temporaryDirectory('sluice-types-')
-  for (const [index, source] of sources.entries()) writeFileSync(join(path, `${index}.mts`), source)
-  const compilerOptions = {
-    typeRoots: [join(ROOT, 'node_modules/@types')],
-    paths: { 'sluice/*': [join(ROOT, 'src/*/index.ts')] },
-  }
-  const config = { extends: join(ROOT, 'tsconfig.json'), compilerOptions, include: ['*.mts'] }
-  writeFileSync(join(path, 'tsconfig.json'), JSON.stringify(config))
-  const { status, stdout } = spawnSync(process.execPath, [join(ROOT, 'node_modules/typescript/bin/tsc')], {
-    cwd: path,
-    encoding: 'utf8',
-  })
-  remove()
-  equal(status, 0, stdout)
+  const { code, stdout } = checkTypes(Object.fromEntries(sources.entries()))
+  equal(code, 0, stdout)
 }
 
 async function checkTree(name: string, directory: string, paths: readonly string[]): Promise<boolean> {

@@ -1,8 +1,7 @@
-/** Has Apache Avro and protobuf for Python read the bytes that the readable form wrote. */
-import { spawnSync } from 'node:child_process'
 import { join } from 'node:path'
 import { loadParser } from '../../../../src/serde/index.ts'
 import { generateSchema } from '../../../serde/generated/schemas.ts'
+import { tryExecuteSync } from '../../../support/processes.ts'
 import { pythonFormatsPath } from './peers.ts'
 
 const SCHEMAS = 500
@@ -49,10 +48,10 @@ export async function readWithPython(): Promise<boolean> {
     return { schema, values: [{ expected, text, hex }] }
   })
 
-  const { status } = spawnSync('python3', [join(import.meta.dirname, 'readable.py')], {
+  const { code } = tryExecuteSync(['python3', join(import.meta.dirname, 'readable.py')], {
     input: JSON.stringify({ typed, avro: await generated('AVRO'), protobuf: await generated('PROTOBUF') }),
     env: { ...process.env, PYTHONPATH: pythonFormatsPath() },
     stdio: ['pipe', 'inherit', 'inherit'],
   })
-  return status === 0
+  return code === 0
 }

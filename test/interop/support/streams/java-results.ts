@@ -1,9 +1,8 @@
-/** Runs generated cases on Java's TopologyTestDriver. Its results are cached by case, in the temporary directory. */
-import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { executeSync } from '../../../support/processes.ts'
 import { java } from '../programs.ts'
 
 /** Among the first 1,100 seeds. */
@@ -30,11 +29,9 @@ export function javaResults(cases) {
 
   const missing = cases.filter((one) => !existsSync(fileOf(one)))
   if (missing.length > 0) {
-    const [command, ...words] = java('StreamsOracle')
+    const command = java('StreamsOracle')
     const input = missing.map(textOf).join('')
-    const results = execFileSync(command, words, { input, encoding: 'utf8', maxBuffer: 2 ** 30 }).split(
-      /^end\n/m,
-    )
+    const results = executeSync(command, { input }).split(/^end\n/m)
     mkdirSync(CACHE, { recursive: true })
     for (const [index, one] of missing.entries()) writeFileSync(fileOf(one), results[index])
   }

@@ -4,7 +4,7 @@ import { defaultsOf } from '../../../../src/protocol/codec/defaults.ts'
 import { errorName } from '../../../../src/protocol/errors.ts'
 import { apiByName } from '../../../../src/protocol/messages/index.ts'
 import { isStruct, Wire } from '../../../differential/wire.ts'
-import { until } from '../../../faults/support/script.ts'
+import { until } from '../../../support/wait.ts'
 
 export type Observations = Record<string, string>
 
@@ -122,11 +122,7 @@ class Subject {
 
   async awaitOffset(timestamp: number, offset: number): Promise<void> {
     const what = `offset ${offset} for ListOffsets ${timestamp} of ${this.#name}`
-    await until(
-      what,
-      WAIT_MS,
-      async () => Number((await this.#listOffset(timestamp)).offset) === offset || null,
-    )
+    await until(what, WAIT_MS, async () => Number((await this.#listOffset(timestamp)).offset) === offset)
   }
 
   async observe(state: string): Promise<void> {

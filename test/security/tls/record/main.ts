@@ -1,13 +1,8 @@
-/**
- * Writes test/golden/tls.json.gz: stores from keytool and openssl, and names as Java and Kafka compute them.
- *
- * Usage: node test/security/tls/record/main.ts KAFKA_CLASSPATH
- */
-import { execFileSync } from 'node:child_process'
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
+import { executeForBytes, executeSync } from '../../../support/processes.ts'
 
 /** Every key store holds CN=node, issued by CN=intermediate under CN=root. */
 const STORES = `
@@ -89,17 +84,14 @@ const RULES = [
 ]
 
 const directory = mkdtempSync(join(tmpdir(), 'sluice-tls-golden-'))
-const run = (program: string, args: readonly string[], input = ''): Buffer =>
-  execFileSync(program, args, { cwd: directory, input, stdio: 'pipe' })
-
-run('bash', ['-ec', STORES])
+executeSync(['bash', '-ec', STORES], { cwd: directory })
 const stores = readdirSync(directory)
   .filter((name) => /^(key|trust)/.test(name))
   .map((name) => [name, readFileSync(join(directory, name), 'base64')])
 const certificates = SUBJECTS.map(([mask, subject = '']) => {
   writeFileSync(join(directory, 'req.cnf'), `[req]\nstring_mask=${mask}\ndistinguished_name=dn\n[dn]\n`)
   const options = '-x509 -config req.cnf -utf8 -key ec.key -outform DER -subj'.split(' ')
-  return run('openssl', ['req', ...options, subject]).toString('base64')
+  return executeForBytes(['openssl', 'req', ...options, subject], { cwd: directory }).toString('base64')
 })
 const cases = RULES.flatMap((rules) => NAMES.map((name) => ({ rules, name })))
 const questions = [
@@ -107,7 +99,7 @@ const questions = [
   ...cases.map(({ rules, name }) => `map\t${rules}\t${name}`),
 ]
 const oracle = ['-cp', process.argv[2] ?? '', join(import.meta.dirname, 'Oracle.java')]
-const answers = run('java', oracle, questions.join('\n')).toString().split('\n')
+const answers = executeSync(['java', ...oracle], { cwd: directory, input: questions.join('\n') }).split('\n')
 const golden = {
   stores: Object.fromEntries(stores),
   subjects: certificates.map((certificate) => ({ certificate, name: answers.shift() })),

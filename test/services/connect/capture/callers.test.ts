@@ -6,9 +6,10 @@ import { startCluster } from '../../../../src/embedded/testing.ts'
 import { nodeHttpClient } from '../../../../src/runtime/node/http/client.ts'
 import { startConsole } from '../../../../src/services/console/console.ts'
 import { capturingTerminal } from '../../../cli/simulated-terminal.ts'
+import { eventually } from '../../../support/wait.ts'
 import { consoleClient } from '../../console/support.ts'
 import { httpClient, serviceContext } from '../../support.ts'
-import { eventually, startWorker } from '../support.ts'
+import { startWorker } from '../support.ts'
 import { CAPTURE, column, createDatabase, diverge, listed, PLUGINS } from './support.ts'
 
 const cluster = await startCluster({

@@ -11,8 +11,8 @@ import { isDelivered, parseOffset } from '../../../../src/services/connect/conne
 import { CONFIGS } from '../../../interop/support/cdc/cases.ts'
 import { compareEvents, toEvents } from '../../../interop/support/cdc/compare.ts'
 import { loadRecording, playTraffic } from '../../../interop/support/cdc/traffic.ts'
+import { eventually } from '../../../support/wait.ts'
 import { startVirtual } from '../../virtual.ts'
-import { eventually } from '../support.ts'
 import { readRecords, startWorker } from '../virtual.ts'
 
 const { traffic, events } = loadRecording()

@@ -6,7 +6,7 @@ import {
   formatLsn,
   parseLsn,
 } from '../../../../../src/services/connect/connectors/cdc/postgres/pgoutput.ts'
-import { eventually } from '../../support.ts'
+import { eventually } from '../../../../support/wait.ts'
 import { column, columns, leaf, publication, table } from './catalog.ts'
 import { ScriptedServer, serverError, slot, summaryOf, wire } from './scripted-server.ts'
 
