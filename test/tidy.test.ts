@@ -385,6 +385,20 @@ describe('tidy', () => {
     expect(violations.map(({ name }) => name)).toEqual([])
   })
 
+  it.each([
+    ['starts processes', /['"](node:)?child_process['"]/, 'test/support/processes.ts'],
+    [
+      'polls against a real deadline',
+      /const deadline\w* = (Date|performance)\.now\(\).*(;|\n\s*(for|while) )/,
+      'test/support/wait.ts',
+    ],
+  ])('%s only in the shared helper of tests and benchmarks', (_job, pattern, helper) => {
+    const violations = ['test', 'bench']
+      .flatMap((folder) => filesUnder(join(ROOT, folder)))
+      .filter((file) => file !== join(ROOT, helper) && pattern.test(readFileSync(file, 'utf8')))
+    expect(violations, `Use ${helper}`).toEqual([])
+  })
+
   it('starts every source file with a doc comment', () => {
     const undocumented = sources
       .filter((source) => !/^(#!.*\n)?\/\*\*/.test(source.text))

@@ -1,12 +1,10 @@
-/** Follows the README's Install section outside the checkout, on the oldest supported Node.js and on 24. Needs git and the npm registry. */
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { cpSync, existsSync, readFileSync } from 'node:fs'
 import { dirname, join, resolve } from 'node:path'
 import { afterAll, beforeAll, describe, expect, it, onTestFinished, vi } from 'vitest'
 import { startCluster } from '../../src/embedded/testing.ts'
 import { temporaryDirectory } from '../../src/runtime/node/files/temporary-directory.ts'
 import { freePort } from '../cluster/support/free-port.ts'
+import { launch } from '../support/processes.ts'
 import { Shell as BaseShell, OLDEST_NODE, OLDEST_NODE_PACKAGE } from '../support/shell.ts'
 import { expectWorkingConsole } from './console/smoke.ts'
 
@@ -30,21 +28,11 @@ let cloneInstallOutput: string
 class Shell extends BaseShell {
   /** Runs a broker until the test ends. Resolves when it accepts clients. */
   async serve(command: string): Promise<{ bootstrap: string; output: () => string }> {
-    const child = spawn('sh', ['-c', `${command} --listen 127.0.0.1:0 2>&1`], {
-      cwd: this.cwd,
-      env: this.env,
-      detached: true,
-    })
-    const closed = once(child, 'close')
-    onTestFinished(async () => {
-      if (child.pid !== undefined && !child.stdout.readableEnded) process.kill(-child.pid, 'SIGTERM')
-      await closed
-    })
-    let output = ''
-    child.stdout.on('data', (chunk) => (output += chunk))
-    await vi.waitUntil(() => LISTENING.test(output) || child.stdout.readableEnded, { timeout: 90_000 })
-    expect(output).toMatch(LISTENING)
-    return { bootstrap: LISTENING.exec(output)?.[1] ?? '', output: () => output }
+    const options = { cwd: this.cwd, env: this.env, detached: true }
+    const broker = launch(['sh', '-c', `${command} --listen 127.0.0.1:0 2>&1`], options)
+    onTestFinished(() => broker.kill('SIGTERM'))
+    const [, bootstrap = ''] = await broker.printed(LISTENING, 90_000)
+    return { bootstrap, output: broker.output }
   }
 }
 

@@ -10,12 +10,15 @@ interface Time {
   step(): Promise<unknown>
 }
 
+export class WaitTimeout extends Error {}
+
 /** Polls in the given time, and resolves to the check's result. An error of the check ends the wait. */
 export async function untilIn<T>(time: Time, what: string, timeoutMs: number, check: Check<T>): Promise<T> {
   for (const deadlineMs = time.nowMs() + timeoutMs; ; await time.step()) {
     const result = await check()
     if (result !== false && result !== null && result !== undefined) return result
-    if (time.nowMs() > deadlineMs) throw new Error(`Timed out after ${timeoutMs} ms waiting for: ${what}`)
+    if (time.nowMs() > deadlineMs)
+      throw new WaitTimeout(`Timed out after ${timeoutMs} ms waiting for: ${what}`)
   }
 }
 

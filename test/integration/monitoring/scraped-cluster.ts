@@ -6,6 +6,7 @@ import { freePort } from '../../cluster/support/free-port.ts'
 import { consumerOf, kafkaOf } from '../../cluster/support/kafkajs-client.ts'
 import { pause } from '../../faults/support/script.ts'
 import { launch } from '../../support/processes.ts'
+import { until, WaitTimeout } from '../../support/wait.ts'
 
 export interface Panel {
   readonly title: string
@@ -99,11 +100,14 @@ export async function startScrapedCluster(
   /** Waits up to 30 s for every query to return a number, and returns those that do not. */
   async function queriesWithoutData(queries: readonly string[]): Promise<string[]> {
     let empty = [...queries]
-    for (const deadlineMs = Date.now() + 30_000; empty.length > 0 && Date.now() < deadlineMs; ) {
-      await pause(500)
+    const haveData = async () => {
       const found = await Promise.all(empty.map(hasData))
       empty = empty.filter((_, index) => !found[index])
+      return empty.length === 0
     }
+    await until('data for every query', 30_000, haveData, 500).catch((error) => {
+      if (!(error instanceof WaitTimeout)) throw error
+    })
     return empty
   }
 
