@@ -6,10 +6,10 @@
  * Otherwise the probe retries.
  */
 
-import { systemErrorCode } from '../common/system-error.ts'
 import type { Clock } from './clock.ts'
 import { limits } from './limits.ts'
 import type { Connection, Network } from './network.ts'
+import { systemErrorCode } from './system-error.ts'
 
 /**
  * `refused`: the host is up and the process is gone. `unreachable`: a timeout or another error, which proves

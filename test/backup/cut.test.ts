@@ -60,14 +60,17 @@ it.each([
   [null, false],
   [[{ topic: 't', partitionIds: [0] }], true],
   [[{ topic: 't', partitionIds: [0, 1] }], false],
-])('with partition 0 offline, a commit that lacks the markers %j is quiet: %s', (unmarked, isQuiet) => {
-  const state = { transactions: new Map([['pay', { status: 'PrepareCommit' }]]) }
-  const hold = new CommitHold(
-    () => [{ phase: 'serving', state }],
-    () => unmarked,
-  )
-  expect(hold.isQuiet((_, partition) => partition === 0)).toBe(isQuiet)
-})
+])(
+  'with partition 0 offline, a commit that lacks the markers %j is quiet: %s',
+  (unmarked, hasWrittenCommitMarkers) => {
+    const state = { transactions: new Map([['pay', { status: 'PrepareCommit' }]]) }
+    const hold = new CommitHold(
+      () => [{ phase: 'serving', state }],
+      () => unmarked,
+    )
+    expect(hold.hasWrittenCommitMarkers((_, partition) => partition === 0)).toBe(hasWrittenCommitMarkers)
+  },
+)
 
 describe("a broker's cut", () => {
   const step = ({ run, cluster }, action: string, fields = {}) =>

@@ -121,8 +121,8 @@ describe('packs', () => {
 
 describe('a tiered segment', () => {
   /** The time from the first step of the upload until a segment of 12 MB is stored. */
-  async function uploadMs({ recordCount = 13, partitionCount = 1, isGrowing = false, isTight = false }) {
-    using _ = vi.spyOn(Log.prototype, 'isDiskTight', 'get').mockReturnValue(isTight)
+  async function uploadMs({ recordCount = 13, partitionCount = 1, isGrowing = false, isNearlyFull = false }) {
+    using _ = vi.spyOn(Log.prototype, 'isDiskNearlyFull', 'get').mockReturnValue(isNearlyFull)
     const configs = { 'segment.bytes': '12050000', 'remote.storage.enable': 'false' }
     using archive = await startEmpty({ configs, replicas: Array(partitionCount).fill([1]) })
     const producer = archive.client.producer()
@@ -149,7 +149,7 @@ describe('a tiered segment', () => {
   it.each([
     ['its log grows fast', { isGrowing: true }],
     ['the next one is closed', { recordCount: 25 }],
-    ['the disk is nearly full', { isTight: true }],
+    ['the disk is nearly full', { isNearlyFull: true }],
     ['other partitions wait', { partitionCount: 5 }],
   ])('is uploaded at once if %s', async (_, options) => {
     expect(await uploadMs(options)).toBeLessThan(400)

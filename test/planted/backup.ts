@@ -7,7 +7,7 @@ export const bugs = [
   {
     name: 'whole transactions: a cut does not wait for the markers of commits in flight',
     file: 'src/broker/backup/local-cut.ts',
-    from: 'while (!commitHold.isQuiet(isOffline)) {',
+    from: 'while (!commitHold.hasWrittenCommitMarkers(isOffline)) {',
     to: 'while (false) {',
     tests: seeds,
   },

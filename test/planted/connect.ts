@@ -147,7 +147,7 @@ export const bugs = [
   },
   {
     name: "a link leads out of a config provider's allowed.paths",
-    file: 'src/common/paths.ts',
+    file: 'src/common/config/allowed-paths.ts',
     from: 'const real = realPath(path)',
     to: 'const real = normalizePath(path)',
     tests: ['test/common/config-providers.test.ts'],

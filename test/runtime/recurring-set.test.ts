@@ -1,6 +1,6 @@
 import fc from 'fast-check'
 import { expect, it } from 'vitest'
-import { RecurringSet } from '../../src/common/recurring-set.ts'
+import { RecurringSet } from '../../src/common/collections/recurring-set.ts'
 
 const members = Array.from({ length: 50 }, (_, index) => ({ index }))
 type Member = (typeof members)[number]

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { SlotSet } from '../../src/common/slot-set.ts'
+import { SlotSet } from '../../src/common/collections/slot-set.ts'
 
 const [ann, bob, cid] = [{ name: 'ann' }, { name: 'bob' }, { name: 'cid' }]
 const names = (seats: SlotSet<{ name: string }>): string[] => Array.from(seats, ({ name }) => name)

@@ -64,7 +64,7 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'a follower continues a log that missed a purge',
     file: 'src/coordination/replication/partition-follower.ts',
-    from: '    if (purgeMark !== null && !this.#isCopiedUnder(purgeMark))',
+    from: '    if (purgeMark !== null && !this.#wasRestartedFor(purgeMark))',
     to: '    if (purgeMark !== null && purgeMark.offset < 0)',
     invariant: 'replicas give the same read_committed state',
   },
@@ -128,8 +128,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'min.insync.replicas is ignored',
     file: 'src/coordination/replication/partition-leader.ts',
-    from: '    return this.spareReplicas >= 0\n',
-    to: '    return this.spareReplicas >= -9\n',
+    from: '    return this.isrSurplus >= 0\n',
+    to: '    return this.isrSurplus >= -9\n',
   },
   {
     name: 'a replica joins the ISR below the high watermark',

@@ -1,6 +1,6 @@
 /** A broker's backups, as the node and the handlers see them. Only a broker with an object store loads this module. */
 
-import { UNDECIDED } from '../../common/restore-losses.ts'
+import { UNDECIDED } from '../../common/reports/restore-losses.ts'
 import { backupStateOf } from '../../coordination/backup/backup-state.ts'
 import { isExpired } from '../../coordination/backup/point-retention.ts'
 import { stalenessOf } from '../../coordination/backup/stale-copies.ts'

@@ -1,5 +1,5 @@
 /** One broker's part of a cut (`coordination/backup/cut.ts`), from the hold until the last upload. */
-import { nameMatcher } from '../../common/name-patterns.ts'
+import { nameMatcher } from '../../common/config/name-patterns.ts'
 import { partitionKey } from '../../common/partition-key.ts'
 import { type PhaseConfigs, phaseOf } from '../../coordination/backup/cut.ts'
 import { encodeTierState } from '../../coordination/tiering/tier-state.ts'
@@ -82,7 +82,7 @@ export class LocalCut {
       byName.get(topic)?.includes(partition) === true
 
     const deadlineMs = clock.monotonicMs() + QUIET_WAIT_MS_MAX
-    while (!commitHold.isQuiet(isOffline)) {
+    while (!commitHold.hasWrittenCommitMarkers(isOffline)) {
       if (clock.monotonicMs() >= deadlineMs) {
         this.finish()
         throw retryable('A transaction coordinator is loading, or cannot write the markers of a commit')

@@ -1,7 +1,7 @@
 /** Has the brokers upload their logs and cut them, and assembles the manifest of a restore point. */
 
+import { nameMatcher } from '../../common/config/name-patterns.ts'
 import { bestEffort } from '../../common/errors.ts'
-import { nameMatcher } from '../../common/name-patterns.ts'
 import { partitionKey } from '../../common/partition-key.ts'
 import { backupStateOf } from '../../coordination/backup/backup-state.ts'
 import {

@@ -3,7 +3,7 @@
  *
  * The log itself is the progress, so a new leader continues at its log end offset.
  */
-import { type LostRange, refusalText, UNDECIDED } from '../../common/restore-losses.ts'
+import { type LostRange, refusalText, UNDECIDED } from '../../common/reports/restore-losses.ts'
 import type { TopicRestore } from '../../coordination/backup/backup-state.ts'
 import { sizeOf } from '../../coordination/backup/upload-plan.ts'
 import { errorCode, errorName } from '../../protocol/errors.ts'

@@ -1,8 +1,8 @@
 /** The backup leader's part of restoring topics into a running cluster: it creates them, and has their leaders import. */
 
-import { offsetsText } from '../../common/corruption.ts'
 import { messageOf } from '../../common/errors.ts'
-import { type Loss, UNDECIDED } from '../../common/restore-losses.ts'
+import { offsetsText } from '../../common/reports/corruption.ts'
+import { type Loss, UNDECIDED } from '../../common/reports/restore-losses.ts'
 import type { TopicRestore } from '../../coordination/backup/backup-state.ts'
 import { sizeOf } from '../../coordination/backup/upload-plan.ts'
 import { configResourceType } from '../../coordination/configs/definition.ts'

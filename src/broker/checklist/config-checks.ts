@@ -1,5 +1,5 @@
 /** The checks of the production checklist that need only a node's configs. They apply to a running node and to a file alike. */
-import { MIN_ISR_CONFIG } from '../../common/restart-impact.ts'
+import { MIN_ISR_CONFIG } from '../../common/reports/restart-impact.ts'
 import { relaxesFlushing } from '../../coordination/configs/flush-policy.ts'
 import { parseAuthorizerConfig } from '../../coordination/configs/security/authorizer-configs.ts'
 import { brokerConfigWarning, isIrrelevantConfig } from '../../coordination/configs/unsupported-configs.ts'

@@ -1,6 +1,6 @@
 /** The checks of the production checklist that read the metadata: topics, hosts and backups. */
 import { sharesHost } from '../../common/hosts.ts'
-import { listTopics, MIN_ISR_CONFIG, type TopicReplication } from '../../common/restart-impact.ts'
+import { listTopics, MIN_ISR_CONFIG, type TopicReplication } from '../../common/reports/restart-impact.ts'
 import { backupStatus, backupWarnings } from '../../coordination/backup/backup-status.ts'
 import { configResourceType } from '../../coordination/configs/definition.ts'
 import { relaxesFlushing } from '../../coordination/configs/flush-policy.ts'

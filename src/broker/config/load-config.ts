@@ -1,6 +1,6 @@
 /** Builds and validates a node's static configuration. Every config is applied, refused, or reported as having no effect. */
 
-import { normalizePath } from '../../common/paths.ts'
+import { normalizePath } from '../../common/config/allowed-paths.ts'
 import { staticConfigProblems } from '../../coordination/configs/broker-rules.ts'
 import {
   brokerConfigWarning,

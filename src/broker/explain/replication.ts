@@ -1,6 +1,6 @@
 /** As the leader of a partition: why replicas are outside the ISR or impaired, and what that means for clients. */
 
-import { offsetsText } from '../../common/corruption.ts'
+import { offsetsText } from '../../common/reports/corruption.ts'
 import { type Impairments, replicaImpairment } from '../../coordination/health/impairments.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { durationText } from '../../protocol/durations.ts'
@@ -84,7 +84,7 @@ export function explainReplication(partition: Partition, facts: ReplicationFacts
       .filter((replica) => !isr.includes(replica))
       .map((replica) => explainReplica(partition, replica, facts)),
   ]
-  const spare = partition.leader?.spareReplicas ?? 0
+  const spare = partition.leader?.isrSurplus ?? 0
   if (spare >= 0) return findings
   const shortfall =
     partition.leader?.isrHostCount === isr.length

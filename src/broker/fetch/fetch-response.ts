@@ -55,7 +55,7 @@ function partitionResponse(
 function followerResponse(part: FetchedPartition, apiVersion: number): PartitionResponse {
   const response = partitionResponse(part, apiVersion, null)
   const mark = part.partition?.log.purgeMark
-  const restart = restartOf(part)
+  const restart = loadLogRestart(part)
   const isBelowMark = mark !== undefined && part.wanted.fetchOffset < mark.offset
   if (!isBelowMark && restart === null) return response
 
@@ -71,7 +71,7 @@ function followerResponse(part: FetchedPartition, apiVersion: number): Partition
  * is one case. A follower also empties its log without that error, if the prefix that it shares with the leader ends at
  * the leader's log start offset.
  */
-function restartOf({
+function loadLogRestart({
   partition,
   wanted,
   divergingEpoch,

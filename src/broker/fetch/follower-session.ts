@@ -4,7 +4,7 @@
  * A fetch must do no work for idle partitions. The session therefore watches its partitions and marks one
  * dirty when a request names it, its log grows or its offsets move.
  */
-import { RecurringSet } from '../../common/recurring-set.ts'
+import { RecurringSet } from '../../common/collections/recurring-set.ts'
 import type { World } from '../../runtime/world.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Partition } from '../partitions/partition.ts'

@@ -270,7 +270,7 @@ class FetchRead {
 
   /**
    * A new leader sends its followers -1 until its high watermark covers what earlier leaders committed. Sluice's
-   * followers derive `knowsCommitted` from that, and Kafka's ignore the field.
+   * followers derive `isHighWatermarkCurrent` from that, and Kafka's ignore the field.
    */
   #lastStableOffset({ log, isHighWatermarkBehind }: Partition): number {
     return this.#params.reader.kind === 'replica' && isHighWatermarkBehind ? -1 : log.lastStableOffset

@@ -1,6 +1,6 @@
 /** A connection that sends Produce v7 or below, and what it has done lately. */
 
-import { SlotSet } from '../../common/slot-set.ts'
+import { SlotSet } from '../../common/collections/slot-set.ts'
 import { drainLimits, type ProducerActivity } from '../../coordination/producer-drain.ts'
 import {
   BATCH_HEADER_BYTES,

@@ -8,8 +8,8 @@
 
 import { CLUSTER_NAME } from '../../coordination/acls/acl.ts'
 import {
-  BATCHES_KEYS,
   coordinatorKind,
+  FIRST_VERSION_WITH_MANY_KEYS,
   findCoordinator as find,
   findCoordinatorError,
 } from '../../coordination/groups/describe/find-coordinator.ts'
@@ -49,7 +49,7 @@ function keyDenialCode(permissions: Permissions, keyType: number, key: string): 
 }
 
 const access: AccessTo<typeof findCoordinator> = dependsOn(({ keyType }, _permissions, apiVersion) => {
-  if (apiVersion < BATCHES_KEYS)
+  if (apiVersion < FIRST_VERSION_WITH_MANY_KEYS)
     return needs(
       ({ key }, permissions) => keyDenialCode(permissions, keyType, key),
       errorResponses.FindCoordinator,

@@ -13,8 +13,8 @@ import { type Permissions, unrestricted } from '../security/authorizer.ts'
 import { topicDenialCode } from './common/access.ts'
 import { errorResponses } from './common/error-responses.ts'
 import { type AccessTo, type Call, serve } from './common/handler.ts'
+import { DelayedProduce } from './produce/delayed-produce.ts'
 import { ACKS_ALL, ACKS_NONE, type TopicData } from './produce/partition-write.ts'
-import { ProduceInFlight } from './produce/produce-in-flight.ts'
 import { NO_OFFSET } from './produce/response.ts'
 
 /** Returns 0 if the client may write to the topic. */
@@ -109,7 +109,7 @@ export const produceHandler = serve(
       rejectTransaction(request, call)
       return
     }
-    new ProduceInFlight(call, request).start((topic) => authorizeTopic(topic, call, permissions))
+    new DelayedProduce(call, request).start((topic) => authorizeTopic(topic, call, permissions))
   },
   { advertised: { min: 0, max: produce.versions.max }, forwardingDenial: errorResponses.Produce },
 )

@@ -3,7 +3,7 @@
  *
  * The brokers of `sluice start --brokers` stop and start together. So the first, which has the configured listener, answers for all.
  */
-import { listTopics } from '../../common/restart-impact.ts'
+import { listTopics } from '../../common/reports/restart-impact.ts'
 import type { HostSiblings } from '../config/broker-config.ts'
 import type { Settings } from '../config/settings.ts'
 import type { ClusterHealth, HealthReport, NodeHealth } from '../controller/cluster-health.ts'

@@ -1,5 +1,5 @@
 /** Finds what is wrong with this node, for its log, its metrics and its report to the controller. */
-import type { Corruption } from '../../common/corruption.ts'
+import type { Corruption } from '../../common/reports/corruption.ts'
 import type { BrokerReport } from '../../coordination/health/broker-report.ts'
 import { corruptionImpairment } from '../../coordination/health/corrupt-replicas.ts'
 import type { Impairment, ImpairmentCause } from '../../coordination/health/impairments.ts'

@@ -1,5 +1,5 @@
 /** The series of this broker's corrupt ranges. */
-import type { Corruption } from '../../common/corruption.ts'
+import type { Corruption } from '../../common/reports/corruption.ts'
 import type { MetricsRegistry, Scrape } from '../../runtime/metrics/metrics.ts'
 import { gauge } from './partition-metrics.ts'
 

@@ -3,7 +3,7 @@
  * change appears once in a cluster's logs. Partition leaders log ISR changes, and the audit log names the client.
  */
 
-import { listTopics } from '../../common/restart-impact.ts'
+import { listTopics } from '../../common/reports/restart-impact.ts'
 import { brokerDefinition, configResourceType } from '../../coordination/configs/definition.ts'
 import { impairmentsOf, replicaImpairment } from '../../coordination/health/impairments.ts'
 import type { BrokerChange, MetadataDelta, PartitionChange } from '../../coordination/metadata/image/delta.ts'

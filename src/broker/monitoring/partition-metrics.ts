@@ -112,8 +112,8 @@ export function* collectReplicas(
       scrape.add(NEWEST, labels, log.highWatermark)
       scrape.add(OLDEST, labels, records.logStartOffset)
       scrape.add(LED_REPLICAS, labels, assigned.replicas.length)
-      scrape.add(AT_MIN_ISR, labels, Number(leader.spareReplicas === 0))
-      scrape.add(UNDER_MIN_ISR, labels, Number(leader.spareReplicas < 0))
+      scrape.add(AT_MIN_ISR, labels, Number(leader.isrSurplus === 0))
+      scrape.add(UNDER_MIN_ISR, labels, Number(leader.isrSurplus < 0))
     }
     yield
   }

@@ -8,7 +8,7 @@
  */
 
 import { assert } from '../../common/assert.ts'
-import { SlotSet } from '../../common/slot-set.ts'
+import { SlotSet } from '../../common/collections/slot-set.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Log } from '../../runtime/log.ts'

@@ -1,6 +1,10 @@
 /** Logs each config warning when it starts to apply. */
 
-import { needsRestartWarning, restartWarnings, type TopicReplication } from '../../common/restart-impact.ts'
+import {
+  needsRestartWarning,
+  restartWarnings,
+  type TopicReplication,
+} from '../../common/reports/restart-impact.ts'
 import { configResourceType } from '../../coordination/configs/definition.ts'
 import {
   type ConfiguredNode,

@@ -62,7 +62,7 @@ export class PartitionLogStore implements LogStore {
     this.#manager.delete(topic, index)
   }
 
-  setAside(topic: string, index: number): void {
+  moveToStray(topic: string, index: number): void {
     const log = this.#manager.log(topic, index)
     if (log !== null) this.#manager.remove(log, 'stray')
   }

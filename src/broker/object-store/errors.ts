@@ -51,7 +51,7 @@ export function failureResponse(error: unknown): { errorCode: number; errorMessa
   return { errorCode: codeOf(error), errorMessage: messageOf(error) }
 }
 
-/** Each attempt names another object, and must not count as news. */
+/** Ignores object keys, which differ in each attempt, so that a repeated failure is logged once. */
 export function isSameProblem(one: string | null, other: string | null): boolean {
   const withoutKeys = (text: string | null): string | undefined => text?.replace(/\S+\/\S+/g, '')
   return withoutKeys(one) === withoutKeys(other)

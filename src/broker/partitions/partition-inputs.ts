@@ -21,7 +21,7 @@ export interface PartitionOptions<Self> {
   /** Set for a log that existed before this process. */
   readonly unverified?: UnverifiedLog | null
   /** Keeps the log as a stray directory and replaces this partition with an empty one. */
-  readonly setAside?: (partition: Self) => void
+  readonly moveToStray?: (partition: Self) => void
   /** The impairments in the current metadata. */
   readonly impairments?: () => Impairments
   /** The hosts in the current metadata. */

@@ -55,7 +55,7 @@ export interface LogStore {
   lostRecords(log: PartitionLog): boolean
   delete(topic: string, index: number): void
   /** Renames the log to `-stray`, so that `open` creates an empty one. */
-  setAside(topic: string, index: number): void
+  moveToStray(topic: string, index: number): void
   /** Whether any log directory is offline. */
   readonly hasOfflineDirectory: boolean
 }
@@ -74,7 +74,7 @@ export interface PartitionSettings {
 }
 
 /** A replica assigned to this broker whose log could not be opened or created. */
-interface UnplacedReplica {
+interface ReplicaWithoutLog {
   readonly topicName: string
   readonly topicId: string
   readonly index: number
@@ -103,7 +103,7 @@ export class PartitionRegistry {
   readonly #nodeId: number
   readonly #cluster: PartitionReplication
   /** Keyed by topic name and partition index. */
-  readonly #unplaced = new Map<string, UnplacedReplica>()
+  readonly #unplaced = new Map<string, ReplicaWithoutLog>()
   #placementRetryMs = 0
   #image: MetadataImage | null = null
   #impairments = NO_IMPAIRMENTS
@@ -397,7 +397,7 @@ export class PartitionRegistry {
       unverified: existed
         ? new UnverifiedLog(this.#nodeId, this.#store.lostRecords(log), this.#events)
         : null,
-      setAside: (replaced) => this.#setAside(replaced),
+      moveToStray: (replaced) => this.#moveToStray(replaced),
       hosts: () => this.#hosts,
       impairments: () => this.#impairments,
       isRestoring: () => this.#restores.some((restore) => restore.topicId === topicId),
@@ -418,18 +418,18 @@ export class PartitionRegistry {
    * Switches to the log that was recovered after a repair. A follower gets a new state machine, so it stops reporting
    * corruption to the leader.
    */
-  onRecoveredAgain(partition: Partition, log: PartitionLog): void {
+  onLogRepaired(partition: Partition, log: PartitionLog): void {
     const { following } = this.#cluster
     following.unfollow(partition)
-    partition.onRecoveredAgain(log, this.#clock.monotonicMs())
+    partition.onLogRepaired(log, this.#clock.monotonicMs())
     if (!partition.isElected) following.follow(partition, partition.assigned.leader, partition.leaderEpoch)
   }
 
-  #setAside(partition: Partition): void {
+  #moveToStray(partition: Partition): void {
     const { topic, topicId, index } = partition
     const assigned = this.#image?.topics.get(topicId)?.partitions.get(index)
     this.#close(partition)
-    this.#store.setAside(topic, index)
+    this.#store.moveToStray(topic, index)
     if (assigned !== undefined) this.#applyAssignment(topic, topicId, index, assigned, true)
   }
 

@@ -3,7 +3,7 @@
  *
  * The partition notifies them synchronously, and they must not throw. `P` is the partition's type.
  */
-import { SlotSet } from '../../common/slot-set.ts'
+import { SlotSet } from '../../common/collections/slot-set.ts'
 
 /** A delayed consumer fetch. */
 export interface PartitionWatcher<P> {

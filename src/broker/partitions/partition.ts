@@ -64,9 +64,9 @@ export class Partition implements LogListener {
    * Log verification does not let this replica lead, for example because a follower has more records. The replica
    * rejects requests, even while a pending ISR proposal keeps it from stepping down.
    */
-  #isYielding = false
+  #isBlockedByVerification = false
   #unverified: UnverifiedLog | null
-  readonly #setAside: PartitionOptions<Partition>['setAside']
+  readonly #moveToStray: PartitionOptions<Partition>['moveToStray']
   readonly #impairments: () => Impairments
   readonly #isRestoring: (() => boolean) | undefined
   #follower: FollowerListener | null = null
@@ -88,7 +88,7 @@ export class Partition implements LogListener {
     this.#settings = options.settings
     this.#brokerEpochs = options.brokerEpochs
     this.#unverified = options.unverified ?? null
-    this.#setAside = options.setAside
+    this.#moveToStray = options.moveToStray
     this.#impairments = options.impairments ?? (() => NO_IMPAIRMENTS)
     this.#hosts = options.hosts
     this.#isRestoring = options.isRestoring
@@ -165,7 +165,8 @@ export class Partition implements LogListener {
     if (currentLeaderEpoch > this.leaderEpoch) return errorCode.UNKNOWN_LEADER_EPOCH
     // An elected replica serves nothing until it may lead. Clients treat it as the leader, and would trust a diverging
     // epoch computed from its unverified log.
-    const isWaiting = this.#assigned.leader === this.#nodeId && (this.#leader === null || this.#isYielding)
+    const isWaiting =
+      this.#assigned.leader === this.#nodeId && (this.#leader === null || this.#isBlockedByVerification)
     return isWaiting ? errorCode.NOT_LEADER_OR_FOLLOWER : 0
   }
 
@@ -181,13 +182,13 @@ export class Partition implements LogListener {
     // Leadership may have changed since the caller checked.
     if (this.#leader === null)
       return appendFailure(errorCode.NOT_LEADER_OR_FOLLOWER, 'this broker does not lead the partition')
-    const refusal = this.#refusalOf(options.origin)
+    const refusal = this.#appendRejectionReason(options.origin)
     if (refusal === null) return this.#log.append(records, { ...options, leaderEpoch: this.leaderEpoch })
     options.released?.()
     return appendFailure(errorCode.KAFKA_STORAGE_ERROR, refusal)
   }
 
-  #refusalOf(origin: AppendOptions['origin']): string | null {
+  #appendRejectionReason(origin: AppendOptions['origin']): string | null {
     // An append would take offsets that belong to the records being restored.
     if (this.isRestoring) return 'the topic is being restored from a backup'
     return origin === 'client' ? fullReplicaRefusal(this.#impairments(), this.#assigned) : null
@@ -298,13 +299,13 @@ export class Partition implements LogListener {
    * has committed records that the leader lacks. Returns false and keeps nothing if the log is valid and the topic
    * allows unclean elections.
    */
-  setAside(): boolean {
+  moveToStray(): boolean {
     if (
       (this.#settings.allowsUnclean === true && this.#log.corruption === null) ||
-      this.#setAside === undefined
+      this.#moveToStray === undefined
     )
       return false
-    this.#setAside(this)
+    this.#moveToStray(this)
     return true
   }
 
@@ -312,10 +313,10 @@ export class Partition implements LogListener {
    * As a follower that must replicate the log again: keeps the old log as a `-stray` directory if the leader has the
    * only complete copy. Returns whether it did.
    */
-  setAsideOutdated(): boolean {
+  moveOutdatedToStray(): boolean {
     const isPartialCopy = this.#log.logEndOffset < this.#log.purgeMark.offset
-    if (this.#assigned.isr.length > 1 || isPartialCopy || this.#setAside === undefined) return false
-    this.#setAside(this)
+    if (this.#assigned.isr.length > 1 || isPartialCopy || this.#moveToStray === undefined) return false
+    this.#moveToStray(this)
     return true
   }
 
@@ -396,7 +397,7 @@ export class Partition implements LogListener {
     this.#onLogAdvanced()
   }
 
-  onRecoveredAgain(log: PartitionLog, nowMs: number): void {
+  onLogRepaired(log: PartitionLog, nowMs: number): void {
     this.replaceLog(log)
     this.#maybeBecomeLeader(nowMs)
     this.#persistAll()
@@ -449,7 +450,7 @@ export class Partition implements LogListener {
       this.#resignIfLogUnusable(nowMs)
       return
     }
-    if (!this.#verify(nowMs) || this.#leader !== null || !this.#continuesTier()) return
+    if (!this.#verify(nowMs) || this.#leader !== null || !this.#alignWithTieredStorage()) return
 
     const log = this.#log
     this.#leader = new PartitionLeader({
@@ -476,7 +477,7 @@ export class Partition implements LogListener {
    * Returns whether the local log continues the records in tiered storage. A log that ends below them or diverges from
    * them is emptied, and restarts at their end offset.
    */
-  #continuesTier(): boolean {
+  #alignWithTieredStorage(): boolean {
     const { corruption, isOffline } = this.#log
     if (this.#tier === undefined || corruption !== null || isOffline) return true
     if (this.records.state?.isUnsure) return false
@@ -505,7 +506,7 @@ export class Partition implements LogListener {
   /** Returns whether this replica may lead. */
   #verify(nowMs: number): boolean {
     const log = this.#log
-    this.#isYielding = false
+    this.#isBlockedByVerification = false
     // A leader with a corrupt or offline log resigns in any case.
     if (this.#unverified === null || log.corruption !== null || log.isOffline)
       return !this.#requests.hasPendingProposal
@@ -516,7 +517,7 @@ export class Partition implements LogListener {
       allowsUnclean: this.#settings.allowsUnclean === true,
       nowMs,
     })
-    this.#isYielding = verdict.kind !== 'lead'
+    this.#isBlockedByVerification = verdict.kind !== 'lead'
 
     // A pending AlterPartition may still change the ISR, so the leader waits for its result before it yields or serves.
     if (this.#requests.hasPendingProposal) return false

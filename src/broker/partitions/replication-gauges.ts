@@ -28,10 +28,10 @@ export class ReplicationGauges {
       this.#countLeaders(({ leader }) => leader?.isUnderReplicated === true),
     )
     gauge('underminisrpartitioncount', 'Led partitions whose ISR is below min.insync.replicas.', () =>
-      this.#countLeaders(({ leader }) => leader !== null && leader.spareReplicas < 0),
+      this.#countLeaders(({ leader }) => leader !== null && leader.isrSurplus < 0),
     )
     gauge('atminisrpartitioncount', 'Led partitions whose ISR is exactly at min.insync.replicas.', () =>
-      this.#countLeaders(({ leader }) => leader?.spareReplicas === 0),
+      this.#countLeaders(({ leader }) => leader?.isrSurplus === 0),
     )
     gauge('offlinereplicacount', 'Replicas of this broker whose log directory failed.', () => {
       let count = source.unplacedCount

@@ -7,7 +7,7 @@
  * 3. The follower keeps the log as a stray directory, and copies the leader's.
  */
 import { backoffMs } from '../../common/backoff.ts'
-import type { OffsetRange } from '../../common/corruption.ts'
+import type { OffsetRange } from '../../common/reports/corruption.ts'
 import type { Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Counter, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
@@ -241,7 +241,7 @@ export class LogRepairs {
     const recovered = logs.recoverAgain(log)
     if (recovered === null) return
     replica.needsRecovery = false
-    partitions.onRecoveredAgain(replica.partition, recovered)
+    partitions.onLogRepaired(replica.partition, recovered)
   }
 
   async #maybeCopyAgain(

@@ -1,6 +1,6 @@
 /** One attempt at every corrupt range of a replica. */
 
-import { type OffsetRange, offsetsText } from '../../common/corruption.ts'
+import { type OffsetRange, offsetsText } from '../../common/reports/corruption.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { Log as EventLog } from '../../runtime/log.ts'
 import { isTransient, toDiskError } from '../../storage/disk-errors.ts'

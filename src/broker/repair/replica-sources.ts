@@ -1,6 +1,6 @@
 /** The other replicas of a partition, as sources for one round of repairs. */
 
-import type { OffsetRange } from '../../common/corruption.ts'
+import type { OffsetRange } from '../../common/reports/corruption.ts'
 import { errorName } from '../../protocol/errors.ts'
 import { type ReadReplicaResponse, readReplica } from '../../protocol/extensions/read-replica.ts'
 import { limits } from '../../runtime/limits.ts'

@@ -36,7 +36,7 @@ export interface FollowerPosition {
 }
 
 /** The fetcher of a partition. */
-export interface FollowedOwner {
+export interface FollowedPartitionListener {
   /** `nextRequest` or the position may have changed. */
   onStateChanged(followed: FollowedPartition): void
   onBackOff(followed: FollowedPartition, untilMs: number): void
@@ -89,7 +89,7 @@ class LogView implements FollowedLog {
 export class FollowedPartition implements FollowerListener {
   readonly partition: Partition
   readonly #machine: PartitionFollower
-  readonly #owner: FollowedOwner
+  readonly #owner: FollowedPartitionListener
   readonly #world: Pick<World, 'clock' | 'log'>
   readonly #metrics: ReplicationMetrics
   /** The records of the current response. */
@@ -100,7 +100,7 @@ export class FollowedPartition implements FollowerListener {
 
   constructor(
     partition: Partition,
-    owner: FollowedOwner,
+    owner: FollowedPartitionListener,
     world: Pick<World, 'clock' | 'log'>,
     metrics: ReplicationMetrics,
     backOffMsMax: number,
@@ -178,7 +178,7 @@ export class FollowedPartition implements FollowerListener {
       response.errorCode === 0 &&
       response.divergingEpoch === null &&
       leaderEpoch === this.#machine.leaderEpoch
-    if (isAccepted && response.knowsCommitted && this.#machine.fetchOffset >= response.highWatermark)
+    if (isAccepted && response.isHighWatermarkCurrent && this.#machine.fetchOffset >= response.highWatermark)
       this.partition.markVerified()
     if (this.#machine.phase !== 'truncating') this.#releaseRecords()
   }
@@ -275,7 +275,7 @@ export class FollowedPartition implements FollowerListener {
     const fields = { ...this.#logFields, offset, highWatermark }
     const lacks = `The leader of ${topic}-${index} lacks committed records from offset ${offset}`
     this.#metrics.truncationsBelowHighWatermark.add()
-    if (this.partition.setAside())
+    if (this.partition.moveToStray())
       this.#world.log.error(
         `${lacks}. This replica keeps its log as a -stray directory and copies the leader's.`,
         fields,
@@ -288,7 +288,7 @@ export class FollowedPartition implements FollowerListener {
     if (
       isElectable ||
       log.corruption?.replaceableEpoch !== this.#machine.leaderEpoch ||
-      !this.partition.setAside()
+      !this.partition.moveToStray()
     )
       return false
     this.#world.log.warn(
@@ -305,7 +305,7 @@ export class FollowedPartition implements FollowerListener {
     const fields = { ...this.#logFields, logEndOffset: log.logEndOffset, purgedOffset }
     const copying = `Copying ${topic}-${index} again from its leader, which has removed tombstones or transaction markers that this replica may have missed`
     const kept = 'No other replica is in sync, so the old log is kept as a -stray directory.'
-    this.#world.log.warn(this.partition.setAsideOutdated() ? `${copying}. ${kept}` : copying, fields)
+    this.#world.log.warn(this.partition.moveOutdatedToStray() ? `${copying}. ${kept}` : copying, fields)
   }
 
   get #logFields() {

@@ -2,18 +2,18 @@
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { ReplicationThrottle } from '../partitions/replication-throttle.ts'
+import { BalancerThrottle } from './balancer-throttle.ts'
 import type { FetcherEnvironment } from './fetcher-environment.ts'
-import { MoveThrottle } from './move-throttle.ts'
 
 export class FollowerThrottle {
   readonly #nodeId: number
   readonly #configured: ReplicationThrottle
-  readonly #moves: MoveThrottle
+  readonly #moves: BalancerThrottle
 
   constructor({ nodeId, world, settings }: FetcherEnvironment) {
     this.#nodeId = nodeId
     this.#configured = new ReplicationThrottle('follower', nodeId, world.clock)
-    this.#moves = new MoveThrottle(nodeId, world.clock, settings)
+    this.#moves = new BalancerThrottle(nodeId, world.clock, settings)
   }
 
   applyConfigs(image: MetadataImage): void {

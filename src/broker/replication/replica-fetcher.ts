@@ -9,8 +9,8 @@
 
 import { assert } from '../../common/assert.ts'
 import { backoffMs } from '../../common/backoff.ts'
+import { RecurringSet } from '../../common/collections/recurring-set.ts'
 import { messageOf } from '../../common/errors.ts'
-import { RecurringSet } from '../../common/recurring-set.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { apiVersions } from '../../protocol/messages/api-versions.ts'
 import { type FetchResponse, fetch } from '../../protocol/messages/fetch.ts'
@@ -22,12 +22,12 @@ import { readPurgeMark } from '../fetch/purge-mark-tag.ts'
 import { readRestart } from '../fetch/restart-tag.ts'
 import type { SlabPool } from '../network/slab-pool.ts'
 import { PeerConnection } from '../peers/peer-connection.ts'
+import { FetchSessionHandler } from './fetch-session-handler.ts'
 import { FetchablePartitions } from './fetchable-partitions.ts'
 import type { FetcherEnvironment } from './fetcher-environment.ts'
 import type { FollowedPartition } from './followed-partition.ts'
 import type { FollowerThrottle } from './follower-throttle.ts'
 import { fetchLeaderOffsets } from './leader-offsets.ts'
-import { LeaderSession } from './leader-session.ts'
 import type { ReplicationMetrics } from './replication-metrics.ts'
 
 /** The address and incarnation of a leader. */
@@ -62,7 +62,7 @@ export class ReplicaFetcher {
   readonly #slabs: SlabPool
   readonly #nextSequence: () => number
   #throttleTimer: Timer | null = null
-  readonly #session = new LeaderSession()
+  readonly #session = new FetchSessionHandler()
   #state: State = 'idle'
   #endpoint: LeaderEndpoint | null = null
   #connection: PeerConnection | null = null
@@ -370,7 +370,7 @@ export class ReplicaFetcher {
       {
         errorCode: part.errorCode,
         highWatermark: Number(part.highWatermark),
-        knowsCommitted: part.lastStableOffset >= 0n,
+        isHighWatermarkCurrent: part.lastStableOffset >= 0n,
         logStartOffset: Number(part.logStartOffset),
         divergingEpoch: endOffset < 0n ? null : { epoch, endOffset: Number(endOffset) },
         hasRecords: part.records !== null && part.records.length > 0,

@@ -10,12 +10,12 @@ import type { Partition } from '../partitions/partition.ts'
 import type { ReplicaFollowing } from '../partitions/replica-following.ts'
 import { interBrokerEndpoint } from '../peers/inter-broker-endpoint.ts'
 import type { FetcherEnvironment } from './fetcher-environment.ts'
-import { type FollowedOwner, FollowedPartition } from './followed-partition.ts'
+import { FollowedPartition, type FollowedPartitionListener } from './followed-partition.ts'
 import { FollowerThrottle } from './follower-throttle.ts'
 import { type LeaderEndpoint, ReplicaFetcher } from './replica-fetcher.ts'
 import { ReplicationMetrics } from './replication-metrics.ts'
 
-export class ReplicaFetchers implements ReplicaFollowing, FollowedOwner {
+export class ReplicaFetchers implements ReplicaFollowing, FollowedPartitionListener {
   readonly #environment: FetcherEnvironment
   readonly #metrics: ReplicationMetrics
   readonly #followed = new Map<Partition, FollowedPartition>()

@@ -7,7 +7,7 @@
  * expires or another request is queued behind it.
  */
 
-import { SlotSet } from '../../common/slot-set.ts'
+import { SlotSet } from '../../common/collections/slot-set.ts'
 import type { Clock, Timer } from '../../runtime/clock.ts'
 import { limits } from '../../runtime/limits.ts'
 import type { ClientConnection } from '../network/client-connection.ts'

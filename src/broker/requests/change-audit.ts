@@ -1,6 +1,6 @@
 /** Writes the administrative requests that changed something, or may have, to the audit log. */
 
-import { offsetsText } from '../../common/corruption.ts'
+import { offsetsText } from '../../common/reports/corruption.ts'
 import { formatAcl } from '../../coordination/acls/acl.ts'
 import { configResourceType } from '../../coordination/configs/definition.ts'
 import { errorCode, errorName } from '../../protocol/errors.ts'

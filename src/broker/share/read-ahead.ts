@@ -2,7 +2,7 @@
  * Keeps the unconsumed rest of a share partition's last read. A queue's fetches often take a few records each, and
  * would otherwise each read their batch from the file again.
  */
-import { binarySearch } from '../../common/binary-search.ts'
+import { binarySearch } from '../../common/collections/binary-search.ts'
 import { shareLimits } from '../../coordination/share/limits.ts'
 import type { OfferedBatch } from '../../coordination/share/partition/acquisition.ts'
 import {

@@ -105,7 +105,7 @@ export class SegmentUpload {
   #isUrgent(offset: number): boolean {
     const log = this.#log
     const isNextClosed = log.segmentAt(offset).nextOffset < log.segmentAt(log.logEndOffset).baseOffset
-    return isNextClosed || this.#env.uploadSlots.hasWaiters || log.isDiskTight
+    return isNextClosed || this.#env.uploadSlots.hasWaiters || log.isDiskNearlyFull
   }
 
   /** Keeps a closed segment from being uploaded in a burst. */

@@ -1,5 +1,5 @@
 /** Summarizes a bounded run of committed batches, in a way that does not depend on segment boundaries. */
-import type { OffsetRange } from '../../common/corruption.ts'
+import type { OffsetRange } from '../../common/reports/corruption.ts'
 import type { BatchDigest } from '../../protocol/extensions/verification.ts'
 import {
   BATCH_HEADER_BYTES,

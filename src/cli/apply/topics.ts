@@ -12,7 +12,7 @@ import {
   type PlannedReplication,
 } from '../../client/internal.ts'
 import { resolveUnit, unitProblem } from '../../common/config/units.ts'
-import { MIN_ISR_CONFIG } from '../../common/restart-impact.ts'
+import { MIN_ISR_CONFIG } from '../../common/reports/restart-impact.ts'
 import { type ConfigDefinition, topicDefinitions } from '../../coordination/configs/definition.ts'
 import { canonicalText, parseConfigValue } from '../../coordination/configs/parse-value.ts'
 import {

@@ -9,7 +9,7 @@ import {
   type RestorePointListing,
   verifyRestorePoint,
 } from '../../client/internal.ts'
-import { type Loss, lossesByPartition } from '../../common/restore-losses.ts'
+import { type Loss, lossesByPartition } from '../../common/reports/restore-losses.ts'
 import type { BackupResponse } from '../../protocol/extensions/backup.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'

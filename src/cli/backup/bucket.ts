@@ -2,7 +2,7 @@
 
 import { type Command, Option } from 'commander'
 import type { PointChoice, RestorePointListing } from '../../client/internal.ts'
-import type { Loss } from '../../common/restore-losses.ts'
+import type { Loss } from '../../common/reports/restore-losses.ts'
 import type { ObjectStoreOptions } from '../../runtime/objects/object-store.ts'
 import { parseStoreOptions } from '../../runtime/objects/store-options.ts'
 import type { CliContext } from '../context.ts'

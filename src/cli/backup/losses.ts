@@ -1,5 +1,5 @@
 /** Prints what a restore loses. */
-import { type Loss, lossesByPartition } from '../../common/restore-losses.ts'
+import { type Loss, lossesByPartition } from '../../common/reports/restore-losses.ts'
 import type { CliContext } from '../context.ts'
 import { countOf, type OutputFormat, table, warn } from '../output.ts'
 

@@ -1,7 +1,7 @@
 /** `sluice restore`: writes a restore point to an empty data directory. It needs only the bucket. */
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
-import { lossesByPartition } from '../../common/restore-losses.ts'
+import { lossesByPartition } from '../../common/reports/restore-losses.ts'
 import { withoutUnits } from '../cluster/config-changes.ts'
 import { type CliContext, describeError } from '../context.ts'
 import { outputOption, withPlanFlags } from '../grammar/flags.ts'

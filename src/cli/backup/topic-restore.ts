@@ -11,7 +11,7 @@ import {
   type RestorePointListing,
   verifyRestorePoint,
 } from '../../client/internal.ts'
-import { type Loss, lossesByPartition } from '../../common/restore-losses.ts'
+import { type Loss, lossesByPartition } from '../../common/reports/restore-losses.ts'
 import { withoutUnits } from '../cluster/config-changes.ts'
 import { type CliContext, type ClusterFlags, describeError, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'

@@ -13,7 +13,7 @@ import {
   type ResourceKind,
 } from '../../client/internal.ts'
 import { resolveUnit, unitProblem } from '../../common/config/units.ts'
-import { MIN_ISR_CONFIG } from '../../common/restart-impact.ts'
+import { MIN_ISR_CONFIG } from '../../common/reports/restart-impact.ts'
 import { describeHealth } from '../../protocol/extensions/describe-health.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import type { ClusterFlags } from '../context.ts'

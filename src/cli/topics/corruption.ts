@@ -2,7 +2,7 @@
 import type { Command } from 'commander'
 import type { PartitionVerification, ReplicaDifference, VerifyProgress } from '../../client/index.ts'
 import { Admin, type DiscardReport, discardCorruptRecords } from '../../client/internal.ts'
-import { corruptionRemedy, offsetsText } from '../../common/corruption.ts'
+import { corruptionRemedy, offsetsText } from '../../common/reports/corruption.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags, withPlanFlags } from '../grammar/flags.ts'
 import { collectNumbers } from '../grammar/repetition.ts'

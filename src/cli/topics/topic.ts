@@ -12,7 +12,7 @@ import {
   replicationFactorPlan,
   type TopicLayout,
 } from '../../client/internal.ts'
-import { nameMatcher } from '../../common/name-patterns.ts'
+import { nameMatcher } from '../../common/config/name-patterns.ts'
 import { isInternalTopic } from '../../coordination/metadata/topic-name.ts'
 import { addTopicRestoreCommand } from '../backup/topic-restore.ts'
 import {

@@ -9,7 +9,7 @@ import {
   needsRestartWarning,
   restartWarnings,
   type TopicReplication,
-} from '../../common/restart-impact.ts'
+} from '../../common/reports/restart-impact.ts'
 import { createTopics } from '../../protocol/messages/create-topics.ts'
 import { describeConfigs } from '../../protocol/messages/describe-configs.ts'
 import { ClientError } from '../client-error.ts'

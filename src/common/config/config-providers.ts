@@ -1,5 +1,5 @@
 /** Placeholders such as `${file:/etc/db.properties:password}`, and Kafka's built-in providers (KIP-297, KIP-632, KIP-887, KIP-993). */
-import { confinePath, type RealPath } from '../paths.ts'
+import { confinePath, type RealPath } from './allowed-paths.ts'
 import { decodeProperties, parseProperties } from './properties.ts'
 
 const PLACEHOLDER = /\$\{([^{}:]*):((?:(?!\$\{)[^}])*)\}/g

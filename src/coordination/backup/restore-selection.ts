@@ -1,6 +1,6 @@
 /** Applies an operator's choice of topics and configs to the metadata of a restore point. */
 import { assert } from '../../common/assert.ts'
-import { nameMatcher } from '../../common/name-patterns.ts'
+import { nameMatcher } from '../../common/config/name-patterns.ts'
 import { configResourceType } from '../configs/definition.ts'
 import { topicConfigProblem } from '../configs/topic-rules.ts'
 import { valueSizeProblem } from '../configs/value-size.ts'

@@ -1,5 +1,5 @@
 /** The balancer's working copy of the cluster. Goals move replicas in it, and the plan is the difference to the start. */
-import { binarySearch } from '../../common/binary-search.ts'
+import { binarySearch } from '../../common/collections/binary-search.ts'
 
 export interface BrokerFacts {
   readonly id: number

@@ -217,7 +217,10 @@ function withConsumerRecord(state: GroupsState, record: ConsumerGroupRecord): Gr
   const group = state.consumerGroups.get(groupId)
   if (group === undefined && record.value === null) return state
   if (record.type === 'ConsumerGroupMetadata' && record.value === null)
-    return keepingOffsets({ ...state, consumerGroups: state.consumerGroups.without(groupId) }, groupId)
+    return withSimpleGroupIfOffsetsRemain(
+      { ...state, consumerGroups: state.consumerGroups.without(groupId) },
+      groupId,
+    )
   const consumerGroups = state.consumerGroups.with(
     groupId,
     applyToGroup(group ?? newConsumerGroup(groupId), record),
@@ -243,7 +246,10 @@ function withStreamsRecord(state: GroupsState, record: StreamsGroupRecord): Grou
   const group = state.streamsGroups.get(groupId)
   if (group === undefined && record.value === null) return state
   if (record.type === 'StreamsGroupMetadata' && record.value === null)
-    return keepingOffsets({ ...state, streamsGroups: state.streamsGroups.without(groupId) }, groupId)
+    return withSimpleGroupIfOffsetsRemain(
+      { ...state, streamsGroups: state.streamsGroups.without(groupId) },
+      groupId,
+    )
   const streamsGroups = state.streamsGroups.with(
     groupId,
     applyToStreamsGroup(group ?? newStreamsGroup(groupId), record),
@@ -255,6 +261,6 @@ function withStreamsRecord(state: GroupsState, record: StreamsGroupRecord): Grou
  * Keeps the offsets of a deleted consumer or streams group in a simple group. Offsets remain when a classic group
  * replaces the deleted one, and a classic group writes no record until its first rebalance completes.
  */
-function keepingOffsets(state: GroupsState, groupId: string): GroupsState {
+function withSimpleGroupIfOffsetsRemain(state: GroupsState, groupId: string): GroupsState {
   return state.offsets.has(groupId) ? withSimpleGroup(state, groupId) : state
 }

@@ -206,7 +206,7 @@ const CONSUMER = 'consumer'
  * Whether this classic group has the protocol type `consumer`. The coordinator can parse the subscriptions of no other
  * type.
  */
-export function isConsumerGroup(group: ClassicGroup): boolean {
+export function usesConsumerProtocolType(group: ClassicGroup): boolean {
   return group.protocolType === CONSUMER
 }
 
@@ -215,7 +215,7 @@ export function isConsumerGroup(group: ClassicGroup): boolean {
  * selected, or a subscription cannot be parsed.
  */
 export function subscribedTopics(group: ClassicGroup): ReadonlySet<string> | null {
-  if (!isConsumerGroup(group) || group.protocolName === null) return null
+  if (!usesConsumerProtocolType(group) || group.protocolName === null) return null
   const topics = new Set<string>()
   for (const member of group.members.values()) {
     const subscribed = topicsOf(metadataFor(member, group.protocolName))
@@ -241,7 +241,7 @@ function topicsOf(subscription: Buffer): readonly string[] | null {
 
 /** An unknown subscription counts as a subscription to every topic. */
 export function isSubscribedTo(group: ClassicGroup, topic: string): boolean {
-  if (!isConsumerGroup(group)) return false
+  if (!usesConsumerProtocolType(group)) return false
   const topics = subscribedTopics(group)
   return topics === null || topics.has(topic)
 }

@@ -4,8 +4,7 @@ import type { JoinGroupResponseInput } from '../../protocol/messages/join-group.
 import type { SyncGroupResponseInput } from '../../protocol/messages/sync-group.ts'
 import { type ClassicGroup, type Member, metadataFor, noBytes } from './classic-group.ts'
 
-/** First version of JoinGroup whose protocol name may be null. */
-const NULLABLE_PROTOCOL_NAME = 7
+const FIRST_VERSION_WITH_NULL_PROTOCOL_NAME = 7
 
 export function joinGroupError(
   errorCode: number,
@@ -17,7 +16,7 @@ export function joinGroupError(
     errorCode,
     generationId: -1,
     protocolType: null,
-    protocolName: apiVersion < NULLABLE_PROTOCOL_NAME ? '' : null,
+    protocolName: apiVersion < FIRST_VERSION_WITH_NULL_PROTOCOL_NAME ? '' : null,
     leader: '',
     skipAssignment: false,
     memberId,

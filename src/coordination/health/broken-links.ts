@@ -14,7 +14,7 @@ export interface BrokenLink {
  * Returns the brokers to relieve, each with the other ends of its links. It prefers a broker that `isRelieved` already,
  * then the one with the most broken links, then the one that more followers cannot reach.
  */
-export function brokersToRelieve(
+export function brokersToDemote(
   links: readonly BrokenLink[],
   isRelieved: (brokerId: number) => boolean,
 ): Map<number, number[]> {

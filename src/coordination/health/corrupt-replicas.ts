@@ -1,6 +1,7 @@
 /** The impairment `log-corrupt`, through which every node knows the corrupt ranges of the others. It moves no leader. */
-import { type Corruption, overlaps } from '../../common/corruption.ts'
+
 import { countHosts } from '../../common/hosts.ts'
+import { type Corruption, overlaps } from '../../common/reports/corruption.ts'
 import { hostsOf } from '../metadata/hosts.ts'
 import { type MetadataImage, topicByName } from '../metadata/image/image.ts'
 import type { Impairment, Impairments } from './impairments.ts'

@@ -9,7 +9,7 @@
  */
 import type { BrokerImage, MetadataImage } from '../metadata/image/image.ts'
 import { isActive } from '../metadata/partitions/new-partition.ts'
-import { type BrokenLink, brokersToRelieve } from './broken-links.ts'
+import { type BrokenLink, brokersToDemote } from './broken-links.ts'
 import { type BrokerReport, IDLE_DISK } from './broker-report.ts'
 import {
   hasImpairment,
@@ -120,7 +120,7 @@ export class Diagnosis {
     this.#nowMs += healthLimits.checkIntervalMs
     const recorded = impairmentsOf(image)
     if (!this.hasSettled) return recorded
-    const unreachable = brokersToRelieve(this.#brokenLinks(image), (id) => isWhollyImpaired(recorded, id))
+    const unreachable = brokersToDemote(this.#brokenLinks(image), (id) => isWhollyImpaired(recorded, id))
 
     const wanted = new Map<number, readonly Impairment[]>()
     for (const broker of image.brokers.values()) {

@@ -17,7 +17,7 @@ import { type TopicElection, topicElection } from '../metadata/partitions/electi
 import { changePartition, NO_LEADER } from '../metadata/partitions/partition-change.ts'
 import { Successors } from '../metadata/partitions/successors.ts'
 import type { MetadataRecord } from '../metadata/record.ts'
-import { spareReplicas } from '../replication/insync-replicas.ts'
+import { isrSurplus } from '../replication/insync-replicas.ts'
 import {
   hasImpairment,
   type Impairments,
@@ -80,7 +80,7 @@ function relievedIsr(
 
   const isHealthy = (id: number): boolean => rules.isActive(id) && impairmentOf(id) === undefined
   const isEnough = (members: readonly number[]): boolean =>
-    spareReplicas(partition, members, rules.insyncReplicasMin, rules.hosts) >= 0
+    isrSurplus(partition, members, rules.insyncReplicasMin, rules.hosts) >= 0
   const healthy = isr.filter(isHealthy)
   if (isEnough(healthy)) return healthy
   // A leader with a full disk stays: it still serves reads, and a successor would have to refuse writes too.

@@ -7,7 +7,7 @@
  * An earlier version, as the controller, would never clear one. So all of them are void while such a broker is active,
  * and each ends with the incarnation that it describes.
  */
-import type { Corruption } from '../../common/corruption.ts'
+import type { Corruption } from '../../common/reports/corruption.ts'
 import {
   IMPAIRMENTS_LEVEL,
   rangeOf,

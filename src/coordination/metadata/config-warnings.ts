@@ -1,6 +1,10 @@
 /** Finds configs that have no effect or that put acknowledged records at risk. Each warning names its remedy. */
 
-import { listTopics, MIN_ISR_CONFIG as MIN_ISR, type TopicReplication } from '../../common/restart-impact.ts'
+import {
+  listTopics,
+  MIN_ISR_CONFIG as MIN_ISR,
+  type TopicReplication,
+} from '../../common/reports/restart-impact.ts'
 import { brokerDefinition, configResourceType } from '../configs/definition.ts'
 import { relaxesFlushing } from '../configs/flush-policy.ts'
 import { numberValue } from '../configs/typed-value.ts'

@@ -28,7 +28,7 @@ export interface LeaderResponse {
   readonly errorCode: number
   readonly highWatermark: number
   /** The high watermark is current, not a checkpointed lower bound from an earlier epoch. */
-  readonly knowsCommitted: boolean
+  readonly isHighWatermarkCurrent: boolean
   readonly logStartOffset: number
   /** Null unless the follower's log has diverged from the leader's. */
   readonly divergingEpoch: { readonly epoch: number; readonly endOffset: number } | null

@@ -25,7 +25,7 @@ export function insyncReplicasNeeded(partition: Assignment, insyncReplicasMin: n
  * stricter. So the ELR, which counts brokers, stays valid when the controller runs an older release or a broker changes
  * its host.
  */
-export function spareReplicas(
+export function isrSurplus(
   partition: Assignment,
   members: readonly number[],
   insyncReplicasMin: number,

@@ -73,7 +73,7 @@ export class PartitionFollower {
    * confirm records below its log start offset. Those may have diverged, and must not reappear when this
    * replica leads.
    */
-  #sharesHistory = false
+  #isPrefixConfirmed = false
   /** The current leader's purge mark for which the follower last emptied its log. */
   #copiedMark: LeaderPurgeMark | null = null
   /** The offsets from the response that is being appended. */
@@ -103,7 +103,7 @@ export class PartitionFollower {
 
   /** Whether the next fetch carries a log summary. A valid log sends one until the leader has accepted a fetch. */
   get reportsSummary(): boolean {
-    return this.#phase.name === 'fetching' && !this.#sharesHistory
+    return this.#phase.name === 'fetching' && !this.#isPrefixConfirmed
   }
 
   get nextRequest(): FollowerRequest {
@@ -166,7 +166,7 @@ export class PartitionFollower {
     if (leaderEpoch === this.#leaderEpoch && leader === this.#leader) return NO_EFFECTS
     this.#leader = leader
     this.#leaderEpoch = leaderEpoch
-    this.#sharesHistory = false
+    this.#isPrefixConfirmed = false
     this.#copiedMark = null
     this.#failures = 0
     switch (this.#phase.name) {
@@ -228,15 +228,15 @@ export class PartitionFollower {
 
     const common =
       response.divergingEpoch === null ? event.fetchOffset : this.#divergencePoint(response.divergingEpoch)
-    if (!this.#sharesHistory && this.#log.logStartOffset < common && common <= response.logStartOffset)
+    if (!this.#isPrefixConfirmed && this.#log.logStartOffset < common && common <= response.logStartOffset)
       return this.#restartAt(response.logStartOffset, false)
     if (response.divergingEpoch !== null) return this.#truncateDiverged(common, response.logStartOffset)
 
     const { purgeMark = null } = response
-    if (purgeMark !== null && !this.#isCopiedUnder(purgeMark))
+    if (purgeMark !== null && !this.#wasRestartedFor(purgeMark))
       return this.#copyAgain(purgeMark, response.logStartOffset, event.nowMs)
 
-    this.#sharesHistory = true
+    this.#isPrefixConfirmed = true
     this.#leaderHighWatermark = response.highWatermark
     this.#leaderLogStart = response.logStartOffset
     if (!response.hasRecords) return this.#followLeaderOffsets()
@@ -244,7 +244,7 @@ export class PartitionFollower {
     return [{ type: 'append' }]
   }
 
-  #isCopiedUnder({ offset, count }: LeaderPurgeMark): boolean {
+  #wasRestartedFor({ offset, count }: LeaderPurgeMark): boolean {
     return offset === this.#copiedMark?.offset && count === this.#copiedMark.count
   }
 
@@ -291,7 +291,7 @@ export class PartitionFollower {
     }
 
     // No corrupt record is committed, so the leader will not remove this replica from the ISR.
-    if (response.knowsCommitted && response.highWatermark <= event.fetchOffset)
+    if (response.isHighWatermarkCurrent && response.highWatermark <= event.fetchOffset)
       return this.#truncateTo(event.fetchOffset)
     return this.#truncateUnlessElectable(event.fetchOffset, nowMs)
   }

@@ -18,7 +18,7 @@ import {
   markCaughtUp,
   unknownFollower,
 } from './follower-progress.ts'
-import { spareReplicas } from './insync-replicas.ts'
+import { isrSurplus } from './insync-replicas.ts'
 
 /** A partition in the committed metadata. */
 export interface LeaderPartition {
@@ -195,12 +195,12 @@ export class PartitionLeader {
   }
 
   /** The ISR size minus its minimum. acks=all is rejected while this is negative. */
-  get spareReplicas(): number {
+  get isrSurplus(): number {
     return this.#spareIn(this.#partition.isr)
   }
 
   #spareIn(members: readonly number[]): number {
-    return spareReplicas(this.#partition, members, this.#settings.insyncReplicasMin, this.#hosts())
+    return isrSurplus(this.#partition, members, this.#settings.insyncReplicasMin, this.#hosts())
   }
 
   /** Undefined if the broker is not a follower. */
@@ -277,7 +277,7 @@ export class PartitionLeader {
   }
 
   #hasMinIsr(): boolean {
-    return this.spareReplicas >= 0
+    return this.isrSurplus >= 0
   }
 
   /** The high watermark waits for the committed ISR and for proposed members (KIP-497). */
@@ -350,8 +350,8 @@ export class PartitionLeader {
    */
   #maybeRemoveForLoss(replica: number, logEndOffset: number, isStalled: boolean): readonly LeaderEffect[] {
     if (this.#proposed !== null || !mayBeElected(this.#partition, replica)) return NO_EFFECTS
-    const isUnsure = isStalled && !this.#hasMinIsr() && !this.#partition.isr.includes(replica)
-    const requiredOffset = isUnsure
+    const mayHaveLostRecords = isStalled && !this.#hasMinIsr() && !this.#partition.isr.includes(replica)
+    const requiredOffset = mayHaveLostRecords
       ? Math.max(this.#highWatermark, this.#epochStartOffset)
       : this.#requiredEndOffset(replica)
     if (logEndOffset >= requiredOffset) return NO_EFFECTS

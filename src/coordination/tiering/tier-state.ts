@@ -35,7 +35,10 @@ export interface TierState {
   /** Of the first segment, so that retention need not read the manifest to find that it has nothing to do. */
   readonly oldestMs: number
   readonly oldestEndOffset: number
-  /** The metadata may lack the last uploads. The partition has no leader until the bucket was listed. */
+  /**
+   * The partition needs an adoption: the metadata may lack its last uploads, so it has no leader until the bucket was
+   * listed. The state is stored as JSON, which fixes this field's name.
+   */
   readonly isUnsure: boolean
   /** With `isUnsure`: a copy of the cluster may have made those uploads, so they must not replace a record of the log. */
   readonly prefersLog?: boolean | undefined

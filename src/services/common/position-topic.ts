@@ -1,6 +1,6 @@
 /** Checks that the cluster's backups know a topic in which a service stores how far it has written. */
 import { type Client, ClientError } from '../../client/index.ts'
-import { nameMatcher } from '../../common/name-patterns.ts'
+import { nameMatcher } from '../../common/config/name-patterns.ts'
 import type { Log } from '../../runtime/log.ts'
 
 /** Null unless backups are on. Apache Kafka has neither config. */

@@ -1,5 +1,5 @@
 /** Binary search for the batch that contains an offset. */
-import { binarySearch } from '../../common/binary-search.ts'
+import { binarySearch } from '../../common/collections/binary-search.ts'
 import type { ObservedBatch } from '../history.ts'
 
 /** Searches the first `count` batches. Returns undefined for an offset outside the log or in a gap. */

@@ -1,5 +1,5 @@
 /** The offsets that clients knew to be committed over time, from acks=all responses, reads and ListOffsets. */
-import { binarySearch } from '../../common/binary-search.ts'
+import { binarySearch } from '../../common/collections/binary-search.ts'
 import type { History } from '../history.ts'
 
 export interface Committed {

@@ -1,5 +1,5 @@
 /** Reads what is intact of an extent, so that a corrupt block costs only its own offsets. */
-import type { LostRange } from '../../common/restore-losses.ts'
+import type { LostRange } from '../../common/reports/restore-losses.ts'
 import { baseOffset, lastOffset } from '../../protocol/records/batch.ts'
 import { isLoss, salvageBlocks, UnreadableObject } from '../object-store/blocks.ts'
 import { type BackupStore, keyOfExtent, type StoredExtent } from './backup-store.ts'

@@ -11,8 +11,8 @@
  * records are listed as undecided. If the range has too few offsets, the producer's next marker becomes the abort.
  */
 import { assert } from '../../common/assert.ts'
-import { type OffsetRange, overlaps } from '../../common/corruption.ts'
-import { type LostRange, UNDECIDED } from '../../common/restore-losses.ts'
+import { type OffsetRange, overlaps } from '../../common/reports/corruption.ts'
+import { type LostRange, UNDECIDED } from '../../common/reports/restore-losses.ts'
 import type { OpenTransaction } from '../../protocol/extensions/backup.ts'
 import {
   baseOffset,

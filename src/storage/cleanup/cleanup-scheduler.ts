@@ -114,7 +114,10 @@ export class CleanupScheduler {
     this.#isDropping = true
     const maybeDrop = (log: Log): void => {
       const offset = log.config.tiering === null ? null : this.#roles.uploadedOffset(log)
-      if (offset === null || (offset === this.#droppedAt.get(log) && !log.state.environment.volume.isTight))
+      if (
+        offset === null ||
+        (offset === this.#droppedAt.get(log) && !log.state.environment.volume.isNearlyFull)
+      )
         return
       // Retention skips a log with queued appends, and the next call must then come back to it.
       if (log.writtenOffset === log.logEndOffset) this.#droppedAt.set(log, offset)

@@ -98,7 +98,7 @@ export class LogCleanup {
   applyRetention(nowMs: number, isFollower = false, uploaded: UploadedPrefix | null = null): number {
     const { state } = this.#log
     const { volume } = state.environment
-    const isUrgent = uploaded === null ? volume.isFull : volume.isTight
+    const isUrgent = uploaded === null ? volume.isFull : volume.isNearlyFull
     if (this.#pauseCount > 0 && !isUrgent) return 0
 
     const startBefore = state.logStartOffset

@@ -39,7 +39,7 @@ export interface RetentionInput {
   readonly isCorrupt: boolean
   readonly isFollower?: boolean
   readonly isDiskFull?: boolean
-  readonly isDiskTight?: boolean
+  readonly isDiskNearlyFull?: boolean
   /** Set if the partition is tiered. `config` then has the local retention. */
   readonly uploaded?: UploadedPrefix | null
   readonly config: Pick<LogConfig, 'deletes' | 'retentionMs' | 'retentionBytes'>
@@ -117,7 +117,7 @@ export function planRetention(input: RetentionInput): RetentionPlan {
       ({ nextOffset }) => nextOffset <= Math.max(uploaded.endOffset, logStartOffset),
     )
     // Half at a time, because less may be enough.
-    count = Math.min(droppable, Math.max(count, input.isDiskTight ? Math.ceil(droppable / 2) : 0))
+    count = Math.min(droppable, Math.max(count, input.isDiskNearlyFull ? Math.ceil(droppable / 2) : 0))
   }
 
   const firstKept = segments[count]

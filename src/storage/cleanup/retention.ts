@@ -33,7 +33,7 @@ export function retentionInputOf(
   verifies = false,
 ): RetentionInput {
   const { logStartOffset, highWatermark, config } = state
-  const { isFull: isDiskFull, isTight: isDiskTight } = state.environment.volume
+  const { isFull: isDiskFull, isNearlyFull: isDiskNearlyFull } = state.environment.volume
   return {
     nowMs,
     logStartOffset,
@@ -41,7 +41,7 @@ export function retentionInputOf(
     segments: retainedSegments(state, verifies),
     isCorrupt,
     isDiskFull,
-    isDiskTight,
+    isDiskNearlyFull,
     config,
   }
 }

@@ -3,7 +3,7 @@ import { type Disk, joinPath } from '../../runtime/disk.ts'
 import { BufferPool } from '../segment/buffer-pool.ts'
 import { OpenFiles, PooledFile } from '../segment/open-files.ts'
 import { parseSegmentFileName, segmentFileName } from '../segment/segment-names.ts'
-import { type ScanResult, scanSegment } from '../segment/segment-scan.ts'
+import { type SegmentScanResult, scanSegment } from '../segment/segment-scan.ts'
 
 export class OfflineLogReader {
   readonly #disk: Disk
@@ -33,7 +33,7 @@ export class OfflineLogReader {
     return last === undefined ? 0 : this.#scan(last).nextOffset
   }
 
-  #scan(baseOffset: number): ScanResult {
+  #scan(baseOffset: number): SegmentScanResult {
     const path = joinPath(this.#path, segmentFileName(baseOffset, 'log'))
     const file = new PooledFile(new OpenFiles(this.#disk, 1), path)
     const endPosition = this.#disk.status(path)?.sizeBytes ?? 0

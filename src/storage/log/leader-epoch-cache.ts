@@ -21,7 +21,7 @@ export class LeaderEpochCache {
   #hasUnsavedEpoch = false
   #hasUnsavedRemoval = false
   /** The lowest offset at which `begin` added an epoch that the checkpoint file lacks. */
-  #begunOffset = Number.POSITIVE_INFINITY
+  #firstUnsavedEpochOffset = Number.POSITIVE_INFINITY
 
   constructor(entries: readonly EpochStart[] = []) {
     this.#entries = [...entries]
@@ -37,12 +37,12 @@ export class LeaderEpochCache {
 
   /** The checkpoint file is out of date for a log that ends at `endOffset`. */
   isDirty(endOffset: number): boolean {
-    return this.#isDirty || this.#begunOffset < endOffset
+    return this.#isDirty || this.#firstUnsavedEpochOffset < endOffset
   }
 
   /** The checkpoint file may lack an epoch. The batches below `endOffset` are then its only durable record. */
   hasUnsavedEpoch(endOffset: number): boolean {
-    return this.#hasUnsavedEpoch || this.#begunOffset < endOffset
+    return this.#hasUnsavedEpoch || this.#firstUnsavedEpochOffset < endOffset
   }
 
   /** The checkpoint file may contain an epoch that was removed. */
@@ -54,7 +54,7 @@ export class LeaderEpochCache {
     this.#isDirty = false
     this.#hasUnsavedEpoch = false
     this.#hasUnsavedRemoval = false
-    this.#begunOffset = Number.POSITIVE_INFINITY
+    this.#firstUnsavedEpochOffset = Number.POSITIVE_INFINITY
   }
 
   /** Reverts `markSaved` after a failed write. */
@@ -106,7 +106,7 @@ export class LeaderEpochCache {
     const kept = this.#entries.filter((entry) => entry.startOffset < logEndOffset)
     this.#hasUnsavedRemoval ||= kept.length < this.#entries.length
     this.#entries = [...kept, { epoch, startOffset: logEndOffset }]
-    this.#begunOffset = Math.min(this.#begunOffset, logEndOffset)
+    this.#firstUnsavedEpochOffset = Math.min(this.#firstUnsavedEpochOffset, logEndOffset)
   }
 
   /**

@@ -26,7 +26,12 @@ import { unmarkFirstSegment } from '../segment/first-segment-mark.ts'
 import { rebuildIndexes } from '../segment/index-repair.ts'
 import { Segment } from '../segment/segment.ts'
 import { deleteSegmentFiles } from '../segment/segment-deletion.ts'
-import { corruptionFoundBy, corruptionIn, type ScanResult, scanBatches } from '../segment/segment-scan.ts'
+import {
+  corruptionFoundBy,
+  corruptionIn,
+  type SegmentScanResult,
+  scanBatches,
+} from '../segment/segment-scan.ts'
 import { findCorruptRanges } from '../verification/log-integrity.ts'
 import type { LogSyncer } from './append/log-syncer.ts'
 import { assertOffset, type LogState } from './log-state.ts'
@@ -260,7 +265,7 @@ function overrunsInto({ segments, environment }: LogState, offset: number): bool
   return nextOffset > offset || (nextOffset === offset && fault !== null)
 }
 
-interface RetainedRange extends ScanResult, Pick<Shortening, 'largest' | 'isIndexWrong'> {
+interface RetainedRange extends SegmentScanResult, Pick<Shortening, 'largest' | 'isIndexWrong'> {
   /** The offset falls inside a batch, which is removed in full. */
   readonly isInsideBatch: boolean
   /** Offsets below the truncation offset are missing before the first removed batch. */

@@ -427,8 +427,8 @@ export class Log implements PartitionLog {
     )
   }
 
-  get isDiskTight(): boolean {
-    return this.state.environment.volume.isTight
+  get isDiskNearlyFull(): boolean {
+    return this.state.environment.volume.isNearlyFull
   }
 
   segmentAt(offset: number): { readonly baseOffset: number; readonly nextOffset: number } {

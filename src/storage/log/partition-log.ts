@@ -150,7 +150,7 @@ export interface PartitionLog {
   /** The offsets of the segment that holds `offset`, or of the nearest one. */
   segmentAt(offset: number): { readonly baseOffset: number; readonly nextOffset: number }
   /** The disk is so full that the log refuses producers, or soon will. */
-  readonly isDiskTight: boolean
+  readonly isDiskNearlyFull: boolean
   /** The sizes of the closed segments that end above `offset`. */
   closedSegmentSizes(offset: number): number[]
   /** The state of the producers before `offset`, or null if it cannot be read. It is cheap at the base offset of a segment. */

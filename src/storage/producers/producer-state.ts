@@ -57,7 +57,7 @@ function reject(errorCode: number, message: string): ProducerCheck {
 export class ProducerState {
   readonly #entries = new Map<bigint, ProducerEntry>()
   /** The producer of each open transaction by first offset, oldest first. */
-  #open = new Map<number, bigint>()
+  #ongoingTransactions = new Map<number, bigint>()
   /** Completed transactions whose marker is not yet below the high watermark. */
   readonly #unreplicated = new Set<CompletedTransaction>()
   /** All changes from `#undoableFrom` on, oldest first. */
@@ -79,7 +79,7 @@ export class ProducerState {
   /** The first offset of the earliest open or unreplicated transaction, or null. */
   get firstUnstableOffset(): number | null {
     let first: number | null = null
-    for (const offset of this.#open.keys()) {
+    for (const offset of this.#ongoingTransactions.keys()) {
       first = offset
       break
     }
@@ -166,7 +166,8 @@ export class ProducerState {
     const after = withBatch(before, batch, baseOffset, nowMs)
     this.#entries.set(batch.producerId, after)
     const opened = after.transactionStartOffset
-    if (opened >= 0 && opened !== before?.transactionStartOffset) this.#open.set(opened, batch.producerId)
+    if (opened >= 0 && opened !== before?.transactionStartOffset)
+      this.#ongoingTransactions.set(opened, batch.producerId)
     return this.#recordChange({ offset: baseOffset, producerId: batch.producerId, before, completed: null })
   }
 
@@ -178,8 +179,8 @@ export class ProducerState {
     const firstOffset = before?.transactionStartOffset ?? -1
     let completed: CompletedTransaction | null = null
     if (firstOffset >= 0) {
-      this.#open.delete(firstOffset)
-      const [nextOpen] = this.#open.keys()
+      this.#ongoingTransactions.delete(firstOffset)
+      const [nextOpen] = this.#ongoingTransactions.keys()
       completed = {
         producerId: marker.producerId,
         firstOffset,
@@ -212,15 +213,15 @@ export class ProducerState {
     const after = this.#entries.get(change.producerId)
     const opened = after?.transactionStartOffset ?? -1
     const openBefore = change.before?.transactionStartOffset ?? -1
-    if (opened >= 0 && opened !== openBefore) this.#open.delete(opened)
+    if (opened >= 0 && opened !== openBefore) this.#ongoingTransactions.delete(opened)
     const before = change.before ?? (after === undefined ? null : entryBeforeFirstBatch(after))
     if (before === null) this.#entries.delete(change.producerId)
     else this.#entries.set(change.producerId, before)
 
     if (change.completed === null) return
     this.#unreplicated.delete(change.completed)
-    this.#open.set(change.completed.firstOffset, change.producerId)
-    this.#open = new Map([...this.#open].sort(([a], [b]) => a - b))
+    this.#ongoingTransactions.set(change.completed.firstOffset, change.producerId)
+    this.#ongoingTransactions = new Map([...this.#ongoingTransactions].sort(([a], [b]) => a - b))
   }
 
   /**
@@ -262,7 +263,7 @@ export class ProducerState {
     for (const entry of entries) this.#entries.set(entry.producerId, entry)
     const open = [...this.#entries.values()].filter((entry) => entry.transactionStartOffset >= 0)
     open.sort((a, b) => a.transactionStartOffset - b.transactionStartOffset)
-    for (const entry of open) this.#open.set(entry.transactionStartOffset, entry.producerId)
+    for (const entry of open) this.#ongoingTransactions.set(entry.transactionStartOffset, entry.producerId)
   }
 
   /** The entries as they were before `changes` (oldest first). */
@@ -279,7 +280,7 @@ export class ProducerState {
 
   clear(): void {
     this.#entries.clear()
-    this.#open.clear()
+    this.#ongoingTransactions.clear()
     this.#unreplicated.clear()
     this.#changes = []
     this.#undoableFrom = 0

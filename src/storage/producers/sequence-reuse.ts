@@ -20,7 +20,7 @@ import {
   sequenceBefore,
 } from './producer-entry.ts'
 
-export type SequenceVerdict =
+export type SequenceReuse =
   | { readonly kind: 'new' }
   /**
    * `isIdentical` means that the timestamps match too. If they differ, the application may have sent the same records
@@ -54,13 +54,13 @@ export function reusesSequence(entry: ProducerEntry, batch: ProducerBatch): bool
  * Classifies a valid batch for which `reusesSequence` is true. The caller must wait until the log has written the
  * entry's batches.
  */
-export async function judgeSequence(
+export async function classifyReusedSequence(
   log: Log,
   entry: ProducerEntry,
   batch: ProducerBatch,
   bytes: Buffer,
   mayBeKafkajs: boolean,
-): Promise<SequenceVerdict> {
+): Promise<SequenceReuse> {
   const timestampMs = baseTimestamp(bytes, 0)
   for (const original of entry.batches.toReversed()) {
     if (!hasSameSequences(original, batch)) continue

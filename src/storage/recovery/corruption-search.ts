@@ -58,7 +58,7 @@ export class CorruptionSearch {
       start,
       endPosition: segment.writtenBytes,
       endOffset: segments.nextBaseOffset(segment) ?? Number.POSITIVE_INFINITY,
-      isCutShort: () => false,
+      isTailMissing: () => false,
       recoveryPoint: this.#recoveryPoint,
       isCompacted: config.compacts,
       epochOf: this.savedEpochOf,

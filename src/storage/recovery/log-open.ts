@@ -28,9 +28,9 @@ import { snapshotOffsets } from '../producers/producer-replay.ts'
 import { ProducerState } from '../producers/producer-state.ts'
 import { nextOffsetOf } from '../segment/batch-info.ts'
 import {
+  createPlaceholderSegment,
   markedOffsetIn,
   markFirstSegment,
-  standInForSegment,
   unmarkFirstSegment,
 } from '../segment/first-segment-mark.ts'
 import { PooledFile } from '../segment/open-files.ts'
@@ -298,7 +298,7 @@ function findSegments(
     Math.max(markedOffset, checkpoints.logStartOffset ?? 0) >= (segments[0]?.baseOffset ?? 0)
   )
     return segments
-  standInForSegment(environment.disk, folder, markedOffset)
+  createPlaceholderSegment(environment.disk, folder, markedOffset)
   return segmentsIn(listFiles(environment, folder))
 }
 

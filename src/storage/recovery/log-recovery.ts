@@ -20,7 +20,7 @@ import {
   corruptionFoundBy,
   corruptionIn,
   type ScanFault,
-  type ScanResult,
+  type SegmentScanResult,
   scanBatches,
 } from '../segment/segment-scan.ts'
 import { CorruptionSearch } from './corruption-search.ts'
@@ -236,7 +236,7 @@ function recoverTail(
   return null
 }
 
-interface RecoveredSegment extends ScanResult {
+interface RecoveredSegment extends SegmentScanResult {
   /** Offsets are missing below the recovery point. */
   readonly hasDurableGap?: boolean
 }
@@ -324,7 +324,7 @@ function trustedPosition(state: LogState, segment: Segment, checkedFrom: number)
 }
 
 /** Truncates the segment before the torn batch and deletes all later segments. */
-function truncateTornTail(state: LogState, index: number, scanned: ScanResult): void {
+function truncateTornTail(state: LogState, index: number, scanned: SegmentScanResult): void {
   const { segments, environment } = state
   const segment = segments.at(index)
   if (segment === undefined) return

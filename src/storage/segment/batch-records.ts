@@ -29,7 +29,7 @@ const EXPECTED_COMPRESSION_RATIO = 4
 /** Shared by all inline scans. A buffer per batch would cause a full V8 collection every few hundred batches. */
 let scratch: Buffer | null = null
 
-export type ScanResult =
+export type RecordScanResult =
   | { readonly ok: true; readonly payloadBytes: number }
   | { readonly ok: false; readonly failure: CompressionFailure | 'malformed'; readonly reason: string }
 
@@ -83,7 +83,11 @@ function decompressTransient(codec: CompressionCodec, payload: Buffer, sizeBytes
  * Visits the records of a batch. Returns null, without having visited any, if the batch is too large. The visitor
  * must not keep the key bytes that it receives.
  */
-export function scanInline(batch: Buffer, visitor: RecordVisitor, sizeBytesMax: number): ScanResult | null {
+export function scanInline(
+  batch: Buffer,
+  visitor: RecordVisitor,
+  sizeBytesMax: number,
+): RecordScanResult | null {
   const payload = decompressInline(batch, sizeBytesMax, decompressTransient)
   if (payload === 'too-large') return null
   if (payload === 'corrupt') return scanFailure(payload)
@@ -93,7 +97,7 @@ export function scanInline(batch: Buffer, visitor: RecordVisitor, sizeBytesMax: 
 }
 
 /** The result of a scanner that has received its last chunk. */
-export function scanResult(scanner: RecordScanner): ScanResult {
+export function scanResult(scanner: RecordScanner): RecordScanResult {
   const reason = scanner.finish()
   return reason === null
     ? { ok: true, payloadBytes: scanner.scannedBytes }
@@ -101,7 +105,7 @@ export function scanResult(scanner: RecordScanner): ScanResult {
 }
 
 /** The result of a scan whose decompression failed. */
-export function scanFailure(failure: CompressionFailure): ScanResult {
+export function scanFailure(failure: CompressionFailure): RecordScanResult {
   const reason =
     failure === 'too-large'
       ? `The batch may decompress to more than ${limits.bufferedPayloadBytesMax} bytes, the limit for its codec on this broker.`

@@ -40,6 +40,6 @@ export function unmarkFirstSegment(state: LogState): void {
 }
 
 /** Creates a segment that is one corrupt range, which the repair then fills. Throws `DiskError`. */
-export function standInForSegment(disk: Disk, dir: string, baseOffset: number): void {
+export function createPlaceholderSegment(disk: Disk, dir: string, baseOffset: number): void {
   replaceFileSync(disk, joinPath(dir, segmentFileName(baseOffset, 'log')), MISSING_BATCHES)
 }

@@ -5,7 +5,7 @@
  * with small reads, so an index needs no memory. An index is derived data: the log rebuilds one that is in
  * doubt.
  */
-import { binarySearch } from '../../common/binary-search.ts'
+import { binarySearch } from '../../common/collections/binary-search.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import { isTransient } from '../disk-errors.ts'
 import type { PooledFile } from './open-files.ts'

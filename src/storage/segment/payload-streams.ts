@@ -21,7 +21,7 @@ import { Semaphore } from '../semaphore.ts'
 import {
   codecOf,
   decompressInline,
-  type ScanResult,
+  type RecordScanResult,
   scanFailure,
   scanInline,
   scanResult,
@@ -60,7 +60,7 @@ export class PayloadStreams {
   }
 
   /** Visits the records of one batch. A small batch is scanned at once, so callers with many must yield. */
-  async scan(batch: Buffer, visitor: RecordVisitor): Promise<ScanResult> {
+  async scan(batch: Buffer, visitor: RecordVisitor): Promise<RecordScanResult> {
     const inline = scanInline(batch, visitor, limits.inlinePayloadBytes)
     if (inline !== null) return inline
     const result = await this.#withSlot(batch, async () => {

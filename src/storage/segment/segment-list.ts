@@ -1,6 +1,6 @@
 /** The segments of one log in offset order. The list is never empty, and the last segment is active. */
 
-import { binarySearch } from '../../common/binary-search.ts'
+import { binarySearch } from '../../common/collections/binary-search.ts'
 import type { Segment } from './segment.ts'
 
 export class SegmentList {

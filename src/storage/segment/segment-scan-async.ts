@@ -21,7 +21,7 @@ export class CorruptBatchError extends Error {
   readonly segment: Segment
   constructor(segment: Segment, reason: string) {
     super(reason)
-    this.name = 'BadBatchError'
+    this.name = 'CorruptBatchError'
     this.segment = segment
   }
 }
@@ -119,12 +119,12 @@ export async function scanSegmentAsync(
       chunk = larger
     }
 
-    const isCutShort =
+    const isTailMissing =
       !segment.isRetired &&
       nextOffset < endOffset &&
       nextOffset <= segment.lastIndexedOffset &&
       !segment.findings.hasGaps
-    if (isCutShort && segment.findings.ranges.length === 0) throw corrupt('missing record batches')
+    if (isTailMissing && segment.findings.ranges.length === 0) throw corrupt('missing record batches')
     return true
   } finally {
     buffers.release(chunk)

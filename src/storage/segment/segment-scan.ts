@@ -34,7 +34,7 @@ export interface ScanOptions {
   readonly visit: (info: BatchInfo, chunk: Buffer, at: number) => boolean
 }
 
-export interface ScanResult {
+export interface SegmentScanResult {
   /** The position after the last accepted batch. */
   readonly endPosition: number
   /** The offset after the last accepted batch, or `offsetMin` if there was none. */
@@ -51,7 +51,10 @@ export interface ScanFault extends LogCorruption {
 }
 
 /** The corruption that ended a scan, or null. */
-export function corruptionFoundBy({ fault, nextOffset }: ScanResult, segment: Segment): ScanFault | null {
+export function corruptionFoundBy(
+  { fault, nextOffset }: SegmentScanResult,
+  segment: Segment,
+): ScanFault | null {
   if (fault === null) return null
   return { offset: nextOffset, reason: `${fault} (${segment.log.path})`, isEndUnknown: false, segment }
 }
@@ -71,13 +74,13 @@ export function scanBatches(
   fromPosition: number,
   visit: ScanOptions['visit'],
   skipped: readonly CorruptRange[] = segment.findings.ranges,
-): ScanResult {
+): SegmentScanResult {
   const offsetMin = segment.baseOffset
   if (fromPosition < 0 || fromPosition > segment.writtenBytes)
     return { endPosition: 0, nextOffset: offsetMin, fault: `no record batch at position ${fromPosition}` }
 
   let start = { position: fromPosition, offset: offsetMin }
-  const scanUpTo = (endPosition: number): ScanResult => {
+  const scanUpTo = (endPosition: number): SegmentScanResult => {
     const options = { startPosition: start.position, endPosition, offsetMin, visit }
     const scanned = scanSegment(segment.log, buffers, options)
     return { ...scanned, nextOffset: Math.max(scanned.nextOffset, start.offset) }
@@ -92,13 +95,13 @@ export function scanBatches(
 }
 
 /** Scans synchronously; throws `DiskError` when reading fails. */
-export function scanSegment(file: PooledFile, buffers: BufferPool, options: ScanOptions): ScanResult {
+export function scanSegment(file: PooledFile, buffers: BufferPool, options: ScanOptions): SegmentScanResult {
   let position = options.startPosition
   let nextOffset = options.offsetMin
   // The scan state before the previous batch, and that batch's base offset and epoch.
   let previous = { position, nextOffset, base: nextOffset, epoch: -1 }
   let chunk = buffers.acquire(Math.min(limits.readChunkBytes, Math.max(0, options.endPosition - position)))
-  const end = (fault: string | null): ScanResult => ({ endPosition: position, nextOffset, fault })
+  const end = (fault: string | null): SegmentScanResult => ({ endPosition: position, nextOffset, fault })
   try {
     while (position < options.endPosition) {
       const bytesRead = file

@@ -5,7 +5,7 @@
  *
  * Blocks are in pooled memory. The cache holds one reference to a block, and each slice or search holds another.
  */
-import { binarySearch } from '../../common/binary-search.ts'
+import { binarySearch } from '../../common/collections/binary-search.ts'
 import type { IndexedBlock, RemoteSegment, SegmentIndex } from '../../protocol/stored/tier.ts'
 import type { Clock } from '../../runtime/clock.ts'
 import { selectBatches } from '../log/read/batch-selection.ts'

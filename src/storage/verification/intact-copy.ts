@@ -1,6 +1,6 @@
 /** Reads what a log can contribute to another replica's repair. */
 
-import type { OffsetRange } from '../../common/corruption.ts'
+import type { OffsetRange } from '../../common/reports/corruption.ts'
 import type { PartitionLog } from '../log/partition-log.ts'
 import type { ReadOutcome } from '../log/read/read-outcome.ts'
 

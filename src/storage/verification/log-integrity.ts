@@ -4,7 +4,7 @@
  * A corrupt range costs only itself: the log takes appends, and serves what lies before and after it.
  */
 
-import { offsetsText } from '../../common/corruption.ts'
+import { offsetsText } from '../../common/reports/corruption.ts'
 import type { DiskError } from '../../runtime/disk.ts'
 import { readSmallFile } from '../atomic-file.ts'
 import { catchDiskError, isTransient } from '../disk-errors.ts'
@@ -60,7 +60,7 @@ function beginCheck(
     start: { position: 0, offset: segment.baseOffset },
     endPosition: segment.writtenBytes,
     endOffset,
-    isCutShort: (offset, hasGaps) =>
+    isTailMissing: (offset, hasGaps) =>
       nextBaseOffset === null ||
       (segment.fitsOffset(endOffset) &&
         (!(config.compacts || hasGaps) || hadBatchesAt(state, segment, offset))),

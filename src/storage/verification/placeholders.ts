@@ -5,7 +5,7 @@
  * transaction the outcome of the producer's next one.
  */
 
-import type { OffsetRange } from '../../common/corruption.ts'
+import type { OffsetRange } from '../../common/reports/corruption.ts'
 import {
   baseOffset,
   hasProducerId,

@@ -6,7 +6,7 @@
  */
 
 import { assert } from '../../common/assert.ts'
-import type { OffsetRange } from '../../common/corruption.ts'
+import type { OffsetRange } from '../../common/reports/corruption.ts'
 import { baseOffset, isCrcValid, lastOffset, maxTimestamp } from '../../protocol/records/batch.ts'
 import { DiskError } from '../../runtime/disk.ts'
 import { limits } from '../../runtime/limits.ts'

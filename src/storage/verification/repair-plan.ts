@@ -7,7 +7,7 @@
  * - The copy may have records of an aborted transaction that this log no longer lists.
  */
 
-import type { OffsetRange } from '../../common/corruption.ts'
+import type { OffsetRange } from '../../common/reports/corruption.ts'
 import {
   BATCH_HEADER_BYTES,
   BatchField,

@@ -37,7 +37,7 @@ export interface CheckBounds {
   /** No batch reaches this offset. Infinity while recovery looks for the log end. */
   readonly endOffset: number
   /** Whether batches are missing if the last one ends at `offset`, below `endOffset`. */
-  readonly isCutShort: (offset: number, hasGaps: boolean) => boolean
+  readonly isTailMissing: (offset: number, hasGaps: boolean) => boolean
   /** An offset at which some batch ends, or -1. */
   readonly recoveryPoint: number
   readonly isCompacted: boolean
@@ -100,7 +100,8 @@ class SegmentCheck {
     for (const [index, after] of runs.slice(1).entries()) {
       const before = runs[index] as BatchRun
       const isGap = before.nextOffset < after.baseOffset && Number.isFinite(after.baseOffset)
-      const isMissing = isGap && after.batchCount === 0 && this.#bounds.isCutShort(before.nextOffset, hasGaps)
+      const isMissing =
+        isGap && after.batchCount === 0 && this.#bounds.isTailMissing(before.nextOffset, hasGaps)
       if (isMissing || before.endPosition < after.startPosition)
         ranges.push(yield* this.#rangeBetween(before, after))
       else hasGaps ||= isGap

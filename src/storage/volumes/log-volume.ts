@@ -6,7 +6,7 @@ export interface LogVolume {
   /** Producers are refused for lack of space. */
   readonly isFull: boolean
   /** Producers will soon be refused unless space is freed, or already are. */
-  readonly isTight: boolean
+  readonly isNearlyFull: boolean
   /** How much can be written before the disk is tight. */
   readonly spareBytes: number
   /** False once a new log would use the space that internal topics need. */
@@ -29,7 +29,7 @@ export interface LogVolume {
 export function unmonitoredVolume(clock: Clock): LogVolume {
   return {
     isFull: false,
-    isTight: false,
+    isNearlyFull: false,
     spareBytes: Number.POSITIVE_INFINITY,
     takesNewLogs: true,
     isSlow: false,

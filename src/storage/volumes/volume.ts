@@ -75,7 +75,7 @@ export class Volume implements LogVolume {
     return this.#isFull
   }
 
-  get isTight(): boolean {
+  get isNearlyFull(): boolean {
     return this.spareBytes === 0
   }
 
@@ -112,9 +112,9 @@ export class Volume implements LogVolume {
 
   admit(topic: string, origin: AppendOrigin, records: Buffer): string | null {
     const sizeBytes = records.length
-    const isTight = this.#isFull || this.#usableBytes - sizeBytes < this.#reserveBytes
+    const needsReserve = this.#isFull || this.#usableBytes - sizeBytes < this.#reserveBytes
     const isBacklogged = this.#stalledBytes > limits.stalledAppendBytesMax
-    const refusal = isTight || isBacklogged ? this.#refusalOf(topic, origin, records) : null
+    const refusal = needsReserve || isBacklogged ? this.#refusalOf(topic, origin, records) : null
     if (refusal !== null) return refusal
     this.#usableBytes -= sizeBytes
     if (this.isStalled) this.#stalledBytes += sizeBytes

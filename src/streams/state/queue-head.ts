@@ -1,5 +1,5 @@
 /** The first entries of a queue, read ahead from its store, so that taking one needs no scan. */
-import { binarySearch } from '../../common/binary-search.ts'
+import { binarySearch } from '../../common/collections/binary-search.ts'
 import { type Bytes, successor } from '../encoding/bytes.ts'
 import type { Entry } from './backend.ts'
 import { entrySizeOf } from './entry-size.ts'

@@ -1,5 +1,5 @@
 /** A map that can also be scanned in key order. It sorts its keys only from the first scan on, because many stores never scan. */
-import { binarySearch } from '../../common/binary-search.ts'
+import { binarySearch } from '../../common/collections/binary-search.ts'
 import type { Bytes } from '../encoding/bytes.ts'
 
 /** From `from` up to but excluding `to`. */

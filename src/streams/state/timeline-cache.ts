@@ -5,7 +5,7 @@
  * 1. A key's timeline holds all of that key's entries from the timeline's `fromMs` on.
  * 2. Every entry from the horizon on is in a timeline. Evicting an entry moves the horizon past it.
  */
-import { binarySearch } from '../../common/binary-search.ts'
+import { binarySearch } from '../../common/collections/binary-search.ts'
 import type { Bytes } from '../encoding/bytes.ts'
 import { entrySizeOf } from './entry-size.ts'
 

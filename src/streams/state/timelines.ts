@@ -4,7 +4,7 @@
  *
  * Joins, sessions and sliding windows fetch for every record, so the first fetch starts a `TimelineCache`.
  */
-import { binarySearch } from '../../common/binary-search.ts'
+import { binarySearch } from '../../common/collections/binary-search.ts'
 import { type Bytes, decodeNumber, encodeNumber, prefixEnd, readDelimited } from '../encoding/bytes.ts'
 import { type BufferedStore, keyspace } from './buffered-store.ts'
 import { entrySizeOf } from './entry-size.ts'

@@ -53,7 +53,7 @@ async function serve(endOffset = 2, bytesPerSecond = Number.POSITIVE_INFINITY) {
     records: { state: null },
     leaderError: () => 0,
   }
-  const commitHold = { hold: vi.fn(), release: vi.fn(), isQuiet: () => true, commitCount: 4 }
+  const commitHold = { hold: vi.fn(), release: vi.fn(), hasWrittenCommitMarkers: () => true, commitCount: 4 }
   env.services.partitions = { all: () => [{ isLeader: false }, partition], byTopicId: () => partition }
   env.services.transactions = { commitHold }
   env.quorum.setTopic('a')
@@ -120,7 +120,7 @@ describe('a cut', () => {
 
   it('gives up after waiting 500 ms for markers', async () => {
     const { send, clock, commitHold } = await serve()
-    commitHold.isQuiet = () => false
+    commitHold.hasWrittenCommitMarkers = () => false
     const hold = watch(send('hold'))
     await clock.advance(499)
     expect(hold.state).toBe('pending')

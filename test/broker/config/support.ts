@@ -2,7 +2,7 @@
 
 import { loadConfig } from '../../../src/broker/config/load-config.ts'
 import type { ConfigSources } from '../../../src/broker/config/sources/config-sources.ts'
-import { normalizePath } from '../../../src/common/paths.ts'
+import { normalizePath } from '../../../src/common/config/allowed-paths.ts'
 import { encodeMetaProperties } from '../../../src/storage/directories/meta-properties.ts'
 
 export interface Setup {

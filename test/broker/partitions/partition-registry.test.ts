@@ -119,7 +119,7 @@ it('is created despite a failed directory if it is newly assigned', () => {
       return null
     },
     delete() {},
-    setAside() {},
+    moveToStray() {},
     lostRecords: () => false,
     hasOfflineDirectory: true,
   }

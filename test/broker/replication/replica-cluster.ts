@@ -105,7 +105,7 @@ export class ReplicaNode {
         return made.ok ? made.log : null
       },
       delete: (topic: string, index: number) => storage.manager.delete(topic, index),
-      setAside: (topic: string, index: number) => storage.manager.delete(topic, index),
+      moveToStray: (topic: string, index: number) => storage.manager.delete(topic, index),
       lostRecords: () => false,
       hasOfflineDirectory: false,
     }

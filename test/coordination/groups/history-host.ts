@@ -15,12 +15,13 @@ import type {
   GroupsDecision,
 } from '../../../src/coordination/groups/decision.ts'
 import { errorReply } from '../../../src/coordination/groups/error-reply.ts'
-import { parkedTokens, timersAfterLoad } from '../../../src/coordination/groups/loaded.ts'
 import { storedValueVersion } from '../../../src/coordination/groups/record.ts'
 import { emptyGroups, type GroupsState } from '../../../src/coordination/groups/state.ts'
+import { timersAfterLoad } from '../../../src/coordination/groups/timers-after-load.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { decodeGroupRecord, encodeGroupRecord } from '../../../src/protocol/stored/groups.ts'
 import { plain } from '../metadata/support.ts'
+import { parkedTokens } from './parked-tokens.ts'
 
 export type ClientCommand = Extract<GroupCommand, { readonly token: number }>
 

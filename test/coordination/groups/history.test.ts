@@ -5,9 +5,9 @@
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
 import type { GroupCommand, GroupReply } from '../../../src/coordination/groups/decision.ts'
-import { parkedTokens } from '../../../src/coordination/groups/loaded.ts'
 import type { GroupsState } from '../../../src/coordination/groups/state.ts'
 import { plain } from '../metadata/support.ts'
+import { parkedTokens } from './parked-tokens.ts'
 import { StoryHost } from './story-host.ts'
 
 const CLIENTS = 4

@@ -12,10 +12,11 @@ import type {
   GroupsContext,
   GroupsDecision,
 } from '../../../src/coordination/groups/decision.ts'
-import { parkedTokens, timersAfterLoad } from '../../../src/coordination/groups/loaded.ts'
 import { storedValueVersion } from '../../../src/coordination/groups/record.ts'
 import { emptyGroups, type GroupsState } from '../../../src/coordination/groups/state.ts'
+import { timersAfterLoad } from '../../../src/coordination/groups/timers-after-load.ts'
 import { decodeGroupRecord, encodeGroupRecord } from '../../../src/protocol/stored/groups.ts'
+import { parkedTokens } from './parked-tokens.ts'
 
 interface Armed {
   readonly dueMs: number

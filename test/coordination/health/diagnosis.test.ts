@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { brokersToRelieve } from '../../../src/coordination/health/broken-links.ts'
+import { brokersToDemote } from '../../../src/coordination/health/broken-links.ts'
 import type { BrokerReport } from '../../../src/coordination/health/broker-report.ts'
 import { Diagnosis } from '../../../src/coordination/health/diagnosis.ts'
 import { handOverRecords } from '../../../src/coordination/health/hand-over.ts'
@@ -119,5 +119,5 @@ it.each([
   ['one end of each unrelated link', ['1>2', '3>4'], [], [4, 2]],
 ])('relieves %s', (_name, texts, relieved, expected) => {
   const links = texts.map((text) => ({ follower: Number(text[0]), leader: Number(text[2]) }))
-  expect([...brokersToRelieve(links, (id) => relieved.includes(id)).keys()]).toEqual(expected)
+  expect([...brokersToDemote(links, (id) => relieved.includes(id)).keys()]).toEqual(expected)
 })

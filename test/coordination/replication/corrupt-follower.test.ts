@@ -4,7 +4,7 @@ import { PartitionFollower } from '../../../src/coordination/replication/partiti
 
 const ANSWER = {
   errorCode: 0,
-  knowsCommitted: true,
+  isHighWatermarkCurrent: true,
   logStartOffset: 0,
   divergingEpoch: null,
   hasRecords: true,
@@ -78,10 +78,10 @@ it('never fetches beyond the corruption, wherever the logs diverge', () => {
 })
 
 it('truncates while electable if the leader knows that no corrupt record is committed', () => {
-  const answeredWith = (highWatermark: number, knowsCommitted = true): string | undefined => {
+  const answeredWith = (highWatermark: number, isHighWatermarkCurrent = true): string | undefined => {
     const follower = new PartitionFollower({ log: corruptLog(), backOffMsMax: 1_000 })
     follower.receive({ type: 'leader-known', leader: 1, leaderEpoch: 0 })
-    const response = { ...ANSWER, highWatermark, knowsCommitted }
+    const response = { ...ANSWER, highWatermark, isHighWatermarkCurrent }
     const answered = { type: 'fetch-response', leaderEpoch: 0, fetchOffset: 5, response, nowMs: 100 } as const
     return follower.receive(answered).at(-1)?.type
   }

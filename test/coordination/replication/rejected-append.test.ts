@@ -6,7 +6,7 @@ import { PartitionFollower } from '../../../src/coordination/replication/partiti
 const ANSWER = {
   errorCode: 0,
   highWatermark: 8,
-  knowsCommitted: true,
+  isHighWatermarkCurrent: true,
   logStartOffset: 0,
   divergingEpoch: null,
   hasRecords: true,

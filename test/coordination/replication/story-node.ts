@@ -241,7 +241,7 @@ export class StoryNode {
     return {
       errorCode: code,
       highWatermark: -1,
-      knowsCommitted: false,
+      isHighWatermarkCurrent: false,
       logStartOffset: -1,
       divergingEpoch: null,
       hasRecords: false,
@@ -254,7 +254,7 @@ export class StoryNode {
     return {
       errorCode: 0,
       highWatermark,
-      knowsCommitted: highWatermark >= (this.leader?.epochStartOffset ?? Number.POSITIVE_INFINITY),
+      isHighWatermarkCurrent: highWatermark >= (this.leader?.epochStartOffset ?? Number.POSITIVE_INFINITY),
       logStartOffset,
       divergingEpoch: null,
       hasRecords: records.length > 0,

@@ -411,7 +411,7 @@ export class Story implements StoryWorld {
     node.answered(sent, {
       errorCode: 0,
       highWatermark: 1_000,
-      knowsCommitted: true,
+      isHighWatermarkCurrent: true,
       logStartOffset: 0,
       divergingEpoch: null,
       hasRecords: true,

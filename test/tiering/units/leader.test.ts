@@ -163,7 +163,7 @@ describe('an upload', () => {
   it.each([
     ['pending', 'the log is quiet', 15, () => {}],
     ['resolved', 'the next segment is closed', 25, () => {}],
-    ['resolved', 'the disk is nearly full', 15, ({ log }) => (log.isDiskTight = true)],
+    ['resolved', 'the disk is nearly full', 15, ({ log }) => (log.isDiskNearlyFull = true)],
     ['resolved', 'another upload waits', 15, ({ env }) => (env.uploadSlots.hasWaiters = true)],
     ['resolved', 'the log grows by four fifths as much', 15, ({ log }) => (log.sizeBytes += 4 * BATCH_BYTES)],
     ['pending', 'the log grows by less', 15, ({ log }) => (log.sizeBytes += 4 * BATCH_BYTES - 1)],
@@ -208,7 +208,7 @@ describe('an upload', () => {
 describe('a broker', () => {
   async function running(logEndOffset = 9) {
     const broker = await leaderWith('0-4', [0, logEndOffset])
-    broker.log.isDiskTight = true
+    broker.log.isDiskNearlyFull = true
     const gauges = {}
     const counts = {}
     const registry = {

@@ -2,7 +2,7 @@
 
 import { assert } from '../../../common/assert.ts'
 import { bestEffort, reportedElsewhere } from '../../../common/errors.ts'
-import type { Loss } from '../../../common/restore-losses.ts'
+import type { Loss } from '../../../common/reports/restore-losses.ts'
 import { memberRemovals, offsetRemovals } from '../../../coordination/backup/restored-groups.ts'
 import { sizeOf } from '../../../coordination/backup/upload-plan.ts'
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'

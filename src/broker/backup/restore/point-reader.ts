@@ -1,7 +1,7 @@
 /** Reads the records of a restore point, from its packs and from tiered storage, and says which offsets it cannot supply. */
 
-import type { OffsetRange } from '../../../common/corruption.ts'
-import type { LostRange } from '../../../common/restore-losses.ts'
+import type { OffsetRange } from '../../../common/reports/corruption.ts'
+import type { LostRange } from '../../../common/reports/restore-losses.ts'
 import { savedTierOf } from '../../../coordination/tiering/tier-records.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { PartitionCopy } from '../../../protocol/stored/backup.ts'

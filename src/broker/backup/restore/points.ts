@@ -1,7 +1,7 @@
 /** Finds and opens the restore points in a bucket. It needs no cluster, and writes nothing. */
 
 import { partitionKey } from '../../../common/partition-key.ts'
-import { isAcceptable, type Loss, refusalText } from '../../../common/restore-losses.ts'
+import { isAcceptable, type Loss, refusalText } from '../../../common/reports/restore-losses.ts'
 import { type BackupRole, backupRoles } from '../../../coordination/backup/backup-roles.ts'
 import { isComplete } from '../../../coordination/backup/upload-plan.ts'
 import { unsupportedLevelProblem } from '../../../coordination/metadata/feature-support.ts'

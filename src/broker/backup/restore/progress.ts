@@ -4,7 +4,7 @@
  * The file never claims more than the logs have synced. A resumed restore discards whatever the logs hold beyond it, so the
  * listed losses are those of the batches that stay.
  */
-import type { Loss } from '../../../common/restore-losses.ts'
+import type { Loss } from '../../../common/reports/restore-losses.ts'
 import type { OpenTransaction } from '../../../protocol/extensions/backup.ts'
 import { crc32c } from '../../../protocol/records/crc32c.ts'
 import type { ListedPoint } from './points.ts'

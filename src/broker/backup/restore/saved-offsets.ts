@@ -1,6 +1,6 @@
 /** Reads from a restore point where the consumer groups and the share groups stood in one topic. */
 
-import type { Loss } from '../../../common/restore-losses.ts'
+import type { Loss } from '../../../common/reports/restore-losses.ts'
 import { rewoundOffsets } from '../../../coordination/backup/stale-positions.ts'
 import { isOfDeletedTopic } from '../../../coordination/groups/state.ts'
 import type { TopicImage } from '../../../coordination/metadata/image/image.ts'

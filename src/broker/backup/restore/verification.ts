@@ -1,6 +1,6 @@
 /** Reads a restore point in bounded steps, and lists what a restore of it would lose. */
 
-import type { Loss, LostRange } from '../../../common/restore-losses.ts'
+import type { Loss, LostRange } from '../../../common/reports/restore-losses.ts'
 import { sizeOf } from '../../../coordination/backup/upload-plan.ts'
 import { listValue } from '../../../coordination/configs/typed-value.ts'
 import { topicConfig } from '../../../coordination/metadata/config-layers.ts'

@@ -1,9 +1,9 @@
 /** Merges the user's configs. From lowest to highest precedence: properties files, environment, command line. */
 
+import type { RealPath } from '../../../common/config/allowed-paths.ts'
 import { decodeProperties, parseProperties } from '../../../common/config/properties.ts'
 import { resolveUnit } from '../../../common/config/units.ts'
 import { messageOf } from '../../../common/errors.ts'
-import type { RealPath } from '../../../common/paths.ts'
 import {
   COMMAND_LINE,
   type ConfigEntries,

@@ -11,9 +11,9 @@ import type {
   ShareStateChange,
 } from '../../../coordination/groups/decision.ts'
 import { errorReply } from '../../../coordination/groups/error-reply.ts'
-import { timersAfterLoad } from '../../../coordination/groups/loaded.ts'
 import { type GroupRecord, storedValueVersion } from '../../../coordination/groups/record.ts'
 import { emptyGroups, type GroupsState } from '../../../coordination/groups/state.ts'
+import { timersAfterLoad } from '../../../coordination/groups/timers-after-load.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { decodeGroupRecord, encodeGroupRecord } from '../../../protocol/stored/groups.ts'
 import type {

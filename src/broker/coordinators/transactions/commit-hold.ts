@@ -8,7 +8,7 @@ import type { TransactionTypes } from './transaction-state-machine.ts'
 
 export class CommitHold {
   /**
-   * Counts the deliveries of commit markers that have started. If it changes after `isQuiet` returned true, a commit
+   * Counts the deliveries of commit markers that have started. If it changes after `hasWrittenCommitMarkers` returned true, a commit
    * got past the hold.
    */
   commitCount = 0
@@ -33,7 +33,7 @@ export class CommitHold {
    * Whether every coordinator is serving, and every prepared commit has its marker in all partitions that are not
    * offline.
    */
-  isQuiet(isOffline: (topic: string, partition: number) => boolean): boolean {
+  hasWrittenCommitMarkers(isOffline: (topic: string, partition: number) => boolean): boolean {
     for (const { phase, state } of this.#coordinators()) {
       if (phase !== 'serving') return false
       for (const [transactionalId, { status }] of state.transactions) {

@@ -62,7 +62,7 @@ export class MarkerSender {
   }
 
   /** The partitions whose marker has not committed. Null unless the markers of that id are being delivered. */
-  unmarkedPartitions(transactionalId: string): PartitionSet | null {
+  partitionsAwaitingMarker(transactionalId: string): PartitionSet | null {
     const delivery = this.#deliveries.get(transactionalId)
     return delivery?.host.isActive() ? union([...delivery.pending].flat()) : null
   }

@@ -55,7 +55,7 @@ export class TransactionCoordinators extends CoordinatorRegistry<TransactionType
   readonly verifier: PartitionVerifier
   readonly commitHold = new CommitHold(
     () => this.all(),
-    (id) => this.#markers.unmarkedPartitions(id),
+    (id) => this.#markers.partitionsAwaitingMarker(id),
   )
   readonly #services: () => Services
   readonly #markers: MarkerSender

@@ -32,9 +32,9 @@ import { validateHeaders } from '../../../storage/log/append/header-validation.t
 import type { RecordCheck } from '../../../storage/log/append/record-validator.ts'
 import type { ProducerEntry } from '../../../storage/producers/producer-entry.ts'
 import {
-  judgeSequence,
+  classifyReusedSequence,
   reusesSequence,
-  type SequenceVerdict,
+  type SequenceReuse,
 } from '../../../storage/producers/sequence-reuse.ts'
 import type { VerificationGuard } from '../../../storage/producers/transaction-verification.ts'
 import type { BatchInfo } from '../../../storage/segment/batch-info.ts'
@@ -63,7 +63,7 @@ export interface WriteRequest extends WriteOrigin {
    * The partitions in which a write has failed with a retriable error. The forwarding broker will retry that write, so
    * the request's later writes must not overtake it. Null unless the request was forwarded.
    */
-  readonly refused: Set<Partition> | null
+  readonly partitionsAwaitingRetry: Set<Partition> | null
   /** The client sent the records with Produce v7 or below, to this broker or to the forwarding broker. */
   readonly mayReuseSequences: boolean
   /** Returns null if the batch needs no verification, or an error code if it cannot be verified. */
@@ -140,15 +140,18 @@ export class PartitionWrite implements ForwardedWrite {
       apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
         ? broker.partitions.byTopicId(this.topic.topicId, this.index)
         : broker.partitions.byName(this.topicName, this.index)
-    if (typeof partition === 'number') this.#fail(null, partition)
+    if (typeof partition === 'number') this.#failAttempt(null, partition)
     else if (this.topicId !== '' && this.topicId !== partition.topicId)
-      this.#fail(null, errorCode.UNKNOWN_TOPIC_OR_PARTITION)
+      this.#failAttempt(null, errorCode.UNKNOWN_TOPIC_OR_PARTITION)
     else {
       this.topicName = partition.topic
       this.topicId = partition.topicId
       if (isInternalTopic(partition.topic))
-        this.refuse(errorCode.INVALID_TOPIC_EXCEPTION, `Cannot append to internal topic ${partition.topic}`)
-      else if (this.#isWritable(partition) && !this.#resumeAtPosition(partition)) this.#validate(partition)
+        this.failWithoutRetry(
+          errorCode.INVALID_TOPIC_EXCEPTION,
+          `Cannot append to internal topic ${partition.topic}`,
+        )
+      else if (this.#checkWritable(partition) && !this.#resumeAtPosition(partition)) this.#validate(partition)
     }
   }
 
@@ -170,7 +173,7 @@ export class PartitionWrite implements ForwardedWrite {
   }
 
   /** Fails the write without retrying or forwarding it. */
-  refuse(code: number, message: string | null = null): void {
+  failWithoutRetry(code: number, message: string | null = null): void {
     this.errorCode = code
     this.message = message
     this.#finish()
@@ -210,11 +213,11 @@ export class PartitionWrite implements ForwardedWrite {
   }
 
   /** Fails this attempt. The write enters the forward queue if it may be retried, and is settled otherwise. */
-  #fail(partition: Partition | null, code: number, message: string | null = null): void {
+  #failAttempt(partition: Partition | null, code: number, message: string | null = null): void {
     this.errorCode = code
     this.message = message
-    const { producer, refused } = this.origin
-    if (partition !== null && isRetriable(code)) refused?.add(partition)
+    const { producer, partitionsAwaitingRetry } = this.origin
+    if (partition !== null && isRetriable(code)) partitionsAwaitingRetry?.add(partition)
     if (producer === null || !this.#mayBeForwarded()) {
       this.#finish()
       return
@@ -233,12 +236,12 @@ export class PartitionWrite implements ForwardedWrite {
   }
 
   /** Fails the attempt if the partition cannot accept the write. Also returns false for a settled write. */
-  #isWritable(partition: Partition): boolean {
+  #checkWritable(partition: Partition): boolean {
     if (this.isSettled) return false
-    const code = this.#mustYield(partition)
+    const code = this.#mustDeferAppend(partition)
       ? errorCode.NOT_LEADER_OR_FOLLOWER
       : partition.leaderError(-1) || (this.origin.acks === ACKS_ALL ? partition.acksAllError : 0)
-    if (code !== 0) this.#fail(partition, code)
+    if (code !== 0) this.#failAttempt(partition, code)
     return code === 0
   }
 
@@ -246,9 +249,9 @@ export class PartitionWrite implements ForwardedWrite {
    * Whether an earlier write awaits its retry, or this broker's metadata is stale. In both cases even a leader must not
    * append this write yet.
    */
-  #mustYield(partition: Partition): boolean {
-    const { producer, refused, call } = this.origin
-    if (producer === null) return refused?.has(partition) === true
+  #mustDeferAppend(partition: Partition): boolean {
+    const { producer, partitionsAwaitingRetry, call } = this.origin
+    if (producer === null) return partitionsAwaitingRetry?.has(partition) === true
     return producer.queue.precedes(this) || call.broker.legacyProducers.router.isMetadataStale
   }
 
@@ -284,7 +287,7 @@ export class PartitionWrite implements ForwardedWrite {
       origin.transactionalId === null ? undefined : headers.batches.find((one) => one.isTransactional)
     const verification = first === undefined ? null : origin.verify(partition, first, this.#isRetry)
     if (typeof verification === 'number') {
-      this.#fail(partition, verification)
+      this.#failAttempt(partition, verification)
       return
     }
 
@@ -293,7 +296,7 @@ export class PartitionWrite implements ForwardedWrite {
     const isImmediate =
       verification === null &&
       appendOrder.isIdle(connection, partition) &&
-      this.#entryIfReused(partition, headers) === null
+      this.#producerIfSequenceReused(partition, headers) === null
     const validation = isImmediate ? broker.schemas.tryValidate(partition.topic, inline) : null
     if (validation !== null) {
       this.#appendValidated(partition, validation, null, false)
@@ -301,7 +304,7 @@ export class PartitionWrite implements ForwardedWrite {
     }
 
     const append = async (): Promise<void> => {
-      if (!this.#isWritable(partition)) return
+      if (!this.#checkWritable(partition)) return
       const streaming = (check?: RecordCheck): Promise<Validation> =>
         validateStreaming(headers, config, nowMs, payloads, check)
       const validated =
@@ -313,7 +316,7 @@ export class PartitionWrite implements ForwardedWrite {
   }
 
   /** The producer's state if the records must be compared with its recent batches. kafkajs sends one batch per partition. */
-  #entryIfReused({ log }: Partition, { batches }: InspectedBatches): ProducerEntry | null {
+  #producerIfSequenceReused({ log }: Partition, { batches }: InspectedBatches): ProducerEntry | null {
     const batch = batches[0] as BatchInfo
     if (!this.origin.mayReuseSequences || !batch.hasProducer || batches.length > 1) return null
     const entry = log.producerEntry(batch.producerId)
@@ -325,19 +328,19 @@ export class PartitionWrite implements ForwardedWrite {
     validated: Validation,
     verification: PendingVerification | null,
   ): Promise<void> {
-    let verdict: SequenceVerdict | null = null
-    let judged: ProducerEntry | null = null
+    let verdict: SequenceReuse | null = null
+    let compared: ProducerEntry | null = null
     // A transaction marker or a failed write may change the producer's entry during the comparison, which is then
     // repeated. Other Produce requests cannot change it, because their appends wait for this one.
     while (validated.ok && partition.isLeader) {
-      const entry = this.#entryIfReused(partition, validated)
-      if (entry === judged) break
-      judged = entry
-      verdict = entry === null ? null : await this.#judge(partition, entry, validated)
+      const entry = this.#producerIfSequenceReused(partition, validated)
+      if (entry === compared) break
+      compared = entry
+      verdict = entry === null ? null : await this.#compareWithStoredBatches(partition, entry, validated)
     }
 
     // The leadership or the ISR may have changed meanwhile.
-    if (!this.#isWritable(partition) || !this.#isVerified(partition, verification)) return
+    if (!this.#checkWritable(partition) || !this.#checkVerified(partition, verification)) return
     if (verdict?.kind === 'retry') this.#acknowledgeRetry(partition, verdict)
     else if (verdict?.kind === 'delayed') {
       const reason = 'The batch is older than a stored batch with its sequence number and other records'
@@ -345,15 +348,15 @@ export class PartitionWrite implements ForwardedWrite {
     } else this.#appendValidated(partition, validated, verification?.guard ?? null, verdict !== null)
   }
 
-  async #judge(
+  async #compareWithStoredBatches(
     partition: Partition,
     entry: ProducerEntry,
     validated: InspectedBatches,
-  ): Promise<SequenceVerdict> {
+  ): Promise<SequenceReuse> {
     const endOffset = (entry.batches.at(-1)?.lastOffset ?? -1) + 1
     if (partition.log.writtenOffset < endOffset)
       await new Promise((settle) => partition.whenWritten({ endOffset, settle }))
-    return await judgeSequence(
+    return await classifyReusedSequence(
       partition.log,
       entry,
       validated.batches[0] as BatchInfo,
@@ -364,7 +367,7 @@ export class PartitionWrite implements ForwardedWrite {
 
   #acknowledgeRetry(
     partition: Partition,
-    { original, isIdentical }: SequenceVerdict & { kind: 'retry' },
+    { original, isIdentical }: SequenceReuse & { kind: 'retry' },
   ): void {
     const { lastOffset, offsetDelta, timestampMs } = original
     const baseOffset = lastOffset - offsetDelta
@@ -375,16 +378,16 @@ export class PartitionWrite implements ForwardedWrite {
     this.#awaitAck(partition, { baseOffset, lastOffset, logAppendTimeMs }, false)
   }
 
-  #isVerified(partition: Partition, verification: PendingVerification | null): boolean {
+  #checkVerified(partition: Partition, verification: PendingVerification | null): boolean {
     const code = verification?.errorCode() ?? 0
     if (code === 0) return true
     if (code === errorCode.COORDINATOR_NOT_AVAILABLE) {
       // Every producer retries on NOT_ENOUGH_REPLICAS, and does so without refreshing its metadata.
       const message = 'The transaction coordinator is not available to verify the partition'
-      this.#fail(partition, errorCode.NOT_ENOUGH_REPLICAS, message)
+      this.#failAttempt(partition, errorCode.NOT_ENOUGH_REPLICAS, message)
     } else if (code === errorCode.TRANSACTION_ABORTABLE)
-      this.#fail(partition, code, 'Partition was not added to the transaction')
-    else this.#fail(partition, code)
+      this.#failAttempt(partition, code, 'Partition was not added to the transaction')
+    else this.#failAttempt(partition, code)
     return false
   }
 
@@ -430,10 +433,10 @@ export class PartitionWrite implements ForwardedWrite {
     const { broker, connection } = this.origin.call
     // OUT_OF_ORDER_SEQUENCE_NUMBER is fatal to a producer, so only a confirmed leader returns it. A deposed leader may
     // just lack sequences that the new leader has.
-    const isUnsure =
+    const mayBeDeposed =
       failure.errorCode === errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER &&
       !broker.partitions.isConfirmedLeader(partition)
-    const code = isUnsure ? errorCode.NOT_LEADER_OR_FOLLOWER : failure.errorCode
+    const code = mayBeDeposed ? errorCode.NOT_LEADER_OR_FOLLOWER : failure.errorCode
 
     this.recordErrors = this.origin.limitRecordErrors(failure.recordErrors)
     if (code !== this.errorCode)
@@ -444,7 +447,7 @@ export class PartitionWrite implements ForwardedWrite {
         error: errorName(code),
         reason: failure.message,
       })
-    this.#fail(partition, code, failure.message)
+    this.#failAttempt(partition, code, failure.message)
   }
 
   /** `isNew` is false if an earlier append stored the records. */
@@ -476,7 +479,7 @@ export class PartitionWrite implements ForwardedWrite {
         // assign their offsets to other records in the same leader epoch.
         if (isNew && partition.log.writtenOffset > lastOffset)
           this.position = { leaderEpoch, baseOffset, lastOffset, logAppendTimeMs }
-        this.#fail(partition, code)
+        this.#failAttempt(partition, code)
       },
     }
 

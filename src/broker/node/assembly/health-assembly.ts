@@ -1,6 +1,6 @@
 /** Constructs the parts that watch the health of this node and of the cluster. */
 
-import type { Corruption } from '../../../common/corruption.ts'
+import type { Corruption } from '../../../common/reports/corruption.ts'
 import type { ControllerLease } from '../../controller/broker-side/controller-lease.ts'
 import { ClusterHealth } from '../../controller/cluster-health.ts'
 import type { Controller } from '../../controller/controller.ts'

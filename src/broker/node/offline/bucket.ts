@@ -1,7 +1,7 @@
 /** What an operator does with a bucket while there is no cluster: list, verify and restore its points. */
 
 import { messageOf } from '../../../common/errors.ts'
-import type { Loss } from '../../../common/restore-losses.ts'
+import type { Loss } from '../../../common/reports/restore-losses.ts'
 import { selectTopics, type TopicSelection } from '../../../coordination/backup/restore-selection.ts'
 import { sizeOf } from '../../../coordination/backup/upload-plan.ts'
 import { replicaTargetOf } from '../../../coordination/metadata/decide/grow-topics.ts'

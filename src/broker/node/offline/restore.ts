@@ -5,7 +5,7 @@
  * to start on it, and the next restore continues from the progress in it.
  */
 
-import { type Loss, lossesByPartition } from '../../../common/restore-losses.ts'
+import { type Loss, lossesByPartition } from '../../../common/reports/restore-losses.ts'
 import {
   RESTORED_BROKER_EPOCH,
   type RestoredNode,

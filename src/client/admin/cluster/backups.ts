@@ -1,6 +1,6 @@
 /** Admin operations on Sluice's backups, and on their bucket. */
 
-import type { Loss } from '../../../common/restore-losses.ts'
+import type { Loss } from '../../../common/reports/restore-losses.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import {
   type BackupRequest,

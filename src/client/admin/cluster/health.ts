@@ -1,7 +1,7 @@
 /** Asks a Sluice broker for the health of its cluster. */
 
-import { corruptionRemedy, corruptionText } from '../../../common/corruption.ts'
-import { listTopics } from '../../../common/restart-impact.ts'
+import { corruptionRemedy, corruptionText } from '../../../common/reports/corruption.ts'
+import { listTopics } from '../../../common/reports/restart-impact.ts'
 import { type DescribeHealthResponse, describeHealth } from '../../../protocol/extensions/describe-health.ts'
 import { withTimeout } from '../../../runtime/scheduling/waiting.ts'
 import { brokerError, ClientError } from '../../client-error.ts'

@@ -1,5 +1,5 @@
 /** Explains partitions: their ISR, what holds back `read_committed`, and what retention waits for. */
-import { corruptionRemedy, corruptionText } from '../../../common/corruption.ts'
+import { corruptionRemedy, corruptionText } from '../../../common/reports/corruption.ts'
 import { durationText } from '../../../protocol/durations.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { ExplainResponse } from '../../../protocol/extensions/explain.ts'

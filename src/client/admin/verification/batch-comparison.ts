@@ -3,7 +3,7 @@
  *
  * Each replica compacts on its own. That removes batches and records, but never changes a batch's offsets or origin.
  */
-import { type OffsetRange, overlaps } from '../../../common/corruption.ts'
+import { type OffsetRange, overlaps } from '../../../common/reports/corruption.ts'
 import type { BatchDigest } from '../../../protocol/extensions/verification.ts'
 
 /** Committed offsets at which two replicas disagree, although their checksums are valid. */

@@ -1,5 +1,5 @@
 /** Gives up the corrupt offsets of a partition of which no replica has a valid copy. */
-import type { OffsetRange } from '../../../common/corruption.ts'
+import type { OffsetRange } from '../../../common/reports/corruption.ts'
 import { discardCorrupt } from '../../../protocol/extensions/verification.ts'
 import type { Cluster } from '../../cluster.ts'
 import type { TopicPartition } from '../../types.ts'

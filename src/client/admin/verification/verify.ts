@@ -1,6 +1,6 @@
 /** Has every replica of a partition check its segments, and then compares the replicas with each other. */
 
-import { type OffsetRange, overlaps } from '../../../common/corruption.ts'
+import { type OffsetRange, overlaps } from '../../../common/reports/corruption.ts'
 import {
   type DigestReplicaResponse,
   digestReplica,

@@ -65,7 +65,7 @@ export function classicJoin(
     return reject(errorCode.INVALID_REQUEST)
 
   const claimsPartitions = subscription.ownedPartitions.some(({ partitions }) => partitions.length > 0)
-  const admission = admissionCode(group, command, claimsPartitions)
+  const admission = validateMemberId(group, command, claimsPartitions)
   if (admission === errorCode.MEMBER_ID_REQUIRED) return reject(admission, memberId)
   if (admission !== errorCode.NONE) return reject(admission)
 
@@ -108,7 +108,7 @@ export function classicJoin(
  * new member or to a removed one, and only a removed member still reports owned partitions. If the coordinator admitted
  * that member, it would revoke them gracefully and commit its old offsets over those of the new owners.
  */
-function admissionCode(
+function validateMemberId(
   group: ConsumerGroup,
   { request: { memberId, groupInstanceId }, apiVersion }: JoinGroupCommand,
   claimsPartitions: boolean,

@@ -12,7 +12,7 @@ export function requestProblem(
   { request, apiVersion }: ConsumerGroupHeartbeatCommand,
   context: GroupsContext,
 ): Problem | null {
-  const message = malformation(request, apiVersion)
+  const message = invalidRequestMessage(request, apiVersion)
   if (message !== null) return invalidRequest(message)
   const { serverAssignor, subscribedTopicRegex: regex } = request
   const { assignors } = context.consumer
@@ -29,7 +29,7 @@ export function requestProblem(
   }
 }
 
-function malformation(request: ConsumerGroupHeartbeatRequest, apiVersion: number): string | null {
+function invalidRequestMessage(request: ConsumerGroupHeartbeatRequest, apiVersion: number): string | null {
   const { memberEpoch } = request
   const needsMemberId = apiVersion >= FIRST_VERSION_WITH_CLIENT_MEMBER_ID || memberEpoch !== JOIN_EPOCH
   if (needsMemberId && request.memberId.trim() === '') return "MemberId can't be empty."

@@ -11,10 +11,10 @@ import { errorCode } from '../../../protocol/errors.ts'
 import type { Problem } from '../../problem.ts'
 import {
   type ClassicGroup,
-  isConsumerGroup,
   type Member,
   newGroup,
   selectProtocol,
+  usesConsumerProtocolType,
   withMember,
   withoutMember,
 } from '../classic-group.ts'
@@ -56,7 +56,8 @@ export function upgrade(group: ClassicGroup, context: GroupsContext): GroupsDeci
   })
   if (group.members.size > 0) {
     if (!context.consumer.allowsUpgrade) return refusal('online upgrade is disabled')
-    if (!isConsumerGroup(group)) return refusal('the group does not use the consumer embedded protocol')
+    if (!usesConsumerProtocolType(group))
+      return refusal('the group does not use the consumer embedded protocol')
     if (group.members.size > context.consumer.groupSizeMax)
       return refusal('the group size exceeds the consumer group maximum size')
   }
@@ -211,6 +212,6 @@ function downgradedMember(
 }
 
 /** Deletes an empty consumer group, so that a classic group can take its id. The committed offsets stay. */
-export function dissolve(group: ConsumerGroup): GroupsDecision {
+export function deleteEmptyGroup(group: ConsumerGroup): GroupsDecision {
   return { ...noChange, records: consumerGroupTombstones(group) }
 }

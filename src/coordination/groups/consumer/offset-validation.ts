@@ -29,7 +29,7 @@ function staleCode(member: Member): number {
  * Returns 0 if the client may commit. For a streams group, `partitions` holds tasks, with the subtopology id as
  * `topicId`. `apiVersion` is null for a transactional commit.
  */
-export function consumerCommitCode(
+export function validateOffsetCommit(
   group: Group,
   { memberId, groupInstanceId, generationIdOrMemberEpoch: epoch }: Committer,
   partitions: readonly TopicIdPartition[],
@@ -54,7 +54,7 @@ export function consumerCommitCode(
  * A client that sends no member epoch may always fetch offsets. The classic members of @platformatic/kafka send a
  * member id without an epoch.
  */
-export function consumerFetchCode(group: Group, memberId: string | null, memberEpoch: number): number {
+export function validateOffsetFetch(group: Group, memberId: string | null, memberEpoch: number): number {
   if (memberEpoch < 0) return 0
   const member = group.members.get(memberId ?? '')
   if (member === undefined) return errorCode.UNKNOWN_MEMBER_ID

@@ -23,7 +23,7 @@ import {
 } from '../classic-group.ts'
 import { acceptsProtocols, classicJoin } from '../consumer/classic-members.ts'
 import { type ConsumerGroup, staticMember } from '../consumer/consumer-group.ts'
-import { dissolve } from '../consumer/migration.ts'
+import { deleteEmptyGroup } from '../consumer/migration.ts'
 import { removeMembers } from '../consumer/remove-members.ts'
 import { type GroupsContext, type GroupsDecision, type JoinGroupCommand, timerKey } from '../decision.ts'
 import {
@@ -102,7 +102,9 @@ function joinConsumerGroup(
   const joinAfter = (first: GroupsDecision): GroupsDecision =>
     andThen(state, first, (next) => decideJoinGroup(next, command, context))
   if (group.members.size === 0)
-    return request.memberId === '' ? joinAfter(dissolve(group)) : reject(command, errorCode.UNKNOWN_MEMBER_ID)
+    return request.memberId === ''
+      ? joinAfter(deleteEmptyGroup(group))
+      : reject(command, errorCode.UNKNOWN_MEMBER_ID)
   const former =
     request.memberId === '' && request.groupInstanceId !== null
       ? staticMember(group, request.groupInstanceId)

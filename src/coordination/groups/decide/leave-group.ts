@@ -15,8 +15,7 @@ import { memberOf } from '../membership.ts'
 import { completeJoinIfAllJoined, rebalanceAfterRemoval, removeMember } from '../rebalance.ts'
 import type { GroupsState } from '../state.ts'
 
-/** First version with an error code per member. */
-const ERRORS_BY_MEMBER = 3
+const FIRST_VERSION_WITH_MEMBER_ERRORS = 3
 
 interface Leaving {
   readonly memberId: string
@@ -35,7 +34,9 @@ export function decideLeaveGroup(
   }
 
   const leaving: readonly Leaving[] =
-    apiVersion < ERRORS_BY_MEMBER ? [{ memberId: request.memberId, groupInstanceId: null }] : request.members
+    apiVersion < FIRST_VERSION_WITH_MEMBER_ERRORS
+      ? [{ memberId: request.memberId, groupInstanceId: null }]
+      : request.members
   const consumerGroup = state.consumerGroups.get(request.groupId)
   if (consumerGroup !== undefined) {
     const found = leaving.map(({ memberId, groupInstanceId }) =>
@@ -82,7 +83,8 @@ function leaveGroupResponse(
   codes: readonly number[],
   apiVersion: number,
 ): LeaveGroupResponseInput {
-  if (apiVersion < ERRORS_BY_MEMBER) return { throttleTimeMs: 0, errorCode: codes[0] ?? 0, members: [] }
+  if (apiVersion < FIRST_VERSION_WITH_MEMBER_ERRORS)
+    return { throttleTimeMs: 0, errorCode: codes[0] ?? 0, members: [] }
   const members = leaving.map(({ memberId, groupInstanceId }, index) => ({
     memberId,
     groupInstanceId,

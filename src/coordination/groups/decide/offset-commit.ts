@@ -13,7 +13,7 @@ import type {
 } from '../../../protocol/messages/offset-commit.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
 import type { ClassicGroup } from '../classic-group.ts'
-import { consumerCommitCode } from '../consumer/offset-validation.ts'
+import { validateOffsetCommit } from '../consumer/offset-validation.ts'
 import type {
   GroupsContext,
   GroupsDecision,
@@ -135,7 +135,7 @@ function validateConsumerCommit(
     const id = subtopologyIds ? subtopologyIds.get(topics.nameOf(topicId) ?? name) : topics.idOf(name)
     return partitions.map(({ partitionIndex }) => ({ topicId: id ?? topicId, partition: partitionIndex }))
   })
-  return consumerCommitCode(group, request, partitions, apiVersion)
+  return validateOffsetCommit(group, request, partitions, apiVersion)
 }
 
 /** Fences a consumer that has lost its partitions, if the producer sends that consumer's identity (KIP-447). */

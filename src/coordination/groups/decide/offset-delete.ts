@@ -6,7 +6,7 @@
  */
 
 import { errorCode } from '../../../protocol/errors.ts'
-import { isConsumerGroup, isSubscribedTo } from '../classic-group.ts'
+import { isSubscribedTo, usesConsumerProtocolType } from '../classic-group.ts'
 import { subscribedTopicsOf } from '../consumer/consumer-group.ts'
 import type { GroupsContext, GroupsDecision, OffsetDeleteCommand } from '../decision.ts'
 import { replyOnly } from '../draft.ts'
@@ -62,5 +62,5 @@ function subscriptionOf(state: GroupsState, groupId: string): ((topic: string) =
   const group = state.groups.get(groupId)
   if (group === undefined) return errorCode.GROUP_ID_NOT_FOUND
   if (group.phase === 'Empty') return () => false
-  return isConsumerGroup(group) ? (topic) => isSubscribedTo(group, topic) : errorCode.NON_EMPTY_GROUP
+  return usesConsumerProtocolType(group) ? (topic) => isSubscribedTo(group, topic) : errorCode.NON_EMPTY_GROUP
 }

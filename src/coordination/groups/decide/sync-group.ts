@@ -56,7 +56,7 @@ export function decideSyncGroup(
     case 'PreparingRebalance':
       return reject(command, errorCode.REBALANCE_IN_PROGRESS)
     case 'CompletingRebalance':
-      return syncing(group, member, command, context)
+      return parkSync(group, member, command, context)
     case 'Stable':
       return replyWithCurrentAssignment(group, member, command, context)
   }
@@ -73,7 +73,7 @@ function mismatchCode(group: ClassicGroup, { request }: SyncGroupCommand): numbe
   return otherType || otherName ? errorCode.INCONSISTENT_GROUP_PROTOCOL : 0
 }
 
-function syncing(
+function parkSync(
   group: ClassicGroup,
   member: Member,
   command: SyncGroupCommand,

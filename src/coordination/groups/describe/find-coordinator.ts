@@ -17,8 +17,8 @@ import { type MetadataImage, topicByName } from '../../metadata/image/image.ts'
 /** The protocol's key types. */
 export const coordinatorKind = { group: 0, transaction: 1, share: 2 } as const
 
-/** First version with several keys per request (KIP-699). */
-export const BATCHES_KEYS = 4
+/** KIP-699. */
+export const FIRST_VERSION_WITH_MANY_KEYS = 4
 
 /** `group:topicId:partition`. The group id may contain colons. */
 const SHARE_PARTITION_KEY = /^.+:[\w-]{22}:-?\d{1,10}$/s
@@ -75,9 +75,12 @@ function toResponse(
   apiVersion: number,
   resultOf: (key: string) => CoordinatorResult,
 ): FindCoordinatorResponseInput {
-  const found = (apiVersion < BATCHES_KEYS ? [request.key] : request.coordinatorKeys).map(resultOf)
+  const found = (apiVersion < FIRST_VERSION_WITH_MANY_KEYS ? [request.key] : request.coordinatorKeys).map(
+    resultOf,
+  )
   const [first] = found
-  if (apiVersion >= BATCHES_KEYS || first === undefined) return { throttleTimeMs: 0, coordinators: found }
+  if (apiVersion >= FIRST_VERSION_WITH_MANY_KEYS || first === undefined)
+    return { throttleTimeMs: 0, coordinators: found }
   const { key: _, ...only } = first
   return { throttleTimeMs: 0, ...only }
 }

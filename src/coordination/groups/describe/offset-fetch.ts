@@ -8,16 +8,15 @@
 import { errorCode } from '../../../protocol/errors.ts'
 import type { OffsetFetchRequest, OffsetFetchResponseInput } from '../../../protocol/messages/offset-fetch.ts'
 import { ZERO_UUID } from '../../../protocol/uuid.ts'
-import { consumerFetchCode } from '../consumer/offset-validation.ts'
+import { validateOffsetFetch } from '../consumer/offset-validation.ts'
 import type { TopicLookup } from '../decision.ts'
 import { committedOffset, type GroupsState, hasPendingOffset, isOfDeletedTopic } from '../state.ts'
 
-/** First version with several groups per request (KIP-709). */
-const BATCHES_GROUPS = 8
+/** KIP-709. */
+const FIRST_VERSION_WITH_MANY_GROUPS = 8
 /** First version that names topics by id. */
 const FIRST_VERSION_WITH_TOPIC_IDS = 10
-/** First version with a group-level error code. */
-const HAS_GROUP_ERROR = 2
+const FIRST_VERSION_WITH_GROUP_ERROR = 2
 
 /** One group of a request, in a form common to all versions. Null `topics` requests all topics. */
 export interface RequestedGroup {
@@ -40,7 +39,7 @@ type PartitionBody = NonNullable<TopicBody['partitions']>[number]
 
 /** Preserves the request order. */
 export function requestedGroups(request: OffsetFetchRequest, apiVersion: number): RequestedGroup[] {
-  if (apiVersion >= BATCHES_GROUPS) return deduplicate(request.groups)
+  if (apiVersion >= FIRST_VERSION_WITH_MANY_GROUPS) return deduplicate(request.groups)
   const topics = request.topics?.map((topic) => ({ ...topic, topicId: ZERO_UUID })) ?? null
   return deduplicate([{ groupId: request.groupId, topics }])
 }
@@ -77,7 +76,7 @@ export function fetchOffsets(
   const code =
     group === undefined
       ? 0
-      : consumerFetchCode(group, requested.memberId ?? null, requested.memberEpoch ?? -1)
+      : validateOffsetFetch(group, requested.memberId ?? null, requested.memberEpoch ?? -1)
   if (code !== 0) return fetchOffsetsError(requested, code, apiVersion)
 
   const byId = apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
@@ -146,7 +145,7 @@ function noOffset(partitionIndex: number, code: number): PartitionBody {
 /** Fails a whole group. Before version 2, the code goes into every partition. */
 export function fetchOffsetsError(requested: RequestedGroup, code: number, apiVersion: number): GroupBody {
   const topics =
-    apiVersion >= HAS_GROUP_ERROR
+    apiVersion >= FIRST_VERSION_WITH_GROUP_ERROR
       ? []
       : (requested.topics ?? []).map((topic) => ({
           name: topic.name,
@@ -161,6 +160,6 @@ export function offsetFetchResponse(
   apiVersion: number,
 ): OffsetFetchResponseInput {
   const [only] = groups
-  if (apiVersion >= BATCHES_GROUPS || only === undefined) return { throttleTimeMs: 0, groups }
+  if (apiVersion >= FIRST_VERSION_WITH_MANY_GROUPS || only === undefined) return { throttleTimeMs: 0, groups }
   return { throttleTimeMs: 0, topics: only.topics, errorCode: only.errorCode ?? 0 }
 }

@@ -55,12 +55,12 @@ export function decideShareGroupHeartbeat(
   command: Command,
   context: GroupsContext,
 ): GroupsDecision {
-  const message = malformation(command.request)
+  const message = invalidRequestMessage(command.request)
   const outcome = message === null ? route(state, command, context) : invalidRequest(message)
   return isProblem(outcome) ? replyOnly(reply(command, shareHeartbeatError(outcome))) : outcome
 }
 
-function malformation({
+function invalidRequestMessage({
   groupId,
   memberId,
   memberEpoch,

@@ -6,7 +6,7 @@ import { JOIN_EPOCH, STATIC_LEAVE_EPOCH } from '../consumer/consumer-group.ts'
 import { topologyProblem } from './topology-validation.ts'
 
 export function requestProblem(request: StreamsGroupHeartbeatRequest): Problem | null {
-  const message = unsupportedFeature(request) ?? malformation(request)
+  const message = unsupportedFeature(request) ?? invalidRequestMessage(request)
   if (message !== null) return invalidRequest(message)
   const errorMessage = request.topology && topologyProblem(request.topology)
   return errorMessage === null ? null : { errorCode: errorCode.STREAMS_INVALID_TOPOLOGY, errorMessage }
@@ -23,7 +23,7 @@ function unsupportedFeature(request: StreamsGroupHeartbeatRequest): string | nul
   return null
 }
 
-function malformation(request: StreamsGroupHeartbeatRequest): string | null {
+function invalidRequestMessage(request: StreamsGroupHeartbeatRequest): string | null {
   const { memberEpoch, topology } = request
   const tasks = Object.entries({
     ActiveTasks: request.activeTasks,

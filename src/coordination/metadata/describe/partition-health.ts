@@ -1,10 +1,10 @@
 /** Finds the partitions that are not fully replicated or cannot be written, and what stopping a broker would do to them. */
 
 import { countHosts, type Hosts, sharesHost } from '../../../common/hosts.ts'
-import { compareTopics, MIN_ISR_CONFIG } from '../../../common/restart-impact.ts'
+import { compareTopics, MIN_ISR_CONFIG } from '../../../common/reports/restart-impact.ts'
 import { numberValue } from '../../configs/typed-value.ts'
 import { type Impairments, impairmentsOf, replicaImpairment } from '../../health/impairments.ts'
-import { spareReplicas } from '../../replication/insync-replicas.ts'
+import { isrSurplus } from '../../replication/insync-replicas.ts'
 import { type NodeFacts, topicConfig } from '../config-layers.ts'
 import { hostsOf } from '../hosts.ts'
 import type { MetadataImage, PartitionImage } from '../image/image.ts'
@@ -61,7 +61,7 @@ function neededReplicas(partition: PartitionImage, minIsr: number, hosts: Hosts)
   if (leader === NO_LEADER || countHosts(hosts, isr) > minIsr) return []
   return isr.filter((id) => {
     const remaining = isr.filter((other) => !sharesHost(hosts, other, [id]))
-    return spareReplicas(partition, remaining, minIsr, hosts) < 0
+    return isrSurplus(partition, remaining, minIsr, hosts) < 0
   })
 }
 
@@ -84,7 +84,7 @@ export function partitionHealth(
     const interrupting = new Set<number>()
     for (const [index, partition] of partitions) {
       const { replicas, isr, leader } = partition
-      const spare = spareReplicas(partition, isr, minIsr, hosts)
+      const spare = isrSurplus(partition, isr, minIsr, hosts)
       const needed = neededReplicas(partition, minIsr, hosts)
       if (spare >= 0) for (const id of needed) interrupting.add(id)
 

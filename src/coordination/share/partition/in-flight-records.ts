@@ -1,7 +1,7 @@
 /** The delivery state of each offset between a share partition's start and end offsets, as contiguous ranges. */
 
 import { assert } from '../../../common/assert.ts'
-import { binarySearch } from '../../../common/binary-search.ts'
+import { binarySearch } from '../../../common/collections/binary-search.ts'
 import { deliveryState, type StateBatch } from '../state-batches.ts'
 
 export interface Delivery {

@@ -23,10 +23,10 @@ export function decideEndTransaction(draft: TransactionDraft, request: EndTransa
   const { transaction } = draft
   if (transaction === undefined) reject(draft, request, errorCode.INVALID_PRODUCER_ID_MAPPING)
   else if (request.transactionVersion >= EPOCH_BUMP_VERSION) endWithEpochBump(draft, request, transaction)
-  else endClassic(draft, request, transaction)
+  else endWithoutEpochBump(draft, request, transaction)
 }
 
-function endClassic(
+function endWithoutEpochBump(
   draft: TransactionDraft,
   request: EndTransactionCommand,
   known: TransactionMetadata,

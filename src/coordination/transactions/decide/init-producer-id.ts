@@ -42,7 +42,7 @@ function reinitialize(
   request: InitProducerIdCommand,
   transaction: TransactionMetadata,
 ): void {
-  const sender = senderOf(request, transaction)
+  const sender = classifySender(request, transaction)
   const isOngoing = transaction.status === 'Ongoing'
   if (isPrepared(transaction)) park(draft, request)
   // A retry is stale if the producer has already begun a transaction with the new epoch.
@@ -54,7 +54,10 @@ function reinitialize(
   } else initialize(draft, request, nextProducer(request, transaction, sender))
 }
 
-function senderOf({ producerId, producerEpoch }: InitProducerIdCommand, known: TransactionMetadata): Sender {
+function classifySender(
+  { producerId, producerEpoch }: InitProducerIdCommand,
+  known: TransactionMetadata,
+): Sender {
   if (producerId === NO_PRODUCER_ID) return 'new-instance'
   if (producerId === known.producerId && producerEpoch === known.producerEpoch) return 'current'
   const isRotated = producerId === known.previousProducerId && isEpochExhausted(producerEpoch)
@@ -80,7 +83,7 @@ function initialize(draft: TransactionDraft, request: InitProducerIdCommand, pro
 
   const known = draft.transaction
   const isRetry = known?.producerId === producer.producerId && known.producerEpoch === producer.producerEpoch
-  // Write no record for a retry that changes nothing. The record would overwrite `previousProducerId`, which `senderOf`
+  // Write no record for a retry that changes nothing. The record would overwrite `previousProducerId`, which `classifySender`
   // needs to recognize further retries after a producer id rotation.
   if (!isRetry || known.status !== 'Empty')
     transition(draft, {

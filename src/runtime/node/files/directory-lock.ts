@@ -9,9 +9,9 @@
 import { randomUUID } from 'node:crypto'
 import fs from 'node:fs'
 import { dirname } from 'node:path'
-import { systemErrorCode } from '../../../common/system-error.ts'
 import type { DirectoryLock } from '../../disk.ts'
 import type { Log } from '../../log.ts'
+import { systemErrorCode } from '../../system-error.ts'
 import { type KernelLock, lockByKernel, lockFile, releaseKernelLock } from './kernel-lock.ts'
 
 const LOCK_FILE = '.lock'

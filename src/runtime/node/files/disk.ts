@@ -8,7 +8,6 @@
 import fs from 'node:fs'
 import { dirname } from 'node:path'
 import { messageOf } from '../../../common/errors.ts'
-import { systemErrorCode } from '../../../common/system-error.ts'
 import {
   type DirectoryEntry,
   type Disk,
@@ -20,6 +19,7 @@ import {
   type PageCache,
 } from '../../disk.ts'
 import { type Log, silentLog } from '../../log.ts'
+import { systemErrorCode } from '../../system-error.ts'
 import { systemCalls } from '../sendfile/system-calls.ts'
 import { lockDirectory } from './directory-lock.ts'
 import { FileRemoval } from './file-removal.ts'

@@ -1,7 +1,7 @@
 /** Confines the files that connector configs name, because a caller of the REST API writes those configs. */
 import { existsSync } from 'node:fs'
 import { basename, dirname, join } from 'node:path'
-import { confinePath } from '../../../common/paths.ts'
+import { confinePath } from '../../../common/config/allowed-paths.ts'
 import { realHostPath } from '../../../runtime/node/files/host-files.ts'
 
 export interface FileRules {

@@ -1,7 +1,7 @@
 /** Hides configured fields of records. Every page, filter and export gets its contents through a mask. */
 
 import { serviceOfTopic } from '../../../admin-tools/service-state.ts'
-import { nameMatcher } from '../../../common/name-patterns.ts'
+import { nameMatcher } from '../../../common/config/name-patterns.ts'
 import type { ServiceConfig } from '../../common/config.ts'
 import type { Payload } from '../api/records.ts'
 import { quotesFailure } from './dead-letters.ts'

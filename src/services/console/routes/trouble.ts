@@ -1,8 +1,8 @@
 /** What needs attention beside the health of the brokers: topics, disks, connectors, queries, and services that do not respond. */
 
 import { clusterHealth } from '../../../client/internal.ts'
-import { corruptionRemedy, corruptionText } from '../../../common/corruption.ts'
 import { messageOf } from '../../../common/errors.ts'
+import { corruptionRemedy, corruptionText } from '../../../common/reports/corruption.ts'
 import type { RegistryClient } from '../../../serde/registry/client.ts'
 import type { SqlClient } from '../../sql/console-entry.ts'
 import { VOLUME_WARNING_SHARE } from '../api/constants.ts'

@@ -1,7 +1,7 @@
 /** The aggregates that keep numbers. */
 
 import { createHash } from 'node:crypto'
-import { binarySearch } from '../../../common/binary-search.ts'
+import { binarySearch } from '../../../common/collections/binary-search.ts'
 import { Decimal } from '../../../serde/values.ts'
 import { addDecimals, fitDecimal, subtractDecimals } from '../types/decimals.ts'
 import type { SqlType, SqlValue } from '../types/sql-types.ts'

@@ -10,7 +10,7 @@ import type { RecordFilter } from '../../../protocol/records/plain-records.ts'
 import type { RecordVisitor, ScannedRecord } from '../../../protocol/records/record-scanner.ts'
 import { limits } from '../../../runtime/limits.ts'
 import type { BatchInfo } from '../../segment/batch-info.ts'
-import type { ScanResult } from '../../segment/batch-records.ts'
+import type { RecordScanResult } from '../../segment/batch-records.ts'
 import { writeTimestamp } from '../../segment/time-index.ts'
 import type { LogConfig } from '../log-config.ts'
 import { type AppendFailure, appendFailure, type RecordError } from './append-outcome.ts'
@@ -87,7 +87,7 @@ export class RecordValidator implements RecordVisitor {
    * Returns why the scanned batch is rejected, or null. An accepted batch gets the max timestamp of its records:
    * retention and time lookups rely on that header field, and some clients leave it at -1.
    */
-  finish(scan: ScanResult, batch: Buffer, info: BatchInfo): AppendFailure | null {
+  finish(scan: RecordScanResult, batch: Buffer, info: BatchInfo): AppendFailure | null {
     if (!scan.ok) return appendFailure(SCAN_ERROR_CODES[scan.failure], scan.reason)
     const [first] = this.#errors
     if (first !== undefined) {

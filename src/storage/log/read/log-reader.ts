@@ -12,7 +12,7 @@
  * `acceptsRegion`.
  */
 
-import { offsetsText } from '../../../common/corruption.ts'
+import { offsetsText } from '../../../common/reports/corruption.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { BATCH_HEADER_BYTES, batchSizeBytes, lastOffset } from '../../../protocol/records/batch.ts'
 import { DiskError, type RegionLimits } from '../../../runtime/disk.ts'

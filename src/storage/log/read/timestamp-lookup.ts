@@ -8,7 +8,7 @@ import { batchSizeBytes, leaderEpoch, maxTimestamp } from '../../../protocol/rec
 import type { ScannedRecord } from '../../../protocol/records/record-scanner.ts'
 import { DiskError } from '../../../runtime/disk.ts'
 import { limits } from '../../../runtime/limits.ts'
-import { type ScanResult, scanInline, wholeBatch } from '../../segment/batch-records.ts'
+import { type RecordScanResult, scanInline, wholeBatch } from '../../segment/batch-records.ts'
 import { matchesBatch, rebuildIndexes, verifiedMaxTimestampMs } from '../../segment/index-repair.ts'
 import type { PayloadStreams } from '../../segment/payload-streams.ts'
 import type { Segment } from '../../segment/segment.ts'
@@ -69,7 +69,7 @@ function firstIn(
       found = { offset: record.offset, timestampMs: record.timestampMs, leaderEpoch: leaderEpoch(batch, 0) }
       return false
     }
-    const onScanned = (scan: ScanResult): void => {
+    const onScanned = (scan: RecordScanResult): void => {
       if (!scan.ok) done(null, scan.reason)
       else if (found !== null) done(found, null)
       else firstIn(log, batches, isWanted, done)

@@ -26,14 +26,14 @@ import { produceResponse } from './response.ts'
 const FIRST_VERSION_THAT_ADDS_PARTITIONS = 12
 const NO_RECORDS = Buffer.alloc(0)
 
-export class ProduceInFlight implements WriteRequest, PendingProduce {
+export class DelayedProduce implements WriteRequest, PendingProduce {
   readonly call: Call<ProduceResponseInput>
   readonly acks: number
   readonly transactionalId: string | null
   readonly principal: string
   readonly budget: InlineBudget = { bytes: limits.inlinePayloadBytes }
   readonly producer: LegacyProducer | null
-  readonly refused: Set<Partition> | null
+  readonly partitionsAwaitingRetry: Set<Partition> | null
   readonly mayReuseSequences: boolean
   deadlineMs = 0
   readonly #request: ProduceRequest
@@ -49,7 +49,7 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
   #frameReferences = 1
   #deferredAppends = 0
   #wasQueued = false
-  #hasCrashed = false
+  #hadInternalError = false
   #timer: Timer | null = null
   /** Bounds the response: a compressed batch of a few bytes can have a thousand rejected records. */
   #recordErrorsLeft: number = limits.recordErrorsPerResponseMax
@@ -64,7 +64,7 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
     this.principal = forwardedFor?.principal ?? call.connection.principal
     this.#request = request
     this.#isForwarded = forwardedFor !== null
-    this.refused = this.#isForwarded ? new Set() : null
+    this.partitionsAwaitingRetry = this.#isForwarded ? new Set() : null
     this.producer = isLegacy ? legacyProducers.admit(call.connection) : null
     this.mayReuseSequences = this.#isForwarded || (isLegacy && legacyProducers.isEnabled)
     this.#releaseFrame = call.keepFrame()
@@ -147,7 +147,7 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
   }
 
   refuse(code: number = errorCode.NOT_LEADER_OR_FOLLOWER): void {
-    for (const write of this.#writes) if (!write.isSettled) write.refuse(code)
+    for (const write of this.#writes) if (!write.isSettled) write.failWithoutRetry(code)
   }
 
   forwardUnacknowledged(): void {
@@ -186,7 +186,7 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
     }
 
     if (code === 0) write.append()
-    else write.refuse(code)
+    else write.failWithoutRetry(code)
   }
 
   /**
@@ -210,7 +210,7 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
 
   /** Settles all writes after an internal error. That error closes the connection, so no response is sent. */
   #abandon(): void {
-    this.#hasCrashed = true
+    this.#hadInternalError = true
     this.refuse(errorCode.UNKNOWN_SERVER_ERROR)
   }
 
@@ -249,7 +249,7 @@ export class ProduceInFlight implements WriteRequest, PendingProduce {
 
   #respond(): void {
     const { call } = this
-    if (this.#hasCrashed) return
+    if (this.#hadInternalError) return
     if (this.acks !== ACKS_NONE) {
       call.reply(produceResponse(call, this.#writes, this.#isForwarded))
       return

@@ -44,7 +44,7 @@ function keyOf({ partition: { topicId, index } }: FollowedPartition): string {
   return `${topicId} ${index}`
 }
 
-export class LeaderSession {
+export class FetchSessionHandler {
   #id = NO_SESSION
   #epoch = FULL_EPOCH
   /** The partitions in the session, with the position last sent. */

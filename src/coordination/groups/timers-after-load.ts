@@ -1,4 +1,4 @@
-/** Derives from the state the timers to set after a load, and the parked requests. */
+/** The timers that the coordinator sets after it has loaded its groups. */
 
 import { sessionTimer } from './consumer/draft.ts'
 import { type GroupsContext, type TimerChange, timerKey } from './decision.ts'
@@ -38,19 +38,4 @@ export function timersAfterLoad(state: GroupsState, context: GroupsContext): Tim
     }
   }
   return timers
-}
-
-/**
- * The tokens of all parked JoinGroup and SyncGroup requests. Only tests use this: the runtime tracks its pending
- * requests itself.
- */
-export function parkedTokens(state: GroupsState): number[] {
-  const tokens: number[] = []
-  for (const group of state.groups.values()) {
-    for (const { joining, syncing } of group.members.values()) {
-      if (joining !== null) tokens.push(joining.token)
-      if (syncing !== null) tokens.push(syncing.token)
-    }
-  }
-  return tokens
 }

@@ -1,9 +1,9 @@
 import { expect, it } from 'vitest'
+import { FetchSessionHandler } from '../../../src/broker/replication/fetch-session-handler.ts'
 import type {
   FollowedPartition,
   FollowerPosition,
 } from '../../../src/broker/replication/followed-partition.ts'
-import { LeaderSession } from '../../../src/broker/replication/leader-session.ts'
 
 /** A stub with the fields that a session reads. */
 function followed(topicId: string, index: number, fetchOffset: number): FollowedPartition {
@@ -25,7 +25,7 @@ function followed(topicId: string, index: number, fetchOffset: number): Followed
 }
 
 it('does not forget a replica that was removed and added again between requests', () => {
-  const session = new LeaderSession()
+  const session = new FetchSessionHandler()
   const before = followed('t', 0, 100)
   const other = followed('t', 1, 7)
   session.request(new Set([before, other]), [], 1_000)
@@ -39,7 +39,7 @@ it('does not forget a replica that was removed and added again between requests'
 })
 
 it('keeps a partition that is fetchable again by the next request', () => {
-  const session = new LeaderSession()
+  const session = new FetchSessionHandler()
   const one = followed('t', 0, 100)
   session.request(new Set([one]), [], 1_000)
   session.onResponse(5)

@@ -11,7 +11,7 @@ import type { Clock } from '../../runtime/clock.ts'
 import type { Settings } from '../config/settings.ts'
 import type { Partition } from '../partitions/partition.ts'
 
-export class MoveThrottle {
+export class BalancerThrottle {
   image: MetadataImage | null = null
   readonly #nodeId: number
   readonly #clock: Clock
