@@ -10,7 +10,7 @@ const FUNCTION_LINES_MAX = 70
 const FOLDER_FILES_MAX = 25
 
 /** Folders that list many files of one kind, and are exempt from `FOLDER_FILES_MAX`. */
-const LIST_FOLDERS = ['src/protocol/messages', 'src/broker/handlers', 'src/simulation/invariants']
+const LIST_FOLDERS = ['src/protocol/messages', 'src/broker/handlers']
 
 /** The other modules that each module may import, beside `common`, which all may. `main` stands for `src/main.ts`. */
 const MAY_IMPORT: Record<string, readonly string[]> = {

@@ -211,7 +211,7 @@ export const mutations: readonly Mutation[] = [
   },
   {
     name: 'a minority commits',
-    file: 'src/coordination/raft/quorum/majority-offset.ts',
+    file: 'src/coordination/raft/quorum/majority.ts',
     from: '  return descending[majorityOf(offsets.length) - 1] ?? -1\n',
     to: '  return descending[majorityOf(offsets.length) - 2] ?? -1\n',
   },

@@ -3,9 +3,8 @@ import { errorCode } from '../../protocol/errors.ts'
 import { type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
 import { codeForVersion } from '../requests/legacy-error-codes.ts'
 import { FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
+import { type LogRestart, writePurgeMark, writeRestart } from './follower-tags.ts'
 import type { FetchedPartition } from './partition-fetch.ts'
-import { writePurgeMark } from './purge-mark-tag.ts'
-import { type LogRestart, writeRestart } from './restart-tag.ts'
 
 type TopicResponse = FetchResponseInput['responses'][number]
 type PartitionResponse = TopicResponse['partitions'][number]

@@ -9,7 +9,7 @@
 import { errorCode } from '../../protocol/errors.ts'
 import type { FetchRequest } from '../../protocol/messages/fetch.ts'
 import type { Random } from '../../runtime/random.ts'
-import { readPersistedOffset } from './persisted-offset-tag.ts'
+import { readPersistedOffset } from './follower-tags.ts'
 
 /**
  * One partition of a fetch. `lastHighWatermark` and `lastLogStartOffset` are the values last returned, or -1.

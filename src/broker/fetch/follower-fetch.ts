@@ -15,9 +15,9 @@ import { limits } from '../../runtime/limits.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { Call } from '../requests/call.ts'
 import { followerResponseTopics } from './fetch-response.ts'
-import { readFetchSequence } from './fetch-sequence-tag.ts'
 import { type FetchSession, type FetchTarget, FIRST_VERSION_WITH_TOPIC_IDS } from './fetch-sessions.ts'
 import type { FollowerFetchServices, FollowerSession, ParkedFollowerFetch } from './follower-session.ts'
+import { readFetchSequence } from './follower-tags.ts'
 import {
   type FetchedPartition,
   type FetchOutcome,

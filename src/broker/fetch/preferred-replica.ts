@@ -7,7 +7,6 @@
 import type { Settings } from '../config/settings.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { PartitionRegistry } from '../partitions/partition-registry.ts'
-import { nearestReplica, type ReadableReplica } from './nearest-replica.ts'
 
 const RACK_AWARE = /(^|\.)RackAwareReplicaSelector$/
 const NO_PREFERRED_REPLICA = -1
@@ -58,4 +57,32 @@ function readableReplicas(
     found.push({ id, rack, endOffset, logStartOffset: partition.logStartOf(id) })
   }
   return found
+}
+
+export interface ReadableReplica {
+  readonly id: number
+  readonly rack: string | null
+  /** The replica's last known log end offset. */
+  readonly endOffset: number
+  readonly logStartOffset: number
+}
+
+/**
+ * Kafka's RackAwareReplicaSelector (KIP-392). Among the replicas in the consumer's rack that hold the fetch offset, it
+ * picks the leader, or else the most up-to-date one. Returns the leader if no replica in the rack qualifies.
+ */
+export function nearestReplica(
+  clientRack: string,
+  fetchOffset: number,
+  leader: number,
+  replicas: readonly ReadableReplica[],
+): number {
+  const inRack = replicas.filter(
+    ({ rack, endOffset, logStartOffset }) =>
+      rack === clientRack && endOffset >= fetchOffset && logStartOffset <= fetchOffset,
+  )
+  if (inRack.some(({ id }) => id === leader)) return leader
+  let best: ReadableReplica | null = null
+  for (const replica of inRack) if (best === null || replica.endOffset > best.endOffset) best = replica
+  return best?.id ?? leader
 }

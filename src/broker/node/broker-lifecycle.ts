@@ -33,8 +33,7 @@ import {
   brokerHeartbeatCommand,
   brokerRegistrationCommand,
 } from '../controller/commands/broker-lifecycle-commands.ts'
-import { writeBrokerReport } from '../controller/commands/broker-report-tag.ts'
-import { writeRelaxedFlush } from '../controller/commands/relaxed-flush-tag.ts'
+import { writeBrokerReport, writeRelaxedFlush } from '../controller/commands/broker-tags.ts'
 import type { Controller } from '../controller/controller.ts'
 import type { ClusterQuorum } from '../quorum/metadata-quorum.ts'
 

@@ -4,7 +4,7 @@
  */
 import { assert } from '../../common/assert.ts'
 import type { FetchRequestInput } from '../../protocol/messages/fetch.ts'
-import { writePersistedOffset } from '../fetch/persisted-offset-tag.ts'
+import { writePersistedOffset } from '../fetch/follower-tags.ts'
 import { encodeLogSummary } from '../partitions/log-summary.ts'
 import type { FollowedPartition, FollowerPosition } from './followed-partition.ts'
 

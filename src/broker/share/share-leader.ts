@@ -4,7 +4,8 @@
  * It closes when the epoch ends, when the share coordinator fences it, and when no session uses it any more. The next
  * fetch then loads the state again.
  */
-import type { ShareConfigs } from '../../coordination/groups/share/share-configs.ts'
+
+import type { ShareConfigs, ShareOffsetReset } from '../../coordination/groups/share/share-configs.ts'
 import type { ShareStateResult } from '../../coordination/share/coordinator/decide.ts'
 import { type SharePartitionId, UNSET } from '../../coordination/share/coordinator/state.ts'
 import { shareLimits } from '../../coordination/share/limits.ts'
@@ -25,7 +26,6 @@ import { BatchReader, type ReadBounds, Reservation, readableEndOffset } from './
 import type { DeadLetterWriter } from './dead-letter-writer.ts'
 import type { ReadAheadCache } from './read-ahead.ts'
 import type { ShareMetrics } from './share-metrics.ts'
-import { initialStartOffset } from './start-offset.ts'
 import { StateWriter } from './state-writer.ts'
 
 export interface ShareLeaderServices {
@@ -292,4 +292,25 @@ export class ShareLeader implements PartitionWatcher<Partition> {
   #pause(): Promise<void> {
     return new Promise((resolve) => this.#services.world.clock.schedule(shareLimits.retryMs, resolve))
   }
+}
+
+/**
+ * Applies `share.auto.offset.reset` to a share partition that has no start offset yet. Resolves with null if the offset
+ * cannot be determined yet.
+ */
+async function initialStartOffset(
+  partition: Partition,
+  reset: ShareOffsetReset,
+  nowMs: number,
+): Promise<number | null> {
+  const { log, records } = partition
+  if (reset.kind === 'earliest') return records.logStartOffset
+  if (partition.isHighWatermarkBehind) return null
+  const { highWatermark } = log
+  if (reset.kind !== 'by-duration') return highWatermark
+  return new Promise((resolve) =>
+    records.offsetForTimestamp(Math.max(0, nowMs - reset.durationMs), (found, error) =>
+      resolve(error === null ? Math.min(found?.offset ?? highWatermark, highWatermark) : null),
+    ),
+  )
 }

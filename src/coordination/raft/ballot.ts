@@ -5,7 +5,7 @@
  */
 import type { RaftMessage, ReplicaKey } from './message.ts'
 import type { NodeState } from './node-state.ts'
-import { type Tally, tally } from './quorum/tally.ts'
+import { type Tally, tally } from './quorum/majority.ts'
 import { isSameVoter } from './voter-set.ts'
 
 export type VoteResponse = Extract<RaftMessage, { type: 'vote-response' }>

@@ -5,6 +5,7 @@
  */
 
 import { Cluster } from '../../client/internal.ts'
+import { type Log, type LogFields, silentLog } from '../../runtime/log.ts'
 import type { Network } from '../../runtime/network.ts'
 import { createNodeDisk } from '../../runtime/node/files/disk.ts'
 import { temporaryDirectory } from '../../runtime/node/files/temporary-directory.ts'
@@ -38,7 +39,6 @@ import { hasInitialData, makeInitialData } from '../initial-data.ts'
 import { ClusterSecurity } from '../security/cluster-security.ts'
 import type { SecurityOptions } from '../security/security-options.ts'
 import { EmbeddedNode, type NodeEnvironment } from './embedded-node.ts'
-import { errorLog } from './error-log.ts'
 import { LiveEvents } from './live-events.ts'
 import { directoryStorage, memoryStorage, type NodeStorage } from './node-storage.ts'
 
@@ -200,4 +200,23 @@ export class RealWorld implements ClusterWorld {
       },
     }
   }
+}
+
+/** A broker log that passes each error to a callback as one line, and drops the other levels. */
+function errorLog(onLine: (line: string) => void, bound: LogFields = {}): Log {
+  return {
+    ...silentLog,
+    error(event, fields = {}) {
+      const pairs = Object.entries({ ...bound, ...fields }).map(
+        ([name, value]) => `${name}=${firstLine(String(value))}`,
+      )
+      onLine([event, ...pairs].join(' '))
+    },
+    child: (fields) => errorLog(onLine, { ...bound, ...fields }),
+  }
+}
+
+/** Keeps stack traces out of the history. */
+function firstLine(text: string): string {
+  return text.split('\n', 1)[0] ?? ''
 }

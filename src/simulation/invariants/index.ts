@@ -1,40 +1,42 @@
 /** All invariants by name. Each returns a description of every violation in the history. */
 
 import type { History } from '../history.ts'
-import { corruptionInvariants } from './corruption/index.ts'
-import { atLeastOnceDelivery } from './groups/at-least-once-delivery.ts'
-import { committedOffsetsDurable } from './groups/committed-offsets-durable.ts'
-import { consumersSurvive } from './groups/consumers-survive.ts'
-import { noGroupRewind } from './groups/no-group-rewind.ts'
-import { noStaleGenerationCommits } from './groups/no-stale-generation-commits.ts'
-import { oneOwnerPerGeneration } from './groups/one-owner-per-generation.ts'
-import { oneOwnerPerPartition } from './groups/one-owner-per-partition.ts'
-import { orderlyHandovers } from './groups/orderly-handovers.ts'
-import { rebalancesComplete } from './groups/rebalances-complete.ts'
-import { liveness } from './liveness.ts'
-import { commitInOwnEpoch } from './quorum/commit-in-own-epoch.ts'
-import { committedMetadataDurable } from './quorum/committed-metadata-durable.ts'
-import { linearizableMetadata } from './quorum/linearizable-metadata.ts'
-import { metadataSyncedBeforeAck } from './quorum/metadata-synced-before-ack.ts'
-import { noUnsolicitedVotes } from './quorum/no-unsolicited-votes.ts'
-import { oneLeaderPerEpoch } from './quorum/one-leader-per-epoch.ts'
-import { oneVotePerEpoch } from './quorum/one-vote-per-epoch.ts'
-import { votesSyncedBeforeSent } from './quorum/votes-synced-before-sent.ts'
-import { consistentOffsets } from './records/consistent-offsets.ts'
+import { corruptionInvariants } from './corruption.ts'
 import {
-  legacyAcksAreTrue,
-  legacyProducersSurvive,
-  plannedMovesAreInvisible,
-} from './records/kafkajs-sends.ts'
-import { monotonicReads } from './records/monotonic-reads.ts'
-import { noAbortedReads } from './records/no-aborted-reads.ts'
-import { noDirtyReads } from './records/no-dirty-reads.ts'
-import { noDuplicate } from './records/no-duplicate.ts'
-import { noLostWrites } from './records/no-lost-writes.ts'
-import { noPhantom } from './records/no-phantom.ts'
-import { offsetsContiguous } from './records/offsets-contiguous.ts'
-import { producerOrder } from './records/producer-order.ts'
-import { retryingProducersSucceed } from './records/retrying-producers-succeed.ts'
+  atLeastOnceDelivery,
+  committedOffsetsDurable,
+  consumersSurvive,
+  noGroupRewind,
+  noStaleGenerationCommits,
+  oneOwnerPerGeneration,
+  oneOwnerPerPartition,
+  orderlyHandovers,
+  rebalancesComplete,
+} from './groups.ts'
+import { legacyAcksAreTrue, legacyProducersSurvive, plannedMovesAreInvisible } from './kafkajs-sends.ts'
+import { liveness } from './liveness.ts'
+import {
+  commitInOwnEpoch,
+  committedMetadataDurable,
+  linearizableMetadata,
+  metadataSyncedBeforeAck,
+  noUnsolicitedVotes,
+  oneLeaderPerEpoch,
+  oneVotePerEpoch,
+  votesSyncedBeforeSent,
+} from './quorum.ts'
+import {
+  consistentOffsets,
+  monotonicReads,
+  noAbortedReads,
+  noDirtyReads,
+  noDuplicate,
+  noLostWrites,
+  noPhantom,
+  offsetsContiguous,
+  producerOrder,
+  retryingProducersSucceed,
+} from './records.ts'
 import { cleanElections } from './replication/clean-elections.ts'
 import { isrCompleteness } from './replication/isr-completeness.ts'
 import { isrExpansionsProposed } from './replication/isr-expansions-proposed.ts'
@@ -48,7 +50,7 @@ import { proposedIsrCompleteness } from './replication/proposed-isr-completeness
 import { replicasEqual } from './replication/replicas-equal.ts'
 import { sameCommittedState } from './replication/same-committed-state.ts'
 import { writableDuringFault } from './replication/writable-during-fault.ts'
-import { shareInvariants } from './share/index.ts'
+import { shareInvariants } from './share.ts'
 import { checkpointsMatchLog } from './storage/checkpoints-match-log.ts'
 import { cleanupBelowHighWatermark } from './storage/cleanup-below-high-watermark.ts'
 import { compactionKeepsLatest } from './storage/compaction-keeps-latest.ts'
@@ -57,7 +59,7 @@ import { dropsFollowUploads } from './storage/drops-follow-uploads.ts'
 import { indexesMatchSegments } from './storage/indexes-match-segments.ts'
 import { noEarlyRetention } from './storage/no-early-retention.ts'
 import { timestampLookupsMatch } from './storage/timestamp-lookups-match.ts'
-import { transactionInvariants } from './transactions/index.ts'
+import { transactionInvariants } from './transactions.ts'
 
 type Invariants = Readonly<Record<string, (history: History) => string[]>>
 

@@ -2,12 +2,10 @@
 import { describe, expect, it } from 'vitest'
 import {
   readLostReplicas,
-  writeLostReplicas,
-} from '../../../src/broker/controller/commands/lost-replicas-tag.ts'
-import {
   readRelaxedFlush,
+  writeLostReplicas,
   writeRelaxedFlush,
-} from '../../../src/broker/controller/commands/relaxed-flush-tag.ts'
+} from '../../../src/broker/controller/commands/broker-tags.ts'
 import { compile, encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
 import { alterPartition } from '../../../src/protocol/messages/alter-partition.ts'
 import { brokerRegistration } from '../../../src/protocol/messages/broker-registration.ts'

@@ -1,5 +1,5 @@
 import { expect, it } from 'vitest'
-import { readFetchSequence, writeFetchSequence } from '../../../src/broker/fetch/fetch-sequence-tag.ts'
+import { readFetchSequence, writeFetchSequence } from '../../../src/broker/fetch/follower-tags.ts'
 
 it('round-trips the sequence number', () => {
   expect(readFetchSequence(writeFetchSequence(1))).toBe(1)

@@ -11,7 +11,7 @@ import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import {
   legacyAcksAreTrue,
   plannedMovesAreInvisible,
-} from '../../../src/simulation/invariants/records/kafkajs-sends.ts'
+} from '../../../src/simulation/invariants/kafkajs-sends.ts'
 import { KafkajsHistory } from '../../../src/simulation/kafkajs-history.ts'
 import { KafkajsApplication } from '../../../src/simulation/workload/kafkajs/application.ts'
 import { KafkajsConnection } from '../../../src/simulation/workload/kafkajs/connection.ts'

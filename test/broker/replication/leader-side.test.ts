@@ -4,7 +4,7 @@
  */
 
 import { afterEach, describe, expect, it } from 'vitest'
-import { nearestReplica } from '../../../src/broker/fetch/nearest-replica.ts'
+import { nearestReplica } from '../../../src/broker/fetch/preferred-replica.ts'
 import { throttledPartitions } from '../../../src/broker/partitions/replication-throttle.ts'
 import { unchangedPartition } from '../../../src/coordination/metadata/partitions/unchanged-partition.ts'
 import { deleteRecords } from '../../../src/protocol/messages/delete-records.ts'

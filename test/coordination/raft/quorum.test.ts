@@ -1,8 +1,7 @@
 /** Quorum arithmetic, checked against tables and naive implementations. */
 import fc from 'fast-check'
 import { describe, expect, it } from 'vitest'
-import { majorityOffset } from '../../../src/coordination/raft/quorum/majority-offset.ts'
-import { majorityOf, tally } from '../../../src/coordination/raft/quorum/tally.ts'
+import { majorityOf, majorityOffset, tally } from '../../../src/coordination/raft/quorum/majority.ts'
 
 describe('majority', () => {
   it.each([

@@ -1,8 +1,7 @@
 /** Topics that validate schema ids, with a real registry. */
 import { describe, expect, it } from 'vitest'
 import { refusalsIn } from '../../../src/client/internal.ts'
-import { recordNames } from '../../../src/coordination/schemas/record-names.ts'
-import { SUBJECT_NAME_STRATEGIES } from '../../../src/coordination/schemas/schema-ids.ts'
+import { recordNames, SUBJECT_NAME_STRATEGIES } from '../../../src/coordination/schemas/schema-ids.ts'
 import { buildBatch } from '../../../src/protocol/records/builder.ts'
 import { RecordScanner } from '../../../src/protocol/records/record-scanner.ts'
 import { avroSerializer, protobufSerializer, RegistryClient, writeFrame } from '../../../src/serde/index.ts'

@@ -2,10 +2,10 @@
 
 import { describe, expect, it } from 'vitest'
 import type { History } from '../../../src/simulation/history.ts'
-import { corruptionInvariants } from '../../../src/simulation/invariants/corruption/index.ts'
+import { corruptionInvariants } from '../../../src/simulation/invariants/corruption.ts'
 import { invariants } from '../../../src/simulation/invariants/index.ts'
-import { shareInvariants } from '../../../src/simulation/invariants/share/index.ts'
-import { transactionInvariants } from '../../../src/simulation/invariants/transactions/index.ts'
+import { shareInvariants } from '../../../src/simulation/invariants/share.ts'
+import { transactionInvariants } from '../../../src/simulation/invariants/transactions.ts'
 import {
   batch,
   changed,

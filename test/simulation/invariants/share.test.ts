@@ -1,7 +1,7 @@
 /** Shows that each share group invariant fails on a hand-made history, and accepts what the protocol allows. */
 import { expect, it } from 'vitest'
 import { History } from '../../../src/simulation/history.ts'
-import { shareInvariants } from '../../../src/simulation/invariants/share/index.ts'
+import { shareInvariants } from '../../../src/simulation/invariants/share.ts'
 import { DELIVERY_LIMIT, type JobDelivery, LOCK_MS } from '../../../src/simulation/share-history.ts'
 import { violated } from './valid-history.ts'
 

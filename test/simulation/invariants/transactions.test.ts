@@ -1,7 +1,7 @@
 /** Shows that each transaction invariant fails on a hand-made history, and accepts what Kafka allows. */
 import { expect, it } from 'vitest'
 import { History } from '../../../src/simulation/history.ts'
-import { transactionInvariants } from '../../../src/simulation/invariants/transactions/index.ts'
+import { transactionInvariants } from '../../../src/simulation/invariants/transactions.ts'
 import {
   FINAL_READER,
   outputLabel,

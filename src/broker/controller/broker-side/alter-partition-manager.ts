@@ -16,7 +16,7 @@ import type { Clock } from '../../../runtime/clock.ts'
 import type { Log } from '../../../runtime/log.ts'
 import type { IsrProposal, PartitionController } from '../../partitions/partition-controller.ts'
 import { alterPartitionCommand } from '../commands/alter-partition-command.ts'
-import { writeLostReplicas } from '../commands/lost-replicas-tag.ts'
+import { writeLostReplicas } from '../commands/broker-tags.ts'
 import type { Controller } from '../controller.ts'
 import { RetryBackoff } from './retry-backoff.ts'
 

@@ -3,8 +3,8 @@
  */
 import { decideAlterPartition } from '../../../coordination/metadata/decide/alter-partition.ts'
 import { alterPartition } from '../../../protocol/messages/alter-partition.ts'
+import { readLostReplicas } from './broker-tags.ts'
 import { decisionCommand } from './command.ts'
-import { readLostReplicas } from './lost-replicas-tag.ts'
 
 export const alterPartitionCommand = decisionCommand(alterPartition, {
   decide: (image, request, { node }) =>

@@ -14,9 +14,8 @@ import { assignReplicasToDirs } from '../../../protocol/messages/assign-replicas
 import { brokerHeartbeat } from '../../../protocol/messages/broker-heartbeat.ts'
 import { brokerRegistration } from '../../../protocol/messages/broker-registration.ts'
 import { writeTaggedInt64 } from '../../../protocol/tagged-int64.ts'
-import { readBrokerReport } from './broker-report-tag.ts'
+import { readBrokerReport, readRelaxedFlush } from './broker-tags.ts'
 import { decisionCommand } from './command.ts'
-import { readRelaxedFlush } from './relaxed-flush-tag.ts'
 
 /** Short, because the broker retries. */
 const TIMEOUT_MS = 2_000

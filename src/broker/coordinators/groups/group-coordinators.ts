@@ -3,9 +3,11 @@
 import type { GroupChangeEvent } from '../../../coordination/explain/group-changes.ts'
 import type {
   DeleteShareStateCommand,
+  GroupEvent,
   GroupReply,
   GroupsContext,
   ResetShareStateCommand,
+  ShareStateChange,
 } from '../../../coordination/groups/decision.ts'
 import type { GroupsState } from '../../../coordination/groups/state.ts'
 import { GROUP_FEATURE, SHARE_FEATURE, STREAMS_FEATURE } from '../../../coordination/metadata/features.ts'
@@ -19,7 +21,6 @@ import type { PartitionResult, SharePersister } from '../share/persister.ts'
 import { type GroupTypes, groupStateMachine } from './group-state-machine.ts'
 import { type GroupServices, groupsContext, type ServerSideType } from './groups-context.ts'
 import { InternalTopicCreations } from './internal-topic-creations.ts'
-import { sendShareStateChange } from './share-state-changes.ts'
 import { TopicPatterns } from './topic-patterns.ts'
 
 export const OFFSETS_TOPIC = '__consumer_offsets'
@@ -133,4 +134,37 @@ export function replyBody<A extends GroupReply['api']>(reply: GroupReply, api: A
   if (reply.api !== api) throw new Error(`Got a ${reply.api} response for a ${api} request`)
   // The compiler cannot narrow through a type parameter.
   return reply.body as ReplyBody<A>
+}
+
+export interface ShareStateOutcome {
+  /** For every partition of the change. */
+  readonly results: readonly PartitionResult[]
+  /** Reports the outcome to the group. */
+  readonly event: GroupEvent
+}
+
+/** A fenced partition has state from a later epoch, so repeating the change would not help. */
+function isSettled(result: PartitionResult): boolean {
+  return result.errorCode === 0 || result.errorCode === errorCode.FENCED_STATE_EPOCH
+}
+
+/** Sends the changes of a share group's state to the share coordinators. */
+export async function sendShareStateChange(
+  persister: Pick<SharePersister, 'initialize' | 'delete' | 'findMissing'>,
+  { groupId, stateEpoch, ...change }: ShareStateChange,
+): Promise<ShareStateOutcome> {
+  const atEpoch = <Partition>(partition: Partition) => ({ ...partition, stateEpoch })
+  const [initializations, deletions, missing] = await Promise.all([
+    persister.initialize(groupId, change.initialize.map(atEpoch)),
+    persister.delete(groupId, change.delete.map(atEpoch)),
+    persister.findMissing(groupId, change.verify ?? []),
+  ])
+
+  const initialized = initializations.filter(isSettled)
+  const deletedTopicIds = new Set(deletions.map(({ topicId }) => topicId))
+  for (const result of deletions) if (!isSettled(result)) deletedTopicIds.delete(result.topicId)
+  return {
+    results: [...initializations, ...deletions],
+    event: { type: 'share-state-changed', groupId, initialized, deletedTopicIds, missing, stateEpoch },
+  }
 }

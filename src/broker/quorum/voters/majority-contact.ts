@@ -5,7 +5,7 @@
  * time T had no other leader at T.
  */
 
-import { tally } from '../../../coordination/raft/quorum/tally.ts'
+import { tally } from '../../../coordination/raft/quorum/majority.ts'
 import type { RaftStatus, ReplicaProgress } from '../../../coordination/raft/raft-node.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { ClusterQuorum } from '../metadata-quorum.ts'

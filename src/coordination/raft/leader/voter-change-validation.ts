@@ -7,7 +7,7 @@
 import type { VoterChangeRejection } from '../effect.ts'
 import { raftLimits } from '../limits.ts'
 import { type ReplicaKey, UNKNOWN_DIRECTORY, type Voter } from '../message.ts'
-import { tally } from '../quorum/tally.ts'
+import { tally } from '../quorum/majority.ts'
 import { isSameVoter } from '../voter-set.ts'
 
 export interface VoterChangeContext {

@@ -5,10 +5,15 @@
  * host and a reconnect does not inherit an earlier back-off. The calls to one address share a stream
  * (`grpc-calls.ts`).
  */
+
+import { isIP } from 'node:net'
+import { checkServerIdentity } from 'node:tls'
 import {
+  type ChannelCredentials,
   type ChannelOptions,
   Client,
   type ClientDuplexStream,
+  credentials,
   logVerbosity,
   Metadata,
   Server,
@@ -30,8 +35,8 @@ import type {
 import { type ProbeResult, probeAddress } from '../../probe.ts'
 import { nodeNetwork } from '../network/network.ts'
 import { createNodeClock } from '../timers/clock.ts'
+import { secureContextOf } from '../tls/secure-context.ts'
 import { COMMAND, identity, PeerCalls, serveCalls } from './grpc-calls.ts'
-import { clientCredentials } from './grpc-credentials.ts'
 import { explainPeerError } from './grpc-errors.ts'
 import { listenWithTls } from './grpc-tls-listener.ts'
 
@@ -247,4 +252,25 @@ class GrpcPeers implements PeerNetwork {
 
 export function createGrpcPeers(): PeerNetwork {
   return new GrpcPeers()
+}
+
+/** Builds the gRPC credentials of a connection to a peer, for mutual TLS or plaintext. */
+function clientCredentials(
+  host: string,
+  tls: PeerTls | null,
+): { readonly secure: ChannelCredentials; readonly options: ChannelOptions } {
+  if (tls === null || tls.client === null) return { secure: credentials.createInsecure(), options: {} }
+  const { verifyHostName = true } = tls.client
+  const secure = credentials.createFromSecureContext(secureContextOf(tls.client), {
+    rejectUnauthorized: true,
+    checkServerIdentity(_name, presented) {
+      if (verifyHostName) return checkServerIdentity(host, presented)
+      // Without the host name, only the principal tells a node from a client of the same authority.
+      return tls.admits(presented.raw, host)
+        ? undefined
+        : new Error("the peer's principal may not act as a node")
+    },
+  })
+  // SNI does not allow an IP address (RFC 6066). The certificate is still checked against the address.
+  return { secure, options: isIP(host) === 0 ? {} : { 'grpc.ssl_target_name_override': 'node.invalid' } }
 }

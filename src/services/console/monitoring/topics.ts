@@ -5,14 +5,17 @@ import type { LogDir } from '../../../client/index.ts'
 import {
   Admin,
   type Cluster,
+  clusterHealth,
+  fetchMinIsrs,
   numberOrNull,
   ONCE,
   partitionName,
   type TopicMetadata,
 } from '../../../client/internal.ts'
 import type { BrokerView, PartitionView, TopicView } from '../api/views.ts'
+import { orNull } from '../errors.ts'
+import { consoleLimits } from '../limits.ts'
 import { availableOffsets, succeeded, sum, sumOrNull } from './partial.ts'
-import { fetchNotWritableCounts } from './writability.ts'
 
 export interface TopicsSnapshot {
   readonly timeMs: number
@@ -143,4 +146,36 @@ export async function loadTopics(cluster: Cluster, names: readonly string[] | nu
     .map((topic) => topicView(topic, amounts, notWritable.get(topic.name ?? '') ?? 0))
     .sort((a, b) => (a.name < b.name ? -1 : 1))
   return { timeMs, clusterId: response.clusterId, brokers: brokerViews(cluster, topics, directories), topics }
+}
+
+/**
+ * Finds the partitions that have a leader, but refuse writes with acks=all. By topic. The health report knows of hosts
+ * and impaired replicas. Without it, the topics' configs decide.
+ */
+async function fetchNotWritableCounts(
+  cluster: Cluster,
+  topics: readonly TopicMetadata[],
+): Promise<Map<string, number>> {
+  const health = await clusterHealth(cluster, consoleLimits.healthTimeoutMs).catch(orNull)
+  if (health?.unwritableTopics)
+    return new Map(health.unwritableTopics.map(({ topic, partitionCount }) => [topic, partitionCount]))
+
+  const underReplicated = topics.flatMap(({ name, partitions }) => {
+    const isrSizes = partitions
+      .filter(
+        ({ leaderId, isrNodes, replicaNodes }) => leaderId >= 0 && isrNodes.length < replicaNodes.length,
+      )
+      .map(({ isrNodes }) => isrNodes.length)
+    return name === null || isrSizes.length === 0 ? [] : [{ name, isrSizes }]
+  })
+  const minIsrs = await fetchMinIsrs(
+    cluster,
+    underReplicated.map(({ name }) => name),
+  )
+  return new Map(
+    underReplicated.map(({ name, isrSizes }) => {
+      const minIsr = minIsrs.get(name)?.effective ?? 1
+      return [name, isrSizes.filter((size) => size < minIsr).length]
+    }),
+  )
 }

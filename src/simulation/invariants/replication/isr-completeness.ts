@@ -7,10 +7,8 @@
 import type { MetadataImage } from '../../../coordination/metadata/image/image.ts'
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import type { History, ReplicaObservation } from '../../history.ts'
-import { batchAt } from '../batch-at.ts'
 import { committedAt, committedByPartition } from '../committed.ts'
-import { isCorrupted } from '../is-corrupted.ts'
-import { metadataAt } from '../metadata-at.ts'
+import { batchAt, isCorrupted, metadataAt } from '../lookups.ts'
 
 export function isrCompleteness(history: History): string[] {
   const violations: string[] = []

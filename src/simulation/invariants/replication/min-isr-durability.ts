@@ -6,9 +6,8 @@
  * its upload counts too.
  */
 import type { History } from '../../history.ts'
-import { batchAt } from '../batch-at.ts'
 import { committedAt, committedByPartition } from '../committed.ts'
-import { isCorrupted } from '../is-corrupted.ts'
+import { batchAt, isCorrupted } from '../lookups.ts'
 
 export function minIsrDurability(history: History): string[] {
   const { sends, observations, topics } = history

@@ -13,10 +13,8 @@ import {
   type ReplicaObservation,
   type StoppedReplica,
 } from '../../history.ts'
-import { batchAt } from '../batch-at.ts'
 import { committedAt, committedByPartition } from '../committed.ts'
-import { isCorrupted } from '../is-corrupted.ts'
-import { metadataAt } from '../metadata-at.ts'
+import { batchAt, isCorrupted, metadataAt } from '../lookups.ts'
 
 export function noCommittedTruncation(history: History): string[] {
   const violations: string[] = []

@@ -3,7 +3,7 @@
  * later.
  */
 import type { History } from '../../history.ts'
-import { batchAt } from '../batch-at.ts'
+import { batchAt } from '../lookups.ts'
 
 interface Acknowledged {
   readonly place: string

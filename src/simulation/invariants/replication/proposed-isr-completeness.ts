@@ -6,10 +6,8 @@
 
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import type { History, IsrProposal, MetadataState, ReplicaObservation } from '../../history.ts'
-import { batchAt } from '../batch-at.ts'
 import { committedAt, committedByPartition } from '../committed.ts'
-import { isCorrupted } from '../is-corrupted.ts'
-import { metadataAt } from '../metadata-at.ts'
+import { batchAt, isCorrupted, metadataAt } from '../lookups.ts'
 
 export function proposedIsrCompleteness(history: History): string[] {
   const { sends, reads, observations, proposals, metadataStates, highWatermarks } = history

@@ -6,8 +6,7 @@
  */
 import { topicByName } from '../../../coordination/metadata/image/image.ts'
 import { endOf, type History, type MetadataState, type ReplicaObservation } from '../../history.ts'
-import { isCorrupted } from '../is-corrupted.ts'
-import { metadataAt } from '../metadata-at.ts'
+import { isCorrupted, metadataAt } from '../lookups.ts'
 
 export function cleanupBelowHighWatermark(history: History): string[] {
   const violations: string[] = []

@@ -1,7 +1,7 @@
 /** A replica of a tiered partition drops a segment only after the metadata says that it is uploaded. */
 import { tierStateOf } from '../../../coordination/tiering/tier-state.ts'
 import type { History } from '../../history.ts'
-import { metadataAt } from '../metadata-at.ts'
+import { metadataAt } from '../lookups.ts'
 
 export function dropsFollowUploads({ observations, topics, metadataStates }: History): string[] {
   const violations = new Map<string, string>()

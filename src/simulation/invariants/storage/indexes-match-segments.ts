@@ -8,7 +8,7 @@
 
 import { segmentFileName } from '../../../storage/segment/segment-names.ts'
 import type { History, StoppedSegment } from '../../history.ts'
-import { isCorrupted } from '../is-corrupted.ts'
+import { isCorrupted } from '../lookups.ts'
 
 export function indexesMatchSegments(history: History): string[] {
   return history.stoppedSegments.flatMap((segment) => {

@@ -1,6 +1,6 @@
 /** The group's side of changes to share state, when the share coordinators fail or the group coordinator reloads. */
 import { expect, it } from 'vitest'
-import { sendShareStateChange } from '../../../../src/broker/coordinators/groups/share-state-changes.ts'
+import { sendShareStateChange } from '../../../../src/broker/coordinators/groups/group-coordinators.ts'
 import { errorCode } from '../../../../src/protocol/errors.ts'
 import { idOf, TestCoordinator } from '../consumer/coordinator.ts'
 

@@ -1,5 +1,5 @@
 /** What producers with the retry rules of kafkajs can rely on. */
-import type { History } from '../../history.ts'
+import type { History } from '../history.ts'
 
 /** Through planned moves no send fails, and no record is lost or reordered. An idempotent producer repeats none. */
 export function plannedMovesAreInvisible({ kafkajs: { sends, logs } }: Pick<History, 'kafkajs'>): string[] {

@@ -6,7 +6,7 @@ import {
   type TransactionalLog,
   type TransactionHistory,
   type TransactionLogEntry,
-} from '../../transaction-history.ts'
+} from '../transaction-history.ts'
 
 export type ClientOutcome = 'committed' | 'aborted' | 'unknown'
 

@@ -1,0 +1,100 @@
+/** The tagged fields that Sluice adds to a follower's Fetch and to its response. */
+
+import type { UnknownTaggedField } from '../../protocol/schema/field.ts'
+import { readTaggedInt64, writeTaggedInt64 } from '../../protocol/tagged-int64.ts'
+import type { PurgeMark } from '../../storage/log/log-state.ts'
+import type { ProducerEntry } from '../../storage/producers/producer-entry.ts'
+import { decodeProducerSnapshot, encodeProducerSnapshot } from '../../storage/producers/producer-snapshot.ts'
+
+/**
+ * In a follower's Fetch: a sequence number over all fetches of its process.
+ *
+ * The leader uses it to ignore a delayed fetch that arrives after newer ones on another connection. Such a fetch would
+ * set the follower's progress back. A fetch session lists a partition only when it changes, so the follower of an idle
+ * partition would then never rejoin the ISR. The leader accepts every fetch that lacks the field.
+ */
+export function writeFetchSequence(sequence: number): readonly UnknownTaggedField[] {
+  return writeTaggedInt64(sequence)
+}
+
+/** Returns 0 if the field is absent. */
+export function readFetchSequence(fields: readonly UnknownTaggedField[] | undefined): number {
+  return Number(readTaggedInt64(fields) ?? 0n)
+}
+
+/**
+ * In a follower's Fetch: the offset up to which its log is synced.
+ *
+ * In Kafka the fetch offset counts towards the high watermark. Sluice counts only synced records, but a follower that
+ * waited for each sync would replicate nothing meanwhile. So a follower fetches ahead and reports its synced offset
+ * separately. Without the field, everything before the fetch offset counts. Returns undefined if everything before
+ * `fetchOffset` is synced.
+ */
+export function writePersistedOffset(
+  persistedOffset: number,
+  fetchOffset: number,
+): readonly UnknownTaggedField[] | undefined {
+  return persistedOffset >= fetchOffset ? undefined : writeTaggedInt64(persistedOffset)
+}
+
+/** Defaults to the fetch offset and never exceeds it. */
+export function readPersistedOffset(
+  fields: readonly UnknownTaggedField[] | undefined,
+  fetchOffset: bigint,
+): bigint {
+  const reported = readTaggedInt64(fields)
+  return reported !== null && reported < fetchOffset ? reported : fetchOffset
+}
+
+const PURGE_MARK_TAG = 10_001
+/** The offset and the count, as int64. */
+const PURGE_MARK_BYTES = 16
+
+/**
+ * The leader's purge mark, in a tagged field of a Fetch response's partition that Kafka and Sluice 0.1.0 ignore. Only a
+ * follower that fetches from below the mark receives it.
+ */
+export function writePurgeMark({ offset, count }: PurgeMark): readonly UnknownTaggedField[] {
+  const data = Buffer.allocUnsafe(PURGE_MARK_BYTES)
+  data.writeBigInt64BE(BigInt(offset), 0)
+  data.writeBigInt64BE(BigInt(count), 8)
+  return [{ tag: PURGE_MARK_TAG, data }]
+}
+
+/** Returns null if the field is absent or has the wrong size. */
+export function readPurgeMark(fields: readonly UnknownTaggedField[] | undefined): PurgeMark | null {
+  const data = fields?.find(({ tag }) => tag === PURGE_MARK_TAG)?.data
+  if (data?.length !== PURGE_MARK_BYTES) return null
+  return { offset: Number(data.readBigInt64BE(0)), count: Number(data.readBigInt64BE(8)) }
+}
+
+const RESTART_TAG = 10_002
+/** The offset as int64. A producer snapshot follows. */
+const RESTART_OFFSET_BYTES = 8
+
+export interface LogRestart {
+  readonly offset: number
+  readonly producers: readonly ProducerEntry[]
+}
+
+/**
+ * A tagged field of a Fetch response's partition, for the follower of a tiered partition. It holds the offset at which
+ * the follower restarts its log, and the producer state at that offset.
+ *
+ * Kafka's followers read that state from the bucket. Sluice's followers get it from the leader, so a replica can be
+ * replaced while the bucket is down.
+ */
+export function writeRestart({ offset, producers }: LogRestart): UnknownTaggedField {
+  const data = Buffer.concat([Buffer.alloc(RESTART_OFFSET_BYTES), encodeProducerSnapshot(producers)])
+  data.writeBigInt64BE(BigInt(offset), 0)
+  return { tag: RESTART_TAG, data }
+}
+
+/** Returns null if the field is absent or malformed. */
+export function readRestart(fields: readonly UnknownTaggedField[] | undefined): LogRestart | null {
+  const data = fields?.find(({ tag }) => tag === RESTART_TAG)?.data
+  const producers = data === undefined ? null : decodeProducerSnapshot(data.subarray(RESTART_OFFSET_BYTES))
+  return data === undefined || producers === null
+    ? null
+    : { offset: Number(data.readBigInt64BE(0)), producers }
+}
