@@ -1,6 +1,7 @@
 /**
  * Limits concurrent work, for example so that the syncs of a slow disk do not occupy the whole thread pool.
  */
+import { assert } from '../common/assert.ts'
 export class Semaphore {
   readonly #slotsMax: number
   #used = 0
@@ -31,6 +32,7 @@ export class Semaphore {
   }
 
   release(slots = 1): void {
+    assert(slots <= this.#used, 'only acquired slots are released')
     this.#used -= slots
     for (let next = this.#oldest(); next !== undefined && this.#fits(next.slots); next = this.#oldest()) {
       this.#due.pop()

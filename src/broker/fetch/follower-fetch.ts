@@ -8,6 +8,7 @@
  * It records the follower's progress before reading, so the response carries the high watermark that this
  * fetch advanced.
  */
+import { assert } from '../../common/assert.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { FetchRequest, FetchResponseInput } from '../../protocol/messages/fetch.ts'
 import type { Timer } from '../../runtime/clock.ts'
@@ -61,10 +62,10 @@ export class FollowerFetch implements ParkedFollowerFetch {
   #timer: Timer | null = null
   #timerMs = Number.POSITIVE_INFINITY
   #mustRespond = false
-  #wakeScheduled = false
-  #reading = false
-  #wokenWhileReading = false
-  #done = false
+  #isWakeScheduled = false
+  #isReading = false
+  #wasWokenWhileReading = false
+  #isDone = false
 
   constructor(
     call: Call<FetchResponseInput, FollowerFetchServices>,
@@ -105,16 +106,17 @@ export class FollowerFetch implements ParkedFollowerFetch {
   }
 
   read(): void {
-    this.#reading = true
-    this.#wokenWhileReading = false
+    assert(!this.#isReading && !this.#isDone, 'a fetch has one read in flight, and none after its response')
+    this.#isReading = true
+    this.#wasWokenWhileReading = false
     const { connection, broker } = this.#call
     const reservedBytes = connection.reserveMemory(this.#maxBytes)
     this.#bounds.maxBytes = reservedBytes
     fetchPartitions(broker.partitions, this.#follower.dirtyPartitions, this.#bounds, (outcome) => {
-      this.#reading = false
+      this.#isReading = false
       connection.releaseMemory(reservedBytes)
       const enough =
-        outcome.failed ||
+        outcome.mustRespondNow ||
         this.#mustRespond ||
         (outcome.sizeBytes > 0 && outcome.sizeBytes >= Math.min(this.#minBytes, reservedBytes)) ||
         this.#nowMs() >= this.#deadlineMs
@@ -124,17 +126,17 @@ export class FollowerFetch implements ParkedFollowerFetch {
   }
 
   wake(): void {
-    if (this.#reading) this.#wokenWhileReading = true
-    if (this.#wakeScheduled || this.#reading || this.#done) return
-    this.#wakeScheduled = true
+    if (this.#isReading) this.#wasWokenWhileReading = true
+    if (this.#isWakeScheduled || this.#isReading || this.#isDone) return
+    this.#isWakeScheduled = true
     this.#call.broker.world.clock.endOfTurn(() => {
-      this.#wakeScheduled = false
-      if (!this.#done) this.read()
+      this.#isWakeScheduled = false
+      if (!this.#isDone) this.read()
     })
   }
 
   wakeSoon(): void {
-    if (!this.#done) this.#respondAt(this.#nowMs() + this.#offsetsDelayMs)
+    if (!this.#isDone) this.#respondAt(this.#nowMs() + this.#offsetsDelayMs)
   }
 
   #nowMs(): number {
@@ -191,7 +193,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
 
     this.#respondAt(this.#deadlineMs)
     if (hasChanges) this.wakeSoon()
-    if (this.#wokenWhileReading) this.wake()
+    if (this.#wasWokenWhileReading) this.wake()
     const throttledMs = this.#call.broker.partitions.replication.leaderThrottle.delayMs
     if (throttledMs > 0 && outcome.parts.some((part) => part.hasMore))
       this.#schedule(this.#nowMs() + throttledMs, () => this.wake())
@@ -216,7 +218,8 @@ export class FollowerFetch implements ParkedFollowerFetch {
   }
 
   #respond(outcome: FetchOutcome): void {
-    this.#done = true
+    assert(!this.#isDone, 'a fetch gets one response')
+    this.#isDone = true
     this.#timer?.cancel()
     this.#follower.park(null)
     for (const unsubscribe of this.#unsubscribers) unsubscribe()

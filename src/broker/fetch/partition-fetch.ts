@@ -6,6 +6,7 @@
  * to wait. The result holds pooled buffers until `release`.
  */
 
+import { assert } from '../../common/assert.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import type { FileRegion } from '../../runtime/disk.ts'
 import type {
@@ -48,7 +49,7 @@ export interface FetchOutcome {
   readonly parts: readonly FetchedPartition[]
   readonly sizeBytes: number
   /** A partition has an error, a diverging epoch or a preferred replica, so the response must not wait. */
-  readonly failed: boolean
+  readonly mustRespondNow: boolean
   release(): void
 }
 
@@ -128,14 +129,14 @@ function divergence(partition: Partition, wanted: FetchTarget): FetchedPartition
 
 class FetchRead {
   readonly #registry: PartitionRegistry
-  readonly #wanted: readonly FetchTarget[]
+  readonly #targets: readonly FetchTarget[]
   readonly #params: FetchParams
   readonly #done: (outcome: FetchOutcome) => void
   readonly #parts: FetchedPartition[] = []
   readonly #releases: Array<() => void> = []
   #sizeBytes = 0
   #isFull = false
-  #failed = false
+  #mustRespondNow = false
   #next = 0
   #stepping = false
 
@@ -146,7 +147,7 @@ class FetchRead {
     done: (outcome: FetchOutcome) => void,
   ) {
     this.#registry = registry
-    this.#wanted = wanted
+    this.#targets = wanted
     this.#params = params
     this.#done = done
   }
@@ -159,8 +160,8 @@ class FetchRead {
     if (this.#stepping) return
     this.#stepping = true
     let waiting = false
-    while (!waiting && this.#next < this.#wanted.length) {
-      const wanted = this.#wanted[this.#next] as FetchTarget
+    while (!waiting && this.#next < this.#targets.length) {
+      const wanted = this.#targets[this.#next] as FetchTarget
       let calledBack = false
       this.#readPartition(wanted, () => {
         calledBack = true
@@ -174,11 +175,12 @@ class FetchRead {
   }
 
   #finish(): void {
+    assert(this.#parts.length === this.#targets.length, 'each requested partition has one result')
     const releases = this.#releases
     this.#done({
       parts: this.#parts,
       sizeBytes: this.#sizeBytes,
-      failed: this.#failed,
+      mustRespondNow: this.#mustRespondNow,
       release: () => {
         for (const release of releases) release()
       },
@@ -402,7 +404,7 @@ class FetchRead {
       part.divergingEpoch !== null ||
       part.preferredReadReplica !== NO_PREFERRED_REPLICA
     )
-      this.#failed = true
+      this.#mustRespondNow = true
   }
 }
 

@@ -9,6 +9,7 @@
  * A partition whose records are being loaded from tiered storage is empty in this attempt, and wakes the fetch when they arrive.
  */
 
+import { assert } from '../../common/assert.ts'
 import type { MetadataImage } from '../../coordination/metadata/image/image.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import { type FetchRequest, type FetchResponseInput, fetch } from '../../protocol/messages/fetch.ts'
@@ -114,7 +115,7 @@ function withRemoteFailures({ parts }: FetchOutcome): readonly FetchedPartition[
 class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
   readonly #call: Call<FetchResponseInput>
   readonly #context: OpenContext
-  readonly #wanted: readonly FetchTarget[]
+  readonly #targets: readonly FetchTarget[]
   readonly #bounds: FetchParams
   /** The request's limit. The memory budget may grant less. */
   readonly #maxBytes: number
@@ -128,9 +129,9 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
   #recheckTimer: Timer | null = null
   #unsubscribeClose: (() => void) | null = null
   #newBytes = 0
-  #wakeScheduled = false
-  #reading = false
-  #done = false
+  #isWakeScheduled = false
+  #isReading = false
+  #isDone = false
 
   constructor(
     call: Call<FetchResponseInput>,
@@ -140,7 +141,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
   ) {
     this.#call = call
     this.#context = context
-    this.#wanted = context.wanted
+    this.#targets = context.wanted
     this.#minBytes = request.minBytes
     const allowedBytes = Math.min(
       limits.fetchResponseBytesMax,
@@ -165,12 +166,13 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
   }
 
   read(): void {
-    this.#reading = true
+    assert(!this.#isReading && !this.#isDone, 'a fetch has one read in flight, and none after its response')
+    this.#isReading = true
     const { connection, broker } = this.#call
     const reservedBytes = connection.reserveMemory(this.#maxBytes)
     this.#bounds.maxBytes = reservedBytes
-    fetchPartitions(broker.partitions, this.#wanted, this.#bounds, (outcome) => {
-      this.#reading = false
+    fetchPartitions(broker.partitions, this.#targets, this.#bounds, (outcome) => {
+      this.#isReading = false
       connection.releaseMemory(reservedBytes)
       const nowMs = this.#call.broker.world.clock.monotonicMs()
       const leftMs = this.#deadlineOf(outcome) - nowMs
@@ -181,10 +183,10 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
       // A fetch that was refused memory for an oversized batch parks even if it has `min_bytes`. Only parked fetches
       // queue for that memory, so a busy partition would otherwise starve the batch.
       const enough =
-        outcome.failed ||
+        outcome.mustRespondNow ||
         (hasMinBytes && !this.#claim?.isRefused()) ||
         leftMs <= 0 ||
-        this.#wanted.length === 0
+        this.#targets.length === 0
       if (enough || this.#call.connection.closed) this.#respond(outcome)
       else this.#park(outcome, leftMs)
     })
@@ -268,12 +270,12 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
   }
 
   #wake(): void {
-    if (this.#wakeScheduled || this.#reading || this.#done) return
-    this.#wakeScheduled = true
+    if (this.#isWakeScheduled || this.#isReading || this.#isDone) return
+    this.#isWakeScheduled = true
     this.#unwatch()
     this.#call.broker.world.clock.endOfTurn(() => {
-      this.#wakeScheduled = false
-      if (!this.#done) this.read()
+      this.#isWakeScheduled = false
+      if (!this.#isDone) this.read()
     })
   }
 
@@ -285,7 +287,8 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
   }
 
   #respond(outcome: FetchOutcome): void {
-    this.#done = true
+    assert(!this.#isDone, 'a fetch gets one response')
+    this.#isDone = true
     this.#unwatch()
     this.#timer?.cancel()
     this.#unsubscribeClose?.()
@@ -296,7 +299,9 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
 
     const { apiVersion } = this.#call
     const leaders =
-      outcome.failed && apiVersion >= FIRST_VERSION_WITH_LEADERS ? new CurrentLeaders(this.#call) : null
+      outcome.mustRespondNow && apiVersion >= FIRST_VERSION_WITH_LEADERS
+        ? new CurrentLeaders(this.#call)
+        : null
     const responses = fetchResponseTopics(parts, apiVersion, leaders)
     const claim = this.#claim
     claim?.stopWaiting()

@@ -180,8 +180,10 @@ export class Partition implements LogListener {
 
   append(records: Buffer, options: Omit<AppendOptions, 'leaderEpoch'>): AppendOutcome {
     // Leadership may have changed since the caller checked.
-    if (this.#leader === null)
+    if (this.#leader === null) {
+      options.released?.()
       return appendFailure(errorCode.NOT_LEADER_OR_FOLLOWER, 'this broker does not lead the partition')
+    }
     const refusal = this.#appendRejectionReason(options.origin)
     if (refusal === null) return this.#log.append(records, { ...options, leaderEpoch: this.leaderEpoch })
     options.released?.()
@@ -452,6 +454,7 @@ export class Partition implements LogListener {
     }
     if (!this.#verify(nowMs) || this.#leader !== null || !this.#alignWithTieredStorage()) return
 
+    assert(!this.#isTruncating, 'a leader epoch starts at a log end offset that stays')
     const log = this.#log
     this.#leader = new PartitionLeader({
       nodeId: this.#nodeId,

@@ -4,6 +4,7 @@
  * The coordinator treats eager and cooperative members alike. See KIP-134 for the initial delay, and KIP-345
  * for static members, which need not rejoin.
  */
+import { assert } from '../../common/assert.ts'
 import { errorCode } from '../../protocol/errors.ts'
 import {
   type ClassicGroup,
@@ -31,6 +32,7 @@ const PENDING_MEMBERS_DELAY_MS = 50
 
 /** Moves the group to PreparingRebalance, which makes every member rejoin. */
 export function prepareRebalance(draft: GroupDraft): void {
+  assert(draft.group.phase !== 'PreparingRebalance', 'a group has one rebalance at a time')
   if (draft.group.phase === 'CompletingRebalance') {
     failParkedSyncs(draft, errorCode.REBALANCE_IN_PROGRESS)
     // The abandoned generation assigned nothing, so DescribeGroups must not show the assignments of the one before.
@@ -97,6 +99,7 @@ export function completeJoinIfAllJoined(draft: GroupDraft): void {
  * only absent static members remain, the join phase continues until their sessions expire.
  */
 export function completeJoin(draft: GroupDraft): void {
+  assert(draft.group.phase === 'PreparingRebalance', 'only a join phase starts a generation')
   for (const member of draft.group.members.values()) {
     if (member.joining !== null || member.instanceId !== null) continue
     suspendSession(draft, member.id)
@@ -158,6 +161,7 @@ function beginGeneration(draft: GroupDraft, leaderId: string): void {
     draft.group = withMember(draft.group, settled)
     renewSession(draft, settled)
   }
+  assert(draft.group.joiningCount === 0, 'a new generation responds to every JoinGroup')
 
   const { id: groupId, generation } = draft.group
   const command = { type: 'sync-phase-ended', groupId, generation } as const

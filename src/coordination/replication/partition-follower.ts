@@ -329,6 +329,10 @@ export class PartitionFollower {
    * Follows the leader's high watermark and log start offset, capped by this log. Neither moves backwards.
    */
   #followLeaderOffsets(): readonly FollowerEffect[] {
+    assert(
+      this.#isPrefixConfirmed,
+      "a follower takes the high watermark only if its log is a prefix of the leader's",
+    )
     const { highWatermark, logEndOffset, logStartOffset } = this.#log
     const effects: FollowerEffect[] = []
     const committed = Math.min(this.#leaderHighWatermark, logEndOffset)

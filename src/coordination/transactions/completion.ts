@@ -4,11 +4,13 @@
  * The prepare record fixes the outcome. The markers follow only after it has committed, so a new coordinator can never
  * decide differently. The complete record follows the markers.
  */
+import { assert } from '../../common/assert.ts'
 import { timerKey } from './decision.ts'
 import { type TransactionDraft, transition } from './draft.ts'
 import { noPartitions } from './partition-set.ts'
 import {
   EPOCH_BUMP_VERSION,
+  isPrepared,
   NO_PRODUCER_EPOCH,
   NO_PRODUCER_ID,
   PRODUCER_EPOCH_MAX,
@@ -24,6 +26,7 @@ export function prepare(draft: TransactionDraft, prepared: TransactionMetadata):
 }
 
 export function writeMarkers(draft: TransactionDraft, transaction: TransactionMetadata): void {
+  assert(isPrepared(transaction), 'markers follow the decision on the outcome')
   const { producerId, producerEpoch, transactionVersion, partitions, status } = transaction
   draft.effects.push({
     transactionalId: draft.transactionalId,

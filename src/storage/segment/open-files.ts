@@ -5,6 +5,7 @@
  * Files are opened on first use and evicted by the second-chance algorithm. A file with asynchronous I/O in
  * flight is never closed.
  */
+import { assert } from '../../common/assert.ts'
 import { type Disk, DiskError, type DiskFile, type OpenMode } from '../../runtime/disk.ts'
 import { asSyncFailure, toDiskError } from '../disk-errors.ts'
 
@@ -98,6 +99,7 @@ export class PooledFile {
   }
 
   unpin(): void {
+    assert(this.#pins > 0, 'only a pinned file is unpinned')
     this.#pins--
     if (this.#pins === 0 && this.#closesWhenUnpinned) this.close()
   }

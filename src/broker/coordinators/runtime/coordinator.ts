@@ -10,6 +10,7 @@
  * 3. The write is in the log but lacks replicas. Its requests fail with COORDINATOR_NOT_AVAILABLE within the commit
  *    timeout, and the coordinator keeps its state.
  */
+import { assert } from '../../../common/assert.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import { RecentValues, recentWindowStartMs } from '../../../runtime/history/recent-values.ts'
@@ -202,6 +203,7 @@ export class Coordinator<T extends CoordinatorTypes> {
     token: number | null,
     transaction?: TransactionalAppend,
   ): boolean {
+    assert(this.#phase === 'serving', 'a coordinator decides only on loaded state')
     const before = this.#state
     const decision = this.#machine.decide(before, command)
     const { records, replies } = decision
@@ -400,6 +402,7 @@ export class Coordinator<T extends CoordinatorTypes> {
       if (this.#machine.keepsRecentStates)
         this.#recent = { sinceMs: world.clock.wallMs(), states: new RecentValues() }
       this.#lastEndOffset = this.#partition.log.logEndOffset
+      assert(this.#pending.size === 0, 'no request survives a reload')
       this.#phase = 'serving'
       this.#loadTimeMs = world.clock.monotonicMs() - startMs
       this.#updateTimers(this.#machine.timersAfterLoad(this.#state), timerDelayMsMin)

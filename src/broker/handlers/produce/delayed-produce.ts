@@ -1,4 +1,5 @@
 /** A Produce request, until all its partitions have a result. */
+import { assert } from '../../../common/assert.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import {
   readAppendPosition,
@@ -106,10 +107,12 @@ export class DelayedProduce implements WriteRequest, PendingProduce {
   }
 
   retainFrame(): void {
+    assert(this.#frameReferences > 0, 'a released frame is not used again')
     this.#frameReferences++
   }
 
   readonly releaseFrame = (): void => {
+    assert(this.#frameReferences > 0, 'a frame is released once for each reference')
     if (--this.#frameReferences === 0) this.#releaseFrame()
   }
 
@@ -138,6 +141,7 @@ export class DelayedProduce implements WriteRequest, PendingProduce {
   }
 
   onSettled(): void {
+    assert(this.#unsettled > 0, 'a request completes once')
     if (--this.#unsettled > 0) return
     this.#timer?.cancel()
     // A response lets the connection's next request start. Defer it to the end of the turn, or that request could

@@ -1,4 +1,5 @@
 /** Adds, updates and replaces the members of a consumer group, whichever protocol they use. */
+import { assert } from '../../../common/assert.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import type { Problem } from '../../problem.ts'
 import { hasSameProtocols } from '../classic-group.ts'
@@ -89,6 +90,10 @@ export function updateMember(
   const hasOtherTopics = member.regex !== '' && resolveRegex(draft, member.regex, mayDescribe)
   updateGroupEpoch(draft, isChanged || hasOtherTopics)
   updateTargetAssignment(draft)
+  assert(
+    draft.group.assignmentEpoch >= draft.group.epoch,
+    'members reconcile with the current target assignment',
+  )
   const reconciled = reconcile(draft.group, member, owned)
   if (reconciled !== member) write(draft, currentAssignmentRecord(groupId, reconciled))
   return reconciled

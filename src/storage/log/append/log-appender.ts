@@ -5,6 +5,7 @@
  * Apart from loading metadata of the active segment after a restart, it does no I/O.
  */
 
+import { assert } from '../../../common/assert.ts'
 import { errorCode } from '../../../protocol/errors.ts'
 import { setBaseOffset, setLeaderEpoch, setLogAppendTime } from '../../../protocol/records/batch.ts'
 import type { DiskError } from '../../../runtime/disk.ts'
@@ -237,6 +238,10 @@ export class LogAppender {
     if (first === undefined || last === undefined) throw new Error('an append without a batch')
     const endOffset = nextOffsetOf(last)
     assertOffset(endOffset)
+    assert(
+      first.baseOffset >= state.logEndOffset && endOffset > first.baseOffset,
+      'offsets only rise within a log',
+    )
 
     let segment: Segment
     try {

@@ -5,6 +5,7 @@
  * directory entries of new files. A failed sync is never retried, because the kernel may have dropped the
  * dirty pages.
  */
+import { assert } from '../../../common/assert.ts'
 import type { Timer } from '../../../runtime/clock.ts'
 import type { DiskError } from '../../../runtime/disk.ts'
 import { limits } from '../../../runtime/limits.ts'
@@ -169,6 +170,7 @@ export class LogSyncer {
   }
 
   #onSyncCompleted(target: number, work: SyncWork, error: DiskError | null): void {
+    assert(this.#isSyncing, 'only a sync in flight completes')
     this.#state.environment.syncs.release()
     this.#isSyncing = false
     if (error === null) this.#onSyncSucceeded(target)

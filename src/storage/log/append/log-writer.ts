@@ -5,6 +5,7 @@
  * disk, the writer removes the partial write and rolls back every queued append, and the next append tries
  * again. Any other error fails the log directory.
  */
+import { assert } from '../../../common/assert.ts'
 import type { DiskError } from '../../../runtime/disk.ts'
 import { limits } from '../../../runtime/limits.ts'
 import { isTransient, toDiskError } from '../../disk-errors.ts'
@@ -114,6 +115,7 @@ export class LogWriter {
     const { segment, position } = first
     const sizeBytes = last.position + last.bytes.length - position
     const buffers = run.map((append) => append.bytes)
+    assert(position === segment.writtenBytes, 'a write continues its segment without a gap')
 
     const { clock, writeLatency, volume } = this.#environment
     const startedMs = clock.monotonicMs()
