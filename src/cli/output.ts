@@ -1,7 +1,7 @@
 /** Prints rows as a table, one JSON document, or JSON lines. Offsets are JSON numbers. */
 
 import { escapeControls } from '../formats/escape-controls.ts'
-import { padCell, textWidth } from '../formats/text-width.ts'
+import { TextTable } from '../formats/text-table.ts'
 import type { Terminal } from '../runtime/terminal.ts'
 
 export { escapeControls }
@@ -22,43 +22,24 @@ export function jsonText(value: unknown, format: OutputFormat = 'jsonl'): string
   return JSON.stringify(value, null, 2).replace(/[^\n]+/g, escapeControls)
 }
 
-function text(cell: Row[string] | undefined): string {
-  if (cell === null || cell === undefined) return '-'
-  return escapeControls(String(cell))
-}
+type TableLayout = (rows: readonly Row[], hasHeader: boolean) => string
 
-interface Column {
-  readonly field: string
-  readonly title: string
-  readonly width: number
-  readonly isNumeric: boolean
-}
-
-/** One long cell must not pad every other row to its length. */
-const COLUMN_WIDTH_MAX = 256
-
-function layoutOf(rows: readonly Row[], fields: readonly string[]): Column[] {
-  return fields.map((field) => {
-    const title = field.replace(/([a-z])([A-Z])/g, '$1-$2').toUpperCase()
-    const width = rows.reduce((widest, row) => Math.max(widest, textWidth(text(row[field]))), title.length)
-    const isNumeric =
-      rows.length > 0 && rows.every((row) => typeof row[field] === 'number' || row[field] === null)
-    return { field, title, width: Math.min(width, COLUMN_WIDTH_MAX), isNumeric }
-  })
-}
-
-function tableLines(layout: readonly Column[], rows: readonly Row[], hasHeader: boolean): string {
-  const line = (cellOf: (column: Column) => string): string => {
-    const cells = layout.map((column) => padCell(cellOf(column), column.width, column.isNumeric))
-    return `${cells.join('  ').trimEnd()}\n`
+/** A column is numeric if it is so in `firstRows`. */
+function tableLayout(firstRows: readonly Row[], fields: readonly string[]): TableLayout {
+  const columns = fields.map((field) => ({
+    name: field.replace(/([a-z])([A-Z])/g, '$1-$2').toUpperCase(),
+    isNumeric:
+      firstRows.length > 0 && firstRows.every((row) => typeof row[field] === 'number' || row[field] === null),
+  }))
+  const layout = new TextTable(columns, { separator: '  ', underlinesHeader: false, columnWidthMax: 256 })
+  return (rows, hasHeader) => {
+    const cells = rows.map((row) => fields.map((field) => String(row[field] ?? '-')))
+    return `${layout.lines(cells, hasHeader).join('\n')}\n`
   }
-  const header = hasHeader ? line(({ title }) => title) : ''
-  return header + rows.map((row) => line(({ field }) => text(row[field]))).join('')
 }
 
-/** Numeric columns are right-aligned. */
 export function table(rows: readonly Row[], columns: readonly string[]): string {
-  return tableLines(layoutOf(rows, columns), rows, true)
+  return tableLayout(rows, columns)(rows, true)
 }
 
 /** Prints any number of rows in bounded memory. A table's columns widen when a later page needs it. */
@@ -68,16 +49,13 @@ export async function printPages(
   pages: AsyncIterable<readonly Row[]> | Iterable<readonly Row[]>,
   columns: readonly string[],
 ): Promise<void> {
-  let layout: Column[] = []
+  let layout: TableLayout | undefined
   let isFirst = true
   for await (const rows of pages) {
     if (rows.length === 0) continue
     if (format === 'table') {
-      layout = layoutOf(rows, columns).map((column, index) => {
-        const before = layout[index] ?? column
-        return { ...before, width: Math.max(before.width, column.width) }
-      })
-      await terminal.write(tableLines(layout, rows, isFirst))
+      layout ??= tableLayout(rows, columns)
+      await terminal.write(layout(rows, isFirst))
     } else if (format === 'json')
       await terminal.write(`${isFirst ? '[' : ','}${jsonText(rows, format).slice('['.length, -'\n]'.length)}`)
     else await terminal.write(rows.map((row) => `${jsonText(row)}\n`).join(''))

@@ -10,7 +10,7 @@ import { sectionsOf } from '../../../src/services/sql/client/sections.ts'
 import { History } from '../../../src/services/sql/shell/history.ts'
 import { Prompt } from '../../../src/services/sql/shell/prompt.ts'
 import { livePrinter, tablePrinter } from '../../../src/services/sql/shell/row-printers.ts'
-import { sectionLines, TextTable } from '../../../src/services/sql/shell/text-table.ts'
+import { sectionLines, sqlTable } from '../../../src/services/sql/shell/tables.ts'
 import { startVirtual } from '../virtual.ts'
 
 const directory = temporaryDirectory('sql-terminal-')
@@ -77,7 +77,7 @@ describe('a table', () => {
 
   it('aligns wide and combining characters, and does not pad to a very long cell', () => {
     expect(
-      new TextTable(columns).lines(
+      sqlTable(columns).lines(
         [
           ['日本', '1'],
           ['e\u0301', '2'],
@@ -86,7 +86,7 @@ describe('a table', () => {
       ),
     ).toEqual(['K    | N', '---- | -', '日本 | 1', 'e\u0301    | 2'])
     expect(
-      new TextTable(columns)
+      sqlTable(columns)
         .lines(
           [
             ['x'.repeat(99), '1'],

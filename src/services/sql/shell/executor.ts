@@ -17,7 +17,7 @@ import {
   tablePrinter,
   WarningPrinter,
 } from './row-printers.ts'
-import { sectionLines } from './text-table.ts'
+import { sectionLines } from './tables.ts'
 
 export class Executor {
   readonly #terminal: Terminal

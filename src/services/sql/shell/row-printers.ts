@@ -8,7 +8,7 @@ import { textRow } from '../client/client-session.ts'
 import { cellText, LiveRows } from '../client/live-rows.ts'
 import type { QueryWarning, ResultHeader, TextRow } from '../client/responses.ts'
 import type { JsonRow } from '../client/sql-client.ts'
-import { TextTable } from './text-table.ts'
+import { sqlTable } from './tables.ts'
 
 export type Print = (lines: readonly string[]) => Promise<void>
 
@@ -45,7 +45,7 @@ export function jsonPrinter({ columns }: ResultHeader, print: Print): RowPrinter
 }
 
 export function tablePrinter({ columns, isPush }: ResultHeader, print: Print): RowPrinter {
-  const table = new TextTable(columns)
+  const table = sqlTable(columns)
   let pending: string[][] = []
   let count = 0
   const flush = (): Promise<void> => {
@@ -68,7 +68,7 @@ export function tablePrinter({ columns, isPush }: ResultHeader, print: Print): R
 
 /** While the query runs it shows the rows that fit the screen, and at the end all that it has kept. */
 export function livePrinter(header: ResultHeader, print: Print, screen: Screen): RowPrinter {
-  const table = new TextTable(header.columns)
+  const table = sqlTable(header.columns)
   const live = new LiveRows(header, LIVE_ROWS_MAX)
   let drawnLines = 0
   let drawnChanges = -1
