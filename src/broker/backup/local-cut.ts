@@ -7,7 +7,7 @@ import type { PartitionReport, StepRequest } from '../../protocol/extensions/bac
 import type { Timer } from '../../runtime/clock.ts'
 import { pause } from '../../runtime/scheduling/waiting.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
-import { retryable } from '../object-store/errors.ts'
+import { RetryableBackupError } from '../object-store/errors.ts'
 import { readyLeader, type StoreServices } from '../object-store/services.ts'
 import type { Partition } from '../partitions/partition.ts'
 
@@ -85,7 +85,7 @@ export class LocalCut {
     while (!commitHold.hasWrittenCommitMarkers(isOffline)) {
       if (clock.monotonicMs() >= deadlineMs) {
         this.finish()
-        throw retryable('A transaction coordinator is loading, or cannot write the markers of a commit')
+        throw new RetryableBackupError('A transaction coordinator is loading, or cannot write the markers of a commit')
       }
       await pause(clock, QUIET_POLL_MS)
     }
@@ -140,7 +140,7 @@ export class LocalCut {
     const isIntact = this.#services.transactions.commitHold.commitCount === this.#commitCount
     this.#resumeCommits()
     this.renew()
-    if (!isIntact) throw retryable('A transaction committed while the logs were being cut')
+    if (!isIntact) throw new RetryableBackupError('A transaction committed while the logs were being cut')
   }
 
   #resumeCommits(): void {

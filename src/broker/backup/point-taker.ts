@@ -22,7 +22,7 @@ import { type PartitionReport, stepAction, type UploadRequest } from '../../prot
 import { AS_OF_POINT, type PartitionCopy } from '../../protocol/stored/backup.ts'
 import { randomUuid } from '../../runtime/random.ts'
 import { UnreadableObject } from '../../storage/object-store/blocks.ts'
-import { retryable } from '../object-store/errors.ts'
+import { RetryableBackupError } from '../object-store/errors.ts'
 import { unfencedBrokerIds } from '../object-store/services.ts'
 import type { Ledger, LedgerEnvironment, NewPoint } from './ledger.ts'
 import { emptyReport } from './local-cut.ts'
@@ -108,7 +108,7 @@ export class PointTaker {
       await term.commit({})
       const { image } = quorum
       if (!isCutValid(before, image, cut) || hasOutdatedTier(before, cut))
-        throw retryable('A leader changed or was not ready while the logs were being cut')
+        throw new RetryableBackupError('A leader changed or was not ready while the logs were being cut')
 
       const all = this.#partitionsOf(image)
       const pending = this.#included(all)
@@ -141,7 +141,7 @@ export class PointTaker {
     )
     this.#offlineSinceMs = isOffline ? (this.#offlineSinceMs ?? nowMs) : null
     if (this.#offlineSinceMs !== null && nowMs - this.#offlineSinceMs < OFFLINE_GRACE_MS)
-      throw retryable('A partition has no leader')
+      throw new RetryableBackupError('A partition has no leader')
   }
 
   async #cut(
@@ -193,7 +193,7 @@ export class PointTaker {
       }
       // An earlier copy may end at the cut by chance, without the leader having compared it with its log.
       if (cutId !== '' && partitions.length !== steps.get(leader)?.uploads?.length)
-        throw retryable('A leader changed before its partition was uploaded')
+        throw new RetryableBackupError('A leader changed before its partition was uploaded')
     })
     return unreadable
   }

@@ -5,7 +5,7 @@ import { type StepRequest, type StepResponse, stepAction } from '../../protocol/
 import type { Histogram, MetricsRegistry } from '../../runtime/metrics/metrics.ts'
 import type { BackupStore } from '../../storage/backup/backup-store.ts'
 import { UnreadableObject } from '../../storage/object-store/blocks.ts'
-import { BackupError, retryable } from '../object-store/errors.ts'
+import { BackupError, RetryableBackupError } from '../object-store/errors.ts'
 import type { StoreServices } from '../object-store/services.ts'
 import { LocalCut } from './local-cut.ts'
 import { PointReader, type WholeCopy } from './restore/point-reader.ts'
@@ -68,7 +68,7 @@ export class StepServer {
 
   #cutOf({ cutId }: StepRequest): LocalCut {
     if (this.#cut?.id !== cutId || this.#cut.isFinished)
-      throw retryable('The cut took too long, or was replaced')
+      throw new RetryableBackupError('The cut took too long, or was replaced')
     return this.#cut
   }
 

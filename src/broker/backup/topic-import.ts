@@ -25,7 +25,7 @@ import {
   importedProducerId,
 } from '../../storage/backup/log-filling.ts'
 import { LogRebuilder, mergeRanges } from '../../storage/backup/log-rebuilder.ts'
-import { BackupError, retryable } from '../object-store/errors.ts'
+import { BackupError, RetryableBackupError } from '../object-store/errors.ts'
 import { readyLeader, type StoreServices } from '../object-store/services.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { emptyReport } from './local-cut.ts'
@@ -157,13 +157,13 @@ export class ImportStep {
     for (const run of appendRuns(batches)) {
       const refusal = partition.leaderError(epoch) || partition.acksAllError
       if (refusal !== 0)
-        throw retryable(`A partition that is being restored refuses writes: ${errorName(refusal)}`)
+        throw new RetryableBackupError(`A partition that is being restored refuses writes: ${errorName(refusal)}`)
       await appendRun(partition.log, run, epoch, this.#services.world.clock.wallMs())
     }
 
     const code = await new Promise<number>((settle) =>
       partition.whenCommitted({ endOffset: partition.log.logEndOffset, settle }),
     )
-    if (code !== 0) throw retryable(`A partition that is being restored cannot commit: ${errorName(code)}`)
+    if (code !== 0) throw new RetryableBackupError(`A partition that is being restored cannot commit: ${errorName(code)}`)
   }
 }

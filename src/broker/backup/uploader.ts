@@ -11,7 +11,7 @@ import { nextTurn, pause } from '../../runtime/scheduling/waiting.ts'
 import type { BackupStore } from '../../storage/backup/backup-store.ts'
 import { PackWriter } from '../../storage/backup/pack-writer.ts'
 import type { PartitionLog } from '../../storage/log/partition-log.ts'
-import { retryable, UnreadableLog, unreadableLog } from '../object-store/errors.ts'
+import { RetryableBackupError, UnreadableLog, unreadableLog } from '../object-store/errors.ts'
 import { readyLeader, type StoreServices } from '../object-store/services.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { backupStartOf, type LocalCut } from './local-cut.ts'
@@ -87,7 +87,7 @@ export class UploadStep {
     }
     await Promise.all(this.#puts)
 
-    if (this.#cut?.isFinished) throw retryable('The cut expired before its upload')
+    if (this.#cut?.isFinished) throw new RetryableBackupError('The cut expired before its upload')
     return { partitions: uploads.map((upload) => this.#reportOf(upload)), pendingBytes: pendingBytes() }
   }
 
@@ -141,7 +141,7 @@ export class UploadStep {
 
       const outcome = await pack.draft.read(log, upload.nextOffset, bounds)
       if (!outcome.ok && outcome.errorCode === errorCode.OFFSET_OUT_OF_RANGE) {
-        if (this.#cut !== null) throw retryable('Records of the cut were deleted to free space')
+        if (this.#cut !== null) throw new RetryableBackupError('Records of the cut were deleted to free space')
         // Retention has passed the offset, and the next request starts from the new log start.
         return
       }

@@ -14,7 +14,7 @@ import {
 } from '../../protocol/extensions/bucket.ts'
 import type { TierObject } from '../../protocol/stored/tier.ts'
 import { commitBucket } from '../object-store/bucket-commits.ts'
-import { BackupError, failureResponse, retryable } from '../object-store/errors.ts'
+import { BackupError, failureResponse, RetryableBackupError } from '../object-store/errors.ts'
 import { SILENT_INTERVALS } from '../object-store/stored-marks.ts'
 import { deleteWhile } from '../object-store/writer-guard.ts'
 import type { DamageReport, UnreadableRange } from './damage-report.ts'
@@ -79,7 +79,7 @@ export class BucketAdmin {
   /** Never rejects. Each request holds a listing of the bucket in memory, so only one runs at a time. */
   async serve(request: ManageBucketRequest): Promise<Result> {
     const { services, backups } = this.#env
-    if (this.#isBusy) return failureResponse(retryable('Another request is examining the bucket'))
+    if (this.#isBusy) return failureResponse(new RetryableBackupError('Another request is examining the bucket'))
     const conflict = bucketEntry(services.quorum.image, 'conflict')
     const verifiedMs = bucketEntry(services.quorum.image, 'verification')?.verifiedMs ?? -1
 

@@ -11,7 +11,7 @@ import { bucketEntry, type Verification } from '../../coordination/object-store/
 import { Pacer, pause } from '../../runtime/scheduling/waiting.ts'
 import type { ObjectFault } from '../../storage/object-store/blocks.ts'
 import { publishEntries } from '../object-store/bucket-commits.ts'
-import { isRetryable, isSameProblem, retryable } from '../object-store/errors.ts'
+import { isRetryable, isSameProblem, RetryableBackupError } from '../object-store/errors.ts'
 import { DamageTracker } from './damage-tracker.ts'
 import type { BucketEnvironment } from './environment.ts'
 import type { Reference, References } from './references.ts'
@@ -93,7 +93,7 @@ export class Verifier {
     const { signal } = this.#closed
     await this.#requests.wait(requestCount, signal)
     if (sizeBytes > 0) await this.#bytes.wait(sizeBytes, signal)
-    if (!this.#isLeader) throw retryable('This broker is no longer the backup leader')
+    if (!this.#isLeader) throw new RetryableBackupError('This broker is no longer the backup leader')
   }
 
   async #runRound(): Promise<void> {

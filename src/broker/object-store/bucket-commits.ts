@@ -11,7 +11,7 @@ import { errorCode, errorName } from '../../protocol/errors.ts'
 import type { UpdateBucketRequest } from '../../protocol/extensions/bucket.ts'
 import { pause } from '../../runtime/scheduling/waiting.ts'
 import { updateBucketCommand } from '../controller/commands/object-store-commands.ts'
-import { BackupError, retryable } from './errors.ts'
+import { BackupError, RetryableBackupError } from './errors.ts'
 import type { StoreServices } from './services.ts'
 
 const APPLY_POLL_MS = 5
@@ -91,12 +91,12 @@ async function send(
   } = await controller.call(updateBucketCommand, 0, request)
   if (code !== errorCode.NONE) {
     const message = errorMessage ?? errorName(code)
-    throw RETRYABLE_CODES.includes(code) ? retryable(message) : new BackupError(code, message)
+    throw RETRYABLE_CODES.includes(code) ? new RetryableBackupError(message) : new BackupError(code, message)
   }
 
   const deadlineMs = world.clock.monotonicMs() + APPLY_WAIT_MS_MAX
   while (quorum.appliedOffset < endOffset) {
-    if (world.clock.monotonicMs() > deadlineMs) throw retryable("The broker's metadata is stale")
+    if (world.clock.monotonicMs() > deadlineMs) throw new RetryableBackupError("The broker's metadata is stale")
     await pause(world.clock, APPLY_POLL_MS)
   }
 }

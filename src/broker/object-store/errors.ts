@@ -15,13 +15,19 @@ export class BackupError extends Error {
   }
 }
 
+/** Kafka has no general code for "try again". Nodes and the CLI exchange this one, which is retriable. */
+const RETRY_CODE = errorCode.CONCURRENT_TRANSACTIONS
+
 /** The cluster changed during the attempt. The next attempt may well succeed. */
-export function retryable(message: string): BackupError {
-  return new BackupError(errorCode.CONCURRENT_TRANSACTIONS, message)
+export class RetryableBackupError extends BackupError {
+  constructor(message: string) {
+    super(RETRY_CODE, message)
+  }
 }
 
+/** Also true for a `RetryableBackupError` that another node has returned. */
 export function isRetryable(error: unknown): boolean {
-  return codeOf(error) === errorCode.CONCURRENT_TRANSACTIONS
+  return codeOf(error) === RETRY_CODE
 }
 
 export class UnreadableLog extends Error {

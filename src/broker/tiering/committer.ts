@@ -13,7 +13,7 @@ import { errorCode, errorName } from '../../protocol/errors.ts'
 import type { UpdateTiersRequest } from '../../protocol/extensions/tier.ts'
 import { pause } from '../../runtime/scheduling/waiting.ts'
 import { updateTiersCommand } from '../controller/commands/object-store-commands.ts'
-import { retryable } from '../object-store/errors.ts'
+import { RetryableBackupError } from '../object-store/errors.ts'
 import type { StoreServices } from '../object-store/services.ts'
 import type { Partition } from '../partitions/partition.ts'
 
@@ -76,7 +76,7 @@ export class Committer {
     if (code === errorCode.NONE) return errorCodes
 
     const message = errorMessage ?? errorName(code)
-    throw code === errorCode.UNSUPPORTED_VERSION ? new Error(message) : retryable(message)
+    throw code === errorCode.UNSUPPORTED_VERSION ? new Error(message) : new RetryableBackupError(message)
   }
 
   async #sendAll(): Promise<void> {
@@ -112,8 +112,8 @@ export class Committer {
       while (isStale() && world.clock.monotonicMs() < deadlineMs) await pause(world.clock, APPLY_POLL_MS)
 
       if (code !== errorCode.NONE)
-        done.reject(retryable(`The controller refused the change: ${errorName(code)}`))
-      else if (isStale()) done.reject(retryable("The broker's metadata is stale"))
+        done.reject(new RetryableBackupError(`The controller refused the change: ${errorName(code)}`))
+      else if (isStale()) done.reject(new RetryableBackupError("The broker's metadata is stale"))
       else done.resolve()
     }
   }

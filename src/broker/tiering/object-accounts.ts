@@ -13,7 +13,7 @@ import { describeSegment } from '../../storage/tiering/manifest-rebuild.ts'
 import { hasSameBatches } from '../../storage/tiering/segment-comparison.ts'
 import type { Holdings, Pin } from '../backup/holdings.ts'
 import { commitBucket } from '../object-store/bucket-commits.ts'
-import { retryable } from '../object-store/errors.ts'
+import { RetryableBackupError } from '../object-store/errors.ts'
 import type { TierEnvironment } from './environment.ts'
 
 /** The objects that no state needs. `sweep-plan.ts` explains the kinds. */
@@ -55,7 +55,7 @@ export class ObjectAccounts {
     await commitBucket(services, {})
     const { image } = services.quorum
     if (objects[0]?.key.startsWith(tierKeys.owner(tierOwnerOf(image) ?? '')) === false)
-      throw retryable('The prefix of tiered storage has changed')
+      throw new RetryableBackupError('The prefix of tiered storage has changed')
 
     // After the image, so that a point that completes later has no older state.
     const pins = Map.groupBy(

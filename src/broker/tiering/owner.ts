@@ -9,7 +9,7 @@ import { randomUuid } from '../../runtime/random.ts'
 import { checkObject, isLoss, nullIfLost, UnreadableObject } from '../../storage/object-store/blocks.ts'
 import type { TierStore } from '../../storage/tiering/tier-store.ts'
 import { commitBucket } from '../object-store/bucket-commits.ts'
-import { retryable } from '../object-store/errors.ts'
+import { RetryableBackupError } from '../object-store/errors.ts'
 import type { StoreServices } from '../object-store/services.ts'
 import type { Committer } from './committer.ts'
 
@@ -54,7 +54,7 @@ export class Owner {
    */
   async check(): Promise<string> {
     const { id } = this
-    if (id === null) throw retryable('Tiered storage has no prefix')
+    if (id === null) throw new RetryableBackupError('Tiered storage has no prefix')
     this.#markedId = null
     await this.#store.readMarker(id).catch(async (error: unknown) => {
       if (!(error instanceof UnreadableObject)) throw error
@@ -101,7 +101,7 @@ export class Owner {
     const ownerId = randomUuid(world.random)
     await this.#store.writeMarker(ownerId)
     await commitBucket(this.#services, { ownerId })
-    throw retryable('The prefix of tiered storage has changed')
+    throw new RetryableBackupError('The prefix of tiered storage has changed')
   }
 
   async #propose(): Promise<void> {

@@ -7,7 +7,7 @@ import type { PartitionLog } from '../../storage/log/partition-log.ts'
 import { ObjectDraft } from '../../storage/object-store/object-draft.ts'
 import { SegmentBuilder } from '../../storage/tiering/segment-builder.ts'
 import { BLOCK_BYTES } from '../../storage/tiering/tier-reader.ts'
-import { retryable, unreadableLog } from '../object-store/errors.ts'
+import { RetryableBackupError, unreadableLog } from '../object-store/errors.ts'
 import type { Partition } from '../partitions/partition.ts'
 import type { TierEnvironment } from './environment.ts'
 
@@ -132,7 +132,7 @@ export class SegmentUpload {
     const { leaderEpoch } = this.#range
     const isAdopting = partition.records.state?.isUnsure && partition.leaderEpoch === leaderEpoch
     const isSame = (isAdopting || partition.leaderError(leaderEpoch) === 0) && partition.log === this.#log
-    if (!isSame || offset < this.#log.logStartOffset) throw retryable('The log changed during its upload')
+    if (!isSame || offset < this.#log.logStartOffset) throw new RetryableBackupError('The log changed during its upload')
   }
 
   #unreadable(offset: number, reason: string): Error {

@@ -22,7 +22,7 @@ import { randomUuid } from '../../runtime/random.ts'
 import { spliceSegments } from '../../storage/tiering/manifest-rebuild.ts'
 import { mayExpire, planTotalRetention } from '../../storage/tiering/total-retention.ts'
 import { raiseConflict } from '../object-store/bucket-commits.ts'
-import { retryable } from '../object-store/errors.ts'
+import { RetryableBackupError } from '../object-store/errors.ts'
 import type { Partition } from '../partitions/partition.ts'
 import { Adoption } from './adoption.ts'
 import type { TierEnvironment } from './environment.ts'
@@ -221,7 +221,7 @@ export class TierTask {
     await this.#commit((state) => {
       // The objects were written for the next revision of this very state, and a sweep may delete them after any other.
       const isSame = state?.generation === base.generation && state.revision === base.revision
-      if (!isSame || owner.id !== ownerId) throw retryable('The state changed during the upload')
+      if (!isSame || owner.id !== ownerId) throw new RetryableBackupError('The state changed during the upload')
       return { ...withManifest(state, revision, key, segments), ...changesOf?.(state) }
     })
   }

@@ -3,7 +3,7 @@ import { BackupLeader } from '../../../src/broker/backup/backup-leader.ts'
 import { BackupWatch } from '../../../src/broker/backup/backup-watch.ts'
 import { LeaderTerm } from '../../../src/broker/backup/leader-term.ts'
 import { PointTaker } from '../../../src/broker/backup/point-taker.ts'
-import { retryable } from '../../../src/broker/object-store/errors.ts'
+import { RetryableBackupError } from '../../../src/broker/object-store/errors.ts'
 import { TIER_RESOURCE_TYPE } from '../../../src/coordination/tiering/tier-state.ts'
 import { errorCode } from '../../../src/protocol/errors.ts'
 import { stepAction } from '../../../src/protocol/extensions/backup.ts'
@@ -99,7 +99,7 @@ describe('the backup leader', () => {
   it('backs off, and warns of a transient failure only at the fourth attempt in a row', async () => {
     const { clock, quorum, execute, leader, log } = await start()
     for (const round of [1, 2]) {
-      execute.mockRejectedValue(retryable('Busy'))
+      execute.mockRejectedValue(new RetryableBackupError('Busy'))
       leader.renewPoint()
       await clock.advance(1_399)
       expect(quorum.state.problem).toBe(null)

@@ -1,7 +1,7 @@
 /** The schedule of the background verification. A round lasts 10 s here, and a pass is due every 30 s. */
 import { afterEach, beforeEach, expect, it } from 'vitest'
 import { Verifier } from '../../../src/broker/bucket/verifier.ts'
-import { retryable } from '../../../src/broker/object-store/errors.ts'
+import { RetryableBackupError } from '../../../src/broker/object-store/errors.ts'
 import { Bucket } from './support.ts'
 
 let bucket: Bucket
@@ -153,7 +153,7 @@ it('leaves no timer and reads nothing more when it is closed', async () => {
 })
 
 it('retries a failed round early, and logs each outage once', async () => {
-  for (const error of [retryable('busy'), new Error('down: a/1'), new Error('down: a/2')])
+  for (const error of [new RetryableBackupError('busy'), new Error('down: a/1'), new Error('down: a/2')])
     bucket.objects.list.mockRejectedValueOnce(error)
   expect(await start(3_000)).toBe('abc')
   bucket.objects.list.mockRejectedValueOnce(new Error('down: a/3'))

@@ -1,6 +1,6 @@
 /** The steps of a tiered partition's leader, and how its broker schedules them. */
 import { describe, expect, it, vi } from 'vitest'
-import { isRetryable, retryable } from '../../../src/broker/object-store/errors.ts'
+import { isRetryable, RetryableBackupError } from '../../../src/broker/object-store/errors.ts'
 import { SegmentUpload } from '../../../src/broker/tiering/segment-upload.ts'
 import { TierTask } from '../../../src/broker/tiering/tier-task.ts'
 import { Tiering } from '../../../src/broker/tiering/tiering.ts'
@@ -270,7 +270,7 @@ describe('a broker', () => {
 
   it('does not report an upload that a change of the cluster has interrupted', async () => {
     const { store, clock, problem } = await running(15)
-    store.objects.put = () => Promise.reject(retryable('changed'))
+    store.objects.put = () => Promise.reject(new RetryableBackupError('changed'))
     await clock.advance(1_000)
     expect(problem()).toBe(null)
   })

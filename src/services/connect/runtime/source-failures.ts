@@ -12,7 +12,7 @@ import type { TaskEnvironment } from './task-environment.ts'
 /** The record may have failed for its size, and its dead letter must not. */
 const DEAD_LETTER_VALUE_BYTES_MAX = 256 * 1024
 
-/** A compacted topic refuses every record of a source that has no keys. */
+/** A compacted topic refuses every record of a source that has no keys. Kafka names that cause only in its message. */
 function reconsider(record: SourceRecord, encoded: EncodedRecord | null | undefined, error: Error): Error {
   const hasNoKeys = record.keySchema == null && record.key === undefined && encoded?.key == null
   if (!hasNoKeys || !(error instanceof ClientError) || !/compacted topic/i.test(error.message)) return error

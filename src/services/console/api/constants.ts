@@ -3,6 +3,8 @@
 export const CSRF_HEADER = 'x-csrf-token'
 /** The `error_code` after which the browser fetches its session again, because the console may have restarted. */
 export const STALE_CSRF_TOKEN = 40_310
+/** The `error_code` of an import that was refused before any of its lines was sent. */
+export const INVALID_LINE = 40_010
 
 /** The pages and the API of an additional cluster are under this path and its name. */
 export const CLUSTERS_PATH = '/clusters'

@@ -1,5 +1,6 @@
 /** Single records, and the commands that write records: produce, import, and sending dead letters back. */
 
+import { INVALID_LINE } from '../api/constants.ts'
 import type { ConsumerRecord, ProducerRecord, RecordMetadata } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { closeQuietly } from '../../../common/resources.ts'
@@ -145,7 +146,7 @@ async function importLines(call: Call<InputOf<'records/import'>>): Promise<{ cou
         throw new Error(`${topic} has no partition ${partition}`)
       records.push(keepPartition ? { ...record, partition } : record)
     } catch (error) {
-      throw new HttpError(400, `Line ${firstLine + index}: ${messageOf(error)}`)
+      throw new HttpError(INVALID_LINE, `Line ${firstLine + index}: ${messageOf(error)}`)
     }
   }
   return { count: records.length === 0 ? 0 : (await send(call, topic, records)).length }

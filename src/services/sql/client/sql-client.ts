@@ -42,8 +42,8 @@ export class ServerError extends Error {
   /** 0 if the server did not respond, or not as a SQL server. */
   readonly status: number
 
-  constructor(status: number, message: string) {
-    super(message)
+  constructor(status: number, message: string, options?: ErrorOptions) {
+    super(message, options)
     this.status = status
   }
 }
@@ -197,7 +197,7 @@ export class SqlClient {
           (signal.reason as Error | undefined)?.name === 'TimeoutError'
             ? 'it did not respond in time'
             : messageOf(error)
-        throw new UnreachableServerError(0, `Cannot reach the SQL server at ${this.origin}: ${reason}`)
+        throw new UnreachableServerError(0, `Cannot reach the SQL server at ${this.origin}: ${reason}`, { cause: error })
       })
     if (status === 200) return body
 

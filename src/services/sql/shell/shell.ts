@@ -1,5 +1,6 @@
 /** `sluice sql`: runs statements from a terminal, the command line, files or standard input. */
 
+import { systemErrorCode } from '../../../runtime/system-error.ts'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
@@ -141,7 +142,7 @@ function withRemedy(error: Error): Error {
   if (!(cause instanceof ServerError)) return error
   if (cause.status === 401)
     return new Error(`${error.message}\n${LOGIN_HINT} For a token, set SLUICE_SQL_TOKEN.`)
-  return cause.message.includes('ECONNREFUSED')
+  return systemErrorCode(cause.cause) === 'ECONNREFUSED'
     ? new Error(`${error.message}. Run sluice sql start, or pass --server`)
     : error
 }

@@ -33,7 +33,10 @@ export class ScriptError extends SqlError {}
 /** Its message has the line and the column. */
 export class ScriptSyntaxError extends ScriptError {}
 
-/** A syntax error counts lines from the start of its statement. The result counts them from the start of the script. */
+/**
+ * A syntax error counts lines from the start of its statement. The result counts them from the start of the script.
+ * ksqlDB's API has no field for the position, so the start of the server's message is part of the protocol.
+ */
 export function errorAt({ file, line, column }: Place, error: Error): ScriptError {
   if (error instanceof ScriptError) return error
   const [found, lines = '1', columns] = /^Syntax error at line (\d+):(\d+)/.exec(error.message) ?? []

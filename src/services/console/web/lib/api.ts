@@ -10,10 +10,12 @@ import { createStore } from './store.ts'
 export class ApiError extends Error {
   /** 0 if the console did not respond. */
   readonly status: number
+  readonly errorCode: number
 
-  constructor(status: number, message: string) {
+  constructor(status: number, message: string, errorCode = status) {
     super(message)
     this.status = status
+this.errorCode = errorCode
   }
 }
 
@@ -61,6 +63,7 @@ export async function send(
   throw new ApiError(
     response.status,
     failure.message ?? `The console responded with status ${response.status}.`,
+failure.error_code,
   )
 }
 

@@ -22,9 +22,9 @@ export interface BinlogStatus extends Position {
 
 const listOf = (value: SqlValue | undefined): string[] => (value ? String(value).split(',') : [])
 
-/** The number of the server's error, which `Database` puts at the end of its message. */
+/** The number of the server's error, or 0. */
 export function errorNumberOf(error: unknown): number {
-  return Number(/\(error (\d+)\)$/.exec(error instanceof Error ? error.message : '')?.[1])
+  return (error as { errno?: number } | undefined)?.errno ?? 0
 }
 
 export class Server {

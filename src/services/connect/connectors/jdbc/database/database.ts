@@ -156,7 +156,8 @@ export function translateError(error: Error, dialect: Dialect, label: string, pa
   const isTransient = failure
     ? failure.blame === 'transient'
     : isRetriable(error) || CONNECTION_LOST.test(reason)
-  return isTransient ? new RetriableError(message) : new Error(message)
+  const { errno } = error as { errno?: number }
+  return Object.assign(isTransient ? new RetriableError(message) : new Error(message), { errno })
 }
 
 export async function loadTlsPolicy(

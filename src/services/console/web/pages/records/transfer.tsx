@@ -1,4 +1,5 @@
 /** Moves many records: export, import, and sending dead letters back. */
+import { INVALID_LINE } from '../../../api/constants.ts'
 import { useEffect, useRef, useState } from 'react'
 import type { RecordPreview, ScanInput } from '../../../api/records.ts'
 import { ApiError, command, urlOf } from '../../lib/api.ts'
@@ -92,7 +93,7 @@ export function ImportDialog({ topic }: { readonly topic: string }) {
       // The server checks a whole batch before it sends any of it.
       const uncertain =
         error instanceof ApiError &&
-        !reason.startsWith('Line ') &&
+        error.errorCode !== INVALID_LINE &&
         error.status !== 403 &&
         `Some from line ${firstLine} on may have been imported.`
       throw new Error([`${reason}.`, imported, uncertain].filter(Boolean).join(' '))
