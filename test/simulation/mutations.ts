@@ -92,8 +92,8 @@ export const mutations: readonly Mutation[] = [
   {
     name: 'the leader does not report a diverging epoch',
     file: 'src/broker/fetch/partition-fetch.ts',
-    from: '  if (wanted.lastFetchedEpoch < 0) return null\n',
-    to: '  if (wanted.lastFetchedEpoch >= -1) return null\n',
+    from: '  if (target.lastFetchedEpoch < 0) return null\n',
+    to: '  if (target.lastFetchedEpoch >= -1) return null\n',
   },
   {
     name: 'an ISR change takes effect before it is committed',

@@ -25,9 +25,9 @@ function partitionResponse(
   apiVersion: number,
   leaders: LeaderHints | null,
 ): PartitionResponse {
-  const { wanted, divergingEpoch } = part
+  const { target, divergingEpoch } = part
   const response: PartitionResponse = {
-    partitionIndex: wanted.index,
+    partitionIndex: target.index,
     errorCode: codeForVersion(fetch.key, apiVersion, partitionErrorCode(part, apiVersion)),
     highWatermark: BigInt(part.highWatermark),
     lastStableOffset: BigInt(part.lastStableOffset),
@@ -42,7 +42,7 @@ function partitionResponse(
   }
 
   if (leaders !== null && LEADER_CHANGED.has(part.errorCode)) {
-    const { topic: name, topicId, index } = wanted
+    const { topic: name, topicId, index } = target
     return { ...response, currentLeader: leaders.leaderOf({ name, topicId }, index) }
   }
   if (divergingEpoch === null) return response
@@ -55,7 +55,7 @@ function followerResponse(part: FetchedPartition, apiVersion: number): Partition
   const response = partitionResponse(part, apiVersion, null)
   const mark = part.partition?.log.purgeMark
   const restart = loadLogRestart(part)
-  const isBelowMark = mark !== undefined && part.wanted.fetchOffset < mark.offset
+  const isBelowMark = mark !== undefined && part.target.fetchOffset < mark.offset
   if (!isBelowMark && restart === null) return response
 
   const fields = [
@@ -72,13 +72,13 @@ function followerResponse(part: FetchedPartition, apiVersion: number): Partition
  */
 function loadLogRestart({
   partition,
-  wanted,
+  target,
   divergingEpoch,
   restartOffset,
 }: FetchedPartition): LogRestart | null {
   if (partition === null || partition.records.state === null) return null
   const { log, records } = partition
-  const endsAtStart = wanted.logStartOffset < wanted.fetchOffset && wanted.fetchOffset <= log.logStartOffset
+  const endsAtStart = target.logStartOffset < target.fetchOffset && target.fetchOffset <= log.logStartOffset
   const mayRestart = records.hasRemoteRecords && (divergingEpoch !== null || endsAtStart)
   const offset = restartOffset ?? (mayRestart ? log.logStartOffset : null)
   const producers = offset === null ? null : log.producersAt(offset)
@@ -116,7 +116,7 @@ function groupByTopic(
 ): TopicResponse[] {
   const byKey = new Map<string, { topic: string; topicId: string; partitions: PartitionResponse[] }>()
   for (const part of parts) {
-    const { topic, topicId } = part.wanted
+    const { topic, topicId } = part.target
     const key = apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS ? topicId : topic
     let entry = byKey.get(key)
     if (entry === undefined) {

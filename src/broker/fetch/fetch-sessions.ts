@@ -43,7 +43,7 @@ export interface FetchSession {
   epoch: number
   lastUsedMs: number
   /** In read order. A partition that returned data moves to the end. */
-  readonly wanted: Map<string, FetchTarget>
+  readonly targets: Map<string, FetchTarget>
 }
 
 /** A request resolved against its session. */
@@ -51,15 +51,15 @@ export type FetchContext =
   | {
       readonly kind: 'full'
       readonly session: FetchSession | null
-      readonly wanted: readonly FetchTarget[]
+      readonly targets: readonly FetchTarget[]
     }
   | {
       readonly kind: 'incremental'
       readonly session: FetchSession
       /** Every partition of the session, in read order. */
-      readonly wanted: readonly FetchTarget[]
+      readonly targets: readonly FetchTarget[]
       /** The partitions that this request added or updated, and those it removed. */
-      readonly named: readonly FetchTarget[]
+      readonly updated: readonly FetchTarget[]
       readonly forgotten: readonly FetchTarget[]
     }
   | { readonly kind: 'error'; readonly errorCode: number }
@@ -76,10 +76,10 @@ function keyOf(topic: string, topicId: string, index: number): string {
 }
 
 function targetsOf(request: FetchRequest): FetchTarget[] {
-  const wanted: FetchTarget[] = []
+  const targets: FetchTarget[] = []
   for (const topic of request.topics) {
     for (const partition of topic.partitions) {
-      wanted.push({
+      targets.push({
         topic: topic.topic,
         topicId: topic.topicId,
         index: partition.partition,
@@ -95,7 +95,7 @@ function targetsOf(request: FetchRequest): FetchTarget[] {
       })
     }
   }
-  return wanted
+  return targets
 }
 
 export class FetchSessions {
@@ -136,10 +136,10 @@ export class FetchSessions {
       const byKey = new Map(
         targetsOf(request).map((target) => [keyOf(target.topic, target.topicId, target.index), target]),
       )
-      const wanted = [...byKey.values()]
-      const wantsSession = sessionEpoch === INITIAL_EPOCH && wanted.length > 0
+      const targets = [...byKey.values()]
+      const wantsSession = sessionEpoch === INITIAL_EPOCH && targets.length > 0
       const created = wantsSession ? this.#create(byKey, apiVersion, nowMs, replicaId, principal) : null
-      return { kind: 'full', session: created, wanted }
+      return { kind: 'full', session: created, targets }
     }
 
     if (session === undefined) return { kind: 'error', errorCode: errorCode.FETCH_SESSION_ID_NOT_FOUND }
@@ -148,9 +148,9 @@ export class FetchSessions {
     if (session.usesTopicIds !== apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS)
       return { kind: 'error', errorCode: errorCode.FETCH_SESSION_TOPIC_ID_ERROR }
 
-    const { named, forgotten } = this.#update(session, request)
+    const { updated, forgotten } = this.#update(session, request)
     // As in Kafka, a consumer that forgets its last partition gives up its cache slot.
-    if (replicaId === CONSUMER && session.wanted.size === 0)
+    if (replicaId === CONSUMER && session.targets.size === 0)
       return this.open({ ...request, sessionEpoch: FINAL_EPOCH }, apiVersion, nowMs, replicaId, principal)
     session.epoch = session.epoch === EPOCH_MAX ? 1 : session.epoch + 1
     session.lastUsedMs = nowMs
@@ -158,10 +158,10 @@ export class FetchSessions {
       kind: 'incremental',
       session,
       // Lazy, because follower sessions track their changed partitions and never need the full list.
-      get wanted() {
-        return [...session.wanted.values()]
+      get targets() {
+        return [...session.targets.values()]
       },
-      named,
+      updated,
       forgotten,
     }
   }
@@ -175,54 +175,54 @@ export class FetchSessions {
   }
 
   /** Moves a partition that returned data to the end of the read order, so that no partition starves. */
-  onResponded(session: FetchSession, wanted: FetchTarget, gotData: boolean): void {
+  onResponded(session: FetchSession, target: FetchTarget, gotData: boolean): void {
     if (!gotData) return
-    const key = keyOf(wanted.topic, wanted.topicId, wanted.index)
-    if (session.wanted.size > 1 && session.wanted.delete(key)) session.wanted.set(key, wanted)
+    const key = keyOf(target.topic, target.topicId, target.index)
+    if (session.targets.size > 1 && session.targets.delete(key)) session.targets.set(key, target)
   }
 
-  #update(session: FetchSession, request: FetchRequest): { named: FetchTarget[]; forgotten: FetchTarget[] } {
-    const named: FetchTarget[] = []
+  #update(session: FetchSession, request: FetchRequest): { updated: FetchTarget[]; forgotten: FetchTarget[] } {
+    const updated: FetchTarget[] = []
     const forgotten: FetchTarget[] = []
-    for (const wanted of targetsOf(request)) {
-      const key = keyOf(wanted.topic, wanted.topicId, wanted.index)
-      const cached = session.wanted.get(key)
-      named.push(cached ?? wanted)
-      if (cached === undefined) session.wanted.set(key, wanted)
+    for (const target of targetsOf(request)) {
+      const key = keyOf(target.topic, target.topicId, target.index)
+      const cached = session.targets.get(key)
+      updated.push(cached ?? target)
+      if (cached === undefined) session.targets.set(key, target)
       else {
         // The follower may have discarded a response from another leader epoch, so send the offsets again.
-        if (session.replicaId !== CONSUMER && cached.currentLeaderEpoch !== wanted.currentLeaderEpoch) {
-          cached.lastHighWatermark = wanted.lastHighWatermark
-          cached.lastLogStartOffset = wanted.lastLogStartOffset
+        if (session.replicaId !== CONSUMER && cached.currentLeaderEpoch !== target.currentLeaderEpoch) {
+          cached.lastHighWatermark = target.lastHighWatermark
+          cached.lastLogStartOffset = target.lastLogStartOffset
         }
-        cached.persistedOffset = wanted.persistedOffset
-        cached.logStartOffset = wanted.logStartOffset
-        cached.currentLeaderEpoch = wanted.currentLeaderEpoch
-        cached.fetchOffset = wanted.fetchOffset
-        cached.lastFetchedEpoch = wanted.lastFetchedEpoch
-        cached.partitionMaxBytes = wanted.partitionMaxBytes
+        cached.persistedOffset = target.persistedOffset
+        cached.logStartOffset = target.logStartOffset
+        cached.currentLeaderEpoch = target.currentLeaderEpoch
+        cached.fetchOffset = target.fetchOffset
+        cached.lastFetchedEpoch = target.lastFetchedEpoch
+        cached.partitionMaxBytes = target.partitionMaxBytes
       }
     }
 
     for (const topic of request.forgottenTopicsData) {
       for (const index of topic.partitions) {
         const key = keyOf(topic.topic, topic.topicId, index)
-        const cached = session.wanted.get(key)
+        const cached = session.targets.get(key)
         if (cached === undefined) continue
-        session.wanted.delete(key)
+        session.targets.delete(key)
         forgotten.push(cached)
       }
     }
 
-    if (forgotten.length === 0) return { named, forgotten }
+    if (forgotten.length === 0) return { updated, forgotten }
     // As in Kafka, a partition that is both listed and forgotten is forgotten.
     const removed = new Set(forgotten)
-    return { named: named.filter((wanted) => !removed.has(wanted)), forgotten }
+    return { updated: updated.filter((target) => !removed.has(target)), forgotten }
   }
 
   /** Returns null if the cache is full and nothing can be evicted. */
   #create(
-    wanted: Map<string, FetchTarget>,
+    targets: Map<string, FetchTarget>,
     apiVersion: number,
     nowMs: number,
     replicaId: number,
@@ -240,7 +240,7 @@ export class FetchSessions {
       onClosed: () => {},
       epoch: 1,
       lastUsedMs: nowMs,
-      wanted,
+      targets,
     }
     this.#sessions.set(id, session)
     return session

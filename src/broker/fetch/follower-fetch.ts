@@ -36,14 +36,14 @@ export interface FetchingReplica {
 const NO_SESSION = 0
 
 function hasChanged(part: FetchedPartition): boolean {
-  const { wanted } = part
+  const { target } = part
   return (
-    wanted.mustRespond ||
+    target.mustRespond ||
     part.sizeBytes > 0 ||
     part.errorCode !== 0 ||
     part.divergingEpoch !== null ||
-    BigInt(part.highWatermark) !== wanted.lastHighWatermark ||
-    BigInt(part.logStartOffset) !== wanted.lastLogStartOffset
+    BigInt(part.highWatermark) !== target.lastHighWatermark ||
+    BigInt(part.logStartOffset) !== target.lastLogStartOffset
   )
 }
 
@@ -90,8 +90,8 @@ export class FollowerFetch implements ParkedFollowerFetch {
       acceptsRegions: call.connection.sendsRegions,
       reader: {
         kind: 'replica',
-        replicaError: (partition, wanted) => this.#replicaError(partition, wanted),
-        onPosition: (partition, wanted) => this.#recordPosition(partition, wanted),
+        replicaError: (partition, target) => this.#replicaError(partition, target),
+        onPosition: (partition, target) => this.#recordPosition(partition, target),
         isThrottled: (partition) => replication.leaderThrottle.mustWait(partition, replica.id),
         skipsUploaded: call.broker.settings.boolean('follower.fetch.last.tiered.offset.enable'),
       },
@@ -147,26 +147,26 @@ export class FollowerFetch implements ParkedFollowerFetch {
    * Kafka's errors for a fetcher that is not a replica, or that is an earlier incarnation of its broker
    * (KIP-903).
    */
-  #replicaError(partition: Partition, wanted: FetchTarget): number {
+  #replicaError(partition: Partition, target: FetchTarget): number {
     const { id, brokerEpoch } = this.#replica
     if (!partition.assigned.replicas.includes(id))
-      return wanted.currentLeaderEpoch >= 0
+      return target.currentLeaderEpoch >= 0
         ? errorCode.UNKNOWN_LEADER_EPOCH
         : errorCode.NOT_LEADER_OR_FOLLOWER
     const registered = this.#call.broker.partitions.image?.brokers.get(id)?.epoch ?? -1n
     return brokerEpoch >= 0n && brokerEpoch < registered ? errorCode.NOT_LEADER_OR_FOLLOWER : 0
   }
 
-  #recordPosition(partition: Partition, wanted: FetchTarget): number {
+  #recordPosition(partition: Partition, target: FetchTarget): number {
     const { id, brokerEpoch } = this.#replica
-    const logEndOffset = Number(wanted.fetchOffset)
-    if (this.#follower.takeUpdated(wanted))
+    const logEndOffset = Number(target.fetchOffset)
+    if (this.#follower.takeUpdated(target))
       partition.onFollowerFetched({
         replica: id,
         brokerEpoch,
-        persistedOffset: Number(wanted.persistedOffset),
+        persistedOffset: Number(target.persistedOffset),
         logEndOffset,
-        logStartOffset: Number(wanted.logStartOffset),
+        logStartOffset: Number(target.logStartOffset),
         nowMs: this.#nowMs(),
         sequence: this.#sequence,
       })
@@ -195,7 +195,7 @@ export class FollowerFetch implements ParkedFollowerFetch {
     if (hasChanges) this.wakeSoon()
     if (this.#wasWokenWhileReading) this.wake()
     const throttledMs = this.#call.broker.partitions.replication.leaderThrottle.delayMs
-    if (throttledMs > 0 && outcome.parts.some((part) => part.hasMore))
+    if (throttledMs > 0 && outcome.parts.some((part) => part.isWithheld))
       this.#schedule(this.#nowMs() + throttledMs, () => this.wake())
   }
 
@@ -226,11 +226,11 @@ export class FollowerFetch implements ParkedFollowerFetch {
     const isFull = this.#session === null
     const parts = outcome.parts.filter((part) => isFull || hasChanged(part))
     for (const part of parts) {
-      const { wanted } = part
-      wanted.lastHighWatermark = BigInt(part.highWatermark)
-      wanted.lastLogStartOffset = BigInt(part.logStartOffset)
+      const { target } = part
+      target.lastHighWatermark = BigInt(part.highWatermark)
+      target.lastLogStartOffset = BigInt(part.logStartOffset)
       // A follower that must truncate ignores the offsets in this response, so the next one repeats them.
-      wanted.mustRespond = part.errorCode !== 0 || part.divergingEpoch !== null
+      target.mustRespond = part.errorCode !== 0 || part.divergingEpoch !== null
     }
 
     this.#follower.onResponded(outcome)

@@ -55,19 +55,19 @@ export class FollowerSession implements ReplicaWatcher<Partition> {
     return [...this.#dirty]
   }
 
-  update(named: readonly FetchTarget[], forgotten: readonly FetchTarget[], byTopicId: boolean): void {
+  update(updated: readonly FetchTarget[], forgotten: readonly FetchTarget[], byTopicId: boolean): void {
     this.#silence.onFetch()
-    for (const wanted of forgotten) this.#remove(wanted)
-    for (const wanted of named) {
-      this.#updated.add(wanted)
-      this.#dirty.add(wanted)
-      this.#watch(wanted, byTopicId)
+    for (const target of forgotten) this.#remove(target)
+    for (const target of updated) {
+      this.#updated.add(target)
+      this.#dirty.add(target)
+      this.#watch(target, byTopicId)
     }
   }
 
   /** Returns true once if the current request updated the partition's fetch offset. */
-  takeUpdated(wanted: FetchTarget): boolean {
-    return this.#updated.delete(wanted)
+  takeUpdated(target: FetchTarget): boolean {
+    return this.#updated.delete(target)
   }
 
   /** Sets or clears the waiting fetch. */
@@ -85,9 +85,9 @@ export class FollowerSession implements ReplicaWatcher<Partition> {
     this.#silence.onResponse(sizeBytes)
     for (const part of parts) {
       const isDone =
-        part.sizeBytes === 0 && !part.hasMore && part.errorCode === 0 && part.divergingEpoch === null
+        part.sizeBytes === 0 && !part.isWithheld && part.errorCode === 0 && part.divergingEpoch === null
       if (isDone) this.#markClean(part)
-      else if (this.#dirty.delete(part.wanted)) this.#dirty.add(part.wanted)
+      else if (this.#dirty.delete(part.target)) this.#dirty.add(part.target)
     }
   }
 
@@ -119,40 +119,40 @@ export class FollowerSession implements ReplicaWatcher<Partition> {
   }
 
   #markDirty(partition: Partition): void {
-    const wanted = this.#watched.get(partition)
-    if (wanted !== undefined) this.#dirty.add(wanted)
+    const target = this.#watched.get(partition)
+    if (target !== undefined) this.#dirty.add(target)
   }
 
   /** A partition that has grown since the read stays dirty. */
-  #markClean({ wanted, partition }: FetchedPartition): void {
-    const hasGrown = partition?.isLeader === true && partition.log.writtenOffset > Number(wanted.fetchOffset)
-    if (!hasGrown) this.#dirty.delete(wanted)
+  #markClean({ target, partition }: FetchedPartition): void {
+    const hasGrown = partition?.isLeader === true && partition.log.writtenOffset > Number(target.fetchOffset)
+    if (!hasGrown) this.#dirty.delete(target)
   }
 
-  #watch(wanted: FetchTarget, byTopicId: boolean): void {
+  #watch(target: FetchTarget, byTopicId: boolean): void {
     const found = byTopicId
-      ? this.#registry.byTopicId(wanted.topicId, wanted.index)
-      : this.#registry.byName(wanted.topic, wanted.index)
-    const known = this.#partitionOf.get(wanted)
+      ? this.#registry.byTopicId(target.topicId, target.index)
+      : this.#registry.byName(target.topic, target.index)
+    const known = this.#partitionOf.get(target)
     if (known === found) return
     if (known !== undefined) this.#unwatch(known)
     if (typeof found === 'number') return
-    this.#partitionOf.set(wanted, found)
-    this.#watched.set(found, wanted)
+    this.#partitionOf.set(target, found)
+    this.#watched.set(found, target)
     found.watchers.addReplica(this)
   }
 
   #unwatch(partition: Partition): void {
-    const wanted = this.#watched.get(partition)
+    const target = this.#watched.get(partition)
     partition.watchers.removeReplica(this)
     this.#watched.delete(partition)
-    if (wanted !== undefined) this.#partitionOf.delete(wanted)
+    if (target !== undefined) this.#partitionOf.delete(target)
   }
 
-  #remove(wanted: FetchTarget): void {
-    const partition = this.#partitionOf.get(wanted)
+  #remove(target: FetchTarget): void {
+    const partition = this.#partitionOf.get(target)
     if (partition !== undefined) this.#unwatch(partition)
-    this.#dirty.forget(wanted)
-    this.#updated.forget(wanted)
+    this.#dirty.forget(target)
+    this.#updated.forget(target)
   }
 }

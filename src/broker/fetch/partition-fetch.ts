@@ -23,7 +23,7 @@ import { inResponseOrder } from './aborted-order.ts'
 import type { FetchTarget } from './fetch-sessions.ts'
 
 export interface FetchedPartition {
-  readonly wanted: FetchTarget
+  readonly target: FetchTarget
   readonly partition: Partition | null
   readonly errorCode: number
   readonly highWatermark: number
@@ -38,7 +38,7 @@ export interface FetchedPartition {
   /** A replica closer to the consumer (KIP-392), or -1. */
   readonly preferredReadReplica: number
   /** The partition has readable records but returns none, for example because of a size limit or a throttle. */
-  readonly hasMore: boolean
+  readonly isWithheld: boolean
   /** `'read'` if the records came from tiered storage. A `PendingRead` while they are being loaded or repaired. */
   readonly remote?: 'read' | PendingRead | undefined
   /** With OFFSET_MOVED_TO_TIERED_STORAGE: where the follower starts its log. */
@@ -76,17 +76,17 @@ export type FetchReader =
       /** Returns -1 for this replica. */
       readonly preferredReplica: (partition: Partition, fetchOffset: number) => number
       /** Returns an error code unless the client may read the topic. Null if it may read all topics. */
-      readonly topicError: ((wanted: FetchTarget) => number) | null
+      readonly topicError: ((target: FetchTarget) => number) | null
     }
   | {
       readonly kind: 'replica'
       /** Returns an error code if the fetcher may not replicate the partition, otherwise 0. */
-      readonly replicaError: (partition: Partition, wanted: FetchTarget) => number
+      readonly replicaError: (partition: Partition, target: FetchTarget) => number
       /**
        * Called when the follower's log is a prefix of the leader's or ends before its start. Returns an error
        * code or 0.
        */
-      readonly onPosition: (partition: Partition, wanted: FetchTarget) => number
+      readonly onPosition: (partition: Partition, target: FetchTarget) => number
       /** Whether the replication throttle holds back the partition's records. */
       readonly isThrottled: (partition: Partition) => boolean
       /** `follower.fetch.last.tiered.offset.enable` (KIP-1023) */
@@ -100,9 +100,9 @@ const NO_PREFERRED_REPLICA = -1
  */
 const NEARLY_FULL_SHARE = 1 / 16
 
-export function emptyPart(wanted: FetchTarget, code: number): FetchedPartition {
+export function emptyPart(target: FetchTarget, code: number): FetchedPartition {
   return {
-    wanted,
+    target,
     partition: null,
     errorCode: code,
     highWatermark: -1,
@@ -113,16 +113,16 @@ export function emptyPart(wanted: FetchTarget, code: number): FetchedPartition {
     sizeBytes: 0,
     divergingEpoch: null,
     preferredReadReplica: NO_PREFERRED_REPLICA,
-    hasMore: false,
+    isWithheld: false,
   }
 }
 
 /** Returns null if the fetcher's log is a prefix of this one. */
-function divergence(partition: Partition, wanted: FetchTarget): FetchedPartition['divergingEpoch'] {
-  if (wanted.lastFetchedEpoch < 0) return null
-  const end = partition.log.endOffsetForLeaderEpoch(wanted.lastFetchedEpoch)
+function divergence(partition: Partition, target: FetchTarget): FetchedPartition['divergingEpoch'] {
+  if (target.lastFetchedEpoch < 0) return null
+  const end = partition.log.endOffsetForLeaderEpoch(target.lastFetchedEpoch)
   if (end.leaderEpoch < 0) return null
-  if (end.leaderEpoch < wanted.lastFetchedEpoch || end.endOffset < Number(wanted.fetchOffset))
+  if (end.leaderEpoch < target.lastFetchedEpoch || end.endOffset < Number(target.fetchOffset))
     return { epoch: end.leaderEpoch, endOffset: end.endOffset }
   return null
 }
@@ -142,12 +142,12 @@ class FetchRead {
 
   constructor(
     registry: PartitionRegistry,
-    wanted: readonly FetchTarget[],
+    targets: readonly FetchTarget[],
     params: FetchParams,
     done: (outcome: FetchOutcome) => void,
   ) {
     this.#registry = registry
-    this.#targets = wanted
+    this.#targets = targets
     this.#params = params
     this.#done = done
   }
@@ -161,9 +161,9 @@ class FetchRead {
     this.#stepping = true
     let waiting = false
     while (!waiting && this.#next < this.#targets.length) {
-      const wanted = this.#targets[this.#next] as FetchTarget
+      const target = this.#targets[this.#next] as FetchTarget
       let calledBack = false
-      this.#readPartition(wanted, () => {
+      this.#readPartition(target, () => {
         calledBack = true
         this.#next++
         this.step()
@@ -187,59 +187,59 @@ class FetchRead {
     })
   }
 
-  #readPartition(wanted: FetchTarget, next: () => void): void {
+  #readPartition(target: FetchTarget, next: () => void): void {
     const { reader } = this.#params
     // Authorize first: the other errors would reveal whether the partition exists.
-    const topicCode = reader.kind === 'consumer' && reader.topicError !== null ? reader.topicError(wanted) : 0
+    const topicCode = reader.kind === 'consumer' && reader.topicError !== null ? reader.topicError(target) : 0
     if (topicCode !== 0) {
-      this.#fail(wanted, topicCode, next)
+      this.#fail(target, topicCode, next)
       return
     }
 
     const found = this.#params.byTopicId
-      ? this.#registry.byTopicId(wanted.topicId, wanted.index)
-      : this.#registry.byName(wanted.topic, wanted.index)
-    const code = typeof found === 'number' ? found : this.#accessError(found, wanted)
+      ? this.#registry.byTopicId(target.topicId, target.index)
+      : this.#registry.byName(target.topic, target.index)
+    const code = typeof found === 'number' ? found : this.#accessError(found, target)
     if (typeof found === 'number' || code !== 0) {
-      this.#fail(wanted, code, next)
+      this.#fail(target, code, next)
       return
     }
 
-    const outOfRange = reader.kind === 'replica' ? this.#belowLogStart(found, wanted, reader) : null
-    const diverging = divergence(found, wanted)
+    const outOfRange = reader.kind === 'replica' ? this.#belowLogStart(found, target, reader) : null
+    const diverging = divergence(found, target)
     if (outOfRange !== null) this.#push(outOfRange)
-    else if (diverging !== null) this.#push(this.#part(wanted, found, { divergingEpoch: diverging }))
-    else if (!this.#redirect(found, wanted)) {
-      this.#read(wanted, found, next)
+    else if (diverging !== null) this.#push(this.#part(target, found, { divergingEpoch: diverging }))
+    else if (!this.#redirect(found, target)) {
+      this.#read(target, found, next)
       return
     }
     next()
   }
 
-  #fail(wanted: FetchTarget, code: number, next: () => void): void {
-    this.#push(emptyPart(wanted, code))
+  #fail(target: FetchTarget, code: number, next: () => void): void {
+    this.#push(emptyPart(target, code))
     next()
   }
 
   /** Returns an error code or 0. */
-  #accessError(partition: Partition, wanted: FetchTarget): number {
+  #accessError(partition: Partition, target: FetchTarget): number {
     const { reader } = this.#params
     const code =
       reader.kind === 'consumer' && reader.acceptsFollowers
-        ? partition.replicaError(wanted.currentLeaderEpoch)
-        : partition.leaderError(wanted.currentLeaderEpoch)
-    return code === 0 && reader.kind === 'replica' ? reader.replicaError(partition, wanted) : code
+        ? partition.replicaError(target.currentLeaderEpoch)
+        : partition.leaderError(target.currentLeaderEpoch)
+    return code === 0 && reader.kind === 'replica' ? reader.replicaError(partition, target) : code
   }
 
   /** The response to a follower whose log ends below the first offset that it should replicate, or null. */
   #belowLogStart(
     partition: Partition,
-    wanted: FetchTarget,
+    target: FetchTarget,
     reader: Extract<FetchReader, { kind: 'replica' }>,
   ): FetchedPartition | null {
     const { log, records } = partition
-    const fetchOffset = Number(wanted.fetchOffset)
-    const skipsUploaded = reader.skipsUploaded && wanted.fetchOffset === wanted.logStartOffset
+    const fetchOffset = Number(target.fetchOffset)
+    const skipsUploaded = reader.skipsUploaded && target.fetchOffset === target.logStartOffset
     const uploadedOffset = skipsUploaded ? Math.min(records.state?.endOffset ?? 0, log.highWatermark) : 0
     const restartOffset = Math.max(
       log.logStartOffset,
@@ -250,9 +250,9 @@ class FetchRead {
     // Below the log start offset the epochs cannot be compared. Still record the position: the follower may have lost committed
     // records.
     const isTiered = fetchOffset >= 0 && restartOffset > records.logStartOffset
-    const code = reader.onPosition(partition, wanted)
-    if (code !== 0 || !isTiered) return emptyPart(wanted, code || errorCode.OFFSET_OUT_OF_RANGE)
-    return { ...emptyPart(wanted, errorCode.OFFSET_MOVED_TO_TIERED_STORAGE), partition, restartOffset }
+    const code = reader.onPosition(partition, target)
+    if (code !== 0 || !isTiered) return emptyPart(target, code || errorCode.OFFSET_OUT_OF_RANGE)
+    return { ...emptyPart(target, errorCode.OFFSET_MOVED_TO_TIERED_STORAGE), partition, restartOffset }
   }
 
   /** Followers replicate only the local log. Consumers also read from tiered storage. */
@@ -261,12 +261,12 @@ class FetchRead {
   }
 
   /** Redirects a consumer to a closer replica, if there is one. */
-  #redirect(partition: Partition, wanted: FetchTarget): boolean {
+  #redirect(partition: Partition, target: FetchTarget): boolean {
     const { reader } = this.#params
     if (reader.kind !== 'consumer') return false
-    const preferredReadReplica = reader.preferredReplica(partition, Number(wanted.fetchOffset))
+    const preferredReadReplica = reader.preferredReplica(partition, Number(target.fetchOffset))
     if (preferredReadReplica === NO_PREFERRED_REPLICA) return false
-    this.#push(this.#part(wanted, partition, { preferredReadReplica }))
+    this.#push(this.#part(target, partition, { preferredReadReplica }))
     return true
   }
 
@@ -278,11 +278,11 @@ class FetchRead {
     return this.#params.reader.kind === 'replica' && isHighWatermarkBehind ? -1 : log.lastStableOffset
   }
 
-  #read(wanted: FetchTarget, partition: Partition, next: () => void): void {
+  #read(target: FetchTarget, partition: Partition, next: () => void): void {
     const { log } = partition
     const { reader } = this.#params
     const source = this.#sourceOf(partition)
-    const fetchOffset = Number(wanted.fetchOffset)
+    const fetchOffset = Number(target.fetchOffset)
 
     // An offset between the high watermark and the log end is in range, and the fetch waits.
     if (fetchOffset > log.logEndOffset || fetchOffset < source.logStartOffset) {
@@ -292,19 +292,19 @@ class FetchRead {
       const isBehind =
         fetchOffset > log.logEndOffset &&
         (!partition.isLeader || (reader.kind === 'consumer' && partition.isRestoring))
-      this.#fail(wanted, isBehind ? errorCode.OFFSET_NOT_AVAILABLE : errorCode.OFFSET_OUT_OF_RANGE, next)
+      this.#fail(target, isBehind ? errorCode.OFFSET_NOT_AVAILABLE : errorCode.OFFSET_OUT_OF_RANGE, next)
       return
     }
 
     // The consumer has read from an epoch that this leader's log never had.
-    if (reader.kind === 'consumer' && partition.isLeader && wanted.lastFetchedEpoch > partition.leaderEpoch) {
-      this.#fail(wanted, errorCode.OFFSET_OUT_OF_RANGE, next)
+    if (reader.kind === 'consumer' && partition.isLeader && target.lastFetchedEpoch > partition.leaderEpoch) {
+      this.#fail(target, errorCode.OFFSET_OUT_OF_RANGE, next)
       return
     }
 
-    const positionCode = reader.kind === 'replica' ? reader.onPosition(partition, wanted) : 0
+    const positionCode = reader.kind === 'replica' ? reader.onPosition(partition, target) : 0
     if (positionCode !== 0) {
-      this.#fail(wanted, positionCode, next)
+      this.#fail(target, positionCode, next)
       return
     }
 
@@ -319,7 +319,7 @@ class FetchRead {
     const isThrottled =
       reader.kind === 'replica' && fetchOffset < upperBoundOffset && reader.isThrottled(partition)
     if (fetchOffset >= upperBoundOffset || this.#isFull || isThrottled) {
-      this.#push(this.#part(wanted, partition, { hasMore: fetchOffset < upperBoundOffset }))
+      this.#push(this.#part(target, partition, { isWithheld: fetchOffset < upperBoundOffset }))
       next()
       return
     }
@@ -327,7 +327,7 @@ class FetchRead {
     source.read(
       fetchOffset,
       {
-        sizeBytesMax: Math.max(0, Math.min(wanted.partitionMaxBytes, remainingBytes)),
+        sizeBytesMax: Math.max(0, Math.min(target.partitionMaxBytes, remainingBytes)),
         upperBoundOffset,
         atLeastOneBatch: this.#sizeBytes === 0,
         gate: this.#sizeBytes === 0 ? this.#params.gate : undefined,
@@ -339,8 +339,8 @@ class FetchRead {
         this.#isFull = isNearlyFull && outcome.ok && outcome.sizeBytes === 0 && !outcome.pending
         this.#push(
           outcome.ok
-            ? this.#part(wanted, partition, { slice: outcome, hasMore: outcome.sizeBytes === 0 })
-            : this.#failedPart(wanted, partition, outcome),
+            ? this.#part(target, partition, { slice: outcome, isWithheld: outcome.sizeBytes === 0 })
+            : this.#failedPart(target, partition, outcome),
         )
         next()
       },
@@ -352,22 +352,22 @@ class FetchRead {
    * would discard the other partitions of the response and soon exhaust its retries.
    */
   #failedPart(
-    wanted: FetchTarget,
+    target: FetchTarget,
     partition: Partition,
     { errorCode: code, pending }: ReadFailure,
   ): FetchedPartition {
-    if (pending === undefined || this.#params.reader.kind === 'replica') return emptyPart(wanted, code)
-    return { ...this.#part(wanted, partition, { hasMore: true }), remote: pending }
+    if (pending === undefined || this.#params.reader.kind === 'replica') return emptyPart(target, code)
+    return { ...this.#part(target, partition, { isWithheld: true }), remote: pending }
   }
 
   #part(
-    wanted: FetchTarget,
+    target: FetchTarget,
     partition: Partition,
     found: {
       readonly slice?: TieredSlice
       readonly divergingEpoch?: FetchedPartition['divergingEpoch']
       readonly preferredReadReplica?: number
-      readonly hasMore?: boolean
+      readonly isWithheld?: boolean
     },
   ): FetchedPartition {
     const { log } = partition
@@ -376,11 +376,11 @@ class FetchRead {
     let aborted: readonly AbortedTransaction[] = []
     if (this.#params.readCommitted && slice !== undefined && slice.sizeBytes > 0) {
       const indexed = partition.records.abortedIn(slice)
-      if (indexed === null) return emptyPart(wanted, errorCode.KAFKA_STORAGE_ERROR)
+      if (indexed === null) return emptyPart(target, errorCode.KAFKA_STORAGE_ERROR)
       aborted = inResponseOrder(indexed, slice.baseOffset, slice.buffers)
     }
     return {
-      wanted,
+      target,
       partition,
       errorCode: 0,
       highWatermark: log.highWatermark,
@@ -391,7 +391,7 @@ class FetchRead {
       sizeBytes: slice?.sizeBytes ?? 0,
       divergingEpoch: found.divergingEpoch ?? null,
       preferredReadReplica: found.preferredReadReplica ?? NO_PREFERRED_REPLICA,
-      hasMore: found.hasMore ?? false,
+      isWithheld: found.isWithheld ?? false,
       remote: slice?.aborted === undefined ? slice?.pending : 'read',
     }
   }
@@ -410,9 +410,9 @@ class FetchRead {
 
 export function fetchPartitions(
   registry: PartitionRegistry,
-  wanted: readonly FetchTarget[],
+  targets: readonly FetchTarget[],
   params: FetchParams,
   done: (outcome: FetchOutcome) => void,
 ): void {
-  new FetchRead(registry, wanted, params, done).step()
+  new FetchRead(registry, targets, params, done).step()
 }

@@ -107,7 +107,7 @@ function withRemoteFailures({ parts }: FetchOutcome): readonly FetchedPartition[
   if (!parts.every(({ remote }) => typeof remote === 'object')) return parts
   return parts.map((part) =>
     typeof part.remote === 'object' && part.remote.failure !== null
-      ? emptyPart(part.wanted, errorCode.KAFKA_STORAGE_ERROR)
+      ? emptyPart(part.target, errorCode.KAFKA_STORAGE_ERROR)
       : part,
   )
 }
@@ -141,7 +141,7 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
   ) {
     this.#call = call
     this.#context = context
-    this.#targets = context.wanted
+    this.#targets = context.targets
     this.#minBytes = request.minBytes
     const allowedBytes = Math.min(
       limits.fetchResponseBytesMax,
@@ -325,9 +325,9 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
   #count(parts: readonly FetchedPartition[]): void {
     const { broker, connection } = this.#call
     if (connection.closed) return
-    for (const { partition, wanted, sizeBytes, errorCode: code } of parts) {
-      const topic = partition?.topic ?? wanted.topic
-      broker.traffic.onFetched(topic, wanted.topicId, sizeBytes, code !== 0)
+    for (const { partition, target, sizeBytes, errorCode: code } of parts) {
+      const topic = partition?.topic ?? target.topic
+      broker.traffic.onFetched(topic, target.topicId, sizeBytes, code !== 0)
       broker.usage.onFetched(topic, connection.principal, sizeBytes)
     }
   }
@@ -336,21 +336,21 @@ class ConsumerFetch implements PartitionWatcher<Partition>, OversizedBatchGate {
   #partsForSession(session: FetchSession, parts: readonly FetchedPartition[]): readonly FetchedPartition[] {
     const { fetchSessions } = this.#call.broker
     return parts.filter((part) => {
-      const { wanted } = part
+      const { target } = part
       const highWatermark = BigInt(part.highWatermark)
       const logStartOffset = BigInt(part.logStartOffset)
       const hasChanged =
-        wanted.mustRespond ||
+        target.mustRespond ||
         part.sizeBytes > 0 ||
         part.errorCode !== 0 ||
         part.divergingEpoch !== null ||
         part.preferredReadReplica >= 0 ||
-        highWatermark !== wanted.lastHighWatermark ||
-        logStartOffset !== wanted.lastLogStartOffset
-      wanted.lastHighWatermark = highWatermark
-      wanted.lastLogStartOffset = logStartOffset
-      wanted.mustRespond = part.errorCode !== 0
-      fetchSessions.onResponded(session, wanted, part.sizeBytes > 0)
+        highWatermark !== target.lastHighWatermark ||
+        logStartOffset !== target.lastLogStartOffset
+      target.lastHighWatermark = highWatermark
+      target.lastLogStartOffset = logStartOffset
+      target.mustRespond = part.errorCode !== 0
+      fetchSessions.onResponded(session, target, part.sizeBytes > 0)
       return hasChanged || this.#context.kind === 'full'
     })
   }
@@ -423,8 +423,8 @@ function fetchAsReplica(
 
   const follower = followerSessionOf(call, context, replica)
   const byTopicId = call.apiVersion >= FIRST_VERSION_WITH_TOPIC_IDS
-  if (context.kind === 'full') follower.update(context.wanted, [], byTopicId)
-  else follower.update(context.named, context.forgotten, byTopicId)
+  if (context.kind === 'full') follower.update(context.targets, [], byTopicId)
+  else follower.update(context.updated, context.forgotten, byTopicId)
   new FollowerFetch(call, request, replica, context.session, follower).read()
 }
 

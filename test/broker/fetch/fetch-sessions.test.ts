@@ -46,7 +46,7 @@ describe('FetchSessions (KIP-227)', () => {
     expect(first).toMatchObject({ kind: 'full', session: { id: 1, epoch: 1 } })
     const second = sessions.open(request(1, 1, { 1: 9, 2: 1 }, [0]), VERSION, 1)
     if (second.kind !== 'incremental') return expect.unreachable(second.kind)
-    expect(second.wanted.map(({ index, fetchOffset }) => [index, fetchOffset])).toEqual([
+    expect(second.targets.map(({ index, fetchOffset }) => [index, fetchOffset])).toEqual([
       [1, 9n],
       [2, 1n],
     ])
@@ -57,8 +57,8 @@ describe('FetchSessions (KIP-227)', () => {
     sessions.open(request(0, 0, { 0: 5, 1: 6 }), VERSION, 0)
     const second = sessions.open(request(1, 1, { 0: 9, 1: 7 }, [0]), VERSION, 1)
     if (second.kind !== 'incremental') return expect.unreachable(second.kind)
-    expect(second.wanted.map(({ index }) => index)).toEqual([1])
-    expect(second.named.map(({ index }) => index)).toEqual([1])
+    expect(second.targets.map(({ index }) => index)).toEqual([1])
+    expect(second.updated.map(({ index }) => index)).toEqual([1])
     expect(second.forgotten.map(({ index }) => index)).toEqual([0])
   })
 
@@ -66,14 +66,14 @@ describe('FetchSessions (KIP-227)', () => {
     const followerId = 2
     const sessions = new FetchSessions(counting(), () => 10)
     const first = sessions.open(request(0, 0, { 0: 5 }), VERSION, 0, followerId)
-    const [wanted] = first.kind === 'full' ? first.wanted : []
-    if (wanted === undefined) return expect.unreachable('nothing is wanted')
-    wanted.lastHighWatermark = 9n
-    wanted.lastLogStartOffset = 2n
+    const [target] = first.kind === 'full' ? first.targets : []
+    if (target === undefined) return expect.unreachable('there is no target')
+    target.lastHighWatermark = 9n
+    target.lastLogStartOffset = 2n
     sessions.open(request(1, 1, { 0: 6 }), VERSION, 1, followerId)
-    expect([wanted.lastHighWatermark, wanted.lastLogStartOffset]).toEqual([9n, 2n])
+    expect([target.lastHighWatermark, target.lastLogStartOffset]).toEqual([9n, 2n])
     sessions.open(request(1, 2, { 0: 6 }, [], 1), VERSION, 1, followerId)
-    expect([wanted.lastHighWatermark, wanted.lastLogStartOffset]).toEqual([-1n, -1n])
+    expect([target.lastHighWatermark, target.lastLogStartOffset]).toEqual([-1n, -1n])
   })
 
   it('rejects an unknown session with 70, a wrong epoch with 71, and a switch between topic names and ids with 106', () => {
@@ -112,9 +112,9 @@ describe('FetchSessions (KIP-227)', () => {
     const sessions = new FetchSessions(counting(), () => 10)
     const opened = sessions.open(request(0, 0, { 0: 1, 1: 1, 2: 1 }), VERSION, 0)
     if (opened.kind !== 'full' || opened.session === null) return expect.unreachable()
-    const first = [...opened.session.wanted.values()][0]
+    const first = [...opened.session.targets.values()][0]
     if (first !== undefined) sessions.onResponded(opened.session, first, true)
-    expect([...opened.session.wanted.values()].map(({ index }) => index)).toEqual([1, 2, 0])
+    expect([...opened.session.targets.values()].map(({ index }) => index)).toEqual([1, 2, 0])
   })
 
   it.each([0, -1])('reads a duplicate partition once, from its last fetch offset (epoch %i)', (epoch) => {
@@ -123,7 +123,7 @@ describe('FetchSessions (KIP-227)', () => {
     const again = request(0, epoch, { 0: 7 })
     const opened = sessions.open({ ...once, topics: [...once.topics, ...again.topics] }, VERSION, 0)
     if (opened.kind !== 'full') return expect.unreachable(opened.kind)
-    expect(opened.wanted.map(({ index, fetchOffset }) => [index, fetchOffset])).toEqual([
+    expect(opened.targets.map(({ index, fetchOffset }) => [index, fetchOffset])).toEqual([
       [0, 7n],
       [1, 6n],
     ])
