@@ -8,6 +8,7 @@ const ROOT = resolve(import.meta.dirname, '..')
 const FILE_LINES_MAX = 500
 const FUNCTION_LINES_MAX = 70
 const FOLDER_FILES_MAX = 25
+const CLIENT_INTERNALS_MAX = 174
 
 /** Folders that list many files of one kind, and are exempt from `FOLDER_FILES_MAX`. */
 const LIST_FOLDERS = ['src/protocol/messages', 'src/broker/handlers']
@@ -295,6 +296,16 @@ describe('tidy', () => {
           .map((file) => `${source.name} imports ${relative(ROOT, file)}`),
       )
     expect(violations).toEqual([])
+  })
+
+  it(`keeps the client's internal entry point to ${CLIENT_INTERNALS_MAX} names`, () => {
+    const lists = codeOf(readFileSync(join(ROOT, 'src/client/internal.ts'), 'utf8')).match(/\{[^}]*\}/g) ?? []
+    expect(lists.join().match(/\w+(?=\s*[,}])/g)?.length).toBeLessThanOrEqual(CLIENT_INTERNALS_MAX)
+  })
+
+  it('describes every module in src/README.md', () => {
+    const listed = readFileSync(join(ROOT, 'src/README.md'), 'utf8').match(/(?<=^\| \[`)[\w-]+/gm)
+    expect(listed?.sort()).toEqual(Object.keys(MAY_IMPORT).sort())
   })
 
   it('lets modules use only their allowed packages', () => {

@@ -1,4 +1,12 @@
-/** What the CLI, Streams, the services and the simulator need of the client beyond `index.ts`. It is not public. */
+/**
+ * What other modules need of the client, and `index.ts` cannot offer. It is not public. It has:
+ * - the constructors that take a `Cluster`, so that a module can pass its own `world`,
+ * - Sluice's own requests, such as backups, health and the balancer,
+ * - the parts from which `sluice/kafkajs` and the simulator build other clients,
+ * - admin calls for callers that need fields which `Admin` omits, or must not get its checks of arguments.
+ *
+ * Prefer a method of `Admin`. The tidy test caps this list.
+ */
 
 export { codecOfCode, compress, decompress } from '../protocol/compression/compression.ts'
 export { type ErrorName, errorCode, isRetriable } from '../protocol/errors.ts'
@@ -27,7 +35,7 @@ export {
   requestElections,
   unfinished,
 } from './admin/cluster/cluster.ts'
-export { describeFeatures, updateFeatures } from './admin/cluster/features.ts'
+export { describeFeatures } from './admin/cluster/features.ts'
 export { clusterHealth, healthProblems, restartVerdict } from './admin/cluster/health.ts'
 export {
   addNode,
@@ -37,10 +45,8 @@ export {
   removeNode,
   replicationFactorPlan,
 } from './admin/cluster/node-changes.ts'
-export { describeUsage } from './admin/cluster/usage.ts'
 export {
   type AnyResource,
-  alterConfigs,
   type ConfigChange,
   type ConfigEntry,
   changeConfigs,
@@ -63,7 +69,6 @@ export {
   listAllGroups,
 } from './admin/groups/groups.ts'
 export { alterPositions, type GroupPosition, lagOf, listPositions } from './admin/groups/positions.ts'
-export { alterShareGroupOffsets } from './admin/groups/share-groups.ts'
 export {
   fetchCreationWarnings,
   fetchMinIsrs,
@@ -89,8 +94,6 @@ export {
   listAcls,
   readAuthorizerConfigs,
 } from './admin/security/acls.ts'
-export { alterEntityQuotas, listQuotas } from './admin/security/quotas.ts'
-export { createToken, describeTokens, expireToken, renewToken } from './admin/security/tokens.ts'
 export {
   describeUsers,
   nameOfMechanism,
@@ -106,7 +109,7 @@ export {
   type PartitionDescription,
   type TopicLayout,
 } from './admin/topics.ts'
-export { abortTransaction, findHangingTransactions, listAllTransactions } from './admin/transactions.ts'
+export { findHangingTransactions, listAllTransactions } from './admin/transactions.ts'
 export { type DiscardReport, discardCorruptRecords } from './admin/verification/discard.ts'
 export { brokerError, isLoginRefused } from './client-error.ts'
 export { type ClientWorld, Cluster, type ClusterOptions, type Lane, type TopicMetadata } from './cluster.ts'

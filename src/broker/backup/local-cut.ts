@@ -85,7 +85,9 @@ export class LocalCut {
     while (!commitHold.hasWrittenCommitMarkers(isOffline)) {
       if (clock.monotonicMs() >= deadlineMs) {
         this.finish()
-        throw new RetryableBackupError('A transaction coordinator is loading, or cannot write the markers of a commit')
+        throw new RetryableBackupError(
+          'A transaction coordinator is loading, or cannot write the markers of a commit',
+        )
       }
       await pause(clock, QUIET_POLL_MS)
     }

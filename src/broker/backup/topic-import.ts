@@ -157,13 +157,16 @@ export class ImportStep {
     for (const run of appendRuns(batches)) {
       const refusal = partition.leaderError(epoch) || partition.acksAllError
       if (refusal !== 0)
-        throw new RetryableBackupError(`A partition that is being restored refuses writes: ${errorName(refusal)}`)
+        throw new RetryableBackupError(
+          `A partition that is being restored refuses writes: ${errorName(refusal)}`,
+        )
       await appendRun(partition.log, run, epoch, this.#services.world.clock.wallMs())
     }
 
     const code = await new Promise<number>((settle) =>
       partition.whenCommitted({ endOffset: partition.log.logEndOffset, settle }),
     )
-    if (code !== 0) throw new RetryableBackupError(`A partition that is being restored cannot commit: ${errorName(code)}`)
+    if (code !== 0)
+      throw new RetryableBackupError(`A partition that is being restored cannot commit: ${errorName(code)}`)
   }
 }

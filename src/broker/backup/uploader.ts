@@ -141,7 +141,8 @@ export class UploadStep {
 
       const outcome = await pack.draft.read(log, upload.nextOffset, bounds)
       if (!outcome.ok && outcome.errorCode === errorCode.OFFSET_OUT_OF_RANGE) {
-        if (this.#cut !== null) throw new RetryableBackupError('Records of the cut were deleted to free space')
+        if (this.#cut !== null)
+          throw new RetryableBackupError('Records of the cut were deleted to free space')
         // Retention has passed the offset, and the next request starts from the new log start.
         return
       }

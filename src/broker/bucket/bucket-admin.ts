@@ -79,7 +79,8 @@ export class BucketAdmin {
   /** Never rejects. Each request holds a listing of the bucket in memory, so only one runs at a time. */
   async serve(request: ManageBucketRequest): Promise<Result> {
     const { services, backups } = this.#env
-    if (this.#isBusy) return failureResponse(new RetryableBackupError('Another request is examining the bucket'))
+    if (this.#isBusy)
+      return failureResponse(new RetryableBackupError('Another request is examining the bucket'))
     const conflict = bucketEntry(services.quorum.image, 'conflict')
     const verifiedMs = bucketEntry(services.quorum.image, 'verification')?.verifiedMs ?? -1
 

@@ -181,7 +181,10 @@ export class FetchSessions {
     if (session.targets.size > 1 && session.targets.delete(key)) session.targets.set(key, target)
   }
 
-  #update(session: FetchSession, request: FetchRequest): { updated: FetchTarget[]; forgotten: FetchTarget[] } {
+  #update(
+    session: FetchSession,
+    request: FetchRequest,
+  ): { updated: FetchTarget[]; forgotten: FetchTarget[] } {
     const updated: FetchTarget[] = []
     const forgotten: FetchTarget[] = []
     for (const target of targetsOf(request)) {

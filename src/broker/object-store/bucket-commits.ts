@@ -96,7 +96,8 @@ async function send(
 
   const deadlineMs = world.clock.monotonicMs() + APPLY_WAIT_MS_MAX
   while (quorum.appliedOffset < endOffset) {
-    if (world.clock.monotonicMs() > deadlineMs) throw new RetryableBackupError("The broker's metadata is stale")
+    if (world.clock.monotonicMs() > deadlineMs)
+      throw new RetryableBackupError("The broker's metadata is stale")
     await pause(world.clock, APPLY_POLL_MS)
   }
 }

@@ -132,7 +132,8 @@ export class SegmentUpload {
     const { leaderEpoch } = this.#range
     const isAdopting = partition.records.state?.isUnsure && partition.leaderEpoch === leaderEpoch
     const isSame = (isAdopting || partition.leaderError(leaderEpoch) === 0) && partition.log === this.#log
-    if (!isSame || offset < this.#log.logStartOffset) throw new RetryableBackupError('The log changed during its upload')
+    if (!isSame || offset < this.#log.logStartOffset)
+      throw new RetryableBackupError('The log changed during its upload')
   }
 
   #unreadable(offset: number, reason: string): Error {

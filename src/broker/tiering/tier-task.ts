@@ -221,7 +221,8 @@ export class TierTask {
     await this.#commit((state) => {
       // The objects were written for the next revision of this very state, and a sweep may delete them after any other.
       const isSame = state?.generation === base.generation && state.revision === base.revision
-      if (!isSame || owner.id !== ownerId) throw new RetryableBackupError('The state changed during the upload')
+      if (!isSame || owner.id !== ownerId)
+        throw new RetryableBackupError('The state changed during the upload')
       return { ...withManifest(state, revision, key, segments), ...changesOf?.(state) }
     })
   }

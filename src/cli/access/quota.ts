@@ -2,7 +2,7 @@
 
 import { type Command, InvalidArgumentError, Option } from 'commander'
 import type { QuotaEntity } from '../../client/index.ts'
-import { alterEntityQuotas, type Cluster, listQuotas, ONCE } from '../../client/internal.ts'
+import { Admin, type Cluster, ONCE } from '../../client/internal.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
 import { collectText } from '../grammar/repetition.ts'
@@ -112,7 +112,9 @@ export function entityText(entity: QuotaEntity): string {
 }
 
 async function list({ terminal }: CliContext, cluster: Cluster, flags: EntityFlags): Promise<void> {
-  const found = await Promise.all(selectEntities(flags).map((entity) => listQuotas(cluster, entity)))
+  const found = await Promise.all(
+    selectEntities(flags).map((entity) => new Admin(cluster).describeQuotas(entity, ONCE)),
+  )
   const rows = found.flat().flatMap(({ entity, values }) =>
     Object.entries(values).map(([key, value]) => ({
       user: nameText(entity.user),
@@ -139,7 +141,7 @@ async function setQuotas(
 
   const values = Object.fromEntries(pairs)
   await printOneOrEach(terminal, flags.output, entities, async (entity) => {
-    await alterEntityQuotas(cluster, [{ entity, values }], ONCE)
+    await new Admin(cluster).alterQuotas([{ entity, values }], ONCE)
     const text = `Set ${pairs.map((pair) => pair.join('=')).join(', ')} for ${entityText(entity)}`
     return { text, fields: { entity, set: values } }
   })
@@ -153,7 +155,7 @@ async function removeQuotas(
   const named = QUOTAS.filter(({ flag }) => flags[flag]).map(({ key }): string => key)
   const removals = await Promise.all(
     requireEntities(flags).map(async (entity) => {
-      const stored = (await listQuotas(cluster, entity)).find(
+      const stored = (await new Admin(cluster).describeQuotas(entity, ONCE)).find(
         (found) => Object.keys(found.entity).length === Object.keys(entity).length,
       )
       const keys = Object.keys(stored?.values ?? {}).filter(
@@ -166,7 +168,7 @@ async function removeQuotas(
 
   await printOneOrEach(terminal, flags.output, removals, async ({ entity, keys }) => {
     const values = Object.fromEntries(keys.map((key) => [key, null]))
-    await alterEntityQuotas(cluster, [{ entity, values }], ONCE)
+    await new Admin(cluster).alterQuotas([{ entity, values }], ONCE)
     return {
       text: `Removed ${keys.join(', ')} from ${entityText(entity)}`,
       fields: { entity, removed: keys },

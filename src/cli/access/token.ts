@@ -2,7 +2,7 @@
 
 import type { Command } from 'commander'
 import type { DelegationToken } from '../../client/index.ts'
-import { type Cluster, createToken, describeTokens, expireToken, renewToken } from '../../client/internal.ts'
+import { Admin, type Cluster, ONCE } from '../../client/internal.ts'
 import type { Terminal } from '../../runtime/terminal.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
@@ -31,11 +31,12 @@ function timeText(ms: number): string {
 }
 
 async function create(terminal: Terminal, cluster: Cluster, flags: TokenFlags): Promise<void> {
-  const token = await createToken(cluster, {
+  const requested = {
     owner: flags.owner === undefined ? undefined : principalOf(flags.owner),
     renewers: flags.renewer?.map(principalOf),
     maxLifetimeMs: flags.maxLifetime,
-  })
+  }
+  const token = await new Admin(cluster).createDelegationToken(requested, ONCE)
   const login = `username="${token.tokenId}" password="${token.hmac}" tokenauth=true`
   const lines = [
     `Created token ${token.tokenId} of ${token.owner}`,
@@ -48,7 +49,8 @@ async function create(terminal: Terminal, cluster: Cluster, flags: TokenFlags): 
 
 async function list(terminal: Terminal, cluster: Cluster, flags: ListFlags): Promise<void> {
   const owners = flags.owner?.map(principalOf)
-  const rows = (await cluster.retrying(() => describeTokens(cluster, owners))).map(({ hmac, ...token }) => ({
+  const tokens = await new Admin(cluster).describeDelegationTokens(owners && { owners })
+  const rows = tokens.map(({ hmac, ...token }) => ({
     ...token,
     ...(flags.showHmac && { hmac }),
     expires: timeText(token.expiresMs),
@@ -59,7 +61,7 @@ async function list(terminal: Terminal, cluster: Cluster, flags: ListFlags): Pro
 }
 
 async function find(cluster: Cluster, tokenId: string): Promise<DelegationToken> {
-  const token = (await cluster.retrying(() => describeTokens(cluster))).find((one) => one.tokenId === tokenId)
+  const token = (await new Admin(cluster).describeDelegationTokens()).find((one) => one.tokenId === tokenId)
   // The argument is not repeated, because it may be an HMAC.
   if (token === undefined) throw new Error('no token that you may see has this id; see sluice token list')
   return token
@@ -70,10 +72,12 @@ export function addTokenCommands(program: Command, context: CliContext): void {
   const token = program.command('token').description('manage delegation tokens')
   const command = (usage: string, description: string): Command =>
     withClusterFlags(token.command(usage).description(description), context)
-  const changing = (change: typeof renewToken) => (tokenId: string, flags: TokenFlags) =>
+  const changing = (change: 'renew' | 'expire') => (tokenId: string, flags: TokenFlags) =>
     withCluster(context, flags, async (cluster) => {
-      const expiresMs = await change(cluster, (await find(cluster, tokenId)).hmac, flags.period)
-      const isRemoved = change === expireToken && flags.period === undefined
+      const { hmac } = await find(cluster, tokenId)
+      const options = { ...ONCE, ...(flags.period !== undefined && { periodMs: flags.period }) }
+      const expiresMs = await new Admin(cluster)[`${change}DelegationToken`](hmac, options)
+      const isRemoved = change === 'expire' && flags.period === undefined
       const text = isRemoved
         ? `Expired token ${tokenId}`
         : `Token ${tokenId} expires at ${timeText(expiresMs)}`
@@ -102,9 +106,9 @@ export function addTokenCommands(program: Command, context: CliContext): void {
 
   command('renew <id>', "extend a token's expiry time")
     .option('--period <duration>', "from now (default: the broker's maximum)", parsePositiveDuration)
-    .action(changing(renewToken))
+    .action(changing('renew'))
 
   command('expire <id>', 'revoke a token; its open connections last until they re-authenticate')
     .option('--period <duration>', 'let it expire after this time, instead of now', parsePositiveDuration)
-    .action(changing(expireToken))
+    .action(changing('expire'))
 }

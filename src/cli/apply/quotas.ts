@@ -1,6 +1,6 @@
 /** The `quotas` of a cluster file. An entry has the flags of `sluice quota set` as its keys. */
 import type { QuotaEntity } from '../../client/index.ts'
-import { alterEntityQuotas, type Cluster, listQuotas } from '../../client/internal.ts'
+import { Admin, type Cluster } from '../../client/internal.ts'
 import { entityText, parserOf, QUOTAS } from '../access/quota.ts'
 import { checkNewName, duplicateGuard, type FileValue } from './file-value.ts'
 import { type Change, type Planning, type Section, type Step, validated } from './section.ts'
@@ -63,7 +63,9 @@ function planValues(cluster: Cluster, { source, entity, values }: WantedQuotas, 
     return { action: isNew ? 'create' : 'update', kind: 'quota', name: entityText(entity), detail }
   })
   const alteration = { entity, values: Object.fromEntries(changed) }
-  return [{ changes, ...validated(source, (options) => alterEntityQuotas(cluster, [alteration], options)) }]
+  return [
+    { changes, ...validated(source, (options) => new Admin(cluster).alterQuotas([alteration], options)) },
+  ]
 }
 
 function planRemoval(cluster: Cluster, entity: QuotaEntity, existing: Values, wanted: Values): Step[] {
@@ -80,13 +82,13 @@ function planRemoval(cluster: Cluster, entity: QuotaEntity, existing: Values, wa
         name,
         detail: `${key}=${existing[key]}`,
       })),
-      run: () => alterEntityQuotas(cluster, [{ entity, values }]),
+      run: () => new Admin(cluster).alterQuotas([{ entity, values }]),
     },
   ]
 }
 
 async function fetchQuotas(cluster: Cluster): Promise<{ entity: QuotaEntity; values: Values }[]> {
-  const quotas = await cluster.retrying(() => listQuotas(cluster))
+  const quotas = await new Admin(cluster).describeQuotas()
   return quotas.sort((a, b) => (keyOf(a.entity) < keyOf(b.entity) ? -1 : 1))
 }
 

@@ -2,8 +2,7 @@
 
 import type { Command } from 'commander'
 import {
-  alterGroupOffsets,
-  alterShareGroupOffsets,
+  Admin,
   awaitTopicRestore,
   beginTopicRestore,
   type Cluster,
@@ -42,7 +41,7 @@ async function commitOffsets(
   cluster: Cluster,
   topic: string,
   saved: readonly SavedOffset[],
-  alter: typeof alterShareGroupOffsets,
+  alter: 'alterGroupOffsets' | 'alterShareGroupOffsets',
 ): Promise<{ groupId: string; isRestored: boolean; offsets: object[] }[]> {
   const groups = []
   for (const [groupId, ofGroup] of Map.groupBy(saved, (one) => one.groupId)) {
@@ -52,7 +51,7 @@ async function commitOffsets(
       offset: Number(offset),
       ...(metadata !== undefined && { metadata }),
     }))
-    const isRestored = await alter(cluster, groupId, offsets).then(
+    const isRestored = await new Admin(cluster)[alter](groupId, offsets).then(
       () => true,
       (error: unknown) => {
         const listed = offsets.map(({ partition, offset }) => `${partition}:${offset}`).join(', ')
@@ -122,13 +121,13 @@ async function restoreTopic(
   const losses = [...(checked?.acceptedLosses ?? []), ...begun.losses]
   await printLosses(context, flags.output, losses)
   const groupOffsets = flags.groupOffsets ? begun.groupOffsets : []
-  const groups = await commitOffsets(context, cluster, newName, groupOffsets, alterGroupOffsets)
+  const groups = await commitOffsets(context, cluster, newName, groupOffsets, 'alterGroupOffsets')
   const shareGroups = await commitOffsets(
     context,
     cluster,
     newName,
     begun.shareOffsets,
-    alterShareGroupOffsets,
+    'alterShareGroupOffsets',
   )
 
   let status = `Restoring ${newName}`

@@ -2,13 +2,13 @@
 
 import type { Command } from 'commander'
 import {
+  Admin,
   type Cluster,
   describeBrokers,
   describeFeatures,
   describeTopics,
   isCordoned,
   quorumOf,
-  updateFeatures,
 } from '../../client/internal.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
 import { withClusterFlags } from '../grammar/flags.ts'
@@ -169,7 +169,8 @@ async function upgrade(
     return terminal.write('Every feature is at the newest level that the brokers support\n')
   await printRows(terminal, flags.output, plan, ['feature', 'finalized', 'target'])
   const updates = plan.map(({ feature, target }) => ({ name: feature, level: target }))
-  if (plan.length > 0) await updateFeatures(cluster, updates, { validateOnly: flags.dryRun === true })
+  if (plan.length > 0)
+    await new Admin(cluster).updateFeatures(updates, { validateOnly: flags.dryRun === true })
   if (!isTable) return
   await terminal.write(
     flags.dryRun === true

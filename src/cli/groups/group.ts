@@ -10,7 +10,6 @@ import {
   describeGroup,
   GROUP_TYPES,
   type GroupDescription,
-  listAllGroups,
   partitionName,
 } from '../../client/internal.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
@@ -147,7 +146,7 @@ async function deleteGroups(
   flags: SelectionFlags,
 ): Promise<void> {
   // Listing needs every broker, so a script's deletion must not depend on it.
-  const listed = terminal.readLine === undefined ? [] : await listAllGroups(cluster).catch(() => [])
+  const listed = terminal.readLine === undefined ? [] : await new Admin(cluster).listGroups().catch(() => [])
   const candidates = groupIds.map((groupId) => ({
     name: groupId,
     service: serviceOfGroup(listed.find((one) => one.groupId === groupId) ?? { groupId, protocolType: '' }),
@@ -167,7 +166,9 @@ export function addGroupCommands(program: Command, context: CliContext): void {
     .option('--internal', 'include the groups of the services')
     .action((flags: SelectionFlags & { readonly type?: string }) =>
       withCluster(context, flags, async (cluster) => {
-        const listed = (await listAllGroups(cluster)).filter(({ type }) => type === (flags.type ?? type))
+        const listed = (await new Admin(cluster).listGroups()).filter(
+          ({ type }) => type === (flags.type ?? type),
+        )
         const rows = listed.map(({ groupId, state, protocolType, type }) => ({
           group: groupId,
           state,

@@ -4,7 +4,6 @@ import type { Command } from 'commander'
 import type { ActiveProducer, TopicPartition, TransactionDescription } from '../../client/index.ts'
 import {
   Admin,
-  abortTransaction,
   brokerError,
   type Cluster,
   findHangingTransactions,
@@ -161,7 +160,7 @@ async function abort({ terminal }: CliContext, cluster: Cluster, flags: AbortFla
     ({ startOffset }) => startOffset === flags.startOffset,
   )
   if (producer === undefined) throw new Error(`no open transaction starts at ${where}`)
-  await abortTransaction(cluster, producer)
+  await new Admin(cluster).abortTransaction(producer)
   if (flags.output === 'table')
     await terminal.write(`Aborted the transaction of producer ${producer.producerId} at ${where}\n`)
   else await printRows(terminal, flags.output, [producerRow(producer)], [])

@@ -2,7 +2,7 @@
 
 import { type Command, Option } from 'commander'
 import type { UsagePeriod, UsageRow } from '../../client/index.ts'
-import { describeUsage } from '../../client/internal.ts'
+import { Admin } from '../../client/internal.ts'
 import { messageOf } from '../../common/errors.ts'
 import { csv } from '../../formats/csv.ts'
 import { type CliContext, type ClusterFlags, withCluster } from '../context.ts'
@@ -113,9 +113,7 @@ export function addUsageCommand(program: Command, context: CliContext): void {
     withCluster(context, flags, async (cluster) => {
       const period = parsePeriod(flags, world.clock.wallMs())
       const pricing = flags.prices === undefined ? withoutCost : await readPricing(context, flags.prices)
-      const { rows, isEnabled, incompleteBrokerIds } = await cluster.retrying(() =>
-        describeUsage(cluster, period),
-      )
+      const { rows, isEnabled, incompleteBrokerIds } = await new Admin(cluster).describeUsage(period)
       await print(context, flags, period, pricing(rows))
       if (!isEnabled)
         terminal.writeError(

@@ -103,7 +103,7 @@ function requestsAllTopics(api: ApiName, request: unknown, apiVersion: number): 
 function wholeFetch(request: FetchRequest, { broker }: Call<unknown>): FetchRequest {
   const session = request.sessionEpoch > 0 ? broker.fetchSessions.session(request.sessionId) : undefined
   if (session === undefined) return request
-  const known = [...session.wanted.values()].map(({ topic, topicId, index }) => ({
+  const known = [...session.targets.values()].map(({ topic, topicId, index }) => ({
     topic,
     topicId,
     partitions: [{ partition: index }],

@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs'
 import { describe, expect, it } from 'vitest'
-import { alterShareGroupOffsets } from '../../../src/client/internal.ts'
+import { alterShareGroupOffsets } from '../../../src/client/admin/groups/share-groups.ts'
 import { encodeToBuffer } from '../../../src/protocol/codec/compile.ts'
 import { tierIndex } from '../../../src/protocol/stored/tier.ts'
 import { DATA } from '../../../src/simulation/simulated-node.ts'

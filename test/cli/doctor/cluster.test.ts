@@ -2,7 +2,7 @@
 
 import { expect, it, onTestFinished } from 'vitest'
 import { compareClocks } from '../../../src/cli/doctor/cluster-check.ts'
-import { updateFeatures } from '../../../src/client/internal.ts'
+import { updateFeatures } from '../../../src/client/admin/cluster/features.ts'
 import { openSimulation } from '../../../src/embedded/virtual/open-simulation.ts'
 import { Findings } from '../../../src/protocol/extensions/check-node.ts'
 import { hostTurn } from '../../../src/runtime/node/timers/host-turn.ts'

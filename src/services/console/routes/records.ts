@@ -1,6 +1,5 @@
 /** Single records, and the commands that write records: produce, import, and sending dead letters back. */
 
-import { INVALID_LINE } from '../api/constants.ts'
 import type { ConsumerRecord, ProducerRecord, RecordMetadata } from '../../../client/index.ts'
 import { messageOf } from '../../../common/errors.ts'
 import { closeQuietly } from '../../../common/resources.ts'
@@ -11,6 +10,7 @@ import { HttpError } from '../../common/http/errors.ts'
 import { checkNesting } from '../../common/http/json-body.ts'
 import type { Rights } from '../../common/security/rights.ts'
 import type { SubjectGuard } from '../../common/security/subject-guard.ts'
+import { INVALID_LINE } from '../api/constants.ts'
 import type { InputOf } from '../api/endpoints.ts'
 import { subject } from '../api/fields.ts'
 import type { PayloadInput, ProducedRecord, RecordInput, RecordPosition } from '../api/records.ts'

@@ -197,7 +197,9 @@ export class SqlClient {
           (signal.reason as Error | undefined)?.name === 'TimeoutError'
             ? 'it did not respond in time'
             : messageOf(error)
-        throw new UnreachableServerError(0, `Cannot reach the SQL server at ${this.origin}: ${reason}`, { cause: error })
+        throw new UnreachableServerError(0, `Cannot reach the SQL server at ${this.origin}: ${reason}`, {
+          cause: error,
+        })
       })
     if (status === 200) return body
 

@@ -1,6 +1,5 @@
 /** `sluice sql`: runs statements from a terminal, the command line, files or standard input. */
 
-import { systemErrorCode } from '../../../runtime/system-error.ts'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
@@ -9,6 +8,7 @@ import { messageOf, toError } from '../../../common/errors.ts'
 import { escapeControls } from '../../../formats/escape-controls.ts'
 import type { Clock } from '../../../runtime/clock.ts'
 import type { ServerAddress, StreamingHttpClient } from '../../../runtime/http-client.ts'
+import { NotSentError } from '../../../runtime/http-client.ts'
 import { nodeHttpClient } from '../../../runtime/node/http/client.ts'
 import { createNodeClock } from '../../../runtime/node/timers/clock.ts'
 import type { Terminal } from '../../../runtime/terminal.ts'
@@ -142,7 +142,7 @@ function withRemedy(error: Error): Error {
   if (!(cause instanceof ServerError)) return error
   if (cause.status === 401)
     return new Error(`${error.message}\n${LOGIN_HINT} For a token, set SLUICE_SQL_TOKEN.`)
-  return systemErrorCode(cause.cause) === 'ECONNREFUSED'
+  return cause.cause instanceof NotSentError
     ? new Error(`${error.message}. Run sluice sql start, or pass --server`)
     : error
 }

@@ -8,7 +8,6 @@
 import { ClientError } from '../../../client/index.ts'
 import {
   Admin,
-  alterConfigs,
   brokerError,
   type Cluster,
   Consumer,
@@ -89,7 +88,9 @@ class JobQueue {
     }
     // A broker that knows the jobs topic also knows everything before it.
     await create(DEAD_JOBS, 1, { 'errors.deadletterqueue.group.enable': 'true' })
-    await cluster.retrying(() => alterConfigs(cluster, [{ type: 'group', name: WORKER_GROUP, set }]))
+    await cluster.retrying(() =>
+      new Admin(cluster).alterConfigs([{ type: 'group', name: WORKER_GROUP, set }]),
+    )
     await create(JOBS, JOB_PARTITIONS.length, {})
   }
 

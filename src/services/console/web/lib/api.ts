@@ -15,7 +15,7 @@ export class ApiError extends Error {
   constructor(status: number, message: string, errorCode = status) {
     super(message)
     this.status = status
-this.errorCode = errorCode
+    this.errorCode = errorCode
   }
 }
 
@@ -63,7 +63,7 @@ export async function send(
   throw new ApiError(
     response.status,
     failure.message ?? `The console responded with status ${response.status}.`,
-failure.error_code,
+    failure.error_code,
   )
 }
 

@@ -1,6 +1,7 @@
 /** Moves many records: export, import, and sending dead letters back. */
-import { INVALID_LINE } from '../../../api/constants.ts'
+
 import { useEffect, useRef, useState } from 'react'
+import { INVALID_LINE } from '../../../api/constants.ts'
 import type { RecordPreview, ScanInput } from '../../../api/records.ts'
 import { ApiError, command, urlOf } from '../../lib/api.ts'
 import { countOf } from '../../lib/format.ts'
