@@ -4,6 +4,7 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { afterAll, describe, expect, it } from 'vitest'
+import { NotSentError } from '../../../src/runtime/http-client.ts'
 import { temporaryDirectory } from '../../../src/runtime/node/files/temporary-directory.ts'
 import { startSqlCluster, stream } from './servers.ts'
 import { sluiceSql } from './shell-support.ts'
@@ -129,7 +130,7 @@ it('reads standard input, and names a file that it cannot run', async () => {
 })
 
 it('suggests starting a server if the connection is refused', async () => {
-  const http = { open: () => Promise.reject(new Error('connect ECONNREFUSED')) }
+  const http = { open: () => Promise.reject(new NotSentError('connect ECONNREFUSED')) }
   const { errors } = await run(['-e', 'SHOW TABLES'], { shellHost: { ...virtual.world, http } })
   expect(errors).toContain('ECONNREFUSED. Run sluice sql start, or pass --server')
 })
